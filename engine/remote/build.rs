@@ -100,10 +100,8 @@ fn prebuilt_agents() -> Result<Vec<(String, PathBuf)>, Box<dyn Error>> {
 fn inherited_cargo_flags() -> Vec<String> {
     let line = std::fs::read(format!("/proc/{}/cmdline", std::os::unix::process::parent_id()))
         .unwrap_or_default();
-    let words =
-        line.split(|byte| *byte == 0).map(|word| String::from_utf8_lossy(word).into_owned());
-    words
-        .take_while(|word| word != "--")
+    let args = line.split(|byte| *byte == 0).map(|word| String::from_utf8_lossy(word).into_owned());
+    args.take_while(|word| word != "--")
         .filter(|word| matches!(word.as_str(), "--offline" | "--locked" | "--frozen"))
         .collect()
 }
@@ -169,8 +167,8 @@ fn pack(machine: &str, agent: &Path, forms: [&Path; 2], out: &Path) -> Result<()
         .env("CARGO_BUILD_BUILD_DIR", &directory);
     run.args(["--", machine]).arg(agent).args(forms);
     // These flags may be meant for the cross-compilation target.
-    for given in ["CARGO_ENCODED_RUSTFLAGS", "RUSTFLAGS", "RUSTC_WORKSPACE_WRAPPER"] {
-        run.env_remove(given);
+    for variable in ["CARGO_ENCODED_RUSTFLAGS", "RUSTFLAGS", "RUSTC_WORKSPACE_WRAPPER"] {
+        run.env_remove(variable);
     }
     if !run.stdin(Stdio::null()).stdout(Stdio::null()).status()?.success() {
         return Err("cannot compress the agent; see the error above".into());

@@ -72,26 +72,26 @@ pub fn check(
     loader: &Loader,
     templates: &Templates,
 ) -> Report {
-    let mut walker = walk::Walk::new(loader, templates);
+    let mut walker = walk::Checker::new(loader, templates);
     if let Some(inventory) = inventory {
-        walker.names.define_inventory_variables(inventory);
+        walker.variable_usage.define_inventory_variables(inventory);
         walker.conditions.record_inventory_types(inventory);
     }
     for name in extra_var_names {
-        walker.names.define(name);
+        walker.variable_usage.define(name);
         walker.mark_set_at_run_time(name);
     }
     paths.iter().for_each(|path| walker.check_path(path));
-    let all_names_known = inventory.is_some() && !walker.names.has_dynamic_names;
+    let all_names_known = inventory.is_some() && !walker.variable_usage.has_dynamic_names;
     let mut undefined_names: Vec<String> = Vec::new();
-    for VariableUse { name, place, conditional, .. } in walker.names.undefined() {
+    for VariableUse { name, place, conditional, .. } in walker.variable_usage.undefined() {
         if !all_names_known {
             undefined_names.push(name);
             continue;
         }
         let undefined =
             Diagnostic::input(format!("the variable `{name}` is not defined anywhere")).at(&place);
-        let mut undefined = undefined.nearest(&name, walker.names.defined());
+        let mut undefined = undefined.suggest_similar(&name, walker.variable_usage.defined());
         if undefined.hints.is_empty() {
             undefined =
                 undefined.hint("if you set it with `-e` when applying, pass the same `-e` here");
@@ -102,7 +102,7 @@ pub fn check(
         }
     }
     let missing: Vec<_> =
-        walker.names.missing_required().filter(|_| all_names_known).cloned().collect();
+        walker.variable_usage.missing_required().filter(|_| all_names_known).cloned().collect();
     for (name, role, place) in missing {
         walker.error(
             Diagnostic::input(format!(
@@ -111,7 +111,7 @@ pub fn check(
             .at(&place),
         );
     }
-    for plugin in walker.names.missing_plugins() {
+    for plugin in walker.variable_usage.missing_plugins() {
         if plugin.may_work_elsewhere {
             walker.warning(plugin.problem)
         } else {
@@ -122,11 +122,13 @@ pub fn check(
     if let Some(inventory) =
         inventory.filter(|inventory| !inventory.hosts.is_empty() && !walker.adds_hosts)
     {
-        for pattern in std::mem::take(&mut walker.patterns) {
+        for pattern in std::mem::take(&mut walker.host_patterns) {
             let parts = pattern.as_list().unwrap_or(std::slice::from_ref(&pattern));
             for part in parts.iter().filter(|part| !has_template(part)) {
-                let unmatched =
-                    part.as_str().map(|text| inventory.warnings_for(text)).unwrap_or_default();
+                let unmatched = part
+                    .as_str()
+                    .map(|text| inventory.unmatched_pattern_warnings(text))
+                    .unwrap_or_default();
                 unmatched.into_iter().for_each(|warning| walker.warning(warning.at(part.place())));
             }
         }
@@ -134,7 +136,7 @@ pub fn check(
     undefined_names.sort();
     walker
         .templating_changes
-        .warnings(&walker.names.texts)
+        .warnings(&walker.variable_usage.template_texts)
         .into_iter()
         .for_each(|warning| walker.warning(warning));
     let condition_findings = walker.conditions.non_boolean_findings(templates);
@@ -142,13 +144,13 @@ pub fn check(
     findings.extend(condition_findings);
     findings.extend(
         loader
-            .warnings()
+            .take_warnings()
             .into_iter()
             .map(|diagnostic| Finding { weight: Severity::Warning, diagnostic }),
     );
     Report {
         findings: sort_and_dedup(findings),
-        files: loader.files().len(),
+        files: loader.file_digests().len(),
         tasks: walker.tasks.len(),
         wanted: undefined_names,
     }
@@ -168,5 +170,7 @@ fn sort_and_dedup(mut findings: Vec<Finding>) -> Vec<Finding> {
 /// Returns true if `path` is a role directory.
 fn is_role(path: &Path) -> bool {
     path.is_dir()
-        && ["tasks", "meta", "defaults", "handlers"].iter().any(|folder| path.join(folder).is_dir())
+        && ["tasks", "meta", "defaults", "handlers"]
+            .iter()
+            .any(|directory| path.join(directory).is_dir())
 }

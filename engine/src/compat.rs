@@ -11,4 +11,6 @@ pub(crate) mod check {
 
 pub(crate) mod source {
     pub use language::files::file_cache::FileCache as Unchanged;
+    pub use language::files::{format_path_list as listed, similar_file_name as near};
+    pub use language::source::SourceLocation as Place;
 }

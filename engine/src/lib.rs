@@ -26,6 +26,8 @@ pub use language::{plugins, template, vault, yaml};
 pub mod source {
     #[doc(hidden)]
     pub use crate::compat::source::*;
-    pub use language::files::{inputs, listed, near, output, planned, project};
-    pub use language::source::{Place, Source};
+    pub use language::files::{
+        format_path_list, inputs, output, planned, project, similar_file_name,
+    };
+    pub use language::source::{Source, SourceLocation};
 }

@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use crate::support::galaxy::{Galaxy, IMPORT_ID, Site, role_archive, write};
+use crate::support::galaxy::{Galaxy, GalaxyConfig, IMPORT_ID, role_archive, write_files};
 use crate::support::launcher;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -25,7 +25,7 @@ impl Project {
         let project = Project(tempfile::tempdir().unwrap());
         let config =
             format!("[galaxy]\nserver_list = own\n[galaxy_server.own]\nurl = {}\n", server.url);
-        write(
+        write_files(
             project.0.path(),
             &[("ansible.cfg", config.as_str()), ("requirements.yml", requirements)],
         );
@@ -40,11 +40,11 @@ impl Project {
         std::fs::read_to_string(self.at(name)).unwrap_or_default()
     }
 
-    fn run_as(&self, program: &str, words: &str) -> CommandOutput {
+    fn run_as(&self, program: &str, arguments: &str) -> CommandOutput {
         let name = self.at(program);
         let mut command = launcher::engine_as(&name);
         command
-            .args(words.split_whitespace())
+            .args(arguments.split_whitespace())
             .current_dir(self.0.path())
             .env_clear()
             .env("PATH", std::env::var_os("PATH").unwrap())
@@ -62,15 +62,15 @@ impl Project {
     }
 
     /// Runs `engine install` with these options and asserts that it succeeds.
-    fn install(&self, words: &str) -> String {
-        let output = self.run_as("engine", &format!("install {words}"));
+    fn install(&self, options: &str) -> String {
+        let output = self.run_as("engine", &format!("install {options}"));
         assert_eq!(output.code, 0, "{}{}", output.out, output.err);
         output.out
     }
 
     /// Runs `engine install` with these options and asserts that it fails.
-    fn install_fails(&self, words: &str) -> String {
-        let output = self.run_as("engine", &format!("install {words}"));
+    fn install_fails(&self, options: &str) -> String {
+        let output = self.run_as("engine", &format!("install {options}"));
         assert_eq!(output.code, 1, "{}{}", output.out, output.err);
         output.err
     }
@@ -82,11 +82,11 @@ impl Project {
     }
 }
 
-const COLLECTION: &str = "home/.ansible/collections/ansible_collections/acme";
-const ROLES: &str = "home/.ansible/roles";
+const NAMESPACE_DIR: &str = "home/.ansible/collections/ansible_collections/acme";
+const ROLES_DIR: &str = "home/.ansible/roles";
 
-fn site() -> Site {
-    let site = Site::default().collection("acme.tools", "1.0.0", &[]).collection(
+fn galaxy_content() -> GalaxyConfig {
+    let site = GalaxyConfig::default().collection("acme.tools", "1.0.0", &[]).collection(
         "acme.tools",
         "1.2.0",
         &[("acme.base", ">=1.0.0,<2.0.0")],
@@ -108,7 +108,7 @@ const ROLE_AND_COLLECTION: &str = "roles:\n  - name: acme.web\ncollections:\n  -
 
 #[test]
 fn installs_the_newest_with_dependencies_and_locks_them() {
-    let server = site().start();
+    let server = galaxy_content().start();
     let project = Project::new(&server, ROLE_AND_COLLECTION);
     let out = project.install("");
     for line in [
@@ -119,22 +119,22 @@ fn installs_the_newest_with_dependencies_and_locks_them() {
     ] {
         assert!(out.contains(line), "{line}: {out}");
     }
-    assert_eq!(project.read(&format!("{COLLECTION}/tools/plugins/modules/hello.py")), "1.2.0");
-    assert!(project.read(&format!("{ROLES}/acme.web/tasks/main.yml")).contains("1.10.0"));
+    assert_eq!(project.read(&format!("{NAMESPACE_DIR}/tools/plugins/modules/hello.py")), "1.2.0");
+    assert!(project.read(&format!("{ROLES_DIR}/acme.web/tasks/main.yml")).contains("1.10.0"));
     let lock = project.read("requirements.lock");
-    server.requests();
+    server.take_requests();
     // Installed content is not requested again, and the cache can restore everything without the
     // server.
     assert_eq!(project.install(""), "0 installed, 4 unchanged\n");
     project.remove_installed();
     assert!(project.install("--locked").contains("4 installed"));
-    assert_eq!((server.requests(), project.read("requirements.lock")), (Vec::new(), lock));
-    assert!(project.at(&format!("{ROLES}/acme.web/tasks/main.yml")).exists());
+    assert_eq!((server.take_requests(), project.read("requirements.lock")), (Vec::new(), lock));
+    assert!(project.at(&format!("{ROLES_DIR}/acme.web/tasks/main.yml")).exists());
 }
 
 #[test]
 fn lock_pins_versions_until_upgraded() {
-    let server = site().start();
+    let server = galaxy_content().start();
     let project = Project::new(
         &server,
         "collections:\n  - name: acme.tools\n    version: '<1.2'\nroles:\n  - src: acme.web\n    version: 1.9.0\n",
@@ -145,11 +145,11 @@ fn lock_pins_versions_until_upgraded() {
     std::fs::write(other.at("requirements.lock"), &lock).unwrap();
     assert!(other.install("--locked").contains("+ collection acme.tools 1.1.0\n"));
     assert_eq!(other.read("requirements.lock"), lock);
-    let shown = other.install("--upgrade --check");
+    let preview = other.install("--upgrade --check");
     assert!(
-        shown.contains("~ collection acme.tools 1.1.0 -> 1.2.0\n")
+        preview.contains("~ collection acme.tools 1.1.0 -> 1.2.0\n")
             && other.read("requirements.lock") == lock,
-        "{shown}"
+        "{preview}"
     );
     let out = other.install("--upgrade");
     assert!(
@@ -169,11 +169,11 @@ fn lock_pins_versions_until_upgraded() {
 
 #[test]
 fn ignored_failure_keeps_its_pin() {
-    let server = site().start();
+    let server = galaxy_content().start();
     let project = Project::new(&server, ROLE_AND_COLLECTION);
     project.install("");
     let lock = project.read("requirements.lock");
-    write(
+    write_files(
         project.0.path(),
         &[(
             "requirements.yml",
@@ -187,7 +187,7 @@ fn ignored_failure_keeps_its_pin() {
 
 #[test]
 fn contradictions_are_explained() {
-    let server = site().collection("acme.old", "1.0.0", &[("acme.base", "<1.5")]).start();
+    let server = galaxy_content().collection("acme.old", "1.0.0", &[("acme.base", "<1.5")]).start();
     let project = Project::new(
         &server,
         "collections:\n  - name: acme.tools\n    version: '>=1.2'\n  - name: acme.old\n  - name: acme.base\n    version: '>=1.5'\n",
@@ -200,7 +200,7 @@ fn contradictions_are_explained() {
     ] {
         assert!(err.contains(part), "{part}: {err}");
     }
-    for (requirements, output) in [
+    for (requirements, expected) in [
         (
             "collections:\n  - name: acme.tools\n    version: 9.9.9\n",
             "available versions: 2.0.0-beta.1, 1.2.0, 1.1.0, 1.0.0",
@@ -213,7 +213,7 @@ fn contradictions_are_explained() {
     ] {
         std::fs::write(project.at("requirements.yml"), requirements).unwrap();
         let err = project.install_fails("");
-        assert!(err.contains(output), "{output}: {err}");
+        assert!(err.contains(expected), "{expected}: {err}");
     }
     assert!(!project.at("home/.ansible").exists(), "nothing is partially installed");
     // An older version may satisfy the constraints when the newest does not.
@@ -228,7 +228,7 @@ fn contradictions_are_explained() {
 
 #[test]
 fn slow_and_failing_servers_are_retried_concurrently() {
-    let mut site = site();
+    let mut site = galaxy_content();
     (site.failures, site.delay) = (1, Duration::from_millis(200));
     for number in 0..12 {
         site = site.role(&format!("many.r{number}"), "1.0", &[]);
@@ -238,15 +238,19 @@ fn slow_and_failing_servers_are_retried_concurrently() {
     let project = Project::new(&server, &roles);
     let started = Instant::now();
     assert!(project.install("").contains("12 installed"));
-    let (took, asked) = (started.elapsed(), server.requests().len());
-    assert!(took < Duration::from_millis(200) * asked as u32 / 3, "{asked} requests took {took:?}");
+    let (took, request_count) = (started.elapsed(), server.take_requests().len());
+    assert!(
+        took < Duration::from_millis(200) * request_count as u32 / 3,
+        "{request_count} requests took {took:?}"
+    );
 }
 
 #[test]
 fn tokens_stay_with_their_server() {
-    let archives = site().start();
-    let mut private = site();
-    (private.token, private.downloads_at) = (Some("secret".into()), Some(archives.url.clone()));
+    let archives = galaxy_content().start();
+    let mut private = galaxy_content();
+    (private.token, private.download_redirect) =
+        (Some("secret".into()), Some(archives.url.clone()));
     let private = private.start();
     let project = Project::new(&private, "collections: [acme.base]\n");
     let err = project.install_fails("");
@@ -257,9 +261,9 @@ fn tokens_stay_with_their_server() {
     let config = project.read("ansible.cfg") + "token = secret\n";
     std::fs::write(project.at("ansible.cfg"), config).unwrap();
     project.install("");
-    assert!(private.requests().iter().any(|request| request.ends_with("Token secret")));
+    assert!(private.take_requests().iter().any(|request| request.ends_with("Token secret")));
     assert_eq!(
-        archives.requests(),
+        archives.take_requests(),
         ["/download/acme-base-2.0.0.tar.gz"],
         "a redirect to another server carries no credentials"
     );
@@ -268,7 +272,7 @@ fn tokens_stay_with_their_server() {
 
 #[test]
 fn errors_omit_the_password_in_a_server_url() {
-    let mut site = site();
+    let mut site = galaxy_content();
     site.archive_url = Some("file:///etc/x.tar.gz".into());
     let server = site.start();
     let url = server.url.replace("://", "://me:open-sesame@");
@@ -286,38 +290,40 @@ fn errors_omit_the_password_in_a_server_url() {
 
 #[test]
 fn mismatched_artifact_is_not_installed() {
-    let mut liar = site();
-    liar.wrong_digest = true;
-    let liar = liar.start();
-    let project = Project::new(&liar, "collections: [acme.base]\n");
+    let mut corrupt = galaxy_content();
+    corrupt.wrong_digest = true;
+    let corrupt = corrupt.start();
+    let project = Project::new(&corrupt, "collections: [acme.base]\n");
     assert!(project.install_fails("").contains("does not match the checksum from the server"));
     assert!(!project.at("home/.ansible/collections").exists());
     // Neither a server nor an archive can make the installer read local files.
-    let mut curious = site().role("acme.odd", "1", &["file:///etc/x.tar.gz,1,x"]);
-    curious.archive_url = Some("file:///etc/x.tar.gz".into());
-    let curious = curious.start();
-    let project = Project::new(&curious, "collections: [acme.base]\n");
+    let mut with_file_urls = galaxy_content().role("acme.odd", "1", &["file:///etc/x.tar.gz,1,x"]);
+    with_file_urls.archive_url = Some("file:///etc/x.tar.gz".into());
+    let with_file_urls = with_file_urls.start();
+    let project = Project::new(&with_file_urls, "collections: [acme.base]\n");
     assert!(project.install_fails("").contains("returned an unexpected response"));
     std::fs::write(project.at("requirements.yml"), "roles: [acme.odd]\n").unwrap();
     assert!(project.install_fails("").contains("the role `acme.odd` depends on a local file"));
     // A release that was modified after it was locked.
-    let honest = site().start();
-    let project = Project::new(&honest, "roles: [acme.common]\n");
+    let original = galaxy_content().start();
+    let project = Project::new(&original, "roles: [acme.common]\n");
     project.install("");
-    let changed =
-        Site::default().role("acme.common", "v2", &["acme.web"]).role("acme.web", "1", &[]).start();
+    let changed = GalaxyConfig::default()
+        .role("acme.common", "v2", &["acme.web"])
+        .role("acme.web", "1", &[])
+        .start();
     let other = Project::new(&changed, "roles: [acme.common]\n");
     std::fs::write(
         other.at("requirements.lock"),
-        project.read("requirements.lock").replace(&honest.url, &changed.url),
+        project.read("requirements.lock").replace(&original.url, &changed.url),
     )
     .unwrap();
     assert!(other.install_fails("--locked").contains("does not match the lock file"));
 }
 
 /// Creates a Git repository with a role and two collections at two tags, and returns its URL.
-fn repository(folder: &Path) -> String {
-    let git = |words: &[&str]| {
+fn repository(directory: &Path) -> String {
+    let git = |args: &[&str]| {
         let mut command = Command::new("git");
         command
             .args([
@@ -328,47 +334,47 @@ fn repository(folder: &Path) -> String {
                 "-c",
                 "init.defaultBranch=main",
             ])
-            .args(words);
+            .args(args);
         assert!(
             command
-                .current_dir(folder)
+                .current_dir(directory)
                 .env("GIT_CONFIG_GLOBAL", "/dev/null")
                 .status()
                 .unwrap()
                 .success()
         );
     };
-    std::fs::create_dir_all(folder).unwrap();
+    std::fs::create_dir_all(directory).unwrap();
     git(&["init", "--quiet"]);
     for version in ["1.0.0", "2.0.0"] {
-        let about = |name: &str| {
+        let galaxy_yml = |name: &str| {
             format!(
                 "namespace: acme\nname: {name}\nversion: {version}\ndependencies: {{acme.base: '*'}}\n"
             )
         };
-        write(
-            folder,
+        write_files(
+            directory,
             &[
                 ("tasks/main.yml", &format!("# {version}\n")),
-                ("sets/one/galaxy.yml", &about("one")),
-                ("sets/two/galaxy.yml", &about("two")),
+                ("sets/one/galaxy.yml", &galaxy_yml("one")),
+                ("sets/two/galaxy.yml", &galaxy_yml("two")),
             ],
         );
         git(&["add", "."]);
         git(&["commit", "--quiet", "-m", version]);
         git(&["tag", version]);
     }
-    format!("git+file://{}", folder.display())
+    format!("git+file://{}", directory.display())
 }
 
 #[test]
 fn repositories_archives_and_folders_are_sources_too() {
-    let server = site().start();
+    let server = galaxy_content().start();
     let project = Project::new(&server, "");
     let url = repository(&project.at("repository"));
     std::fs::write(project.at("web.tar.gz"), role_archive(&[("tasks/main.yml", "# packed\n")]))
         .unwrap();
-    write(
+    write_files(
         &project.at("mine"),
         &[("galaxy.yml", "namespace: acme\nname: mine\nversion: 0.1.0\n"), ("README.md", "one")],
     );
@@ -381,7 +387,7 @@ fn repositories_archives_and_folders_are_sources_too() {
     );
     std::fs::write(project.at("requirements.yml"), requirements).unwrap();
     let out = project.install("");
-    let role = |name: &str| project.read(&format!("{ROLES}/{name}/tasks/main.yml"));
+    let role = |name: &str| project.read(&format!("{ROLES_DIR}/{name}/tasks/main.yml"));
     assert_eq!(
         (role("tagged").as_str(), role("newest").as_str(), role("web").as_str()),
         ("# 1.0.0\n", "# 2.0.0\n", "# packed\n")
@@ -414,7 +420,10 @@ fn repositories_archives_and_folders_are_sources_too() {
     std::fs::remove_dir_all(project.at("home/.cache")).unwrap();
     project.install("--locked");
     assert_eq!(
-        (role("newest").as_str(), project.read(&format!("{COLLECTION}/mine/README.md")).as_str()),
+        (
+            role("newest").as_str(),
+            project.read(&format!("{NAMESPACE_DIR}/mine/README.md")).as_str()
+        ),
         ("# 2.0.0\n", "two")
     );
     assert_eq!(project.read("requirements.lock"), lock);
@@ -429,16 +438,16 @@ fn repositories_archives_and_folders_are_sources_too() {
 
 #[test]
 fn dependencies_may_be_in_repositories() {
-    let server = site().start();
+    let server = galaxy_content().start();
     let project = Project::new(&server, "collections: [{name: top, type: dir}]\n");
     let url = repository(&project.at("repository"));
-    let about = format!(
+    let galaxy_yml = format!(
         "namespace: acme\nname: top\nversion: 1.0.0\ndependencies:\n  '{url}#/sets/one': 1.0.0\n  '{url}#/sets/two': origin/main\n"
     );
-    write(&project.at("top"), &[("galaxy.yml", &about)]);
+    write_files(&project.at("top"), &[("galaxy.yml", &galaxy_yml)]);
     let assert_installed = || {
         for (name, version) in [("one", "1.0.0"), ("two", "2.0.0"), ("base", "2.0.0")] {
-            let manifest = project.read(&format!("{COLLECTION}/{name}/MANIFEST.json"));
+            let manifest = project.read(&format!("{NAMESPACE_DIR}/{name}/MANIFEST.json"));
             assert!(
                 manifest.contains(&format!("\"version\": \"{version}\"")),
                 "{name}: {manifest}"
@@ -454,7 +463,7 @@ fn dependencies_may_be_in_repositories() {
 
 #[test]
 fn service_accounts_log_in_with_their_secret() {
-    let mut site = site();
+    let mut site = galaxy_content();
     (site.token, site.client_secret) = (Some("issued".into()), Some("right".into()));
     let server = site.start();
     let project = Project::new(&server, "collections: [acme.base]\n");
@@ -471,20 +480,20 @@ fn service_accounts_log_in_with_their_secret() {
     assert!(error.contains("invalid_client") && error.contains("`client_secret`"), "{error}");
     configure("right");
     project.install("");
-    assert!(project.at(&format!("{COLLECTION}/base/MANIFEST.json")).exists());
-    let logins = server.requests().iter().filter(|request| *request == "/token").count();
+    assert!(project.at(&format!("{NAMESPACE_DIR}/base/MANIFEST.json")).exists());
+    let logins = server.take_requests().iter().filter(|request| *request == "/token").count();
     assert_eq!(logins, 2, "one for each run");
 }
 
 #[test]
 fn local_edits_are_preserved() {
-    let server = site().start();
+    let server = galaxy_content().start();
     let project = Project::new(&server, "roles: [acme.common]\n");
-    write(&project.at(ROLES), &[("acme.common/tasks/main.yml", "# mine\n")]);
+    write_files(&project.at(ROLES_DIR), &[("acme.common/tasks/main.yml", "# mine\n")]);
     assert!(project.install_fails("").contains("has no installation record"));
-    assert_eq!(project.read(&format!("{ROLES}/acme.common/tasks/main.yml")), "# mine\n");
+    assert_eq!(project.read(&format!("{ROLES_DIR}/acme.common/tasks/main.yml")), "# mine\n");
     project.install("--force");
-    std::fs::write(project.at(&format!("{ROLES}/acme.common/tasks/main.yml")), "# edited\n")
+    std::fs::write(project.at(&format!("{ROLES_DIR}/acme.common/tasks/main.yml")), "# edited\n")
         .unwrap();
     std::fs::write(
         project.at("requirements.yml"),
@@ -497,11 +506,11 @@ fn local_edits_are_preserved() {
 
 #[test]
 fn called_as_ansible_galaxy() {
-    let server = site().start();
+    let server = galaxy_content().start();
     let project = Project::new(&server, ROLE_AND_COLLECTION);
-    let run = |words: &str| {
-        let output = project.run_as("ansible-galaxy", words);
-        assert_eq!(output.code, 0, "{words}: {}{}", output.out, output.err);
+    let run = |arguments: &str| {
+        let output = project.run_as("ansible-galaxy", arguments);
+        assert_eq!(output.code, 0, "{arguments}: {}{}", output.out, output.err);
         output.out
     };
     assert!(
@@ -536,7 +545,7 @@ fn called_as_ansible_galaxy() {
             .contains("# [here]/home/.ansible/roles\n- acme.common, v2\n- acme.web, 1.10.0\n")
     );
     run("role remove acme.web");
-    assert!(!project.at(&format!("{ROLES}/acme.web")).exists());
+    assert!(!project.at(&format!("{ROLES_DIR}/acme.web")).exists());
     run("collection init my.own");
     assert!(
         run("collection build my/own")
@@ -544,18 +553,23 @@ fn called_as_ansible_galaxy() {
     );
     run("collection install my-own-1.0.0.tar.gz --offline");
     run("collection publish my-own-1.0.0.tar.gz");
-    assert!(server.requests().iter().any(|request| request == "/api/v3/artifacts/collections/"));
+    assert!(
+        server.take_requests().iter().any(|request| request == "/api/v3/artifacts/collections/")
+    );
     assert!(
         run("collection verify acme.tools")
             .contains("checksums for 'acme.tools:1.2.0' match the remote collection")
     );
-    std::fs::write(project.at(&format!("{COLLECTION}/tools/README.md")), "edited").unwrap();
-    for (words, output) in [
+    std::fs::write(project.at(&format!("{NAMESPACE_DIR}/tools/README.md")), "edited").unwrap();
+    for (arguments, expected) in [
         ("acme.tools", "modified content in the following files:\n    README.md\n"),
         ("acme.tools --offline", "`README.md` does not match its checksum"),
     ] {
-        let verified = project.run_as("ansible-galaxy", &format!("collection verify {words}"));
-        assert!(verified.code == 1 && (verified.out + &verified.err).contains(output), "{output}");
+        let verified = project.run_as("ansible-galaxy", &format!("collection verify {arguments}"));
+        assert!(
+            verified.code == 1 && (verified.out + &verified.err).contains(expected),
+            "{expected}"
+        );
     }
     run("collection download acme.tools -p away");
     let list = project.read("away/requirements.yml");
@@ -565,35 +579,35 @@ fn called_as_ansible_galaxy() {
         "{list}"
     );
     run("init web");
-    let roles = project.at("web/tasks/main.yml");
-    assert!(roles.exists());
+    let tasks_file = project.at("web/tasks/main.yml");
+    assert!(tasks_file.exists());
     assert_eq!(project.run_as("ansible-galaxy", "collection install acme.none").code, 1);
     assert_eq!(project.run_as("ansible-galaxy", "collection install --no-such-option").code, 2);
 }
 
 #[test]
 fn servers_receive_builds_and_role_deletions() {
-    let server = site().start();
+    let server = galaxy_content().start();
     let project = Project::new(&server, ROLE_AND_COLLECTION);
-    let run = |words: &str| {
-        let output = project.run_as("ansible-galaxy", words);
-        assert_eq!(output.code, 0, "{words}: {}{}", output.out, output.err);
+    let run = |arguments: &str| {
+        let output = project.run_as("ansible-galaxy", arguments);
+        assert_eq!(output.code, 0, "{arguments}: {}{}", output.out, output.err);
         output.out
     };
     assert_eq!(run("role setup travis me web s3cret"), "Added integration for travis me/web\n");
     assert!(run("role setup --list").contains("\n4          travis     me/web\n"));
     run("role setup --remove 4");
     assert_eq!(run("role delete me web"), "Removed role acme.web\n");
-    let asked = server.requests();
+    let requests = server.take_requests();
     assert!(
-        asked.iter().any(|request| request.starts_with("/api/v1/notification_secrets/4/")),
-        "{asked:?}"
+        requests.iter().any(|request| request.starts_with("/api/v1/notification_secrets/4/")),
+        "{requests:?}"
     );
 }
 
 #[test]
 fn role_imports_are_followed_by_their_exact_id() {
-    let mut site = site();
+    let mut site = galaxy_content();
     site.has_uuid_imports = true;
     let server = site.start();
     let project = Project::new(&server, "");
@@ -602,13 +616,13 @@ fn role_imports_are_followed_by_their_exact_id() {
     assert_eq!((output.code, output.out), (0, expected), "{}", output.err);
     let output = project.run_as("ansible-galaxy", "role import --status me web");
     assert_eq!((output.code, output.out.as_str()), (0, "read\n"), "{}", output.err);
-    let asked = server.requests();
-    assert!(asked.iter().any(|request| request.ends_with("&order_by=-created")), "{asked:?}");
+    let requests = server.take_requests();
+    assert!(requests.iter().any(|request| request.ends_with("&order_by=-created")), "{requests:?}");
 }
 
 #[test]
 fn incompatible_collections_are_skipped() {
-    let mut site = site();
+    let mut site = galaxy_content();
     site.requires_ansible =
         [("1.2.0".into(), ">=2.99".into()), ("1.1.0".into(), ">=2.15.0,<3".into())].into();
     let server = site.start();
@@ -633,15 +647,17 @@ fn incompatible_collections_are_skipped() {
 
 #[test]
 fn new_roles_and_collections_are_copies_of_skeletons() {
-    let server = site().start();
+    let server = galaxy_content().start();
     let project = Project::new(&server, ROLE_AND_COLLECTION);
     let skeleton = [
         ("sk/README.md.j2", "{{ role_name | default(collection_name) }} by {{ author }}\n"),
         ("sk/templates/a.j2", "{{ kept }}\n"),
         ("sk/empty/.git_keep", ""),
     ];
-    write(project.0.path(), &skeleton);
-    let run = |words: &str| assert_eq!(project.run_as("ansible-galaxy", words).code, 0, "{words}");
+    write_files(project.0.path(), &skeleton);
+    let run = |arguments: &str| {
+        assert_eq!(project.run_as("ansible-galaxy", arguments).code, 0, "{arguments}")
+    };
     run("role init --role-skeleton sk web -e author=me");
     assert_eq!(
         (project.read("web/README.md"), project.read("web/templates/a.j2")),
@@ -655,9 +671,9 @@ fn new_roles_and_collections_are_copies_of_skeletons() {
 
 #[test]
 fn plans_explain_how_to_install_missing_content() {
-    let server = site().start();
+    let server = galaxy_content().start();
     let project = Project::new(&server, ROLE_AND_COLLECTION);
-    let site = |body: &str| {
+    let write_playbook = |body: &str| {
         std::fs::write(
             project.at("site.yaml"),
             format!("- hosts: localhost\n  gather_facts: false\n{body}"),
@@ -668,7 +684,7 @@ fn plans_explain_how_to_install_missing_content() {
         ("  roles: [acme.web]\n", "role `acme.web`"),
         ("  tasks: [{acme.tools.hello: }]\n", "collection `acme.tools`"),
     ] {
-        site(body);
+        write_playbook(body);
         for command in ["plan", "apply --yes", "check"] {
             let output = project.run_as("engine", &format!("{command} -i localhost, site.yaml"));
             let hint = format!(
@@ -687,7 +703,7 @@ fn plans_explain_how_to_install_missing_content() {
         }
     }
     project.install("");
-    site("  roles: [acme.web]\n");
+    write_playbook("  roles: [acme.web]\n");
     assert_eq!(project.run_as("engine", "check -i localhost, site.yaml").code, 0);
 }
 
@@ -696,21 +712,24 @@ fn signatures_are_required_if_there_is_a_keyring() {
     if Command::new("gpg").arg("--version").output().is_err() {
         return crate::support::skip_or_fail("there is no gpg");
     }
-    let server = site().start();
+    let server = galaxy_content().start();
     let project = Project::new(&server, "");
     let keys = tempfile::Builder::new().prefix("k").tempdir_in("/tmp").unwrap();
-    let gpg = |words: &[&str]| {
+    let gpg = |args: &[&str]| {
         let mut command = Command::new("gpg");
         command
             .env("GNUPGHOME", keys.path())
             .args(["--batch", "--quiet", "--passphrase", ""])
-            .args(words)
+            .args(args)
             .current_dir(project.0.path());
-        assert!(command.status().unwrap().success(), "{words:?}");
+        assert!(command.status().unwrap().success(), "{args:?}");
     };
     project.run_as("ansible-galaxy", "collection install acme.base");
-    std::fs::copy(project.at(&format!("{COLLECTION}/base/MANIFEST.json")), project.at("manifest"))
-        .unwrap();
+    std::fs::copy(
+        project.at(&format!("{NAMESPACE_DIR}/base/MANIFEST.json")),
+        project.at("manifest"),
+    )
+    .unwrap();
     for user in ["friend", "stranger"] {
         gpg(&["--quick-gen-key", user, "ed25519", "sign", "never"]);
         gpg(&["--local-user", user, "--output", user, "--detach-sign", "manifest"]);
@@ -719,14 +738,15 @@ fn signatures_are_required_if_there_is_a_keyring() {
     let _ = Command::new("gpgconf").env("GNUPGHOME", keys.path()).args(["--kill", "all"]).status();
     for (signature, is_good) in [("friend", true), ("stranger", false), ("manifest", false)] {
         project.remove_installed();
-        let words = format!("collection install acme.base --keyring ring --signature {signature}");
-        assert_eq!(project.run_as("ansible-galaxy", &words).code == 0, is_good, "{signature}");
+        let arguments =
+            format!("collection install acme.base --keyring ring --signature {signature}");
+        assert_eq!(project.run_as("ansible-galaxy", &arguments).code == 0, is_good, "{signature}");
     }
     let unsigned = "collection install acme.tools --keyring ring --required-valid-signature-count";
     assert_eq!(
         [1, 0],
         [format!("{unsigned} +1"), format!("{unsigned} 1")]
-            .map(|words| project.run_as("ansible-galaxy", &words).code)
+            .map(|arguments| project.run_as("ansible-galaxy", &arguments).code)
     );
 }
 
@@ -735,7 +755,7 @@ fn signatures_are_required_if_there_is_a_keyring() {
 #[test]
 #[ignore = "it is for trying other programs against the same server"]
 fn serves_others() {
-    let mut site = site();
+    let mut site = galaxy_content();
     for number in 0..15 {
         site = site.role(&format!("many.r{number}"), "1.0", &[]).collection(
             &format!("many.c{number}"),

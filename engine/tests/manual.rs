@@ -10,7 +10,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use crate::support::{launcher, owned_by};
+use crate::support::{launcher, replace_owner};
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -30,7 +30,7 @@ enum Part<'a> {
     Console(Vec<&'a str>),
 }
 
-fn parts(text: &str) -> Vec<Part<'_>> {
+fn parse_page(text: &str) -> Vec<Part<'_>> {
     let (mut parts, mut lines) = (Vec::new(), text.lines());
     while let Some(line) = lines.next() {
         parts.push(Part::Line(line));
@@ -56,25 +56,25 @@ fn parts(text: &str) -> Vec<Part<'_>> {
 
 /// A page's temporary directory, which contains a home directory and the binary.
 struct Sandbox {
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
     /// Exit code of the last command, for `$?`.
     code: i32,
 }
 
 impl Sandbox {
     fn new() -> Sandbox {
-        let folder = tempfile::tempdir().unwrap();
-        let at = |name: &str| folder.path().join(name);
+        let directory = tempfile::tempdir().unwrap();
+        let at = |name: &str| directory.path().join(name);
         for name in ["programs", "home/ann/shop/group_vars", "srv", "etc", "opt"] {
             std::fs::create_dir_all(at(name)).unwrap();
         }
         std::os::unix::fs::symlink(launcher::ENGINE, at("programs/engine")).unwrap();
         std::fs::write(at("home/ann/shop/group_vars/all.yaml"), LOCAL_HOST_VARS).unwrap();
-        Sandbox { folder, code: 0 }
+        Sandbox { directory, code: 0 }
     }
 
-    fn at(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+    fn path(&self, name: &str) -> PathBuf {
+        self.directory.path().join(name)
     }
 
     /// Relocates the paths in `text` into the temporary directory.
@@ -82,14 +82,14 @@ impl Sandbox {
         let marked = ROOTS
             .iter()
             .fold(text.to_owned(), |text, root| text.replace(root, &format!("\0{root}")));
-        marked.replace('\0', &self.folder.path().display().to_string())
+        marked.replace('\0', &self.directory.path().display().to_string())
     }
 
     fn write(&self, name: &str, lines: &[&str]) {
         // Absolute paths also go into the page's directory.
         let path = match name.strip_prefix('/') {
-            Some(name) => self.at(name),
-            None => self.at("home/ann/shop").join(name),
+            Some(name) => self.path(name),
+            None => self.path("home/ann/shop").join(name),
         };
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, self.relocate_paths(&(lines.join("\n") + "\n"))).unwrap();
@@ -98,27 +98,27 @@ impl Sandbox {
     /// Runs a shell command as the manual's example user, `ann@desk`, and returns its output.
     fn run(&mut self, line: &str) -> String {
         let programs =
-            format!("{}:{}", self.at("programs").display(), std::env::var("PATH").unwrap());
+            format!("{}:{}", self.path("programs").display(), std::env::var("PATH").unwrap());
         let line = format!("exec 2>&1; (exit {}); {}", self.code, self.relocate_paths(line));
         let mut command = Command::new("sh");
         command
             .args(["-c", &line])
-            .current_dir(self.at("home/ann/shop"))
+            .current_dir(self.path("home/ann/shop"))
             .stdin(Stdio::null())
             .env_clear()
             .env("PATH", programs);
         command
-            .env("HOME", self.at("home/ann"))
-            .env("XDG_STATE_HOME", self.at("state"))
+            .env("HOME", self.path("home/ann"))
+            .env("XDG_STATE_HOME", self.path("state"))
             .env("USER", "ann")
             .env("LC_ALL", "C.UTF-8");
         let output = command.output().unwrap();
         self.code = output.status.code().unwrap();
         let printed = String::from_utf8(output.stdout)
             .unwrap()
-            .replace(&self.folder.path().display().to_string(), "");
+            .replace(&self.directory.path().display().to_string(), "");
         let machine = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
-        owned_by("ann", &printed).replace(&format!("ann@{}", machine.trim()), "ann@desk")
+        replace_owner("ann", &printed).replace(&format!("ann@{}", machine.trim()), "ann@desk")
     }
 }
 
@@ -126,23 +126,25 @@ impl Sandbox {
 fn mask_times(line: &str) -> String {
     let word = |word: &str| {
         let bare = word.trim_end_matches([',', '.', ':', ';']);
-        let lasts =
+        let is_duration =
             bare.strip_suffix('s').is_some_and(|n| n.contains('.') && n.parse::<f64>().is_ok());
-        let stamp =
+        let is_timestamp =
             bare.len() == 20 && bare.starts_with("20") && bare.ends_with('Z') && bare.contains('T');
-        if lasts || stamp { word.replace(bare, "…") } else { word.to_owned() }
+        if is_duration || is_timestamp { word.replace(bare, "…") } else { word.to_owned() }
     };
     line.split(' ').map(word).collect::<Vec<_>>().join(" ").trim_end().to_owned()
 }
 
 /// Whether an output line matches a line of the page, in which `…` is a wildcard.
-fn line_matches(output: &str, shown: &str) -> bool {
-    let (output, shown) = (mask_times(output), mask_times(shown));
-    let mut pieces = shown.split('…');
+fn line_matches(output: &str, expected: &str) -> bool {
+    let (output, expected) = (mask_times(output), mask_times(expected));
+    let mut pieces = expected.split('…');
     let Some(mut rest) = output.strip_prefix(pieces.next().unwrap_or_default()) else {
         return false;
     };
-    let Some(last) = shown.rsplit_once('…').map(|(_, last)| last) else { return rest.is_empty() };
+    let Some(last) = expected.rsplit_once('…').map(|(_, last)| last) else {
+        return rest.is_empty();
+    };
     for piece in pieces {
         let Some((_, after)) = rest.split_once(piece) else { return false };
         rest = after;
@@ -151,8 +153,8 @@ fn line_matches(output: &str, shown: &str) -> bool {
 }
 
 /// Whether all output lines match the page. A lone `…` matches any number of lines.
-fn output_matches(output: &[&str], shown: &[&str]) -> bool {
-    match (shown.split_first(), output.split_first()) {
+fn output_matches(output: &[&str], expected: &[&str]) -> bool {
+    match (expected.split_first(), output.split_first()) {
         (None, rest) => rest.is_none(),
         (Some((first, after)), _) if first.trim() == "…" => {
             (0..=output.len()).any(|skipped| output_matches(&output[skipped..], after))
@@ -173,38 +175,39 @@ fn sorted(lines: &[&str]) -> Vec<String> {
 
 /// Runs a block's commands. Returns the corrected block and a description of any mismatches.
 fn run_console_block(sandbox: &mut Sandbox, lines: &[&str]) -> (String, String) {
-    let (mut right, mut wrong, mut rest) = (String::new(), String::new(), lines);
+    let (mut corrected, mut mismatches, mut rest) = (String::new(), String::new(), lines);
     while let Some((first, mut after)) = rest.split_first() {
         let mut line = first
             .strip_prefix("$ ")
             .unwrap_or_else(|| panic!("`{first}` is not a command"))
             .to_owned();
-        writeln!(right, "{first}").unwrap();
+        writeln!(corrected, "{first}").unwrap();
         while line.ends_with('\\') {
-            writeln!(right, "{}", after[0]).unwrap();
+            writeln!(corrected, "{}", after[0]).unwrap();
             line = format!("{}{}", line.trim_end_matches('\\'), after[0].trim_start());
             after = &after[1..];
         }
         let end = after.iter().position(|line| line.starts_with("$ ")).unwrap_or(after.len());
-        let (shown, next) = after.split_at(end);
+        let (expected, next) = after.split_at(end);
         let output = sandbox.run(&line);
-        let reported: Vec<&str> = output.trim_end().lines().collect();
-        if output_matches(&reported, shown) || sorted(&reported) == sorted(shown) {
-            shown.iter().for_each(|line| writeln!(right, "{line}").unwrap());
+        let actual: Vec<&str> = output.trim_end().lines().collect();
+        if output_matches(&actual, expected) || sorted(&actual) == sorted(expected) {
+            expected.iter().for_each(|line| writeln!(corrected, "{line}").unwrap());
         } else {
-            reported.iter().for_each(|line| writeln!(right, "{}", line.trim_end()).unwrap());
-            writeln!(wrong, "$ {line}\n{output}instead of\n{}\n", shown.join("\n")).unwrap();
+            actual.iter().for_each(|line| writeln!(corrected, "{}", line.trim_end()).unwrap());
+            writeln!(mismatches, "$ {line}\n{output}instead of\n{}\n", expected.join("\n"))
+                .unwrap();
         }
         rest = next;
     }
-    (right, wrong)
+    (corrected, mismatches)
 }
 
 /// Runs a page from top to bottom and returns its mismatches.
 fn check_page(path: &Path) -> String {
     let text = std::fs::read_to_string(path).unwrap();
-    let (mut sandbox, mut page, mut wrong) = (Sandbox::new(), String::new(), String::new());
-    for part in parts(&text) {
+    let (mut sandbox, mut page, mut mismatches) = (Sandbox::new(), String::new(), String::new());
+    for part in parse_page(&text) {
         match part {
             Part::Line(line) => writeln!(page, "{line}").unwrap(),
             Part::File(name, lines) => {
@@ -212,16 +215,16 @@ fn check_page(path: &Path) -> String {
                 writeln!(page, "{}", lines.join("\n")).unwrap();
             }
             Part::Console(lines) => {
-                let (right, found) = run_console_block(&mut sandbox, &lines);
-                page += &right;
-                wrong += &found;
+                let (corrected, found) = run_console_block(&mut sandbox, &lines);
+                page += &corrected;
+                mismatches += &found;
             }
         }
     }
-    if std::env::var_os("ENGINE_MANUAL").is_some_and(|wish| wish == "write") && page != text {
+    if std::env::var_os("ENGINE_MANUAL").is_some_and(|mode| mode == "write") && page != text {
         std::fs::write(path, page).unwrap();
     }
-    if wrong.is_empty() { wrong } else { format!("{}:\n{wrong}", path.display()) }
+    if mismatches.is_empty() { mismatches } else { format!("{}:\n{mismatches}", path.display()) }
 }
 
 fn pages() -> Vec<PathBuf> {
@@ -235,20 +238,20 @@ fn pages() -> Vec<PathBuf> {
 #[test]
 fn every_page_shows_what_the_program_prints() {
     let pages = pages();
-    let wrong: String = std::thread::scope(|scope| {
+    let mismatches: String = std::thread::scope(|scope| {
         let all: Vec<_> = pages.iter().map(|page| scope.spawn(|| check_page(page))).collect();
         all.into_iter().map(|page| page.join().unwrap()).collect()
     });
     assert!(
-        wrong.is_empty(),
-        "set `ENGINE_MANUAL=write` to update the pages with the actual output\n\n{wrong}"
+        mismatches.is_empty(),
+        "set `ENGINE_MANUAL=write` to update the pages with the actual output\n\n{mismatches}"
     );
 }
 
 /// Returns the commands that a page mentions without running them: in inline code or in blocks
 /// other than `console`.
 fn mentioned_commands(text: &str) -> Vec<String> {
-    let lines = parts(text)
+    let lines = parse_page(text)
         .into_iter()
         .filter_map(|part| if let Part::Line(line) = part { Some(line) } else { None });
     let code = lines.flat_map(|line| {
@@ -257,14 +260,14 @@ fn mentioned_commands(text: &str) -> Vec<String> {
     let commands = code.filter_map(|code| {
         code.trim_start_matches(['$', '-', ' ']).trim_start_matches("run: ").strip_prefix("engine ")
     });
-    let ended = commands
+    let trimmed = commands
         .map(|command| command.split(['>', '|', '#']).next().unwrap_or_default().replace('…', ""));
-    ended.filter(|command| !command.starts_with("COMMAND")).collect()
+    trimmed.filter(|command| !command.starts_with("COMMAND")).collect()
 }
 
 #[test]
 fn every_command_has_the_options_that_pages_name() {
-    let (mut sandbox, mut count, mut wrong) = (Sandbox::new(), 0, String::new());
+    let (mut sandbox, mut count, mut failures) = (Sandbox::new(), 0, String::new());
     for page in pages() {
         for command in mentioned_commands(&std::fs::read_to_string(&page).unwrap()) {
             // The arguments after the hosts of `run` belong to another program.
@@ -272,17 +275,18 @@ fn every_command_has_the_options_that_pages_name() {
             let output = sandbox.run(&format!("engine {command} --help"));
             count += 1;
             if sandbox.code != 0 {
-                writeln!(wrong, "{}: engine {command}\n{output}", page.display()).unwrap();
+                writeln!(failures, "{}: engine {command}\n{output}", page.display()).unwrap();
             }
         }
     }
-    assert!(wrong.is_empty() && count > 50, "{count} commands\n{wrong}");
+    assert!(failures.is_empty() && count > 50, "{count} commands\n{failures}");
 }
 
 /// Returns the URL fragment that Git forges generate for a heading.
 fn anchor(heading: &str) -> String {
-    let kept = heading.trim_start_matches('#').trim().to_lowercase();
-    kept.chars()
+    let title = heading.trim_start_matches('#').trim().to_lowercase();
+    title
+        .chars()
         .filter(|c| c.is_alphanumeric() || [' ', '-', '_'].contains(c))
         .map(|c| if c == ' ' { '-' } else { c })
         .collect()
@@ -290,7 +294,7 @@ fn anchor(heading: &str) -> String {
 
 #[test]
 fn every_link_resolves() {
-    let mut wrong = Vec::new();
+    let mut broken = Vec::new();
     for page in pages() {
         let text = std::fs::read_to_string(&page).unwrap();
         for link in text
@@ -299,17 +303,17 @@ fn every_link_resolves() {
             .filter_map(|rest| rest.split(')').next())
             .filter(|link| !link.contains("://"))
         {
-            let (file, place) = link.split_once('#').unwrap_or((link, ""));
+            let (file, fragment) = link.split_once('#').unwrap_or((link, ""));
             let file = if file.is_empty() { page.clone() } else { page.with_file_name(file) };
             let headings = std::fs::read_to_string(&file).unwrap_or_default();
-            let found = place.is_empty()
-                || headings.lines().any(|line| line.starts_with('#') && anchor(line) == place);
+            let found = fragment.is_empty()
+                || headings.lines().any(|line| line.starts_with('#') && anchor(line) == fragment);
             if !file.exists() || !found {
-                wrong.push(format!("{}: {link}", page.display()));
+                broken.push(format!("{}: {link}", page.display()));
             }
         }
     }
-    assert_eq!(wrong, Vec::<String>::new());
+    assert_eq!(broken, Vec::<String>::new());
 }
 
 /// Paths in the contributor documentation must exist, relative to the part of the tree that is
@@ -318,7 +322,7 @@ fn every_link_resolves() {
 fn code_maps_name_existing_files() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let path = regex::Regex::new("`((?:[a-z_]+/)+[a-z_]*(?:\\.rs)?|[a-z_]+\\.rs)`").unwrap();
-    let (mut count, mut wrong) = (0, Vec::new());
+    let (mut count, mut missing) = (0, Vec::new());
     for page in ["engine/README.md", "modules/README.md", ".github/CONTRIBUTING.md"] {
         let text = std::fs::read_to_string(root.join(page)).unwrap();
         // These look like source paths but are not, such as directories on a host.
@@ -328,7 +332,7 @@ fn code_maps_name_existing_files() {
             .filter(|name| !["runs/", "guards/", "mod.rs"].contains(name))
         {
             count += 1;
-            let places = [
+            let base_dirs = [
                 "",
                 "engine/src",
                 "engine/run/src",
@@ -337,11 +341,11 @@ fn code_maps_name_existing_files() {
                 "modules/src",
                 "engine/tests",
             ];
-            if !places.iter().any(|place| root.join(place).join(name).exists()) {
-                wrong.push(format!("{page}: {name}"));
+            if !base_dirs.iter().any(|base| root.join(base).join(name).exists()) {
+                missing.push(format!("{page}: {name}"));
             }
         }
     }
-    assert_eq!(wrong, Vec::<String>::new());
+    assert_eq!(missing, Vec::<String>::new());
     assert!(count > 20, "{count} names");
 }

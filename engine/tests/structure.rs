@@ -27,25 +27,25 @@ fn source_directories(root: &Path) -> Vec<PathBuf> {
 }
 
 /// Lists a crate's source files, excluding tests.
-fn files(folder: &Path) -> Vec<PathBuf> {
+fn source_files(directory: &Path) -> Vec<PathBuf> {
     let is_test = |path: &Path| {
         path.file_stem()
             .is_some_and(|name| name.to_string_lossy().ends_with("tests") || name == "test_support")
     };
-    let paths = std::fs::read_dir(folder)
+    let paths = std::fs::read_dir(directory)
         .unwrap()
         .flatten()
         .map(|entry| entry.path())
         .filter(|path| !is_test(path));
     paths
-        .flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] })
+        .flat_map(|path| if path.is_dir() { source_files(&path) } else { vec![path] })
         .filter(|path| path.extension().is_some_and(|end| end == "rs"))
         .collect()
 }
 
 /// Returns the names that follow the path prefix `from` in `code`, either singly or grouped in
 /// braces.
-fn names(code: &str, from: &str) -> BTreeSet<String> {
+fn names_after_prefix(code: &str, from: &str) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     for (at, _) in code.match_indices(from) {
         let rest = &code[at + from.len()..];
@@ -81,12 +81,13 @@ fn deprecated_paths_are_not_used() {
     let last_name = regex::Regex::new(r"(\w+)[,;}]").unwrap();
     let sources = source_directories(&root)
         .into_iter()
-        .flat_map(|directory| files(&directory))
+        .flat_map(|directory| source_files(&directory))
         .filter(|path| !path.to_string_lossy().contains("compat"));
     let sources: Vec<(PathBuf, String)> =
         sources.map(|path| (path.clone(), std::fs::read_to_string(path).unwrap())).collect();
-    for (name, place) in [("modules", "modules/src"), ("host", "modules/host/src")] {
-        let compat = std::fs::read_to_string(root.join(place).join("compat.rs")).unwrap();
+    for (name, source_directory) in [("modules", "modules/src"), ("host", "modules/host/src")] {
+        let compat =
+            std::fs::read_to_string(root.join(source_directory).join("compat.rs")).unwrap();
         let top_level: String = compat
             .split("pub(crate) mod")
             .next()
@@ -98,9 +99,11 @@ fn deprecated_paths_are_not_used() {
             last_name.captures_iter(&top_level).map(|found| found[1].to_owned()).collect();
         assert!(deprecated.len() > 10, "{deprecated:?}");
         for (path, code) in &sources {
-            let is_own = path.starts_with(root.join(place));
-            let used =
-                names(code, &if is_own { "crate::".to_owned() } else { format!("use {name}::") });
+            let is_same_crate = path.starts_with(root.join(source_directory));
+            let used = names_after_prefix(
+                code,
+                &if is_same_crate { "crate::".to_owned() } else { format!("use {name}::") },
+            );
             let used: Vec<&String> =
                 used.intersection(&deprecated).filter(|name| *name != "self").collect();
             assert!(used.is_empty(), "{} uses {used:?}", path.display());
@@ -115,11 +118,11 @@ fn modules_have_no_import_cycles() {
         regex::Regex::new(r"(?s)#\[cfg\(test\)\]\s*mod tests \{.*").unwrap(),
         regex::Regex::new(r"pub\(in [^)]*\)").unwrap(),
     );
-    let (mut count, mut circles) = (0, Vec::new());
-    for place in CRATES {
-        let source = root.join(place);
+    let (mut count, mut cycles) = (0, Vec::new());
+    for source_directory in CRATES {
+        let source = root.join(source_directory);
         let mut imports = DiGraphMap::<&str, ()>::new();
-        let found: Vec<(String, BTreeSet<String>)> = files(&source)
+        let found: Vec<(String, BTreeSet<String>)> = source_files(&source)
             .iter()
             .filter_map(|path| {
                 let within = path.strip_prefix(&source).unwrap().with_extension("");
@@ -135,31 +138,33 @@ fn modules_have_no_import_cycles() {
                     .map(|line| format!("{line}\n"))
                     .collect();
                 let code = visibility.replace_all(&tests.replace(&code, ""), "pub").into_owned();
-                let mut names = names(&code, "crate::");
-                names.extend(self::names(&code, &format!(" {}", "super::".repeat(module.len()))));
-                let own = module
+                let mut names = names_after_prefix(&code, "crate::");
+                names.extend(self::names_after_prefix(
+                    &code,
+                    &format!(" {}", "super::".repeat(module.len())),
+                ));
+                let importer = module
                     .first()
                     .filter(|name| !["compat", "lib", "main"].contains(&name.as_str()))?
                     .clone();
-                Some((own, names))
+                Some((importer, names))
             })
             .collect();
-        for (own, names) in &found {
-            for other in names
-                .iter()
-                .filter(|other| *other != own && found.iter().any(|(known, _)| known == *other))
-            {
-                imports.add_edge(own, other, ());
+        for (importer, names) in &found {
+            for other in names.iter().filter(|other| {
+                *other != importer && found.iter().any(|(known, _)| known == *other)
+            }) {
+                imports.add_edge(importer, other, ());
                 count += 1;
             }
         }
-        circles.extend(
+        cycles.extend(
             tarjan_scc(&imports)
                 .into_iter()
-                .filter(|circle| circle.len() > 1)
-                .map(|circle| format!("{place}: {}", circle.join(", "))),
+                .filter(|cycle| cycle.len() > 1)
+                .map(|cycle| format!("{source_directory}: {}", cycle.join(", "))),
         );
     }
-    assert_eq!(circles, Vec::<String>::new());
+    assert_eq!(cycles, Vec::<String>::new());
     assert!(count > 400, "{count} imports");
 }

@@ -23,21 +23,21 @@ pub mod undo;
 pub(crate) mod work;
 
 use crate::registry;
-use contents::{BundledContents, ContentChunk, Contents, Data, MAX_BUFFERED_CHUNKS};
+use contents::{BundledContents, ChunkData, ContentChunk, ContentFetcher, MAX_BUFFERED_CHUNKS};
 use contract::module::Module;
-use handover::{Download, Handover, Successor};
+use handover::{Download, Handover, VerifiedFullAgent};
 use host::files::sync_directories;
 use host::packages::installed_files;
 use host::processes::background::Job;
-use host::processes::command::{Children, scope};
+use host::processes::command::{ChildProcesses, systemd_scope};
 use host::rollback;
 use host::state::{leftovers, pending_handlers, run_lock, store};
-use host::{Blobs, Host};
-use output::{Output, Unbuffered};
+use host::{BlobSource, Host};
+use output::{MessageWriter, UnbufferedStdout};
 use protocol::messages;
-use protocol::messages::{FULL_AGENT, FromAgent, LockAnswer, RunIdentity, ToAgent};
+use protocol::messages::{FULL_AGENT, FromAgent, LockResponse, RunIdentity, ToAgent};
 use protocol::outcome::Failure;
-use runner::{Progress, run_all};
+use runner::{RunnerState, process_messages};
 use std::fs::File;
 use std::io::{self, Read, Write};
 use std::os::fd::AsFd;
@@ -47,7 +47,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, SyncSender, channel, sync_channel};
 use std::thread;
 use std::time::{Duration, Instant};
-use work::{Log, failed, handle_request};
+use work::{RunRecords, failure_response, handle_request};
 
 #[doc(hidden)]
 pub use crate::compat::agent::*;
@@ -58,38 +58,36 @@ const OVERRUN_GRACE: Duration = Duration::from_secs(10);
 /// Runs the full agent on stdin and stdout until the connection ends. `claim` is the encoded
 /// identity of a run for which to lock this host against other runs.
 pub fn main(claim: Option<&str>) -> ExitCode {
-    scope::allow();
-    shutdown::listen();
-    exit_code(serve(claim.and_then(RunIdentity::of_word), io::stdin(), Unbuffered))
+    systemd_scope::mark_as_agent();
+    shutdown::install_signal_handlers();
+    exit_code(serve(claim.and_then(RunIdentity::decode), io::stdin(), UnbufferedStdout))
 }
 
 /// Runs the core agent, which is [`main`] with only the most common modules. If another module is
 /// requested, the full agent is fetched and takes over.
-pub fn main_of_core(claim: Option<&str>) -> ExitCode {
-    scope::allow();
-    shutdown::listen();
-    let start = Start::Core(claim.and_then(RunIdentity::of_word));
+pub fn core_main(claim: Option<&str>) -> ExitCode {
+    systemd_scope::mark_as_agent();
+    shutdown::install_signal_handlers();
+    let start = StartMode::Core(claim.and_then(RunIdentity::decode));
     // Read without a buffer, because buffered input would be lost at the handover.
     let input = io::stdin().as_fd().try_clone_to_owned().map(File::from);
-    exit_code(
-        input.and_then(|input| {
-            serve_modules(CORE, start, input, Unbuffered, panics::ABORTS_PROCESS)
-        }),
-    )
+    exit_code(input.and_then(|input| {
+        serve_modules(CORE, start, input, UnbufferedStdout, panics::ABORTS_PROCESS)
+    }))
 }
 
 /// Runs the full agent in a process that was the core agent, resuming from the state that it left
 /// in the file descriptor `descriptor`.
 pub fn resume_as_full_agent(descriptor: &str) -> ExitCode {
-    scope::allow();
+    systemd_scope::mark_as_agent();
     let handover = Handover::read(descriptor);
-    shutdown::listen();
+    shutdown::install_signal_handlers();
     let serve = |handover| {
         serve_modules(
             FULL,
-            Start::AfterHandover(Box::new(handover)),
+            StartMode::AfterHandover(Box::new(handover)),
             io::stdin(),
-            Unbuffered,
+            UnbufferedStdout,
             panics::ABORTS_PROCESS,
         )
     };
@@ -97,8 +95,8 @@ pub fn resume_as_full_agent(descriptor: &str) -> ExitCode {
 }
 
 /// Runs the async job passed on stdin, in the detached process started for it.
-pub fn job() -> ExitCode {
-    scope::allow();
+pub fn async_job_main() -> ExitCode {
+    systemd_scope::mark_as_agent();
     exit_code(run_async_job(io::stdin()))
 }
 
@@ -123,7 +121,7 @@ pub fn serve(
     input: impl Read + Send + 'static,
     output: impl Write,
 ) -> io::Result<()> {
-    serve_modules(FULL, Start::Full(claim), input, output, panics::ABORTS_PROCESS)
+    serve_modules(FULL, StartMode::Full(claim), input, output, panics::ABORTS_PROCESS)
 }
 
 /// Looks up a module by name.
@@ -131,15 +129,16 @@ type ModuleLookup = fn(&str) -> Option<&'static Module>;
 
 /// The capabilities of an agent. An executable links only the code for the set that it references.
 struct Capabilities {
-    find: ModuleLookup,
-    new_host: fn(Box<dyn Blobs>) -> Host,
+    find_module: ModuleLookup,
+    new_host: fn(Box<dyn BlobSource>) -> Host,
 }
 
-const FULL: Capabilities = Capabilities { find: registry::find, new_host: Host::new };
-const CORE: Capabilities = Capabilities { find: core_modules::find, new_host: Host::without_http };
+const FULL: Capabilities = Capabilities { find_module: registry::find, new_host: Host::new };
+const CORE: Capabilities =
+    Capabilities { find_module: core_modules::find, new_host: Host::without_http };
 
 /// How an agent starts.
-enum Start {
+enum StartMode {
     /// With all modules, and optionally the run to take the lock for.
     Full(Option<RunIdentity>),
     /// The same, with only the core modules.
@@ -152,8 +151,8 @@ enum Start {
 /// responses, and releases the run lock at the end. `panics_abort` is true if panics cannot be
 /// caught.
 fn serve_modules(
-    Capabilities { find, new_host }: Capabilities,
-    start: Start,
+    Capabilities { find_module: find, new_host }: Capabilities,
+    start: StartMode,
     input: impl Read + Send + 'static,
     mut output: impl Write,
     panics_abort: bool,
@@ -167,43 +166,53 @@ fn serve_modules(
     }
     let (to_runner, jobs) = channel();
     let (to_blobs, chunks) = sync_channel(MAX_BUFFERED_CHUNKS);
-    let blobs = Contents::new(to_main.clone(), chunks);
+    let blobs = ContentFetcher::new(to_main.clone(), chunks);
     let mut host = new_host(Box::new(blobs));
     let children = host.children();
-    let user = host.names().user_name(rustix::process::geteuid().as_raw()).unwrap_or_default();
+    let user =
+        host.account_lookup().user_name(rustix::process::geteuid().as_raw()).unwrap_or_default();
     let (mut download, full_agent) = handover::channel();
-    let full_agent = matches!(start, Start::Core(_)).then_some(full_agent);
-    let (progress, is_held) = match start {
-        Start::Full(claim) | Start::Core(claim) => (send_hello(&mut output, &user, claim)?, false),
-        Start::AfterHandover(handover) => handover.restore(&mut host)?,
+    let full_agent = matches!(start, StartMode::Core(_)).then_some(full_agent);
+    let (runner_state, is_run_stopped) = match start {
+        StartMode::Full(claim) | StartMode::Core(claim) => {
+            (send_hello(&mut output, &user, claim)?, false)
+        }
+        StartMode::AfterHandover(handover) => handover.restore(&mut host)?,
     };
-    shutdown::watch(&children, &to_main);
+    shutdown::spawn_signal_watcher(&children, &to_main);
     let (reader_events, reader_children, run_stopped) =
-        (to_main.clone(), Arc::clone(&children), Arc::new(AtomicBool::new(is_held)));
+        (to_main.clone(), Arc::clone(&children), Arc::new(AtomicBool::new(is_run_stopped)));
     let reader_run_stopped = Arc::clone(&run_stopped);
     thread::spawn(move || {
-        let result = receive(
+        let result = route_messages(
             input,
             (&to_runner, &to_blobs, &reader_events),
             &mut download,
             &reader_run_stopped,
         );
         if let Err(error) = result {
-            reader_children.end();
+            reader_children.shut_down();
             // The main thread may already have returned for the same reason.
-            let _ = reader_events.send(Event::Lost(error));
+            let _ = reader_events.send(Event::ConnectionLost(error));
         }
     });
     let runner = thread::spawn(move || {
-        run_all((find, full_agent), host, (&user, progress), &jobs, &to_main, &run_stopped)
+        process_messages(
+            (find, full_agent),
+            host,
+            (&user, runner_state),
+            &jobs,
+            &to_main,
+            &run_stopped,
+        )
     });
-    let result = forward_events(&mut Output::new(output), &events, &children);
-    if children.end() {
+    let result = forward_events(&mut MessageWriter::new(output), &events, &children);
+    if children.shut_down() {
         // Nothing forwards events any more, so a module that waits for one to be sent must fail.
         drop(events);
         // Interrupting this program would be worse than letting it finish. Its result is journalled
         // for the next run, which waits for it.
-        run_lock::finish();
+        run_lock::disable_heartbeat_timeout();
         let _ = runner.join();
     } else {
         shutdown::wait_for_step();
@@ -220,14 +229,14 @@ fn send_hello(
     output: &mut impl Write,
     user: &str,
     claim: Option<RunIdentity>,
-) -> io::Result<Progress> {
-    let tree = host::tree();
-    let claimed = claim.as_ref().map(try_lock_host);
+) -> io::Result<RunnerState> {
+    let filesystem_id = host::root_filesystem_id();
+    let lock_response = claim.as_ref().map(try_lock_host);
     if claim.is_some() {
         rollback::access::expect_heartbeats();
     }
     // Without the lock, these may change at any time.
-    let pending = if claim.is_none() { pending_handlers::known(false) } else { Vec::new() };
+    let pending = if claim.is_none() { pending_handlers::load(false) } else { Vec::new() };
     if claim.is_none() {
         rollback::access::report_rollbacks(false);
     }
@@ -237,29 +246,29 @@ fn send_hello(
         version: messages::VERSION.to_string(),
         user: user.to_owned(),
         owed: pending,
-        tree,
-        claimed,
+        tree: filesystem_id,
+        claimed: lock_response,
         notices,
     };
     messages::write_frame(output, &hello)?;
-    let mut progress = Progress::default();
-    progress.log.steps.claim = claim;
-    Ok(progress)
+    let mut runner_state = RunnerState::default();
+    runner_state.log.journal.claim = claim;
+    Ok(runner_state)
 }
 
 /// Tries to take the host's lock for a run. On success, also resolves pending lockout rollbacks,
 /// removes leftover temporary files, and adds the pending handlers to the response as `owed`.
-fn try_lock_host(claim: &RunIdentity) -> LockAnswer {
-    let lock_answer = run_lock::take(claim);
+fn try_lock_host(claim: &RunIdentity) -> LockResponse {
+    let lock_answer = run_lock::acquire(claim);
     if lock_answer.holder.is_some() {
         tracing::debug!("another run holds the lock");
         return lock_answer;
     }
-    rollback::access::settle_earlier_rollbacks();
+    rollback::access::resolve_pending_rollbacks();
     rollback::access::report_rollbacks(true);
-    leftovers::clear();
-    LockAnswer {
-        owed: pending_handlers::known(true),
+    leftovers::remove_stale();
+    LockResponse {
+        owed: pending_handlers::load(true),
         notices: store::take_notices(),
         ..lock_answer
     }
@@ -279,11 +288,11 @@ enum Event {
     /// not use up memory.
     SendAndWait(Box<FromAgent>, SyncSender<()>),
     /// The full agent has been received, and is to replace this one.
-    HandOver(Successor, Box<Handover>),
+    HandOver(VerifiedFullAgent, Box<Handover>),
     /// All requests before `Stop` are done.
     Stopped,
     /// The connection was lost.
-    Lost(io::Error),
+    ConnectionLost(io::Error),
 }
 
 /// The running module.
@@ -292,8 +301,8 @@ struct RunningStep {
     id: u64,
     module: String,
     /// Its timeout.
-    limit: Option<Duration>,
-    since: Instant,
+    timeout: Option<Duration>,
+    started_at: Instant,
 }
 
 impl Event {
@@ -308,7 +317,7 @@ type Senders<'a> = (&'a Sender<ToAgent>, &'a SyncSender<ContentChunk>, &'a Sende
 
 /// Reads messages from the controller and routes them to the runner or to the module that waits for
 /// content, until `Stop`. Fails when the connection ends.
-fn receive(
+fn route_messages(
     mut input: impl Read,
     (jobs, blobs, events): Senders<'_>,
     download: &mut Download,
@@ -322,24 +331,24 @@ fn receive(
         // process.
         let _ = match message {
             ToAgent::Blob { hash, data, last } if hash.starts_with(FULL_AGENT) => {
-                download.add(hash, &data, last)
+                download.add_chunk(hash, &data, last)
             }
             ToAgent::NoBlob { hash, why } if hash.starts_with(FULL_AGENT) => download.fail(why),
             ToAgent::Blob { hash, data, last } => {
-                blobs.send(ContentChunk { hash, data: Data::Bytes(data, last) }).ok()
+                blobs.send(ContentChunk { hash, data: ChunkData::Bytes(data, last) }).ok()
             }
             ToAgent::LargeBlob { hash, size } => {
-                blobs.send(ContentChunk { hash, data: Data::TooLarge(size) }).ok()
+                blobs.send(ContentChunk { hash, data: ChunkData::TooLarge(size) }).ok()
             }
             ToAgent::NoBlob { hash, why } => {
-                blobs.send(ContentChunk { hash, data: Data::Unavailable(why) }).ok()
+                blobs.send(ContentChunk { hash, data: ChunkData::Unavailable(why) }).ok()
             }
-            ToAgent::SmallBlobs(all) => {
-                blobs.send(ContentChunk { hash: String::new(), data: Data::Small(all) }).ok()
-            }
-            ToAgent::PackageFiles(all) => {
-                blobs.send(ContentChunk { hash: String::new(), data: Data::Packages(all) }).ok()
-            }
+            ToAgent::SmallBlobs(all) => blobs
+                .send(ContentChunk { hash: String::new(), data: ChunkData::SmallBlobs(all) })
+                .ok(),
+            ToAgent::PackageFiles(all) => blobs
+                .send(ContentChunk { hash: String::new(), data: ChunkData::PackageFiles(all) })
+                .ok(),
             // Respond immediately: the requesting host is waiting in the middle of a task, and this
             // host may be too.
             ToAgent::FindPackageFiles(names) => {
@@ -390,22 +399,31 @@ pub fn run_async_job(input: impl Read) -> io::Result<()> {
         if watchdog_ended.load(Ordering::SeqCst) {
             return;
         }
-        children.end();
+        children.shut_down();
         // There is nobody to report a write error to.
         let _ = watchdog_job.mark_timed_out();
         std::process::exit(1);
     });
-    let _job_lock = job.hold()?;
+    let _job_lock = job.lock_results_file()?;
     if panics::ABORTS_PROCESS {
         let (job, module) = (job.clone(), job.request.module.clone());
         panics::install_hook_for_all_threads(move |panic_message| {
             // There is nobody to report a write error to.
-            let _ = job.finish(failed(0, panics::failure(&module, &panic_message), Vec::new()));
+            let _ = job.finish(failure_response(
+                0,
+                panics::failure(&module, &panic_message),
+                Vec::new(),
+            ));
             std::process::exit(1);
         });
     }
-    let response =
-        handle_request(registry::find, &mut host, job.request.clone(), None, &mut Log::default());
+    let response = handle_request(
+        registry::find,
+        &mut host,
+        job.request.clone(),
+        None,
+        &mut RunRecords::default(),
+    );
     ended.store(true, Ordering::SeqCst);
     if timed_out.load(Ordering::SeqCst) {
         // The other thread records the timeout and exits the process.
@@ -417,17 +435,18 @@ pub fn run_async_job(input: impl Read) -> io::Result<()> {
 /// Writes the other threads' messages to the controller until the agent stops, loses the connection
 /// or hands over. Fails if a module panics or overruns its timeout by `OVERRUN_GRACE`.
 fn forward_events(
-    output: &mut Output<impl Write>,
+    output: &mut MessageWriter<impl Write>,
     events: &Receiver<Event>,
-    children: &Children,
+    children: &ChildProcesses,
 ) -> io::Result<()> {
     let mut running: Option<RunningStep> = None;
     loop {
-        let flush_in =
-            output.due().map(|deadline| deadline.saturating_duration_since(Instant::now()));
+        let flush_in = output
+            .flush_deadline()
+            .map(|deadline| deadline.saturating_duration_since(Instant::now()));
         let time_until_overrun = || {
             running.as_ref().and_then(|step| {
-                Some((step.limit? + OVERRUN_GRACE).saturating_sub(step.since.elapsed()))
+                Some((step.timeout? + OVERRUN_GRACE).saturating_sub(step.started_at.elapsed()))
             })
         };
         let event = match flush_in.or_else(time_until_overrun) {
@@ -454,10 +473,10 @@ fn forward_events(
             }
             Ok(Event::HandOver(successor, handover)) => {
                 output.flush()?;
-                return Err(successor.start(&handover));
+                return Err(successor.exec(&handover));
             }
             Ok(Event::Stopped) => return output.flush(),
-            Ok(Event::Lost(error)) => {
+            Ok(Event::ConnectionLost(error)) => {
                 if !shutdown::was_signalled() {
                     rollback::access::handle_lost_session();
                 }
@@ -478,8 +497,8 @@ fn forward_events(
                 return Err(io::Error::other("the thread that runs modules ended"));
             }
             Err(RecvTimeoutError::Timeout) => {
-                children.end();
-                if let Some(RunningStep { id, limit: Some(limit), .. }) = running {
+                children.shut_down();
+                if let Some(RunningStep { id, timeout: Some(limit), .. }) = running {
                     let why = format!(
                         "the module did not finish within its time limit of {} s",
                         limit.as_secs()
@@ -494,10 +513,14 @@ fn forward_events(
 
 /// Notifies the controller that the agent is exiting (`BreaksOff`) and that the request `id` has
 /// failed. Used for a module that cannot be stopped otherwise.
-fn report_abort(output: &mut Output<impl Write>, id: u64, failure: Failure) -> io::Result<()> {
+fn report_abort(
+    output: &mut MessageWriter<impl Write>,
+    id: u64,
+    failure: Failure,
+) -> io::Result<()> {
     // Send this first, so that the controller sends no further requests to this agent.
     output.send(FromAgent::BreaksOff)?;
-    output.send(FromAgent::Done(failed(id, failure, Vec::new())))
+    output.send(FromAgent::Done(failure_response(id, failure, Vec::new())))
 }
 
 /// Restricts the C library's name service to plain files and DNS, because a static executable

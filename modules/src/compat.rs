@@ -48,10 +48,12 @@ pub(crate) mod agent_undo {
 }
 
 pub(crate) mod agent {
-    pub use crate::agent::resume_as_full_agent as take_over;
-    pub use crate::agent::run_async_job as work_off;
+    pub use crate::agent::{
+        async_job_main as job, core_main as main_of_core, resume_as_full_agent as take_over,
+        run_async_job as work_off,
+    };
 }
 
 pub(crate) mod registry {
-    pub use crate::registry::written_path as place_named;
+    pub use crate::registry::{is_read_only as only_reads, written_path as place_named};
 }

@@ -2,5 +2,5 @@
 //! architecture.
 
 fn main() -> std::process::ExitCode {
-    modules::agent::program::core()
+    modules::agent::program::core_agent_main()
 }

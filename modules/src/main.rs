@@ -2,5 +2,5 @@
 //! architecture.
 
 fn main() -> std::process::ExitCode {
-    modules::agent::program::full()
+    modules::agent::program::full_agent_main()
 }

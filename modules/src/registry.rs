@@ -280,7 +280,7 @@ pub fn traits(short_name: &str) -> &'static ModuleTraits {
 }
 
 /// Returns true if the named module is read-only, whatever its arguments.
-pub fn only_reads(name: &str) -> bool {
+pub fn is_read_only(name: &str) -> bool {
     find(name).is_some_and(|module| module.foresight == Foresight::Reads)
 }
 
@@ -317,13 +317,13 @@ pub(crate) fn destination_path(module: Option<&Module>, args: &Map) -> Option<St
     Some(if fills_directory && !path.ends_with('/') { path + "/" } else { path })
 }
 
-type Names = HashMap<&'static str, Vec<&'static Module>>;
+type ModulesByName = HashMap<&'static str, Vec<&'static Module>>;
 
 /// Returns the modules by short name. They are looked up several times per task and host.
-fn by_name() -> &'static Names {
-    static NAMES: OnceLock<Names> = OnceLock::new();
+fn by_name() -> &'static ModulesByName {
+    static NAMES: OnceLock<ModulesByName> = OnceLock::new();
     NAMES.get_or_init(|| {
-        let mut names = Names::default();
+        let mut names = ModulesByName::default();
         for module in MODULES {
             std::iter::once(&module.name)
                 .chain(module.aliases)

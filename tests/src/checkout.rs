@@ -1,14 +1,14 @@
 //! A copy of what a user has after cloning and building: playbooks, inventories and the `loom`
 //! stand-in at its build path.
 
-use crate::program::{built, repository};
+use crate::program::{binary_path, repository_root};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use tempfile::TempDir;
 
 /// A copy of the repository's `playbooks/` and `inventory/`, with a separate home directory.
 pub struct Checkout {
-    folder: TempDir,
+    directory: TempDir,
 }
 
 impl Checkout {
@@ -18,7 +18,7 @@ impl Checkout {
     /// If the copy cannot be created.
     #[expect(clippy::new_without_default, reason = "it copies files")]
     pub fn new() -> Checkout {
-        let folder =
+        let directory =
             tempfile::tempdir().unwrap_or_else(|e| panic!("cannot create a directory: {e}"));
         let script = r#"set -e
             mkdir -p "$2/home" "$2/repository/target/$(uname -m)-unknown-linux-gnu/release"
@@ -28,22 +28,22 @@ impl Checkout {
             if [ "$(id -u)" = 0 ]; then chown -R nobody: "$2"; fi"#;
         let status = Command::new("sh")
             .args(["-c", script, "copy"])
-            .arg(repository())
-            .arg(folder.path())
-            .arg(built("loom"))
+            .arg(repository_root())
+            .arg(directory.path())
+            .arg(binary_path("loom"))
             .status();
         assert!(status.is_ok_and(|s| s.success()), "cannot copy the repository");
-        Checkout { folder }
+        Checkout { directory }
     }
 
     /// The repository's root.
     pub fn root(&self) -> PathBuf {
-        self.folder.path().join("repository")
+        self.directory.path().join("repository")
     }
 
     /// An initially empty home directory.
     pub fn home(&self) -> PathBuf {
-        self.folder.path().join("home")
+        self.directory.path().join("home")
     }
 
     /// A path in the repository.

@@ -1,7 +1,7 @@
 //! Programs from conda-forge that Debian lacks, or has only in old versions.
 
 use crate::Failure;
-use crate::hosts::cache;
+use crate::hosts::cache_dir;
 use std::fs::File;
 use std::io::ErrorKind;
 use std::path::PathBuf;
@@ -12,13 +12,13 @@ use std::process::Command;
 ///
 /// # Errors
 /// If micromamba is not installed, or cannot install the packages.
-pub fn programs(name: &str, packages: &[&str]) -> Result<PathBuf, Failure> {
-    std::fs::create_dir_all(cache())?;
-    let lock = File::create(cache().join(format!("{name}.lock")))?;
+pub fn ensure_installed(name: &str, packages: &[&str]) -> Result<PathBuf, Failure> {
+    std::fs::create_dir_all(cache_dir())?;
+    let lock = File::create(cache_dir().join(format!("{name}.lock")))?;
     lock.lock()?;
-    let environment = cache().join(name);
-    let done = environment.join("installed");
-    if done.exists() {
+    let environment = cache_dir().join(name);
+    let marker = environment.join("installed");
+    if marker.exists() {
         return Ok(environment.join("bin"));
     }
     if environment.exists() {
@@ -41,7 +41,7 @@ pub fn programs(name: &str, packages: &[&str]) -> Result<PathBuf, Failure> {
         Err(error) => Err(format!("cannot run micromamba: {error}").into()),
         Ok(status) if !status.success() => Err(format!("micromamba cannot install {list}").into()),
         Ok(_) => {
-            std::fs::write(done, "")?;
+            std::fs::write(marker, "")?;
             Ok(environment.join("bin"))
         }
     }

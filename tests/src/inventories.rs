@@ -6,16 +6,16 @@ use std::path::Path;
 /// The number of groups in every inventory that [`write()`] generates.
 pub const GROUPS: usize = 500;
 
-/// Writes an inventory of `hosts` hosts to `folder`. Every group has `group_vars` and belongs to
+/// Writes an inventory of `hosts` hosts to `directory`. Every group has `group_vars` and belongs to
 /// one of ten parent groups. Each host is in two groups and has its own variables.
 ///
 /// # Errors
 /// If the directory is not writable.
-pub fn write(folder: &Path, hosts: usize) -> std::io::Result<()> {
+pub fn write(directory: &Path, hosts: usize) -> std::io::Result<()> {
     let mut text = String::from(
         "all:\n  vars: {fleet: large, ntp: [a.example.org, b.example.org]}\n  children:\n",
     );
-    let listed = |text: &mut String, group: usize| {
+    let write_group = |text: &mut String, group: usize| {
         // Writing to a `String` cannot fail.
         let _ = writeln!(text, "        group{group:03}:\n          hosts:");
         for host in (group..hosts).step_by(GROUPS) {
@@ -37,10 +37,10 @@ pub fn write(folder: &Path, hosts: usize) -> std::io::Result<()> {
             text,
             "    region{region}:\n      vars: {{region: r{region}}}\n      children:"
         );
-        (region..GROUPS).step_by(10).for_each(|group| listed(&mut text, group));
+        (region..GROUPS).step_by(10).for_each(|group| write_group(&mut text, group));
     }
-    std::fs::write(folder.join("hosts.yaml"), text)?;
-    let vars = folder.join("group_vars");
+    std::fs::write(directory.join("hosts.yaml"), text)?;
+    let vars = directory.join("group_vars");
     std::fs::create_dir_all(&vars)?;
     for group in 0..GROUPS {
         let text = format!(

@@ -4,6 +4,7 @@
 pub mod checkout;
 mod clusters;
 pub mod conda;
+pub mod host_state;
 pub mod hosts;
 pub mod inventories;
 pub mod program;
@@ -13,7 +14,6 @@ pub mod roles;
 pub mod sandbox;
 pub mod system;
 pub mod tasks;
-pub mod tree;
 
 pub use clusters::{bus, ethereum, kubernetes};
 pub use hosts::Hosts;
@@ -22,12 +22,12 @@ pub use stand_ins::{http, links};
 pub use system::System;
 
 /// Polls `probe` until it returns `Some`, for up to a minute, because machines may be busy.
-pub fn soon<T>(mut probe: impl FnMut() -> Option<T>) -> Option<T> {
-    let end = std::time::Instant::now() + std::time::Duration::from_secs(60);
+pub fn poll_until<T>(mut probe: impl FnMut() -> Option<T>) -> Option<T> {
+    let deadline = std::time::Instant::now() + std::time::Duration::from_secs(60);
     loop {
-        let answer = probe();
-        if answer.is_some() || std::time::Instant::now() > end {
-            return answer;
+        let result = probe();
+        if result.is_some() || std::time::Instant::now() > deadline {
+            return result;
         }
         std::thread::sleep(std::time::Duration::from_millis(200));
     }
@@ -42,9 +42,9 @@ pub fn shard() -> (usize, usize) {
     let Ok(requested) = std::env::var("ENGINE_PART") else { return (1, 1) };
     let numbers = requested
         .split_once('/')
-        .and_then(|(part, of)| Some((part.parse().ok()?, of.parse().ok()?)));
+        .and_then(|(part, count)| Some((part.parse().ok()?, count.parse().ok()?)));
     numbers
-        .filter(|(part, of)| (1..=*of).contains(part))
+        .filter(|(part, count)| (1..=*count).contains(part))
         .unwrap_or_else(|| panic!("ENGINE_PART must be a shard such as 2/4, not `{requested}`"))
 }
 

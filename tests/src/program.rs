@@ -18,7 +18,7 @@ fn shared_environment() -> Vec<(OsString, OsString)> {
 }
 
 /// The repository's root.
-pub fn repository() -> PathBuf {
+pub fn repository_root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap_or(Path::new("/")).to_owned()
 }
 
@@ -27,12 +27,12 @@ pub fn repository() -> PathBuf {
 ///
 /// # Panics
 /// If the program has not been built.
-pub fn built(name: &str) -> PathBuf {
-    if let Some(folder) = std::env::var_os("ENGINE_BIN_DIR") {
-        return Path::new(&folder).join(name);
+pub fn binary_path(name: &str) -> PathBuf {
+    if let Some(directory) = std::env::var_os("ENGINE_BIN_DIR") {
+        return Path::new(&directory).join(name);
     }
     let target = std::env::var_os("CARGO_TARGET_DIR")
-        .map_or_else(|| repository().join("target"), PathBuf::from);
+        .map_or_else(|| repository_root().join("target"), PathBuf::from);
     let triples = std::fs::read_dir(&target).into_iter().flatten().flatten().map(|e| e.path());
     let programs = triples.flat_map(|t| {
         ["quick", "release", "dist", "debug"].map(|profile| t.join(profile).join(name))
@@ -49,27 +49,27 @@ pub fn built(name: &str) -> PathBuf {
 /// Returns the full and core agent binaries next to `engine`. Empty if `engine` embeds them.
 pub fn agents() -> Vec<PathBuf> {
     ["engine-agent", "engine-core-agent"]
-        .map(|name| built("engine").with_file_name(name))
+        .map(|name| binary_path("engine").with_file_name(name))
         .into_iter()
         .filter(|agent| agent.exists())
         .collect()
 }
 
-/// Returns a command for `engine` with `home` as its home directory and `folder` as its working
+/// Returns a command for `engine` with `home` as its home directory and `directory` as its working
 /// directory, for tests that interact with the running process. Unlike [`Program`], it inherits the
 /// rest of the test's environment.
-pub fn engine_command(home: &Path, folder: &Path) -> Command {
-    let mut command = Command::new(built("engine"));
-    command.current_dir(folder).env("HOME", home).envs(shared_environment());
+pub fn engine_command(home: &Path, directory: &Path) -> Command {
+    let mut command = Command::new(binary_path("engine"));
+    command.current_dir(directory).env("HOME", home).envs(shared_environment());
     command
 }
 
 /// A command with an isolated environment: no colours, no configuration and its own home directory.
 #[derive(Debug, Clone)]
 pub struct Program {
-    line: Vec<OsString>,
+    argv: Vec<OsString>,
     environment: Vec<(OsString, OsString)>,
-    folder: PathBuf,
+    directory: PathBuf,
 }
 
 /// The result of a run.
@@ -84,41 +84,46 @@ pub struct Run {
 }
 
 impl Program {
-    /// Creates a command with `folder` as its working directory and `home` as its home directory.
+    /// Creates a command with `directory` as its working directory and `home` as its home
+    /// directory.
     pub fn new<S: AsRef<OsStr>>(
         program: impl AsRef<OsStr>,
         args: impl IntoIterator<Item = S>,
         home: &Path,
-        folder: &Path,
+        directory: &Path,
     ) -> Program {
-        let mut line = vec![program.as_ref().to_owned()];
-        line.extend(args.into_iter().map(|a| a.as_ref().to_owned()));
+        let mut argv = vec![program.as_ref().to_owned()];
+        argv.extend(args.into_iter().map(|a| a.as_ref().to_owned()));
         let program =
-            Program { line, environment: shared_environment(), folder: folder.to_owned() };
+            Program { argv, environment: shared_environment(), directory: directory.to_owned() };
         let path = std::env::var_os("PATH").unwrap_or_default();
-        program.with("HOME", home).with("NO_COLOR", "1").with("LANG", "C.UTF-8").with("PATH", path)
+        program
+            .with_env("HOME", home)
+            .with_env("NO_COLOR", "1")
+            .with_env("LANG", "C.UTF-8")
+            .with_env("PATH", path)
     }
 
     /// Creates a command that runs `engine` with these arguments.
     pub fn engine<S: AsRef<OsStr>>(
         args: impl IntoIterator<Item = S>,
         home: &Path,
-        folder: &Path,
+        directory: &Path,
     ) -> Program {
-        Program::new(built("engine"), args, home, folder)
+        Program::new(binary_path("engine"), args, home, directory)
     }
 
     /// Sets an environment variable.
     #[must_use]
-    pub fn with(mut self, name: &str, value: impl AsRef<OsStr>) -> Program {
+    pub fn with_env(mut self, name: &str, value: impl AsRef<OsStr>) -> Program {
         self.environment.push((name.into(), value.as_ref().to_owned()));
         self
     }
 
     /// Prefixes the command with a wrapper command.
     #[must_use]
-    pub fn under<S: AsRef<OsStr>>(mut self, line: impl IntoIterator<Item = S>) -> Program {
-        self.line.splice(0..0, line.into_iter().map(|a| a.as_ref().to_owned()));
+    pub fn wrapped_in<S: AsRef<OsStr>>(mut self, wrapper: impl IntoIterator<Item = S>) -> Program {
+        self.argv.splice(0..0, wrapper.into_iter().map(|a| a.as_ref().to_owned()));
         self
     }
 
@@ -127,11 +132,11 @@ impl Program {
     /// # Panics
     /// If it cannot be started.
     pub fn run(&self) -> Run {
-        let mut command = Command::new(&self.line[0]);
-        command.args(&self.line[1..]).env_clear().current_dir(&self.folder).stdin(Stdio::null());
+        let mut command = Command::new(&self.argv[0]);
+        command.args(&self.argv[1..]).env_clear().current_dir(&self.directory).stdin(Stdio::null());
         command.envs(self.environment.iter().map(|(name, value)| (name, value)));
         let output =
-            command.output().unwrap_or_else(|e| panic!("{}: {e}", self.line[0].to_string_lossy()));
+            command.output().unwrap_or_else(|e| panic!("{}: {e}", self.argv[0].to_string_lossy()));
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         Run {
             code: output.status.code().unwrap_or(-1),
@@ -147,7 +152,7 @@ impl Run {
     /// # Panics
     /// If the code differs. The message includes all output.
     #[track_caller]
-    pub fn expect(self, code: i32) -> Run {
+    pub fn expect_exit(self, code: i32) -> Run {
         assert_eq!(
             self.code, code,
             "\n--- standard output\n{}\n--- standard error\n{}",
@@ -159,30 +164,33 @@ impl Run {
     /// Returns the plan's resources for `host`, each with its task:
     /// `+ file /etc/motd  mode 0644  # Greet (site.yaml:3)`.
     pub fn resources(&self, host: &str) -> Vec<String> {
-        let (mut found, mut inside, mut task) = (Vec::new(), false, "");
+        let (mut found, mut in_host_section, mut task) = (Vec::new(), false, "");
         let mut lines = self.out.lines().filter(|line| !line.is_empty()).peekable();
         while let Some(line) = lines.next() {
-            let words = line.trim_start();
-            let indent = line.len() - words.len();
+            let text = line.trim_start();
+            let indent = line.len() - text.len();
             if indent == 0 {
-                inside = line.split(", ").any(|h| h == host);
+                in_host_section = line.split(", ").any(|h| h == host);
             }
             // Resources under a role or a reason are indented further, and file content further
             // still.
             let is_resource = matches!(indent, 2 | 4)
-                && ["+ ", "~ ", "- ", "! ", "? ", "x "].iter().any(|sign| words.starts_with(sign));
-            if !is_resource || !inside {
+                && ["+ ", "~ ", "- ", "! ", "? ", "x "].iter().any(|sign| text.starts_with(sign));
+            if !is_resource || !in_host_section {
                 continue;
             }
             // The task name follows its first resource, or is on the next line if it does not fit.
-            let below = lines.peek().and_then(|next| next.trim_start().strip_prefix("# "));
-            task = words.split_once("  # ").map(|(_, task)| task).or(below).unwrap_or(task);
-            let words = words.split("  # ").next().unwrap_or_default();
-            let (names, attributes) = words.split_once("  ").unwrap_or((words, ""));
+            let task_on_next_line =
+                lines.peek().and_then(|next| next.trim_start().strip_prefix("# "));
+            task =
+                text.split_once("  # ").map(|(_, task)| task).or(task_on_next_line).unwrap_or(task);
+            let text = text.split("  # ").next().unwrap_or_default();
+            let (names, attributes) = text.split_once("  ").unwrap_or((text, ""));
             // Resources of one kind share a line, separated by commas. Do not split commands, which
             // may contain commas, or packages, which list their dependencies.
-            let is_one = words.starts_with("! ") || words.contains(" package ");
-            let names: Vec<&str> = if is_one { vec![names] } else { names.split(", ").collect() };
+            let is_single_resource = text.starts_with("! ") || text.contains(" package ");
+            let names: Vec<&str> =
+                if is_single_resource { vec![names] } else { names.split(", ").collect() };
             let kind = names[0].rsplit_once(' ').map_or("", |(kind, _)| kind);
             for (at, name) in names.iter().enumerate() {
                 let resource = if at == 0 { (*name).to_owned() } else { format!("{kind} {name}") };

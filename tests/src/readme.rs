@@ -1,7 +1,7 @@
 //! Extracts commands from the README and the page on bundled playbooks, so that tests run them
 //! exactly as written.
 
-use crate::program::repository;
+use crate::program::repository_root;
 
 /// The pages whose commands need this repository's test hosts, playbooks or virtual machines. The
 /// `engine` crate's tests cover all other pages.
@@ -13,7 +13,8 @@ const PAGES: [&str; 2] = ["README.md", "engine/docs/playbooks.md"];
 /// If a page is missing.
 pub fn commands() -> Vec<String> {
     let read = |page| {
-        std::fs::read_to_string(repository().join(page)).unwrap_or_else(|e| panic!("{page}: {e}"))
+        std::fs::read_to_string(repository_root().join(page))
+            .unwrap_or_else(|e| panic!("{page}: {e}"))
     };
     let text = PAGES.map(read).join("\n");
     let mut inside = false;
@@ -34,7 +35,7 @@ pub fn commands() -> Vec<String> {
 /// # Panics
 /// If there is no such block.
 pub fn block(start: &str) -> Vec<String> {
-    let text = std::fs::read_to_string(repository().join("README.md"))
+    let text = std::fs::read_to_string(repository_root().join("README.md"))
         .unwrap_or_else(|e| panic!("README.md: {e}"));
     let mut lines = text.lines().skip_while(|line| !line.starts_with(start)).peekable();
     assert!(lines.peek().is_some(), "no block of the README begins with `{start}`");
@@ -48,14 +49,14 @@ pub fn engine_arguments(command: &str) -> Option<Vec<&str>> {
     let mut rest = command
         .strip_prefix("cargo run --release --bin engine -- ")
         .or_else(|| command.strip_prefix("engine "))?;
-    let mut words = Vec::new();
+    let mut arguments = Vec::new();
     while !rest.is_empty() {
         let (word, after) = match rest.strip_prefix('\'') {
             Some(quoted) => quoted.split_once('\'')?,
             None => rest.split_once(' ').unwrap_or((rest, "")),
         };
-        words.push(word);
+        arguments.push(word);
         rest = after.trim_start();
     }
-    Some(words)
+    Some(arguments)
 }

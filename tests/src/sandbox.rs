@@ -13,7 +13,7 @@ pub const NOBODY: u32 = 65534;
 pub struct Sandbox {
     /// A sleeping process that keeps the namespace alive.
     holder: Child,
-    root: bool,
+    is_root: bool,
 }
 
 impl Sandbox {
@@ -40,12 +40,12 @@ impl Sandbox {
             matches!(received, Some(Ok(_))) && output == "ready\n",
             "cannot create a network namespace; non-root users need user namespaces"
         );
-        Sandbox { holder, root }
+        Sandbox { holder, is_root: root }
     }
 
     /// Whether the tests run as root.
-    pub fn root(&self) -> bool {
-        self.root
+    pub fn is_root(&self) -> bool {
+        self.is_root
     }
 
     /// The file through which a thread can enter this network.
@@ -57,8 +57,8 @@ impl Sandbox {
     #[must_use]
     pub fn unprivileged(&self, program: Program) -> Program {
         let pid = self.holder.id().to_string();
-        if !self.root {
-            return program.under([
+        if !self.is_root {
+            return program.wrapped_in([
                 "nsenter",
                 "--target",
                 &pid,
@@ -68,7 +68,7 @@ impl Sandbox {
             ]);
         }
         let nobody = NOBODY.to_string();
-        program.under([
+        program.wrapped_in([
             "nsenter",
             "--target",
             &pid,
@@ -86,28 +86,30 @@ impl Sandbox {
     ///
     /// # Panics
     /// If the command fails.
-    pub fn sh(&self, line: &str) -> String {
+    pub fn sh(&self, command: &str) -> String {
         let run = self
             .unprivileged(Program::new(
                 "sh",
-                ["-c", line],
+                ["-c", command],
                 &PathBuf::from("/"),
                 &PathBuf::from("/"),
             ))
             .run();
-        run.expect(0).out
+        run.expect_exit(0).out
     }
 
     fn processes(&self) -> Vec<String> {
         let network = |pid: &str| std::fs::read_link(format!("/proc/{pid}/ns/net")).ok();
-        let own = network(&self.holder.id().to_string());
+        let sandbox_network = network(&self.holder.id().to_string());
         let all = std::fs::read_dir("/proc")
             .into_iter()
             .flatten()
             .flatten()
             .filter_map(|e| e.file_name().into_string().ok());
         all.filter(|pid| {
-            pid.bytes().all(|b| b.is_ascii_digit()) && own.is_some() && network(pid) == own
+            pid.bytes().all(|b| b.is_ascii_digit())
+                && sandbox_network.is_some()
+                && network(pid) == sandbox_network
         })
         .collect()
     }

@@ -1,7 +1,7 @@
 //! Plans, applies and checks a bundled playbook on test hosts, using its sample inventory.
 
 use crate::checkout::Checkout;
-use crate::program::repository;
+use crate::program::repository_root;
 use crate::{Hosts, Program, Run};
 use std::fmt::Write;
 
@@ -25,8 +25,8 @@ impl System {
     ///
     /// # Panics
     /// If there is no sample inventory.
-    pub fn sample(&self) -> String {
-        let path = repository().join(format!("inventory/{}.yaml", self.name));
+    pub fn sample_inventory_head(&self) -> String {
+        let path = repository_root().join(format!("inventory/{}.yaml", self.name));
         let text =
             std::fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()));
         text.split_once("  hosts:\n").map_or(text.clone(), |(head, _)| head.to_owned())
@@ -37,14 +37,14 @@ impl System {
     ///
     /// # Panics
     /// If the file cannot be written.
-    pub fn write_inventory(&self, head: &str, count: usize, of: impl Fn(usize) -> String) {
+    pub fn write_inventory(&self, head: &str, count: usize, host_vars: impl Fn(usize) -> String) {
         let mut text = format!("{head}{}  hosts:\n", self.hosts.connection_variables());
         for index in 0..count {
-            let (name, address) = (self.host(index), self.hosts.address(index));
+            let (name, address) = (self.host_name(index), self.hosts.address(index));
             let _ = writeln!(
                 text,
                 "    {name}:\n      ansible_host: {address}\n      private_ip: {address}\n{}",
-                of(index)
+                host_vars(index)
             );
         }
         let path = self.checkout.path(format!("inventory/{}.yaml", self.name));
@@ -52,38 +52,38 @@ impl System {
     }
 
     /// A host's name in the inventory.
-    pub fn host(&self, index: usize) -> String {
+    pub fn host_name(&self, index: usize) -> String {
         format!("{}-{index}", self.name)
     }
 
     /// Runs `engine` with the inventory and, unless `playbook` is empty, one of the system's
     /// playbooks.
-    pub fn engine(&self, command: &[&str], playbook: &str, more: &[&str]) -> Run {
+    pub fn engine(&self, command: &[&str], playbook: &str, extra_args: &[&str]) -> Run {
         let (inventory, path) = (
             format!("inventory/{}.yaml", self.name),
             format!("playbooks/{}/{playbook}", self.name),
         );
         let playbooks: &[&str] = if playbook.is_empty() { &[] } else { &[&path] };
-        let args = [command, &["-i", &inventory], playbooks, more].concat();
+        let args = [command, &["-i", &inventory], playbooks, extra_args].concat();
         Program::engine(args, &self.checkout.home(), &self.checkout.root()).run()
     }
 
     /// Plans and asserts the detailed exit code, which indicates whether anything would change.
     #[track_caller]
-    pub fn plan(&self, more: &[&str], code: i32) -> Run {
-        self.engine(&["plan", "--detailed-exitcode"], "site.yaml", more).expect(code)
+    pub fn plan(&self, extra_args: &[&str], code: i32) -> Run {
+        self.engine(&["plan", "--detailed-exitcode"], "site.yaml", extra_args).expect_exit(code)
     }
 
     /// Applies, then asserts that a plan has nothing left to do.
     #[track_caller]
-    pub fn converge(&self, more: &[&str]) {
-        self.engine(&["apply", "--yes"], "site.yaml", more).expect(0);
-        self.plan(more, 0);
+    pub fn converge(&self, extra_args: &[&str]) {
+        self.engine(&["apply", "--yes"], "site.yaml", extra_args).expect_exit(0);
+        self.plan(extra_args, 0);
     }
 
     /// Runs the system's own `check.yaml`.
     #[track_caller]
-    pub fn check(&self, more: &[&str]) {
-        self.engine(&["apply", "--yes"], "check.yaml", more).expect(0);
+    pub fn check(&self, extra_args: &[&str]) {
+        self.engine(&["apply", "--yes"], "check.yaml", extra_args).expect_exit(0);
     }
 }

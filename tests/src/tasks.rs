@@ -6,29 +6,29 @@ use crate::{Hosts, Program, Run};
 use std::path::Path;
 
 /// One host, and a working directory for its playbooks.
-pub struct Bench {
+pub struct HostFixture {
     /// The host.
     pub hosts: Hosts,
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
 }
 
-impl Bench {
+impl HostFixture {
     /// Boots a host with these Debian packages. Returns `None` in the same cases as
     /// [`Hosts::for_test`].
-    pub fn new(packages: &[&str]) -> Option<Bench> {
+    pub fn new(packages: &[&str]) -> Option<HostFixture> {
         let hosts = Hosts::for_test(1, packages)?;
-        let folder = tempfile::tempdir().unwrap();
-        std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
-        Some(Bench { hosts, folder })
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+        Some(HostFixture { hosts, directory })
     }
 
     /// The working directory.
     pub fn path(&self) -> &Path {
-        self.folder.path()
+        self.directory.path()
     }
 
     /// Writes the tasks to a playbook and runs it with an `engine` subcommand, such as `["plan"]`.
-    pub fn engine(&self, words: &[&str], tasks: &str) -> Run {
+    pub fn engine(&self, command: &[&str], tasks: &str) -> Run {
         let tasks: String =
             tasks.trim_matches('\n').lines().map(|line| format!("    {line}\n")).collect();
         std::fs::write(
@@ -36,21 +36,21 @@ impl Bench {
             format!("- hosts: all\n  gather_facts: false\n  tasks:\n{tasks}"),
         )
         .unwrap();
-        let args = words.iter().copied().chain(["-i", "hosts.yaml", "site.yaml"]);
+        let args = command.iter().copied().chain(["-i", "hosts.yaml", "site.yaml"]);
         Program::engine(args, self.path(), self.path()).run()
     }
 
     /// Plans and applies tasks, asserts that nothing is left to do, and returns the first plan.
     #[track_caller]
     pub fn converge(&self, tasks: &str) -> Run {
-        let plan = self.engine(&["plan"], tasks).expect(0);
-        self.engine(&["apply", "--yes"], tasks).expect(0);
-        self.engine(&["plan", "--detailed-exitcode"], tasks).expect(0);
+        let plan = self.engine(&["plan"], tasks).expect_exit(0);
+        self.engine(&["apply", "--yes"], tasks).expect_exit(0);
+        self.engine(&["plan", "--detailed-exitcode"], tasks).expect_exit(0);
         plan
     }
 
     /// Runs a shell command on the host as root and returns its trimmed stdout.
-    pub fn sh(&self, line: &str) -> String {
-        self.hosts.sh(0, line).trim().to_owned()
+    pub fn sh(&self, command: &str) -> String {
+        self.hosts.sh(0, command).trim().to_owned()
     }
 }

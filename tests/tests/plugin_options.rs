@@ -1,8 +1,8 @@
 //! Runs `tests/plugins`, which checks the native plugins against their originals' option lists.
 
 use std::process::Command;
-use tests::program::{built, repository};
-use tests::python::installed;
+use tests::program::{binary_path, repository_root};
+use tests::python::ensure_venv;
 
 #[test]
 fn every_option_is_honoured_or_refused() {
@@ -11,12 +11,12 @@ fn every_option_is_honoured_or_refused() {
         return;
     }
     // Only `ansible-doc` is needed, and this release still runs on Python 3.11.
-    let ansible = installed("ansible-core-2.19.3", &["ansible-core==2.19.3"]).unwrap();
+    let ansible = ensure_venv("ansible-core-2.19.3", &["ansible-core==2.19.3"]).unwrap();
     let output = Command::new("python3")
         .arg("-B")
-        .arg(repository().join("tests/plugins/run.py"))
+        .arg(repository_root().join("tests/plugins/run.py"))
         .arg("--engine")
-        .arg(built("engine"))
+        .arg(binary_path("engine"))
         .arg("--ansible")
         .arg(ansible.join("bin"))
         .output()

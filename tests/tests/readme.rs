@@ -5,10 +5,10 @@
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use tests::checkout::Checkout;
-use tests::program::repository;
+use tests::program::repository_root;
 use tests::readme::{block, commands, engine_arguments};
 use tests::sandbox::Sandbox;
-use tests::{Hosts, Program, soon};
+use tests::{Hosts, Program, poll_until};
 
 /// Fetches `/status` from the nodes on these query ports.
 fn statuses(sandbox: &Sandbox, ports: &[u16]) -> Vec<Value> {
@@ -36,9 +36,9 @@ fn every_command_is_run_by_a_test() {
         if let Some(path) = command
             .split(' ')
             .next()
-            .filter(|c| ["tests/", "vagrant/"].iter().any(|folder| c.starts_with(folder)))
+            .filter(|c| ["tests/", "vagrant/"].iter().any(|directory| c.starts_with(directory)))
         {
-            assert!(repository().join(path).is_file(), "there is no {path}");
+            assert!(repository_root().join(path).is_file(), "there is no {path}");
         }
     }
 }
@@ -46,9 +46,9 @@ fn every_command_is_run_by_a_test() {
 #[test]
 fn first_plan_matches_two_real_hosts() {
     let Some(hosts) = Hosts::for_test(2, &[]) else { return };
-    let desk = tempfile::tempdir().unwrap();
+    let project = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| {
-        let path = desk.path().join(name);
+        let path = project.path().join(name);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, text).unwrap();
     };
@@ -56,30 +56,34 @@ fn first_plan_matches_two_real_hosts() {
         .iter()
         .for_each(|name| write(name, &block(&format!("# {name}")).join("\n")));
     for index in 0..2 {
-        let way = serde_json::json!({
+        let connection_vars = serde_json::json!({
             "ansible_connection": if hosts.are_outbound() { "bus" } else { "ssh" },
             "ansible_host": hosts.address(index),
             "ansible_user": "ubuntu",
             "ansible_ssh_private_key_file": hosts.key(),
             "ansible_ssh_common_args": format!("-o UserKnownHostsFile={}", hosts.known_hosts().display()),
         });
-        write(&format!("host_vars/web-{}.example.org.json", index + 1), &way.to_string());
+        write(
+            &format!("host_vars/web-{}.example.org.json", index + 1),
+            &connection_vars.to_string(),
+        );
     }
     let shown = block("$ engine plan").split_off(1);
-    let run =
-        Program::engine(["plan", "-i", "hosts.yaml"], desk.path(), desk.path()).run().expect(0);
+    let run = Program::engine(["plan", "-i", "hosts.yaml"], project.path(), project.path())
+        .run()
+        .expect_exit(0);
     // Ignore Debian's package versions, which change over time.
-    let lasting = |line: &str| line.split(" nginx 1.").next().map(str::to_owned);
+    let without_version = |line: &str| line.split(" nginx 1.").next().map(str::to_owned);
     assert_eq!(
-        run.out.lines().map(lasting).collect::<Vec<_>>(),
-        shown.iter().map(|line| lasting(line)).collect::<Vec<_>>(),
+        run.out.lines().map(without_version).collect::<Vec<_>>(),
+        shown.iter().map(|line| without_version(line)).collect::<Vec<_>>(),
         "{}",
         run.out
     );
 }
 
 /// Returns the variable names in the first column of a playbook README's tables.
-fn documented(readme: &str) -> BTreeSet<String> {
+fn documented_variables(readme: &str) -> BTreeSet<String> {
     let cells = readme.lines().filter_map(|line| line.strip_prefix("| `")?.split(" |").next());
     let names = cells.flat_map(|cell| cell.split('`').step_by(2));
     names
@@ -93,7 +97,7 @@ fn documented(readme: &str) -> BTreeSet<String> {
 
 #[test]
 fn playbooks_document_all_their_variables() {
-    for playbook in std::fs::read_dir(repository().join("playbooks"))
+    for playbook in std::fs::read_dir(repository_root().join("playbooks"))
         .unwrap()
         .flatten()
         .map(|entry| entry.path())
@@ -111,7 +115,7 @@ fn playbooks_document_all_their_variables() {
             .collect();
         let readme = std::fs::read_to_string(playbook.join("README.md")).unwrap();
         assert!(variables.len() > 10, "{}: {variables:?}", playbook.display());
-        assert_eq!(documented(&readme), variables, "{}", playbook.display());
+        assert_eq!(documented_variables(&readme), variables, "{}", playbook.display());
     }
 }
 
@@ -130,14 +134,15 @@ fn the_local_cluster_comes_up_stays_and_goes() {
     let (last, others) = local.split_last().unwrap();
     let (first, others) = others.split_first().unwrap();
     assert_eq!(first, &["apply", "--yes", "-i", "inventory/local.yaml"]);
-    engine(&["plan", "--detailed-exitcode", "-i", "inventory/local.yaml"]).run().expect(2);
-    engine(first).run().expect(0);
+    engine(&["plan", "--detailed-exitcode", "-i", "inventory/local.yaml"]).run().expect_exit(2);
+    engine(first).run().expect_exit(0);
     let all_reached =
         |nodes: &Vec<Value>| nodes.iter().all(|node| node["peers"].as_array().unwrap().len() == 3);
     // The playbook waits only until every pair is connected; dialing in both directions takes a
     // moment longer.
-    let nodes = soon(|| Some(statuses(&sandbox, &[9999, 10009, 10019, 10029])).filter(all_reached))
-        .expect("a node did not reach all others");
+    let nodes =
+        poll_until(|| Some(statuses(&sandbox, &[9999, 10009, 10019, 10029])).filter(all_reached))
+            .expect("a node did not reach all others");
     for node in &nodes {
         assert_eq!(
             (&node["validators"], &node["contract_validators"]),
@@ -146,17 +151,17 @@ fn the_local_cluster_comes_up_stays_and_goes() {
         );
         assert_eq!(node["genesis"], nodes[0]["genesis"]);
     }
-    engine(first).run().expect(0);
+    engine(first).run().expect_exit(0);
     assert_eq!(statuses(&sandbox, &[9999])[0], nodes[0], "the second apply changed something");
-    engine(&["plan", "--detailed-exitcode", "-i", "inventory/local.yaml"]).run().expect(0);
+    engine(&["plan", "--detailed-exitcode", "-i", "inventory/local.yaml"]).run().expect_exit(0);
     for args in others {
-        engine(args).run().expect(0);
+        engine(args).run().expect_exit(0);
     }
     assert!(
         last.contains(&"loom_state=absent"),
         "the last local command of the README removes the cluster, not {last:?}"
     );
-    engine(last).run().expect(0);
+    engine(last).run().expect_exit(0);
     let left = sandbox.sh("ss -Hltn | wc -l");
     assert_eq!(left.trim(), "0", "something still listens");
     assert!(!checkout.home().join(".local/share/loom").exists());
@@ -169,5 +174,5 @@ fn the_local_cluster_comes_up_stays_and_goes() {
         "loom_state=absent",
     ])
     .run()
-    .expect(0);
+    .expect_exit(0);
 }

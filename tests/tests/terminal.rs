@@ -7,13 +7,13 @@ use regex::Regex;
 use std::path::Path;
 use std::sync::LazyLock;
 use tests::Program;
-use tests::program::built;
+use tests::program::binary_path;
 
 /// Colours and styles, and the cursor movements of the progress display.
 static EXPECTED_SEQUENCE: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"\x1b\[(?:[0-9;]*m|[0-9]*[ABK])").unwrap());
 /// Any other control character, an escaped one, or the rest of a colour code.
-static STRAY: LazyLock<Regex> = LazyLock::new(|| {
+static STRAY_SEQUENCE: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]|\\u\{[0-9a-f]+\}|\\x1b|\[[0-9;]+m").unwrap()
 });
 
@@ -32,7 +32,7 @@ const ANSIBLE_COMMANDS: [&str; 9] = [
 fn directory_with_programs() -> tempfile::TempDir {
     let directory = tempfile::tempdir().unwrap();
     for name in ANSIBLE_COMMANDS.into_iter().chain(["engine"]) {
-        std::os::unix::fs::symlink(built("engine"), directory.path().join(name)).unwrap();
+        std::os::unix::fs::symlink(binary_path("engine"), directory.path().join(name)).unwrap();
     }
     directory
 }
@@ -40,18 +40,18 @@ fn directory_with_programs() -> tempfile::TempDir {
 /// Runs a command in a pseudo-terminal in which `typed` is entered. Checks its exit code and escape
 /// sequences, and returns the plain text.
 #[track_caller]
-fn in_terminal(directory: &Path, code: i32, command: &str, typed: &str) -> String {
+fn run_in_terminal(directory: &Path, code: i32, command: &str, typed: &str) -> String {
     let script = r#"printf %s "$1" | script -qec "stty cols 100 rows 50; ./$0" /dev/null"#;
     let program = Program::new("sh", ["-c", script, command, typed], directory, directory);
     let program = program
-        .with("NO_COLOR", "")
-        .with("TERM", "xterm-256color")
-        .with("XDG_STATE_HOME", directory.join("state"));
-    let output = program.run().expect(code).out;
+        .with_env("NO_COLOR", "")
+        .with_env("TERM", "xterm-256color")
+        .with_env("XDG_STATE_HOME", directory.join("state"));
+    let output = program.run().expect_exit(code).out;
     assert!(EXPECTED_SEQUENCE.is_match(&output), "`{command}` printed no colours:\n{output}");
     let plain = EXPECTED_SEQUENCE.replace_all(&output, "").replace('\r', "");
     assert_eq!(
-        STRAY.find(&plain).map(|stray| stray.as_str()),
+        STRAY_SEQUENCE.find(&plain).map(|stray| stray.as_str()),
         None,
         "`{command}` printed:\n{plain}"
     );
@@ -65,7 +65,7 @@ fn the_help_of_every_command_is_clean() {
         ANSIBLE_COMMANDS.into_iter().chain(["engine"]).map(str::to_owned).collect();
     let mut checked = Vec::new();
     while let Some(command) = pending.pop() {
-        let help = in_terminal(directory.path(), 0, &format!("{command} --help"), "");
+        let help = run_in_terminal(directory.path(), 0, &format!("{command} --help"), "");
         assert!(help.contains("Usage: "), "{command}: {help}");
         let listed = help
             .lines()
@@ -96,7 +96,7 @@ fn an_interactive_apply_asks_about_a_change_that_was_not_in_its_plan() {
         let directory = directory_with_programs();
         std::fs::write(directory.path().join("site.yaml"), site).unwrap();
         let output =
-            in_terminal(directory.path(), code, "engine apply", &format!("yes\n{answer}\n"));
+            run_in_terminal(directory.path(), code, "engine apply", &format!("yes\n{answer}\n"));
         let (_, question) =
             output.split_once("This was not in the plan that you confirmed").expect(&output);
         assert!(question.contains("- file stray"), "{output}");
@@ -129,7 +129,7 @@ fn errors_plans_and_applies_are_clean() {
         (0, "engine apply", "yes\n", "2 changed"),
         (0, "ansible-playbook site.yaml", "", "PLAY RECAP"),
     ] {
-        let output = in_terminal(directory.path(), code, command, typed);
+        let output = run_in_terminal(directory.path(), code, command, typed);
         assert!(output.contains(expected), "`{command}` printed:\n{output}");
     }
 }

@@ -1,12 +1,12 @@
 //! Checks that the tests listed in `tests/turns` exist, and that the tests that must always run are
 //! not in that rotation.
 
-use tests::program::repository;
+use tests::program::repository_root;
 
 #[test]
 fn rotating_tests_exist_and_exclude_the_most_important() {
     let read = |name: &str| {
-        std::fs::read_to_string(repository().join("tests").join(name))
+        std::fs::read_to_string(repository_root().join("tests").join(name))
             .unwrap_or_else(|e| panic!("{name}: {e}"))
     };
     for line in read("turns").lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
@@ -39,7 +39,7 @@ fn rotating_tests_exist_and_exclude_the_most_important() {
 #[test]
 fn tests_that_are_exempt_from_a_transport_exist() {
     let read = |name: &str| {
-        std::fs::read_to_string(repository().join("tests").join(name))
+        std::fs::read_to_string(repository_root().join("tests").join(name))
             .unwrap_or_else(|e| panic!("{name}: {e}"))
     };
     let list = read("transports");

@@ -1,34 +1,34 @@
 //! Reproducible tar archives.
 
 use crate::Result;
-use crate::contents::{Contents, Item, gzip};
+use crate::contents::{Contents, PackageFile, gzip};
 use std::collections::BTreeSet;
 use std::path::Path;
 use tar::{Builder, EntryType, Header};
 
 /// Builds the archive for manual installation: one top-level directory, laid out like `/usr/local`.
-pub(crate) fn make(name: &str, contents: &Contents) -> Result<Vec<u8>> {
-    gzip(&tree(name, &contents.items, contents.date)?)
+pub(crate) fn build(name: &str, contents: &Contents) -> Result<Vec<u8>> {
+    gzip(&build_tar(name, &contents.items, contents.date)?)
 }
 
 /// Builds a tar archive with `items` under the directory `prefix`. Each directory's entry precedes
 /// its contents.
-pub(crate) fn tree(below: &str, items: &[Item], date: u32) -> Result<Vec<u8>> {
+pub(crate) fn build_tar(prefix: &str, items: &[PackageFile], date: u32) -> Result<Vec<u8>> {
     let mut archive = Builder::new(Vec::new());
-    let mut folders = BTreeSet::new();
+    let mut directories = BTreeSet::new();
     for item in items {
-        let path = Path::new(below).join(&item.path);
-        let mut above: Vec<&Path> = path
+        let path = Path::new(prefix).join(&item.path);
+        let mut ancestors: Vec<&Path> = path
             .ancestors()
             .skip(1)
             .filter(|above| !matches!(above.to_str(), Some("" | ".")))
             .collect();
-        above.reverse();
-        for folder in above {
-            if folders.insert(folder.to_owned()) {
-                add(
+        ancestors.reverse();
+        for directory in ancestors {
+            if directories.insert(directory.to_owned()) {
+                append_entry(
                     &mut archive,
-                    &format!("{}/", folder.display()),
+                    &format!("{}/", directory.display()),
                     EntryType::Directory,
                     0o755,
                     &[],
@@ -36,7 +36,7 @@ pub(crate) fn tree(below: &str, items: &[Item], date: u32) -> Result<Vec<u8>> {
                 )?;
             }
         }
-        add(
+        append_entry(
             &mut archive,
             &path.to_string_lossy(),
             EntryType::Regular,
@@ -48,7 +48,7 @@ pub(crate) fn tree(below: &str, items: &[Item], date: u32) -> Result<Vec<u8>> {
     Ok(archive.into_inner()?)
 }
 
-fn add(
+fn append_entry(
     archive: &mut Builder<Vec<u8>>,
     path: &str,
     kind: EntryType,
@@ -72,8 +72,9 @@ mod tests {
 
     #[test]
     fn directories_are_listed_once_before_their_files() {
-        let item = |path: &str| Item { path: path.into(), mode: 0o644, bytes: b"x".to_vec() };
-        let packed = tree("usr", &[item("bin/a"), item("bin/b"), item("share/c")], 7).unwrap();
+        let item =
+            |path: &str| PackageFile { path: path.into(), mode: 0o644, bytes: b"x".to_vec() };
+        let packed = build_tar("usr", &[item("bin/a"), item("bin/b"), item("share/c")], 7).unwrap();
         let mut archive = tar::Archive::new(&packed[..]);
         let names = archive.entries().unwrap().map(|entry| {
             let entry = entry.unwrap();

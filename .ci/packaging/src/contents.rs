@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::Command;
 
 /// A file to install under `/usr`.
-pub(crate) struct Item {
+pub(crate) struct PackageFile {
     /// The relative path, such as `bin/engine`.
     pub(crate) path: String,
     pub(crate) mode: u32,
@@ -17,7 +17,7 @@ pub(crate) struct Item {
 
 /// All files of a package and their modification time.
 pub(crate) struct Contents {
-    pub(crate) items: Vec<Item>,
+    pub(crate) items: Vec<PackageFile>,
     pub(crate) date: u32,
 }
 
@@ -31,8 +31,8 @@ const COMPLETIONS: [(&str, &str); 3] = [
 impl Contents {
     /// Collects the files. `program` may be cross-compiled, so `native_binary`, which runs on this
     /// machine, generates the man pages and completions.
-    pub(crate) fn gather(program: &Path, speaker: &Path, date: u32) -> Result<Contents> {
-        let item = |path: &str, mode, bytes| Item { path: path.to_owned(), mode, bytes };
+    pub(crate) fn gather(program: &Path, native_binary: &Path, date: u32) -> Result<Contents> {
+        let item = |path: &str, mode, bytes| PackageFile { path: path.to_owned(), mode, bytes };
         let mut items = vec![
             item("bin/engine", 0o755, std::fs::read(program)?),
             item("share/doc/engine/copyright", 0o644, include_bytes!("../../../LICENSE").to_vec()),
@@ -41,22 +41,22 @@ impl Contents {
             items.push(item(
                 path,
                 0o644,
-                capture_stdout(speaker, &["completions".as_ref(), shell.as_ref()])?,
+                capture_stdout(native_binary, &["completions".as_ref(), shell.as_ref()])?,
             ));
         }
         let pages = tempfile::tempdir()?;
-        capture_stdout(speaker, &["man".as_ref(), pages.path().as_os_str()])?;
+        capture_stdout(native_binary, &["man".as_ref(), pages.path().as_os_str()])?;
         for page in std::fs::read_dir(pages.path())? {
             let page = page?;
             let path = format!("share/man/man1/{}.gz", page.file_name().to_string_lossy());
             items.push(item(&path, 0o644, gzip(&std::fs::read(page.path())?)?));
         }
-        items.sort_by(|one, other| one.path.cmp(&other.path));
+        items.sort_by(|a, b| a.path.cmp(&b.path));
         Ok(Contents { items, date })
     }
 
     /// Returns the `engine` binary.
-    pub(crate) fn program(&self) -> Result<&Item> {
+    pub(crate) fn program(&self) -> Result<&PackageFile> {
         self.items
             .iter()
             .find(|item| item.path == "bin/engine")
@@ -83,7 +83,7 @@ fn capture_stdout(program: &Path, args: &[&OsStr]) -> Result<Vec<u8>> {
 
 /// Compresses `bytes` without a timestamp in the header.
 pub(crate) fn gzip(bytes: &[u8]) -> Result<Vec<u8>> {
-    let mut packing = GzBuilder::new().write(Vec::new(), Compression::new(9));
-    packing.write_all(bytes)?;
-    Ok(packing.finish()?)
+    let mut encoder = GzBuilder::new().write(Vec::new(), Compression::new(9));
+    encoder.write_all(bytes)?;
+    Ok(encoder.finish()?)
 }

@@ -1,25 +1,31 @@
 //! The package for Debian and its derivatives. See deb(5) and deb-control(5).
 
-use crate::contents::{Contents, Item, gzip};
+use crate::contents::{Contents, PackageFile, gzip};
 use crate::{LICENCE, Result, SUMMARY, VERSION, archive};
 
-pub(crate) fn make(machine: &str, contents: &Contents) -> Result<Vec<u8>> {
+pub(crate) fn build(architecture: &str, contents: &Contents) -> Result<Vec<u8>> {
     let size = contents.items.iter().map(|item| item.bytes.len().div_ceil(1024)).sum::<usize>();
     let control = format!(
-        "Package: engine\nVersion: {VERSION}\nArchitecture: {machine}\nMaintainer: engine\nInstalled-Size: {size}\nDepends: openssh-client\n\
+        "Package: engine\nVersion: {VERSION}\nArchitecture: {architecture}\nMaintainer: engine\nInstalled-Size: {size}\nDepends: openssh-client\n\
          Section: admin\nPriority: optional\nDescription: {SUMMARY}\n Shows exactly what would change on Linux hosts, then changes that and nothing \
          else.\n It is licensed under {LICENCE}.\n"
     );
-    let control = [Item { path: "control".into(), mode: 0o644, bytes: control.into_bytes() }];
-    let control = gzip(&archive::tree("", &control, contents.date)?)?;
+    let control =
+        [PackageFile { path: "control".into(), mode: 0o644, bytes: control.into_bytes() }];
+    let control = gzip(&archive::build_tar("", &control, contents.date)?)?;
     // Debian's zsh uses a different completions directory.
-    let place = |item: &Item| item.path.replace("zsh/site-functions", "zsh/vendor-completions");
-    let items: Vec<Item> = contents
+    let debian_path =
+        |item: &PackageFile| item.path.replace("zsh/site-functions", "zsh/vendor-completions");
+    let items: Vec<PackageFile> = contents
         .items
         .iter()
-        .map(|item| Item { path: place(item), mode: item.mode, bytes: item.bytes.clone() })
+        .map(|item| PackageFile {
+            path: debian_path(item),
+            mode: item.mode,
+            bytes: item.bytes.clone(),
+        })
         .collect();
-    let data = gzip(&archive::tree("usr", &items, contents.date)?)?;
+    let data = gzip(&archive::build_tar("usr", &items, contents.date)?)?;
     let mut package = b"!<arch>\n".to_vec();
     for (name, bytes) in
         [("debian-binary", &b"2.0\n"[..]), ("control.tar.gz", &control), ("data.tar.gz", &data)]

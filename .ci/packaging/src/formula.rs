@@ -1,6 +1,6 @@
 //! The Homebrew formula, generated from the per-target archives in a directory.
 
-use crate::{LICENCE, Result, SUMMARY, VERSION, digest};
+use crate::{LICENCE, Result, SUMMARY, VERSION, sha256_hex};
 use std::fmt::Write;
 use std::path::Path;
 
@@ -10,30 +10,30 @@ const PLATFORMS: [(&str, [(&str, &str); 2]); 2] = [
     ("linux", [("arm", "aarch64-unknown-linux-gnu"), ("intel", "x86_64-unknown-linux-gnu")]),
 ];
 
-/// Writes a formula that covers every archive present in `folder`.
-pub(crate) fn write(folder: &Path, address: &str) -> Result<()> {
+/// Writes a formula that covers every archive present in `directory`.
+pub(crate) fn write(directory: &Path, base_url: &str) -> Result<()> {
     let mut text = format!(
-        "class Engine < Formula\n  desc \"{SUMMARY}\"\n  homepage \"{address}\"\n  version \"{VERSION}\"\n"
+        "class Engine < Formula\n  desc \"{SUMMARY}\"\n  homepage \"{base_url}\"\n  version \"{VERSION}\"\n"
     );
     // Homebrew takes a single licence or an `any_of` list.
     let licences: Vec<String> =
         LICENCE.split(" OR ").map(|licence| format!("\"{licence}\"")).collect();
     writeln!(text, "  license any_of: [{}]", licences.join(", "))?;
     for (system, processors) in PLATFORMS {
-        let mut choices = String::new();
+        let mut cpu_blocks = String::new();
         for (processor, target) in processors {
             let name = format!("engine-{VERSION}-{target}.tar.gz");
-            if let Ok(archive) = std::fs::read(folder.join(&name)) {
-                let url = format!("{address}/releases/download/v{VERSION}/{name}");
-                let sum = digest(&archive);
+            if let Ok(archive) = std::fs::read(directory.join(&name)) {
+                let url = format!("{base_url}/releases/download/v{VERSION}/{name}");
+                let sum = sha256_hex(&archive);
                 write!(
-                    choices,
+                    cpu_blocks,
                     "\n    on_{processor} do\n      url \"{url}\"\n      sha256 \"{sum}\"\n    end"
                 )?;
             }
         }
-        if !choices.is_empty() {
-            writeln!(text, "\n  on_{system} do{choices}\n  end")?;
+        if !cpu_blocks.is_empty() {
+            writeln!(text, "\n  on_{system} do{cpu_blocks}\n  end")?;
         }
     }
     text.push_str(
@@ -41,21 +41,21 @@ pub(crate) fn write(folder: &Path, address: &str) -> Result<()> {
          generate_completions_from_executable(bin/\"engine\", \"completions\")\n  end\n\n  test do\n    \
          assert_match version.to_s, shell_output(\"#{bin}/engine --version\")\n  end\nend\n",
     );
-    Ok(std::fs::write(folder.join("engine.rb"), text)?)
+    Ok(std::fs::write(directory.join("engine.rb"), text)?)
 }
 
 #[cfg(test)]
 mod tests {
     #[test]
     fn lists_only_existing_archives() {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         std::fs::write(
-            folder.path().join(format!("engine-{}-aarch64-apple-darwin.tar.gz", crate::VERSION)),
+            directory.path().join(format!("engine-{}-aarch64-apple-darwin.tar.gz", crate::VERSION)),
             "x",
         )
         .unwrap();
-        super::write(folder.path(), "https://example.org/engine").unwrap();
-        let text = std::fs::read_to_string(folder.path().join("engine.rb")).unwrap();
+        super::write(directory.path(), "https://example.org/engine").unwrap();
+        let text = std::fs::read_to_string(directory.path().join("engine.rb")).unwrap();
         assert!(text.contains("on_macos do\n    on_arm do\n      url \"https://example.org/engine/releases/download/v"), "{text}");
         assert!(!text.contains("on_linux") && !text.contains("on_intel"), "{text}");
     }

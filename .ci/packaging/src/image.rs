@@ -1,29 +1,40 @@
 //! An OCI image archive that docker, podman and skopeo can load:
 //! <https://github.com/opencontainers/image-spec>.
 
-use crate::contents::{Contents, Item, gzip};
-use crate::{Result, SUMMARY, VERSION, archive, digest};
+use crate::contents::{Contents, PackageFile, gzip};
+use crate::{Result, SUMMARY, VERSION, archive, sha256_hex};
 use serde_json::{Value, json};
 
 /// Builds the image on top of the `base` file system. Without a base, the image contains only the
 /// binary, for other images to copy.
-pub(crate) fn make(machine: &str, base: Option<Vec<u8>>, contents: &Contents) -> Result<Vec<u8>> {
+pub(crate) fn build(
+    architecture: &str,
+    base: Option<Vec<u8>>,
+    contents: &Contents,
+) -> Result<Vec<u8>> {
     let program = contents.program()?;
-    let program =
-        Item { path: "usr/bin/engine".into(), mode: program.mode, bytes: program.bytes.clone() };
-    let mut blobs = Vec::new();
-    let mut keep = |kind: &str, bytes: Vec<u8>| -> Value {
-        let about = json!({"mediaType": format!("application/vnd.oci.image.{kind}"), "digest": format!("sha256:{}", digest(&bytes)), "size": bytes.len()});
-        blobs.push(Item { path: format!("blobs/sha256/{}", digest(&bytes)), mode: 0o644, bytes });
-        about
+    let program = PackageFile {
+        path: "usr/bin/engine".into(),
+        mode: program.mode,
+        bytes: program.bytes.clone(),
     };
-    let (mut layers, mut unpacked) = (Vec::new(), Vec::new());
-    for layer in base.into_iter().chain([archive::tree("", &[program], contents.date)?]) {
-        unpacked.push(format!("sha256:{}", digest(&layer)));
-        layers.push(keep("layer.v1.tar+gzip", gzip(&layer)?));
+    let mut blobs = Vec::new();
+    let mut add_blob = |kind: &str, bytes: Vec<u8>| -> Value {
+        let descriptor = json!({"mediaType": format!("application/vnd.oci.image.{kind}"), "digest": format!("sha256:{}", sha256_hex(&bytes)), "size": bytes.len()});
+        blobs.push(PackageFile {
+            path: format!("blobs/sha256/{}", sha256_hex(&bytes)),
+            mode: 0o644,
+            bytes,
+        });
+        descriptor
+    };
+    let (mut layers, mut diff_ids) = (Vec::new(), Vec::new());
+    for layer in base.into_iter().chain([archive::build_tar("", &[program], contents.date)?]) {
+        diff_ids.push(format!("sha256:{}", sha256_hex(&layer)));
+        layers.push(add_blob("layer.v1.tar+gzip", gzip(&layer)?));
     }
     let config = json!({
-        "architecture": machine,
+        "architecture": architecture,
         "os": "linux",
         "config": {
             "Entrypoint": ["/usr/bin/engine"],
@@ -31,12 +42,12 @@ pub(crate) fn make(machine: &str, base: Option<Vec<u8>>, contents: &Contents) ->
             "WorkingDir": "/work",
             "Labels": {"org.opencontainers.image.version": VERSION, "org.opencontainers.image.description": SUMMARY},
         },
-        "rootfs": {"type": "layers", "diff_ids": unpacked},
+        "rootfs": {"type": "layers", "diff_ids": diff_ids},
     });
-    let config = keep("config.v1+json", serde_json::to_vec(&config)?);
+    let config = add_blob("config.v1+json", serde_json::to_vec(&config)?);
     // Docker's classic image store ignores `index.json`, and reads this instead.
-    let blob_path = |about: &Value| {
-        format!("blobs/{}", about["digest"].as_str().unwrap_or_default().replace(':', "/"))
+    let blob_path = |descriptor: &Value| {
+        format!("blobs/{}", descriptor["digest"].as_str().unwrap_or_default().replace(':', "/"))
     };
     let docker_manifest = json!([{
         "Config": blob_path(&config),
@@ -49,21 +60,21 @@ pub(crate) fn make(machine: &str, base: Option<Vec<u8>>, contents: &Contents) ->
         "config": config,
         "layers": layers,
     });
-    let mut manifest = keep("manifest.v1+json", serde_json::to_vec(&manifest)?);
+    let mut manifest = add_blob("manifest.v1+json", serde_json::to_vec(&manifest)?);
     manifest["annotations"] = json!({"org.opencontainers.image.ref.name": VERSION, "io.containerd.image.name": format!("engine:{VERSION}")});
     let index = json!({"schemaVersion": 2, "mediaType": "application/vnd.oci.image.index.v1+json", "manifests": [manifest]});
     let file = |path: &str, value: &Value| {
-        Ok::<_, serde_json::Error>(Item {
+        Ok::<_, serde_json::Error>(PackageFile {
             path: path.into(),
             mode: 0o644,
             bytes: serde_json::to_vec(value)?,
         })
     };
-    blobs.sort_by(|one, other| one.path.cmp(&other.path));
+    blobs.sort_by(|a, b| a.path.cmp(&b.path));
     blobs.push(file("index.json", &index)?);
     blobs.push(file("manifest.json", &docker_manifest)?);
     blobs.push(file("oci-layout", &json!({"imageLayoutVersion": "1.0.0"}))?);
-    archive::tree("", &blobs, contents.date)
+    archive::build_tar("", &blobs, contents.date)
 }
 
 #[cfg(test)]
@@ -74,8 +85,8 @@ mod tests {
 
     #[test]
     fn docker_manifest_names_the_blobs() {
-        let program = Item { path: "bin/engine".into(), mode: 0o755, bytes: b"x".to_vec() };
-        let packed = make("amd64", None, &Contents { items: vec![program], date: 7 }).unwrap();
+        let program = PackageFile { path: "bin/engine".into(), mode: 0o755, bytes: b"x".to_vec() };
+        let packed = build("amd64", None, &Contents { items: vec![program], date: 7 }).unwrap();
         let mut files = HashMap::new();
         for entry in tar::Archive::new(&packed[..]).entries().unwrap() {
             let (mut entry, mut bytes) = (entry.unwrap(), Vec::new());

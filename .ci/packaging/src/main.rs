@@ -2,12 +2,12 @@
 //! formula. The output is reproducible for a given binary and timestamp.
 
 mod archive;
-mod bill;
 mod contents;
 mod deb;
 mod formula;
 mod image;
 mod redhat;
+mod sbom;
 mod target;
 mod wheel;
 
@@ -63,50 +63,50 @@ fn main() -> Result<()> {
         options.date,
     )?;
     let name = format!("engine-{VERSION}-{}", options.target);
-    let mut made = vec![(format!("{name}.tar.gz"), archive::make(&name, &contents)?)];
+    let mut packages = vec![(format!("{name}.tar.gz"), archive::build(&name, &contents)?)];
     if let Some(linux) = &target.linux {
-        made.push((
+        packages.push((
             format!("engine_{VERSION}_{}.deb", linux.debian),
-            deb::make(linux.debian, &contents)?,
+            deb::build(linux.debian, &contents)?,
         ));
-        made.push((
+        packages.push((
             format!("engine-{VERSION}-1.{}.rpm", linux.redhat),
-            redhat::make(linux.redhat, &contents)?,
+            redhat::build(linux.redhat, &contents)?,
         ));
         let base = options.base.as_deref().map(std::fs::read).transpose()?;
-        made.push((
+        packages.push((
             format!("engine-{VERSION}-{}.oci.tar", linux.container),
-            image::make(linux.container, base, &contents)?,
+            image::build(linux.container, base, &contents)?,
         ));
     }
-    made.push((wheel::name(target.wheel), wheel::make(target.wheel, &contents)?));
-    made.push((format!("{name}.cdx.json"), bill::make(&options.target, options.date)?));
-    for (name, bytes) in made {
+    packages.push((wheel::file_name(target.wheel), wheel::build(target.wheel, &contents)?));
+    packages.push((format!("{name}.cdx.json"), sbom::build(&options.target, options.date)?));
+    for (name, bytes) in packages {
         std::fs::write(options.into.join(name), bytes)?;
     }
     formula::write(&options.into, &options.address)?;
-    sum(&options.into)
+    write_checksums(&options.into)
 }
 
-/// Writes the checksums of all packages in `folder`, in sha256sum(1) format.
-fn sum(folder: &Path) -> Result<()> {
+/// Writes the checksums of all packages in `directory`, in sha256sum(1) format.
+fn write_checksums(directory: &Path) -> Result<()> {
     const SUMS: &str = "SHA256SUMS";
     let mut lines = Vec::new();
-    for entry in std::fs::read_dir(folder)? {
+    for entry in std::fs::read_dir(directory)? {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
         if name != SUMS && entry.file_type()?.is_file() {
-            lines.push((format!("{}  {name}\n", digest(&std::fs::read(entry.path())?)), name));
+            lines.push((format!("{}  {name}\n", sha256_hex(&std::fs::read(entry.path())?)), name));
         }
     }
-    lines.sort_by(|one, other| one.1.cmp(&other.1));
+    lines.sort_by(|a, b| a.1.cmp(&b.1));
     Ok(std::fs::write(
-        folder.join(SUMS),
+        directory.join(SUMS),
         lines.into_iter().map(|(line, _)| line).collect::<String>(),
     )?)
 }
 
 /// SHA-256 in hex.
-fn digest(bytes: &[u8]) -> String {
+fn sha256_hex(bytes: &[u8]) -> String {
     Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
 }

@@ -4,8 +4,8 @@ use crate::contents::Contents;
 use crate::{LICENCE, Result, SUMMARY, VERSION};
 use rpm::{BuildConfig, CompressionWithLevel, Dependency, FileOptions, PackageBuilder};
 
-pub(crate) fn make(machine: &str, contents: &Contents) -> Result<Vec<u8>> {
-    let mut package = PackageBuilder::new("engine", VERSION, LICENCE, machine, SUMMARY);
+pub(crate) fn build(architecture: &str, contents: &Contents) -> Result<Vec<u8>> {
+    let mut package = PackageBuilder::new("engine", VERSION, LICENCE, architecture, SUMMARY);
     // Every version of rpm supports gzip.
     package.using_config(
         BuildConfig::v4().compression(CompressionWithLevel::Gzip(9)).source_date(contents.date),

@@ -4,14 +4,14 @@ use crate::Result;
 
 /// A build target's names in each package format.
 pub(crate) struct Target {
-    pub(crate) linux: Option<Linux>,
+    pub(crate) linux: Option<LinuxArchitectures>,
     /// The wheel's platform tags. A static binary does not depend on the C library version, so it
     /// uses the oldest tags that pip supports.
     pub(crate) wheel: &'static str,
 }
 
 /// Architecture names in the Linux package formats.
-pub(crate) struct Linux {
+pub(crate) struct LinuxArchitectures {
     pub(crate) debian: &'static str,
     pub(crate) redhat: &'static str,
     pub(crate) container: &'static str,
@@ -21,7 +21,7 @@ impl Target {
     /// Looks up a Rust target triple.
     pub(crate) fn of(name: &str) -> Result<Target> {
         let linux = |debian, redhat, container, wheel| Target {
-            linux: Some(Linux { debian, redhat, container }),
+            linux: Some(LinuxArchitectures { debian, redhat, container }),
             wheel,
         };
         Ok(match name {

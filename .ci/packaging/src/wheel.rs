@@ -1,7 +1,7 @@
 //! A Python wheel, so that pip, uv and pipx can install the binary:
 //! <https://packaging.python.org/specifications/binary-distribution-format/>.
 
-use crate::contents::{Contents, Item};
+use crate::contents::{Contents, PackageFile};
 use crate::{LICENCE, Result, SUMMARY, VERSION};
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
@@ -11,17 +11,17 @@ use zip::write::SimpleFileOptions;
 use zip::{CompressionMethod, DateTime, ZipWriter};
 
 /// Returns the wheel's file name, which includes its platform tags.
-pub(crate) fn name(platform: &str) -> String {
+pub(crate) fn file_name(platform: &str) -> String {
     format!("engine-{VERSION}-py3-none-{platform}.whl")
 }
 
-pub(crate) fn make(platform: &str, contents: &Contents) -> Result<Vec<u8>> {
+pub(crate) fn build(platform: &str, contents: &Contents) -> Result<Vec<u8>> {
     let tags: String =
         platform.split('.').map(|platform| format!("Tag: py3-none-{platform}\n")).collect();
     let metadata = format!(
         "Metadata-Version: 2.4\nName: engine\nVersion: {VERSION}\nSummary: {SUMMARY}\nLicense-Expression: {LICENCE}\nRequires-Python: >=3.7\n"
     );
-    let about = |file: &str, text: String| Item {
+    let dist_info_file = |file: &str, text: String| PackageFile {
         path: format!("engine-{VERSION}.dist-info/{file}"),
         mode: 0o644,
         bytes: text.into_bytes(),
@@ -34,10 +34,10 @@ pub(crate) fn make(platform: &str, contents: &Contents) -> Result<Vec<u8>> {
             Some(name) => format!("engine-{VERSION}.data/scripts/{name}"),
             None => format!("engine-{VERSION}.data/data/{}", item.path),
         };
-        items.push(Item { path, mode: item.mode, bytes: item.bytes.clone() });
+        items.push(PackageFile { path, mode: item.mode, bytes: item.bytes.clone() });
     }
-    items.push(about("METADATA", metadata));
-    items.push(about(
+    items.push(dist_info_file("METADATA", metadata));
+    items.push(dist_info_file(
         "WHEEL",
         format!("Wheel-Version: 1.0\nGenerator: engine\nRoot-Is-Purelib: false\n{tags}"),
     ));
@@ -54,7 +54,7 @@ pub(crate) fn make(platform: &str, contents: &Contents) -> Result<Vec<u8>> {
         })
         .collect();
     lines.push_str(&format!("{record},,\n"));
-    items.push(Item { path: record, mode: 0o644, bytes: lines.into_bytes() });
+    items.push(PackageFile { path: record, mode: 0o644, bytes: lines.into_bytes() });
 
     let mut wheel = ZipWriter::new(Cursor::new(Vec::new()));
     for item in &items {

@@ -2,10 +2,10 @@
 
 pub mod roles;
 
-use super::servers::{JsonResponse, Server, escaped};
+use super::servers::{JsonResponse, Server, percent_encode};
 use super::version;
 use data_encoding::HEXLOWER;
-use host::clients::http::{Request, joined, without_password};
+use host::clients::http::{Request, join_url, without_credentials};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use semver::Version;
 use serde_json::Value as Json;
@@ -78,12 +78,12 @@ impl Api {
         let candidates = if has_path { [server_root, api_root] } else { [api_root, server_root] };
         let mut parse_failure = None;
         for root in candidates {
-            match self.server.get_json(&root)? {
+            match self.server.fetch_json_response(&root)? {
                 JsonResponse::Json(json) => {
                     let base_url_for = |version: &str| {
                         json["available_versions"][version]
                             .as_str()
-                            .map(|relative| with_trailing_slash(joined(&root, relative)))
+                            .map(|relative| with_trailing_slash(join_url(&root, relative)))
                     };
                     if json["available_versions"].is_object() {
                         return Ok(ApiBaseUrls {
@@ -99,7 +99,7 @@ impl Api {
         }
         let error = Diagnostic::new(
             Kind::Input,
-            format!("there is no Galaxy API at {}", without_password(url)),
+            format!("there is no Galaxy API at {}", without_credentials(url)),
         );
         let error = parse_failure
             .into_iter()
@@ -115,7 +115,11 @@ impl Api {
     fn versions_url(&self, name: &str) -> Result<Option<String>> {
         let (namespace, name) = name.split_once('.').unwrap_or((name, ""));
         Ok(self.base_urls()?.collections.map(|root| {
-            format!("{root}collections/{}/{}/versions/", escaped(namespace), escaped(name))
+            format!(
+                "{root}collections/{}/{}/versions/",
+                percent_encode(namespace),
+                percent_encode(name)
+            )
         }))
     }
 
@@ -148,7 +152,7 @@ impl Api {
     ) -> Result<bool> {
         let mut url = first_url.to_owned();
         for page in 0..MAX_PAGES {
-            let Some(json) = self.server.json(&url)? else {
+            let Some(json) = self.server.fetch_json(&url)? else {
                 return if page == 0 {
                     Ok(false)
                 } else {
@@ -163,7 +167,7 @@ impl Api {
                 }
                 Some(None) => return Ok(true),
                 Some(Some(next)) => {
-                    let next = joined(&url, &next);
+                    let next = join_url(&url, &next);
                     if next == url {
                         return Err(Box::new(self.unexpected_response(
                             &url,
@@ -191,7 +195,7 @@ impl Api {
                 self.server.name
             ),
         );
-        error.note(format!("request URL: {}", without_password(url)))
+        error.note(format!("request URL: {}", without_credentials(url)))
     }
 
     /// Returns one version of a collection, or `None` if the server does not have it.
@@ -200,8 +204,8 @@ impl Api {
     /// Fails if the request fails or the response is malformed.
     pub fn release(&self, name: &str, version: &str) -> Result<Option<Release>> {
         let Some(url) = self.versions_url(name)? else { return Ok(None) };
-        let url = format!("{url}{}/", escaped(version));
-        let Some(json) = self.server.json(&url)? else { return Ok(None) };
+        let url = format!("{url}{}/", percent_encode(version));
+        let Some(json) = self.server.fetch_json(&url)? else { return Ok(None) };
         let text = |value: &Json| value.as_str().map(str::to_owned);
         let parsed = (|| {
             let dependencies = json["metadata"]["dependencies"].as_object().into_iter().flatten();
@@ -237,16 +241,19 @@ impl Api {
     pub fn role(&self, name: &str, requested_version: Option<&str>) -> Result<Option<RoleInfo>> {
         let Some(root) = self.base_urls()?.roles else { return Ok(None) };
         let (owner, role_name) = name.split_once('.').unwrap_or(("", name));
-        let url =
-            format!("{root}roles/?owner__username={}&name={}", escaped(owner), escaped(role_name));
-        let Some(json) = self.server.json(&url)? else { return Ok(None) };
+        let url = format!(
+            "{root}roles/?owner__username={}&name={}",
+            percent_encode(owner),
+            percent_encode(role_name)
+        );
+        let Some(json) = self.server.fetch_json(&url)? else { return Ok(None) };
         let Some(role) = json["results"].as_array().and_then(|results| results.first()) else {
             return Ok(None);
         };
         let id = role["id"]
             .as_u64()
             .map(|id| id.to_string())
-            .or_else(|| role["id"].as_str().map(escaped));
+            .or_else(|| role["id"].as_str().map(percent_encode));
         let id =
             id.ok_or_else(|| Box::new(self.unexpected_response(&url, "the role has no `id`")))?;
         let mut tags: Vec<(String, Option<String>)> = Vec::new();
@@ -287,8 +294,8 @@ impl Api {
             let part = |key: &str| role[key].as_str().filter(|part| !part.is_empty());
             Some(format!(
                 "https://github.com/{}/{}/archive/{version}.tar.gz",
-                escaped(part("github_user")?),
-                escaped(part("github_repo")?)
+                percent_encode(part("github_user")?),
+                percent_encode(part("github_repo")?)
             ))
         };
         let archive_url = source
@@ -310,7 +317,7 @@ impl Api {
     ///
     /// # Errors
     /// Fails if the server rejects the upload.
-    pub fn publish(&self, file: &str, bytes: &[u8]) -> Result<Option<String>> {
+    pub fn publish(&self, file_name: &str, bytes: &[u8]) -> Result<Option<String>> {
         let root = self.base_urls()?.collections.ok_or_else(|| {
             Box::new(self.unexpected_response(&self.server.url, "it has no API for collections"))
         })?;
@@ -318,7 +325,7 @@ impl Api {
         let digest = HEXLOWER.encode(&Sha256::digest(bytes));
         // The content cannot contain its own digest, so this boundary is safe.
         let boundary = format!("engine-{digest}");
-        let name = file.replace(['"', '\r', '\n', '\\'], "_");
+        let name = file_name.replace(['"', '\r', '\n', '\\'], "_");
         let mut body =
             format!("--{boundary}\r\nContent-Disposition: form-data; name=\"sha256\"\r\n\r\n{digest}\r\n--{boundary}\r\n").into_bytes();
         let head = format!(
@@ -327,7 +334,7 @@ impl Api {
         body.extend(
             [head.as_bytes(), bytes, format!("\r\n--{boundary}--\r\n").as_bytes()].concat(),
         );
-        let mut request = self.server.request(&url)?;
+        let mut request = self.server.build_request(&url)?;
         request
             .headers
             .push(("Content-Type".into(), format!("multipart/form-data; boundary={boundary}")));
@@ -337,23 +344,23 @@ impl Api {
             timeout: request.timeout * 10,
             ..request
         };
-        let response = self.server.ask(request)?;
+        let response = self.server.send(request)?;
         if !matches!(response.status, Some(200..300)) {
             return Err(Box::new(self.server.http_error(&url, &response)));
         }
         let json: Json = serde_json::from_slice(&response.body).unwrap_or_default();
-        Ok(json["task"].as_str().map(|task| joined(&url, task)))
+        Ok(json["task"].as_str().map(|task| join_url(&url, task)))
     }
 
     /// Polls the import task at `task_url` until the server has imported the published collection.
     ///
     /// # Errors
     /// Fails if the import fails or is cancelled, or if `timeout` expires.
-    pub fn wait_for(&self, task: &str, timeout: Option<Duration>) -> Result<()> {
+    pub fn wait_for_import(&self, task_url: &str, timeout: Option<Duration>) -> Result<()> {
         let started = Instant::now();
         let mut pause = Duration::from_millis(100);
         loop {
-            let json = self.server.json(task)?.unwrap_or_default();
+            let json = self.server.fetch_json(task_url)?.unwrap_or_default();
             match json["state"].as_str() {
                 Some("completed") => return Ok(()),
                 Some("failed" | "canceled") => {
@@ -376,7 +383,7 @@ impl Api {
                         Kind::System,
                         format!("{} is still processing the collection", self.server.name),
                     );
-                    return Err(Box::new(error.note(format!("{task} shows its progress"))));
+                    return Err(Box::new(error.note(format!("{task_url} shows its progress"))));
                 }
                 _ => std::thread::sleep(pause),
             }
@@ -392,7 +399,7 @@ fn looks_like_commit(version: &str) -> bool {
 /// Resolves the download link `reference` against `base`. Returns `None` unless the result is an
 /// HTTP(S) URL: a server may redirect to other servers, but not to local files.
 fn resolve_http_url(base: &str, reference: &str) -> Option<String> {
-    Some(joined(base, reference))
+    Some(join_url(base, reference))
         .filter(|url| url.starts_with("https://") || url.starts_with("http://"))
 }
 

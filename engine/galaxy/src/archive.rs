@@ -15,10 +15,13 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Component, Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
+#[doc(hidden)]
+pub use crate::compat::archive::*;
+
 /// The maximum size of an archive, in bytes.
-pub const PACKED: u64 = 1 << 30;
+pub const MAX_ARCHIVE_BYTES: u64 = 1 << 30;
 /// The maximum unpacked size of an archive, in bytes.
-pub const UNPACKED: u64 = 2 << 30;
+pub const MAX_UNPACKED_BYTES: u64 = 2 << 30;
 /// The maximum number of files, directories and links in an archive.
 const MAX_MEMBERS: usize = 500_000;
 /// The maximum total size of the manifests and metadata files that are kept in memory.
@@ -27,7 +30,7 @@ const MAX_METADATA_BYTES: u64 = 32 << 20;
 const MAX_PATH_BYTES: usize = 4096;
 /// The installation record that is written into a role's directory. It is not part of the role's
 /// content.
-pub const ROLE_INFO: &str = "meta/.galaxy_install_info";
+pub const ROLE_INSTALL_INFO_PATH: &str = "meta/.galaxy_install_info";
 
 /// A file or symlink in a tree.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -47,7 +50,7 @@ pub struct Tree {
     /// whole archive.
     root: String,
     /// The content of the metadata files, by path.
-    texts: HashMap<String, Vec<u8>>,
+    metadata_files: HashMap<String, Vec<u8>>,
 }
 
 /// One member of an archive.
@@ -83,7 +86,7 @@ impl Tree {
                         .checked_sub(text.len() as u64)
                         .ok_or_else(|| entry_error(path, "is too large for a metadata file"))?;
                     let digest = HEXLOWER.encode(&Sha256::digest(&text));
-                    tree.texts.insert(path.to_owned(), text);
+                    tree.metadata_files.insert(path.to_owned(), text);
                     Entry::File(digest, is_executable)
                 }
                 Member::File(content, is_executable) => {
@@ -101,9 +104,9 @@ impl Tree {
     ///
     /// # Errors
     /// Fails if a file or directory cannot be read.
-    pub fn of_folder(folder: &Path) -> io::Result<Tree> {
+    pub fn of_directory(directory: &Path) -> io::Result<Tree> {
         let mut tree = Tree::default();
-        for (name, path) in files_below(folder, &|_| false)? {
+        for (name, path) in files_below(directory, &|_| false)? {
             let entry = if path.is_symlink() {
                 Entry::Link(std::fs::read_link(&path)?.to_string_lossy().into_owned())
             } else {
@@ -114,30 +117,30 @@ impl Tree {
             };
             tree.entries.insert(name, entry);
         }
-        tree.entries.remove(ROLE_INFO);
+        tree.entries.remove(ROLE_INSTALL_INFO_PATH);
         Ok(tree)
     }
 
-    /// Makes `folder` the root of the tree and drops everything outside it. Repository archives
+    /// Makes `directory` the root of the tree and drops everything outside it. Repository archives
     /// usually wrap their content in one directory.
-    pub fn enter(&mut self, folder: &str) {
-        let root = if folder.is_empty() { String::new() } else { format!("{folder}/") };
+    pub fn set_root(&mut self, directory: &str) {
+        let root = if directory.is_empty() { String::new() } else { format!("{directory}/") };
         let relative_path = |path: &String| path.strip_prefix(&root).map(str::to_owned);
         self.entries = std::mem::take(&mut self.entries)
             .into_iter()
             .filter_map(|(path, entry)| Some((relative_path(&path)?, entry)))
             .collect();
-        self.texts = std::mem::take(&mut self.texts)
+        self.metadata_files = std::mem::take(&mut self.metadata_files)
             .into_iter()
             .filter_map(|(path, text)| Some((relative_path(&path)?, text)))
             .collect();
         self.root.push_str(&root);
-        self.entries.remove(ROLE_INFO);
+        self.entries.remove(ROLE_INSTALL_INFO_PATH);
     }
 
     /// Returns the content of a metadata file.
-    pub fn text(&self, path: &str) -> Option<&[u8]> {
-        self.texts.get(path).map(Vec::as_slice)
+    pub fn metadata_file(&self, path: &str) -> Option<&[u8]> {
+        self.metadata_files.get(path).map(Vec::as_slice)
     }
 
     /// Returns the digest of all content: the SHA-256 of one line for each file and link, sorted by
@@ -160,8 +163,8 @@ impl Tree {
     ///
     /// # Errors
     /// Fails if a file cannot be written or a link points outside the directory.
-    pub fn unpack(&self, bytes: &[u8], folder: &Path) -> Result<(), String> {
-        let mut copies = Vec::new();
+    pub fn unpack(&self, bytes: &[u8], directory: &Path) -> Result<(), String> {
+        let mut hard_links = Vec::new();
         walk(bytes, &mut |path, member| {
             let Some(relative_path) = path
                 .strip_prefix(&self.root)
@@ -171,8 +174,8 @@ impl Tree {
             };
             match member {
                 Member::File(content, is_executable) => {
-                    let target = folder.join(relative_path);
-                    std::fs::create_dir_all(target.parent().unwrap_or(folder))?;
+                    let target = directory.join(relative_path);
+                    std::fs::create_dir_all(target.parent().unwrap_or(directory))?;
                     // No symlinks exist yet, so this cannot write through one.
                     let mut file = File::create(&target)?;
                     io::copy(content, &mut file)?;
@@ -183,21 +186,21 @@ impl Tree {
                     }))?;
                 }
                 Member::HardLink(link_target) => {
-                    copies.push((relative_path.to_owned(), link_target))
+                    hard_links.push((relative_path.to_owned(), link_target))
                 }
                 Member::Link(_) => {}
             }
             Ok(())
         })
         .map_err(|error| error.to_string())?;
-        for (path, link_target) in copies {
+        for (path, link_target) in hard_links {
             let from = link_target.strip_prefix(&self.root).ok_or_else(|| {
                 format!("`{path}` is a link to a file outside the role or collection")
             })?;
-            let target = folder.join(&path);
+            let target = directory.join(&path);
             let copy = || {
-                std::fs::create_dir_all(target.parent().unwrap_or(folder))
-                    .and_then(|()| std::fs::copy(folder.join(from), &target))
+                std::fs::create_dir_all(target.parent().unwrap_or(directory))
+                    .and_then(|()| std::fs::copy(directory.join(from), &target))
             };
             copy().map_err(|error| format!("`{path}` cannot be written: {error}"))?;
         }
@@ -208,8 +211,8 @@ impl Tree {
                     "the link `{path}` points outside the installation directory, to `{target}`"
                 ));
             }
-            let link = folder.join(path);
-            let link_result = std::fs::create_dir_all(link.parent().unwrap_or(folder))
+            let link = directory.join(path);
+            let link_result = std::fs::create_dir_all(link.parent().unwrap_or(directory))
                 .and_then(|()| std::os::unix::fs::symlink(target, &link));
             link_result.map_err(|error| format!("the link `{path}` cannot be created: {error}"))?;
         }
@@ -274,7 +277,7 @@ fn entry_error(path: &str, why: &str) -> io::Error {
 fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>) -> io::Result<()> {
     let mut archive = tar::Archive::new(SizeLimitedReader {
         inner: decompressing_reader(bytes)?,
-        remaining_bytes: UNPACKED,
+        remaining_bytes: MAX_UNPACKED_BYTES,
     });
     let mut links: HashSet<String> = HashSet::new();
     for (number, member) in archive.entries()?.enumerate() {
@@ -295,7 +298,7 @@ fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>)
         }
         let mut ancestors =
             path.match_indices('/').map(|(offset, _)| &path[..offset]).chain([path.as_str()]);
-        if !links.is_empty() && ancestors.any(|folder| links.contains(folder)) {
+        if !links.is_empty() && ancestors.any(|directory| links.contains(directory)) {
             return Err(entry_error(&path, "is inside a symlinked directory"));
         }
         let target = match member.link_name_bytes() {
@@ -356,7 +359,7 @@ fn decompressing_reader(bytes: &[u8]) -> io::Result<Box<dyn Read + '_>> {
             Box::new(liblzma::read::XzDecoder::new_multi_decoder(bytes))
         }
         [0x28, 0xb5, 0x2f, 0xfd, ..] => Box::new(zstd::Decoder::new(bytes)?),
-        [b'B', b'Z', b'h', ..] => Box::new(Bzip2Process::bzip2(bytes)?),
+        [b'B', b'Z', b'h', ..] => Box::new(Bzip2Process::spawn(bytes)?),
         _ => Box::new(bytes),
     })
 }
@@ -365,7 +368,7 @@ fn decompressing_reader(bytes: &[u8]) -> io::Result<Box<dyn Read + '_>> {
 struct Bzip2Process(Child);
 
 impl Bzip2Process {
-    fn bzip2(bytes: &[u8]) -> io::Result<Bzip2Process> {
+    fn spawn(bytes: &[u8]) -> io::Result<Bzip2Process> {
         let mut packed = tempfile::tempfile()?;
         packed.write_all(bytes)?;
         io::Seek::rewind(&mut packed)?;
@@ -406,8 +409,9 @@ struct SizeLimitedReader<R> {
 impl<R: Read> Read for SizeLimitedReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let length = self.inner.read(buffer)?;
-        let limit_error =
-            || io::Error::other(format!("it unpacks to more than {} GiB", UNPACKED >> 30));
+        let limit_error = || {
+            io::Error::other(format!("it unpacks to more than {} GiB", MAX_UNPACKED_BYTES >> 30))
+        };
         self.remaining_bytes =
             self.remaining_bytes.checked_sub(length as u64).ok_or_else(limit_error)?;
         Ok(length)
@@ -417,12 +421,12 @@ impl<R: Read> Read for SizeLimitedReader<R> {
 /// Returns the files and links below a directory by relative path, skipping git metadata, Python
 /// bytecode and `is_ignored` paths.
 pub fn files_below(
-    folder: &Path,
+    directory: &Path,
     is_ignored: &dyn Fn(&str) -> bool,
 ) -> io::Result<BTreeMap<String, PathBuf>> {
-    let (mut files, mut folders) = (BTreeMap::new(), vec![String::new()]);
-    while let Some(relative_dir) = folders.pop() {
-        for entry in std::fs::read_dir(folder.join(&relative_dir))? {
+    let (mut files, mut directories) = (BTreeMap::new(), vec![String::new()]);
+    while let Some(relative_dir) = directories.pop() {
+        for entry in std::fs::read_dir(directory.join(&relative_dir))? {
             let entry = entry?;
             let name = entry.file_name().into_string().map_err(|name| {
                 entry_error(&name.to_string_lossy(), "has a name that is not valid UTF-8")
@@ -437,7 +441,7 @@ pub fn files_below(
             }
             let kind = entry.file_type()?;
             if kind.is_dir() {
-                folders.push(path);
+                directories.push(path);
             } else if kind.is_file() || kind.is_symlink() {
                 files.insert(path, entry.path());
             }
@@ -451,7 +455,10 @@ pub fn files_below(
 ///
 /// # Errors
 /// Fails if a file, or the target of a link that points outside the archive, cannot be read.
-pub fn pack(files: &BTreeMap<String, PathBuf>, texts: &[(&str, &[u8])]) -> Result<Vec<u8>> {
+pub fn pack(
+    files: &BTreeMap<String, PathBuf>,
+    generated_files: &[(&str, &[u8])],
+) -> Result<Vec<u8>> {
     let pack = || -> io::Result<Vec<u8>> {
         let mut archive = tar::Builder::new(flate2::write::GzEncoder::new(
             Vec::new(),
@@ -463,14 +470,14 @@ pub fn pack(files: &BTreeMap<String, PathBuf>, texts: &[(&str, &[u8])]) -> Resul
             header.set_mode(mode);
             header
         };
-        for (name, text) in texts {
+        for (name, text) in generated_files {
             archive.append_data(&mut header(text.len() as u64, 0o644), name, *text)?;
         }
-        let mut folders = HashSet::new();
+        let mut directories = HashSet::new();
         for (name, path) in files {
             // `ansible-galaxy` expects an entry for every directory that the manifest lists.
             for (offset, _) in
-                name.match_indices('/').filter(|(offset, _)| folders.insert(&name[..*offset]))
+                name.match_indices('/').filter(|(offset, _)| directories.insert(&name[..*offset]))
             {
                 let mut header = header(0, 0o755);
                 header.set_entry_type(tar::EntryType::Directory);
@@ -539,9 +546,9 @@ mod tests {
     }
 
     fn unpacked(members: &[(&str, &str)]) -> Result<tempfile::TempDir, String> {
-        let (bytes, folder) = (archive(members), tempfile::tempdir().unwrap());
-        Tree::read(&bytes)?.unpack(&bytes, folder.path())?;
-        Ok(folder)
+        let (bytes, directory) = (archive(members), tempfile::tempdir().unwrap());
+        Tree::read(&bytes)?.unpack(&bytes, directory.path())?;
+        Ok(directory)
     }
 
     #[test]
@@ -571,7 +578,7 @@ mod tests {
 
     #[test]
     fn entries_inside_the_directory_are_unpacked() {
-        let folder = unpacked(&[
+        let directory = unpacked(&[
             ("./a/x", "one"),
             ("a/l", "-> x"),
             ("b/up", "-> ../a/x"),
@@ -579,20 +586,20 @@ mod tests {
             ("a/x.pyc", ""),
         ])
         .unwrap();
-        let read = |name: &str| std::fs::read_to_string(folder.path().join(name)).unwrap();
+        let read = |name: &str| std::fs::read_to_string(directory.path().join(name)).unwrap();
         assert_eq!([read("a/x"), read("a/l"), read("b/up"), read("h")], ["one"; 4]);
-        assert!(!folder.path().join("a/x.pyc").exists());
+        assert!(!directory.path().join("a/x.pyc").exists());
     }
 
     #[test]
     fn archive_has_the_digest_of_its_directory() {
-        let folder = unpacked(&[("a/x", "one"), ("a/l", "-> x"), ("y", "two")]).unwrap();
-        let files = files_below(folder.path(), &|_| false).unwrap();
+        let directory = unpacked(&[("a/x", "one"), ("a/l", "-> x"), ("y", "two")]).unwrap();
+        let files = files_below(directory.path(), &|_| false).unwrap();
         let packed = pack(&files, &[]).unwrap();
         let (tree, mut inner) = (Tree::read(&packed).unwrap(), Tree::read(&packed).unwrap());
-        assert_eq!(tree.digest(), Tree::of_folder(folder.path()).unwrap().digest());
+        assert_eq!(tree.digest(), Tree::of_directory(directory.path()).unwrap().digest());
         assert_eq!(packed, pack(&files, &[]).unwrap());
-        inner.enter("a");
+        inner.set_root("a");
         assert_eq!(inner.entries.keys().collect::<Vec<_>>(), ["l", "x"]);
         assert_ne!(inner.digest(), tree.digest());
         let (packed, elsewhere) = (pack(&files, &[]).unwrap(), tempfile::tempdir().unwrap());

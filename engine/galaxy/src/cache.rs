@@ -14,8 +14,8 @@ pub struct Cache(Option<PathBuf>);
 
 impl Cache {
     /// Returns the cache in a directory.
-    pub fn at(folder: PathBuf) -> Cache {
-        Cache(Some(folder))
+    pub fn at(directory: PathBuf) -> Cache {
+        Cache(Some(directory))
     }
 
     /// Returns the user's cache, below `$XDG_CACHE_HOME` or else `~/.cache`.
@@ -43,19 +43,19 @@ impl Cache {
     }
 
     /// Returns true if there is an entry for a key.
-    pub fn has(&self, key: &str) -> bool {
+    pub fn contains(&self, key: &str) -> bool {
         self.path(key).is_some_and(|path| path.is_file())
     }
 
     /// Stores an archive under several keys. Failures such as a full disk or a read-only home
     /// directory are only logged.
-    pub fn keep(&self, keys: &[&str], bytes: &[u8]) {
+    pub fn store(&self, keys: &[&str], bytes: &[u8]) {
         let paths: Vec<PathBuf> = keys.iter().filter_map(|key| self.path(key)).collect();
         let Some(first) = paths.first() else { return };
-        let Some(folder) = first.parent() else { return };
+        let Some(directory) = first.parent() else { return };
         let write = || -> std::io::Result<()> {
-            std::fs::create_dir_all(folder)?;
-            let mut file = tempfile::NamedTempFile::new_in(folder)?;
+            std::fs::create_dir_all(directory)?;
+            let mut file = tempfile::NamedTempFile::new_in(directory)?;
             file.write_all(bytes)?;
             file.persist(first).map_err(|error| error.error)?;
             paths[1..]
@@ -64,12 +64,12 @@ impl Cache {
                 .try_for_each(|path| link_or_copy(first, path))
         };
         if let Err(error) = write() {
-            tracing::debug!("not cached in {}: {error}", folder.display());
+            tracing::debug!("not cached in {}: {error}", directory.display());
         }
     }
 
     /// Deletes the entry for a key, for example because its content does not match its digest.
-    pub fn forget(&self, key: &str) {
+    pub fn remove(&self, key: &str) {
         if let Some(path) = self.path(key) {
             // The file may already be gone.
             let _ = std::fs::remove_file(path);
@@ -98,14 +98,14 @@ mod tests {
 
     #[test]
     fn cached_entries_are_found_by_each_key() {
-        let folder = tempfile::tempdir().unwrap();
-        let cache = Cache::at(folder.path().join("new"));
+        let directory = tempfile::tempdir().unwrap();
+        let cache = Cache::at(directory.path().join("new"));
         let digest = format!("sha256:{}", "a".repeat(64));
-        cache.keep(&[&digest, "../../git+https://x"], b"bytes");
+        cache.store(&[&digest, "../../git+https://x"], b"bytes");
         assert_eq!(cache.get(&digest).as_deref(), Some(&b"bytes"[..]));
         assert_eq!(cache.get("../../git+https://x").as_deref(), Some(&b"bytes"[..]));
-        cache.forget(&digest);
+        cache.remove(&digest);
         assert!(cache.get(&digest).is_none() && Cache::default().get(&digest).is_none());
-        assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 1, "no key leads out");
+        assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 1, "no key leads out");
     }
 }

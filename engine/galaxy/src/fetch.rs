@@ -1,15 +1,18 @@
 //! Fetches archives from the sources that requirements name: web servers, repositories, files and
 //! directories.
 
-use super::archive::{self, PACKED, files_below};
+use super::archive::{self, MAX_ARCHIVE_BYTES, files_below};
 use super::manifest;
 use super::servers::Server;
-use host::clients::http::{Request, without_password};
+use host::clients::http::{Request, without_credentials};
 use host::files::content::large_content::LargeContent;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::output;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+
+#[doc(hidden)]
+pub use crate::compat::fetch::*;
 
 /// Downloads an archive, or reads it from a `file://` URL. The credentials of `server` are sent
 /// only if the URL is on that server.
@@ -17,16 +20,16 @@ use std::process::Command;
 /// # Errors
 /// Fails if the server cannot be reached or does not respond with status 200.
 pub fn download(url: &str, server: &Server) -> Result<LargeContent> {
-    let display_url = without_password(url);
+    let display_url = without_credentials(url);
     if let Some(path) = url.strip_prefix("file://") {
-        return file(Path::new(path));
+        return read_archive(Path::new(path));
     }
-    let request = server.request(url)?;
+    let request = server.build_request(url)?;
     // Large archives take longer than API responses.
     let request = Request {
         timeout: request.timeout * 10,
         patience: request.timeout,
-        limit: PACKED,
+        limit: MAX_ARCHIVE_BYTES,
         decompress: false,
         use_netrc: true,
         ..request
@@ -61,15 +64,15 @@ pub fn download(url: &str, server: &Server) -> Result<LargeContent> {
 ///
 /// # Errors
 /// Fails if the file cannot be read or is too large.
-pub fn file(path: &Path) -> Result<LargeContent> {
-    let read_error = |error: &std::io::Error| language::files::unreadable(path, error);
+pub fn read_archive(path: &Path) -> Result<LargeContent> {
+    let read_error = |error: &std::io::Error| language::files::file_read_error(path, error);
     let file = std::fs::File::open(path).map_err(|error| read_error(&error))?;
     let length = file.metadata().map_err(|error| read_error(&error))?.len();
-    if length > PACKED {
+    if length > MAX_ARCHIVE_BYTES {
         return Err(Box::new(Diagnostic::input(format!(
             "`{}` is larger than {} GiB",
             path.display(),
-            PACKED >> 30
+            MAX_ARCHIVE_BYTES >> 30
         ))));
     }
     LargeContent::read(file).map_err(|error| read_error(&error))
@@ -79,9 +82,9 @@ pub fn file(path: &Path) -> Result<LargeContent> {
 ///
 /// # Errors
 /// Fails if a file cannot be read.
-pub fn role_folder(folder: &Path) -> Result<LargeContent> {
-    let files = files_below(folder, &|_| false)
-        .map_err(|error| language::files::unreadable(folder, &error))?;
+pub fn pack_directory(directory: &Path) -> Result<LargeContent> {
+    let files = files_below(directory, &|_| false)
+        .map_err(|error| language::files::file_read_error(directory, &error))?;
     archive::pack(&files, &[]).map(LargeContent::from)
 }
 
@@ -89,33 +92,34 @@ pub fn role_folder(folder: &Path) -> Result<LargeContent> {
 ///
 /// # Errors
 /// Fails if no collection is found.
-pub fn collection_folder(folder: &Path, subdirs_only: bool) -> Result<Vec<LargeContent>> {
-    let pack_collection = |folder: &Path| -> Result<Option<LargeContent>> {
-        if folder.join("MANIFEST.json").is_file() {
-            return role_folder(folder).map(Some);
+pub fn pack_collections(directory: &Path, subdirs_only: bool) -> Result<Vec<LargeContent>> {
+    let pack_collection = |directory: &Path| -> Result<Option<LargeContent>> {
+        if directory.join("MANIFEST.json").is_file() {
+            return pack_directory(directory).map(Some);
         }
-        let Some(mut info) = manifest::source(folder)? else { return Ok(None) };
+        let Some(mut info) = manifest::read_galaxy_metadata(directory)? else { return Ok(None) };
         // Sources may have no version until they are released.
         info.version.get_or_insert_with(|| "0.0.0".into());
-        manifest::build(folder, &info).map(|bytes| Some(bytes.into()))
+        manifest::build(directory, &info).map(|bytes| Some(bytes.into()))
     };
-    if let Some(packed) = if subdirs_only { None } else { pack_collection(folder)? } {
+    if let Some(packed) = if subdirs_only { None } else { pack_collection(directory)? } {
         return Ok(vec![packed]);
     }
-    let entries =
-        std::fs::read_dir(folder).map_err(|error| language::files::unreadable(folder, &error))?;
+    let entries = std::fs::read_dir(directory)
+        .map_err(|error| language::files::file_read_error(directory, &error))?;
     let mut subdirs: Vec<PathBuf> =
         entries.flatten().map(|entry| entry.path()).filter(|path| path.is_dir()).collect();
     subdirs.sort();
     let packed: Vec<LargeContent> = subdirs
         .iter()
-        .map(|folder| pack_collection(folder))
+        .map(|directory| pack_collection(directory))
         .collect::<Result<Vec<_>>>()?
         .into_iter()
         .flatten()
         .collect();
     if packed.is_empty() {
-        let error = Diagnostic::input(format!("there is no collection in `{}`", folder.display()));
+        let error =
+            Diagnostic::input(format!("there is no collection in `{}`", directory.display()));
         return Err(Box::new(
             error.hint("a collection has a `galaxy.yml`, or a `MANIFEST.json` once it is built"),
         ));
@@ -138,13 +142,13 @@ pub struct Checkout {
 /// # Errors
 /// Fails if the repository or version does not exist, or if git would parse an argument as an
 /// option.
-pub fn git(url: &str, version: Option<&str>, folder: Option<&str>) -> Result<Checkout> {
-    let display_url = without_password(url);
-    let subdir = folder.unwrap_or_default();
-    for word in [url, version.unwrap_or_default(), subdir] {
-        if word.starts_with('-') {
+pub fn git(url: &str, version: Option<&str>, directory: Option<&str>) -> Result<Checkout> {
+    let display_url = without_credentials(url);
+    let subdir = directory.unwrap_or_default();
+    for argument in [url, version.unwrap_or_default(), subdir] {
+        if argument.starts_with('-') {
             return Err(Box::new(Diagnostic::input(format!(
-                "`{word}` begins with a dash: git would parse it as an option"
+                "`{argument}` begins with a dash: git would parse it as an option"
             ))));
         }
     }
@@ -198,7 +202,7 @@ pub fn git(url: &str, version: Option<&str>, folder: Option<&str>) -> Result<Che
     let packed = temp_dir.path().join("packed.tar");
     let output_flag = format!("--output={}", packed.display());
     git(&["archive", "--format=tar", &output_flag, &tree])?.map_err(git_error)?;
-    Ok(Checkout { commit, archive: file(&packed)? })
+    Ok(Checkout { commit, archive: read_archive(&packed)? })
 }
 
 /// Fetches a Mercurial repository at `version`, or at the `default` branch.
@@ -210,7 +214,7 @@ pub fn mercurial(url: &str, version: Option<&str>) -> Result<Checkout> {
     if url.starts_with('-') || version.starts_with('-') {
         return Err(Box::new(Diagnostic::input(format!(
             "`{}` or `{version}` begins with a dash: hg would parse it as an option",
-            without_password(url)
+            without_credentials(url)
         ))));
     }
     let temp_dir = tempfile::tempdir().map_err(|error| {
@@ -227,8 +231,11 @@ pub fn mercurial(url: &str, version: Option<&str>) -> Result<Checkout> {
     let url = absolute_url.to_str().unwrap_or(url);
     let hg_error = |error_text: String| {
         Box::new(
-            Diagnostic::input(format!("hg cannot fetch `{version}` of {}", without_password(url)))
-                .note(error_text),
+            Diagnostic::input(format!(
+                "hg cannot fetch `{version}` of {}",
+                without_credentials(url)
+            ))
+            .note(error_text),
         )
     };
     let hg = |args: &[&str]| run("hg", args, temp_dir.path());
@@ -239,17 +246,17 @@ pub fn mercurial(url: &str, version: Option<&str>) -> Result<Checkout> {
         .map_err(hg_error)?;
     Ok(Checkout {
         commit: String::from_utf8_lossy(&commit).trim().to_owned(),
-        archive: file(&temp_dir.path().join("packed.tar"))?,
+        archive: read_archive(&temp_dir.path().join("packed.tar"))?,
     })
 }
 
-/// Runs a program non-interactively in `folder`. The inner result is its stdout, or its stderr if
-/// it fails. The outer error means that it could not be started.
-fn run(program: &str, args: &[&str], folder: &Path) -> Result<Result<Vec<u8>, String>> {
+/// Runs a program non-interactively in `directory`. The inner result is its stdout, or its stderr
+/// if it fails. The outer error means that it could not be started.
+fn run(program: &str, args: &[&str], directory: &Path) -> Result<Result<Vec<u8>, String>> {
     let mut command = Command::new(program);
     command
         .args(args)
-        .current_dir(folder)
+        .current_dir(directory)
         .stdin(std::process::Stdio::null())
         .env("GIT_TERMINAL_PROMPT", "0")
         .env("HGPLAIN", "1");
@@ -258,7 +265,7 @@ fn run(program: &str, args: &[&str], folder: &Path) -> Result<Result<Vec<u8>, St
     for name in ["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_PREFIX"] {
         command.env_remove(name);
     }
-    let output = output::of(&mut command, program).map_err(|error| {
+    let output = output::capture(&mut command, program).map_err(|error| {
         let error = Diagnostic::new(Kind::System, format!("`{program}` cannot be run: {error}"));
         Box::new(
             error.hint(format!(
@@ -274,7 +281,7 @@ fn run(program: &str, args: &[&str], folder: &Path) -> Result<Result<Vec<u8>, St
 ///
 /// # Errors
 /// Fails if it contains no collection.
-pub fn collections_in(sources: &LargeContent) -> Result<Vec<LargeContent>> {
+pub fn build_collections(sources: &LargeContent) -> Result<Vec<LargeContent>> {
     let unpack_error = |why: String| {
         Box::new(Diagnostic::input(format!("the repository cannot be unpacked: {why}")))
     };
@@ -282,7 +289,7 @@ pub fn collections_in(sources: &LargeContent) -> Result<Vec<LargeContent>> {
     archive::Tree::read(sources)
         .and_then(|tree| tree.unpack(sources, temp_dir.path()))
         .map_err(unpack_error)?;
-    collection_folder(temp_dir.path(), false).map_err(|mut error| {
+    pack_collections(temp_dir.path(), false).map_err(|mut error| {
         error.summary =
             error.summary.replace(&temp_dir.path().display().to_string(), "the repository");
         error

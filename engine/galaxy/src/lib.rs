@@ -14,10 +14,10 @@ pub mod archive;
 pub mod cache;
 mod compat;
 pub mod fetch;
+pub mod install;
 pub mod lock;
 pub mod manifest;
 pub mod package;
-pub mod place;
 pub mod python;
 pub mod requirements;
 mod resolve;
@@ -27,16 +27,19 @@ pub mod version;
 
 use api::{Api, Release};
 use cache::Cache;
+use install::{InstallPaths, Outcome, find_installed};
 use language::diagnostic::{Diagnostic, Result};
 use lock::{Lock, Locked};
 use manifest::SignaturePolicy;
-use package::{Package, direct, locked_requirement};
-use place::{Outcome, Places, installed};
+use package::{Package, fetch_from_source, locked_requirement};
 use requirements::{Kind, Origin, Requirement};
 use servers::Server;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
+
+#[doc(hidden)]
+pub use crate::compat::*;
 
 /// The maximum number of concurrent downloads.
 const MAX_CONCURRENT_DOWNLOADS: usize = 16;
@@ -46,7 +49,7 @@ pub struct Installer<'a> {
     /// The configured servers, in order.
     pub servers: Vec<Arc<Api>>,
     /// The installation directories.
-    pub places: Places,
+    pub places: InstallPaths,
     /// The archive cache.
     pub cache: Cache,
     /// The existing lock file, if any.
@@ -75,7 +78,7 @@ pub struct Installer<'a> {
 
 /// The result of installing one package.
 #[derive(Debug)]
-pub struct Done {
+pub struct InstallResult {
     /// The package.
     pub package: Package,
     /// Whether it was kept, newly installed or replaced.
@@ -106,9 +109,9 @@ impl Installer<'_> {
         let Some(source) = source.filter(|source| !source.is_empty()) else {
             return self.servers.clone();
         };
-        match self.servers.iter().find(|api| api.server.is(source)) {
+        match self.servers.iter().find(|api| api.server.matches(source)) {
             Some(api) => vec![api.clone()],
-            None => vec![Arc::new(Api::new(Server::named(
+            None => vec![Arc::new(Api::new(Server::anonymous(
                 source,
                 self.servers.first().map(|api| &api.server),
             )))],
@@ -120,7 +123,7 @@ impl Installer<'_> {
     ///
     /// # Errors
     /// Fails if a package cannot be fetched or its digest differs from the lock file.
-    pub fn load(&self, packages: &mut [Package], required: &[Requirement]) -> Result<()> {
+    pub fn fetch_missing(&self, packages: &mut [Package], required: &[Requirement]) -> Result<()> {
         // A dependency's URL may have a user name, which its own lock entry lacks.
         let mut required = required.to_vec();
         for package in packages
@@ -133,9 +136,14 @@ impl Installer<'_> {
         for package in
             packages.iter_mut().filter(|package| package.content.is_none() && !package.is_kept)
         {
-            let existing =
-                installed(package.kind, &self.places.target(package.kind)?, &package.locked.name);
-            if self.force || !existing.is_some_and(|existing| existing.is(&package.locked)) {
+            let existing = find_installed(
+                package.kind,
+                &self.places.writable_dir(package.kind)?,
+                &package.locked.name,
+            );
+            if self.force
+                || !existing.is_some_and(|existing| existing.matches_lock(&package.locked))
+            {
                 missing.push(package);
             }
         }
@@ -145,7 +153,7 @@ impl Installer<'_> {
             if package.locked.content.is_some() && package.locked.content != loaded.locked.content {
                 let error = Diagnostic::input(format!(
                     "the {} `{}` does not match the lock file: its files differ",
-                    package.kind.word(),
+                    package.kind.as_str(),
                     package.locked.name
                 ));
                 let error = error.note(format!(
@@ -156,13 +164,14 @@ impl Installer<'_> {
                     error.hint("the release may have been modified. Review the changes, then accept them with `engine install --upgrade`"),
                 ));
             }
-            loaded.keep(&self.cache);
+            loaded.store_in_cache(&self.cache);
             package.locked.content = loaded.locked.content;
             package.content = loaded.content;
         }
         packages.iter().filter(|package| package.content.is_some()).for_each(|package| {
-            if package.locked.content.as_ref().is_some_and(|content| !self.cache.has(content)) {
-                package.keep(&self.cache);
+            if package.locked.content.as_ref().is_some_and(|content| !self.cache.contains(content))
+            {
+                package.store_in_cache(&self.cache);
             }
         });
         Ok(())
@@ -171,19 +180,24 @@ impl Installer<'_> {
     /// Returns a package's content from the cache, or else from its source.
     fn load_content(&self, package: &Package, required: &[Requirement]) -> Result<Package> {
         let locked = &package.locked;
-        let read = if package.kind == Kind::Role { Package::role } else { Package::collection };
+        let read = if package.kind == Kind::Role {
+            Package::from_role_archive
+        } else {
+            Package::from_collection_archive
+        };
         if let Some(digest) = &locked.content
             && let Some(bytes) = self.cache.get(digest)
         {
             match read(locked.clone(), bytes) {
                 Ok(found) if found.locked.content == locked.content => return Ok(found),
-                _ => self.cache.forget(digest),
+                _ => self.cache.remove(digest),
             }
         }
         let requirement = locked_requirement(package.kind, locked, required);
         self.report_fetching(&requirement.origin, &locked.name);
         if locked.how != "galaxy" {
-            let found = direct(&requirement, locked.commit.as_deref(), &*self.first_server()?)?;
+            let found =
+                fetch_from_source(&requirement, locked.commit.as_deref(), &*self.first_server()?)?;
             let matching = found.into_iter().find(|found| found.locked.name == locked.name);
             return matching.ok_or_else(|| {
                 Box::new(Diagnostic::input(format!(
@@ -200,7 +214,7 @@ impl Installer<'_> {
                 )))
             })?;
             let server = self.servers_for(Some(&locked.source));
-            return Package::role(
+            return Package::from_role_archive(
                 locked.clone(),
                 fetch::download(url, &server.first().unwrap_or(&self.first_server()?).server)?,
             );
@@ -252,7 +266,7 @@ impl Installer<'_> {
             ));
             Box::new(error.note(format!(
                 "it comes from {}",
-                host::clients::http::without_password(&release.url)
+                host::clients::http::without_credentials(&release.url)
             )))
         };
         if package.locked.archive.as_ref().is_some_and(|archive| *archive != digest) {
@@ -268,16 +282,16 @@ impl Installer<'_> {
                     .hint("the download may be damaged, or tampered with: try again, then contact the server's administrator"),
             ));
         }
-        let verified = Package::collection(package.locked.clone(), bytes)?;
+        let verified = Package::from_collection_archive(package.locked.clone(), bytes)?;
         if let (Some(policy), Some(content)) = (&self.signatures, &verified.content) {
             let mut signatures: Vec<Vec<u8>> =
                 release.signatures.iter().map(|text| text.clone().into_bytes()).collect();
             for signature_url in &package.signatures {
-                signatures.push(servers::read_anywhere(signature_url, &api.server)?);
+                signatures.push(servers::read_signature(signature_url, &api.server)?);
             }
             policy.check(
                 &verified.locked.name,
-                content.tree.text("MANIFEST.json").unwrap_or_default(),
+                content.tree.metadata_file("MANIFEST.json").unwrap_or_default(),
                 &signatures,
             )?;
         }
@@ -289,21 +303,21 @@ impl Installer<'_> {
     /// # Errors
     /// Returns an error for each package that could not be installed. The other packages are still
     /// installed.
-    pub fn put(&self, packages: Vec<Package>) -> Result<Vec<Done>, Vec<Diagnostic>> {
-        let targets = |kind| self.places.target(kind);
+    pub fn install(&self, packages: Vec<Package>) -> Result<Vec<InstallResult>, Vec<Diagnostic>> {
+        let targets = |kind| self.places.writable_dir(kind);
         let outcomes = parallel_map(&packages, |package| {
             let target = targets(package.kind)?;
             let outcome = if package.is_kept {
                 Outcome::Kept
             } else {
-                place::put(package, &target, self.force)?
+                install::install_package(package, &target, self.force)?
             };
             Ok::<_, Box<Diagnostic>>((outcome, target))
         });
         let (mut done, mut errors) = (Vec::new(), Vec::new());
         for (package, outcome) in packages.into_iter().zip(outcomes) {
             match outcome {
-                Ok((outcome, target)) => done.push(Done { package, outcome, target }),
+                Ok((outcome, target)) => done.push(InstallResult { package, outcome, target }),
                 Err(error) => errors.push(*error),
             }
         }
@@ -320,7 +334,8 @@ fn dependencies_by_location(collection: &Locked) -> Result<Vec<Requirement>> {
     let is_local = matches!(collection.how.as_str(), "file" | "dir" | "subdirs");
     let mut dependencies = Vec::new();
     for (location, version) in &collection.dependencies {
-        let Some(requirement) = requirements::of_dependency(&collection.name, location, version)?
+        let Some(requirement) =
+            requirements::parse_location_dependency(&collection.name, location, version)?
         else {
             continue;
         };

@@ -10,6 +10,9 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+#[doc(hidden)]
+pub use crate::compat::lock::*;
+
 /// The version of the format.
 const VERSION: u32 = 1;
 /// The comment at the top of the file.
@@ -49,7 +52,7 @@ pub fn read_python_packages(path: &Path) -> Result<Vec<Wheel>> {
     let text = match std::fs::read_to_string(path) {
         Ok(text) => text,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
-        Err(error) => return Err(language::files::unreadable(path, &error)),
+        Err(error) => return Err(language::files::file_read_error(path, &error)),
     };
     let invalid = |why: String| {
         let summary = format!("the Python packages in `{}` cannot be read", path.display());
@@ -101,17 +104,17 @@ pub struct Locked {
 }
 
 /// Returns a requirement's type and source as they appear in a lock file.
-pub fn origin(requirement: &Requirement) -> (&'static str, String) {
+pub fn type_and_source(requirement: &Requirement) -> (&'static str, String) {
     let path = |path: &PathBuf| path.display().to_string();
     match &requirement.origin {
         Origin::Galaxy(server, _) => ("galaxy", server.clone().unwrap_or_default()),
         Origin::Git(url, None) => ("git", url.clone()),
-        Origin::Git(url, Some(folder)) => ("git", format!("{url}#/{folder}")),
+        Origin::Git(url, Some(directory)) => ("git", format!("{url}#/{directory}")),
         Origin::Mercurial(url) => ("hg", url.clone()),
         Origin::Url(url) => ("url", url.clone()),
         Origin::File(file) => ("file", path(file)),
-        Origin::Folder(folder) => ("dir", path(folder)),
-        Origin::Subfolders(folder) => ("subdirs", path(folder)),
+        Origin::Folder(directory) => ("dir", path(directory)),
+        Origin::Subfolders(directory) => ("subdirs", path(directory)),
     }
 }
 
@@ -119,7 +122,7 @@ impl Locked {
     /// Returns true if this entry satisfies a requirement: its type, source and version, and its
     /// name if the requirement has one.
     fn satisfies(&self, requirement: &Requirement, allow_prereleases: bool) -> bool {
-        let (source_type, source) = origin(requirement);
+        let (source_type, source) = type_and_source(requirement);
         if self.how != source_type
             || requirement.name.as_ref().is_some_and(|name| *name != self.name)
         {
@@ -136,7 +139,7 @@ impl Locked {
             _ => {
                 let version =
                     if requirement.kind == Kind::Role { &self.version } else { &self.reference };
-                self.source == host::clients::http::without_password(&source)
+                self.source == host::clients::http::without_credentials(&source)
                     && requirement.version == *version
             }
         }
@@ -161,7 +164,7 @@ impl Lock {
         let text = match std::fs::read_to_string(path) {
             Ok(text) => text,
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
-            Err(error) => return Err(language::files::unreadable(path, &error)),
+            Err(error) => return Err(language::files::file_read_error(path, &error)),
         };
         let lock: Lock = serde_yaml::from_str(&text).map_err(|error| {
             let diagnostic =
@@ -183,16 +186,16 @@ impl Lock {
             .iter()
             .flat_map(|(k, l)| l.iter().map(|e| (*k, e)))
         {
-            let is_name = if kind == Kind::Role {
-                super::requirements::is_folder_name
+            let is_valid_name = if kind == Kind::Role {
+                super::requirements::is_valid_role_name
             } else {
                 super::requirements::is_collection_name
             };
-            if !is_name(&entry.name) {
+            if !is_valid_name(&entry.name) {
                 return Err(Box::new(Diagnostic::input(format!(
                     "`{}` contains the invalid {} name `{}`",
                     path.display(),
-                    kind.word(),
+                    kind.as_str(),
                     entry.name
                 ))));
             }
@@ -222,7 +225,7 @@ impl Lock {
         if std::fs::read_to_string(path).is_ok_and(|old| old == text) {
             return Ok(());
         }
-        language::files::write::shared(path, text.as_bytes()).map_err(|error| {
+        language::files::write::write_public(path, text.as_bytes()).map_err(|error| {
             Box::new(Diagnostic::input(format!("`{}` cannot be written: {error}", path.display())))
         })
     }
@@ -238,7 +241,7 @@ impl Lock {
             let dependencies = dependencies.map(|(name, version)| {
                 let is_http = name.trim_start_matches("git+").starts_with("http");
                 let name = if is_http {
-                    host::clients::http::without_password(name)
+                    host::clients::http::without_credentials(name)
                 } else {
                     name.clone()
                 };
@@ -263,7 +266,7 @@ impl Lock {
     ///
     /// # Errors
     /// Returns a description of the first requirement or dependency that is missing from the lock.
-    pub fn covers(
+    pub fn entries_satisfying(
         &self,
         required: &[Requirement],
         allow_prereleases: bool,
@@ -283,8 +286,8 @@ impl Lock {
                     .unwrap_or_default();
                 return Err(format!(
                     "{} `{}`{version}, required by {}",
-                    requirement.kind.word(),
-                    requirement.shown(),
+                    requirement.kind.as_str(),
+                    requirement.display_name(),
                     requirement.asked_by
                 ));
             }
@@ -300,7 +303,7 @@ impl Lock {
             for (name, range) in &entry.dependencies {
                 if kind == Kind::Collection
                     && let Ok(Some(source)) =
-                        super::requirements::of_dependency(&entry.name, name, range)
+                        super::requirements::parse_location_dependency(&entry.name, name, range)
                 {
                     let previous_len = found.len();
                     let entries = self.collections.iter();
@@ -312,7 +315,7 @@ impl Lock {
                     if found.len() == previous_len {
                         return Err(format!(
                             "collection `{}`, which `{}` needs",
-                            source.shown(),
+                            source.display_name(),
                             entry.name
                         ));
                     }
@@ -326,7 +329,11 @@ impl Lock {
                             .is_none_or(|range| other.is_in_range(range, allow_prereleases))
                 };
                 let Some(other) = self.entries(kind).iter().find(is_match) else {
-                    return Err(format!("{} `{name}`, which `{}` needs", kind.word(), entry.name));
+                    return Err(format!(
+                        "{} `{name}`, which `{}` needs",
+                        kind.as_str(),
+                        entry.name
+                    ));
                 };
                 found.push((kind, other));
             }
@@ -340,7 +347,7 @@ impl Lock {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::requirements::of_word;
+    use crate::requirements::parse_argument;
 
     fn lock() -> Lock {
         let entry = |name: &str, version: &str| Locked {
@@ -365,7 +372,7 @@ mod tests {
     fn lock_covers_its_entries_and_their_dependencies() {
         let lock = lock();
         let covered = |kind: Kind, word: &str| {
-            let names = lock.covers(&[of_word(kind, word).unwrap()], false);
+            let names = lock.entries_satisfying(&[parse_argument(kind, word).unwrap()], false);
             names.map(|all| {
                 all.iter().map(|(_, entry)| entry.name.as_str()).collect::<Vec<_>>().join(" ")
             })
@@ -385,7 +392,10 @@ mod tests {
         without.collections.remove(0);
         assert!(
             without
-                .covers(&[of_word(Kind::Collection, "acme.tools").unwrap()], false)
+                .entries_satisfying(
+                    &[parse_argument(Kind::Collection, "acme.tools").unwrap()],
+                    false
+                )
                 .unwrap_err()
                 .contains("`acme.tools` needs")
         );
@@ -393,8 +403,8 @@ mod tests {
 
     #[test]
     fn lock_file_round_trips() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("requirements.lock");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("requirements.lock");
         assert_eq!(Lock::read(&path).unwrap(), None);
         lock().write(&path).unwrap();
         assert_eq!(Lock::read(&path).unwrap(), Some(lock()));

@@ -14,6 +14,9 @@ use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+#[doc(hidden)]
+pub use crate::compat::manifest::*;
+
 /// A collection's metadata.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Collection {
@@ -115,8 +118,9 @@ struct FileEntry {
 ///
 /// # Errors
 /// Fails if the archive has no manifest or its files do not match the manifest.
-pub fn check(tree: &mut Tree) -> Result<Collection, String> {
-    let read = |path: &str| tree.text(path).ok_or_else(|| format!("there is no `{path}` in it"));
+pub fn verify_checksums(tree: &mut Tree) -> Result<Collection, String> {
+    let read =
+        |path: &str| tree.metadata_file(path).ok_or_else(|| format!("there is no `{path}` in it"));
     let parse_error =
         |path: &str, error: &dyn std::fmt::Display| format!("its `{path}` cannot be read: {error}");
     let manifest: Manifest = serde_json::from_slice(read("MANIFEST.json")?)
@@ -166,16 +170,16 @@ pub fn check(tree: &mut Tree) -> Result<Collection, String> {
 }
 
 /// Returns the path and the text of a collection's `galaxy.yml`, or `None` if there is none.
-fn read_galaxy_file(folder: &Path) -> Result<Option<(PathBuf, String)>> {
-    let mut paths = ["galaxy.yml", "galaxy.yaml"].iter().map(|name| folder.join(name));
+fn read_galaxy_file(directory: &Path) -> Result<Option<(PathBuf, String)>> {
+    let mut paths = ["galaxy.yml", "galaxy.yaml"].iter().map(|name| directory.join(name));
     let Some(path) = paths.find(|path| path.is_file()) else { return Ok(None) };
     let text = language::source::Source::read(&path)?.text().to_owned();
     Ok(Some((path, text)))
 }
 
 /// Returns the directives in the key `manifest` of `galaxy.yml`, if it has that key.
-fn manifest_directives(folder: &Path, info: &Collection) -> Result<Option<Directives>> {
-    let Some((path, text)) = read_galaxy_file(folder)? else { return Ok(None) };
+fn manifest_directives(directory: &Path, info: &Collection) -> Result<Option<Directives>> {
+    let Some((path, text)) = read_galaxy_file(directory)? else { return Ok(None) };
     let invalid = |why: String| {
         Box::new(Diagnostic::input(format!("`manifest` in `{}` is invalid: {why}", path.display())))
     };
@@ -190,8 +194,8 @@ fn manifest_directives(folder: &Path, info: &Collection) -> Result<Option<Direct
 ///
 /// # Errors
 /// Fails if the file is invalid or lacks required fields.
-pub fn source(folder: &Path) -> Result<Option<Collection>> {
-    let Some((path, text)) = read_galaxy_file(folder)? else { return Ok(None) };
+pub fn read_galaxy_metadata(directory: &Path) -> Result<Option<Collection>> {
+    let Some((path, text)) = read_galaxy_file(directory)? else { return Ok(None) };
     let info: Collection = serde_yaml::from_str(&text).map_err(|error| {
         Box::new(
             Diagnostic::input(format!("`{}` is not valid collection metadata", path.display()))
@@ -215,9 +219,9 @@ pub fn source(folder: &Path) -> Result<Option<Collection>> {
 ///
 /// # Errors
 /// Fails if a file cannot be read, or `manifest` in `galaxy.yml` is invalid.
-pub fn build(folder: &Path, info: &Collection) -> Result<Vec<u8>> {
+pub fn build(directory: &Path, info: &Collection) -> Result<Vec<u8>> {
     let read_error = |error: std::io::Error| {
-        Box::new(Diagnostic::input(format!("`{}` cannot be read: {error}", folder.display())))
+        Box::new(Diagnostic::input(format!("`{}` cannot be read: {error}", directory.display())))
     };
     let artifact_pattern = format!("{}-{}-*.tar.gz", info.namespace, info.name);
     let always_ignored = [
@@ -236,14 +240,14 @@ pub fn build(folder: &Path, info: &Collection) -> Result<Vec<u8>> {
             .chain(info.build_ignore.iter().map(String::as_str))
             .any(|pattern| wildcard::matches(pattern.trim_end_matches('/'), path))
     };
-    let mut files = match manifest_directives(folder, info)? {
+    let mut files = match manifest_directives(directory, info)? {
         Some(directives) => {
             let is_generated = |path: &str| matches!(path, "MANIFEST.json" | "FILES.json");
-            let mut files = files_below(folder, &is_generated).map_err(read_error)?;
+            let mut files = files_below(directory, &is_generated).map_err(read_error)?;
             files.retain(|name, path| path.is_file() && directives.includes(name));
             files
         }
-        None => files_below(folder, &is_ignored).map_err(read_error)?,
+        None => files_below(directory, &is_ignored).map_err(read_error)?,
     };
     // A symlink to a directory outside the collection cannot be packed.
     files.retain(|_, path| {
@@ -270,10 +274,10 @@ fn files_json_entries(files: &BTreeMap<String, PathBuf>) -> std::io::Result<Vec<
         json!({ "name": name, "ftype": kind, "chksum_type": digest.as_ref().map(|_| "sha256"), "chksum_sha256": digest, "format": 1 })
     };
     let mut list = vec![entry(".", None)];
-    let mut folders = std::collections::BTreeSet::new();
+    let mut directories = std::collections::BTreeSet::new();
     for (name, path) in files {
         for (offset, _) in name.match_indices('/') {
-            if folders.insert(&name[..offset]) {
+            if directories.insert(&name[..offset]) {
                 list.push(entry(&name[..offset], None));
             }
         }
@@ -289,7 +293,7 @@ fn files_json_entries(files: &BTreeMap<String, PathBuf>) -> std::io::Result<Vec<
 
 /// The number of valid signatures that a manifest must have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Required {
+pub enum RequiredSignatures {
     /// Every signature must be valid.
     All,
     /// At least this many signatures must be valid.
@@ -302,7 +306,7 @@ pub struct SignaturePolicy {
     /// The GnuPG keyring with the trusted keys.
     pub keyring: PathBuf,
     /// The number of valid signatures required.
-    pub required: Required,
+    pub required: RequiredSignatures,
     /// Whether to reject a collection that has no signatures.
     pub strict: bool,
     /// GnuPG error statuses to ignore, such as `EXPKEYSIG`.
@@ -315,12 +319,12 @@ impl SignaturePolicy {
     ///
     /// # Errors
     /// Fails if `text` is not a valid count.
-    pub fn count(text: &str) -> Result<(Required, bool)> {
+    pub fn parse_count(text: &str) -> Result<(RequiredSignatures, bool)> {
         let (strict, number) =
             text.trim().strip_prefix('+').map_or((false, text.trim()), |number| (true, number));
         let required = match number {
-            "all" | "-1" => Some(Required::All),
-            number => number.parse().ok().filter(|count| *count > 0).map(Required::Count),
+            "all" | "-1" => Some(RequiredSignatures::All),
+            number => number.parse().ok().filter(|count| *count > 0).map(RequiredSignatures::Count),
         };
         let invalid_count_error = || {
             Box::new(
@@ -341,15 +345,15 @@ impl SignaturePolicy {
         let mut failures = Vec::new();
         let mut valid_count = 0;
         for signature in signatures {
-            match self.verify(manifest, signature)? {
+            match self.signature_failure(manifest, signature)? {
                 None => valid_count += 1,
                 Some(failure_reason) => failures.push(failure_reason),
             }
         }
         let is_enough = match self.required {
             _ if signatures.is_empty() => !self.strict,
-            Required::All => failures.is_empty(),
-            Required::Count(count) => valid_count >= count,
+            RequiredSignatures::All => failures.is_empty(),
+            RequiredSignatures::Count(count) => valid_count >= count,
         };
         if is_enough {
             return Ok(());
@@ -366,7 +370,7 @@ impl SignaturePolicy {
 
     /// Verifies one detached manifest signature with `gpg`. Returns the failure reason, or `None`
     /// if the signature is valid or its errors are ignored.
-    fn verify(&self, manifest: &[u8], signature: &[u8]) -> Result<Option<String>> {
+    fn signature_failure(&self, manifest: &[u8], signature: &[u8]) -> Result<Option<String>> {
         let gpg_error =
             |error: std::io::Error| {
                 let error =
@@ -389,7 +393,7 @@ impl SignaturePolicy {
             .arg(temp_path("signature"))
             .arg(temp_path("manifest"))
             .stdin(std::process::Stdio::null());
-        let output = language::files::output::of(&mut command, "gpg").map_err(gpg_error)?;
+        let output = language::files::output::capture(&mut command, "gpg").map_err(gpg_error)?;
         let status_output = String::from_utf8_lossy(&output.stdout).into_owned();
         let status: Vec<&str> = status_output
             .lines()
@@ -428,9 +432,9 @@ mod tests {
     use super::*;
 
     fn sources() -> tempfile::TempDir {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let write = |name: &str, text: &str| {
-            let path = folder.path().join(name);
+            let path = directory.path().join(name);
             std::fs::create_dir_all(path.parent().unwrap()).unwrap();
             std::fs::write(path, text).unwrap();
         };
@@ -442,14 +446,14 @@ mod tests {
         write("notes/x", "");
         write("a.tmp", "");
         write("acme-tools-1.1.0.tar.gz", "");
-        folder
+        directory
     }
 
     #[test]
     fn built_manifest_passes_verification() {
-        let folder = sources();
-        let info = source(folder.path()).unwrap().unwrap();
-        let bytes = build(folder.path(), &info).unwrap();
+        let directory = sources();
+        let info = read_galaxy_metadata(directory.path()).unwrap().unwrap();
+        let bytes = build(directory.path(), &info).unwrap();
         let mut archive = tar::Archive::new(flate2::read::GzDecoder::new(&bytes[..]));
         let members = archive
             .entries()
@@ -464,7 +468,7 @@ mod tests {
         ];
         assert_eq!(members.collect::<Vec<_>>(), expected, "`ansible-galaxy` needs the folders too");
         let mut tree = Tree::read(&bytes).unwrap();
-        let read = check(&mut tree).unwrap();
+        let read = verify_checksums(&mut tree).unwrap();
         assert_eq!(
             (read.full_name().as_str(), read.version.as_deref(), read.license),
             ("acme.tools", Some("1.2.0"), vec!["MIT".to_owned()])
@@ -477,10 +481,12 @@ mod tests {
 
     #[test]
     fn manifest_keeps_files_out_of_the_archive() {
-        let folder = sources();
+        let directory = sources();
         let about = "\u{feff}namespace: acme\r\nname: tools\r\nmanifest:\r\n  directives: [graft notes, prune plugins]\r\n";
-        std::fs::write(folder.path().join("galaxy.yml"), about).unwrap();
-        let built = build(folder.path(), &source(folder.path()).unwrap().unwrap()).unwrap();
+        std::fs::write(directory.path().join("galaxy.yml"), about).unwrap();
+        let built =
+            build(directory.path(), &read_galaxy_metadata(directory.path()).unwrap().unwrap())
+                .unwrap();
         let tree = Tree::read(&built).unwrap();
         assert_eq!(
             tree.entries.keys().collect::<Vec<_>>(),
@@ -490,8 +496,10 @@ mod tests {
 
     #[test]
     fn unlisted_files_are_excluded() {
-        let folder = sources();
-        let built = build(folder.path(), &source(folder.path()).unwrap().unwrap()).unwrap();
+        let directory = sources();
+        let built =
+            build(directory.path(), &read_galaxy_metadata(directory.path()).unwrap().unwrap())
+                .unwrap();
         let unpacked = tempfile::tempdir().unwrap();
         Tree::read(&built).unwrap().unpack(&built, unpacked.path()).unwrap();
         let checked = |change: &dyn Fn(&Path)| {
@@ -499,7 +507,7 @@ mod tests {
             let packed =
                 archive::pack(&files_below(unpacked.path(), &|_| false).unwrap(), &[]).unwrap();
             let mut tree = Tree::read(&packed).unwrap();
-            check(&mut tree).map(|_| tree.entries.contains_key("extra"))
+            verify_checksums(&mut tree).map(|_| tree.entries.contains_key("extra"))
         };
         assert_eq!(checked(&|at| std::fs::write(at.join("extra"), "").unwrap()), Ok(false));
         let module = "plugins/modules/greet.py";

@@ -7,7 +7,7 @@ use super::fetch;
 use super::lock::{self, Locked};
 use super::manifest::{self, Collection};
 use super::requirements::{self, Kind, Origin, Requirement};
-use host::clients::http::without_password;
+use host::clients::http::without_credentials;
 use host::files::content::large_content::LargeContent;
 use language::diagnostic::{Diagnostic, Result};
 use std::sync::Arc;
@@ -57,7 +57,7 @@ impl Package {
     }
 
     /// Creates a package from its entry in a lock file, without content.
-    pub fn locked(kind: Kind, locked: &Locked) -> Package {
+    pub fn from_lock_entry(kind: Kind, locked: &Locked) -> Package {
         Package::new(kind, locked.clone(), None)
     }
 
@@ -65,7 +65,7 @@ impl Package {
     ///
     /// # Errors
     /// Fails if the archive contains no role.
-    pub fn role(locked: Locked, bytes: LargeContent) -> Result<Package> {
+    pub fn from_role_archive(locked: Locked, bytes: LargeContent) -> Result<Package> {
         let name = locked.name.clone();
         let install_error = |why: String| {
             Box::new(
@@ -86,11 +86,11 @@ impl Package {
         let root = found.ok_or_else(|| {
             install_error("there is neither `meta/main.yml` nor `tasks/main.yml` in it".into())
         })?;
-        tree.enter(&root);
+        tree.set_root(&root);
         let mut needs = Vec::new();
         for file in ["meta/main.yml", "meta/main.yaml", "meta/requirements.yml"] {
-            if let Some(text) = tree.text(file) {
-                needs.extend(requirements::of_role(&name, file, text)?);
+            if let Some(text) = tree.metadata_file(file) {
+                needs.extend(requirements::parse_role_dependencies(&name, file, text)?);
             }
         }
         let dependencies = needs
@@ -111,7 +111,7 @@ impl Package {
     ///
     /// # Errors
     /// Fails if the archive contains no collection, or its files do not match its manifest.
-    pub fn collection(locked: Locked, bytes: LargeContent) -> Result<Package> {
+    pub fn from_collection_archive(locked: Locked, bytes: LargeContent) -> Result<Package> {
         let description = if locked.name.is_empty() {
             locked.source.clone()
         } else {
@@ -123,7 +123,7 @@ impl Package {
             )))
         };
         let mut tree = Tree::read(&bytes).map_err(install_error)?;
-        let info: Collection = manifest::check(&mut tree).map_err(install_error)?;
+        let info: Collection = manifest::verify_checksums(&mut tree).map_err(install_error)?;
         let (name, version) =
             (info.full_name(), info.version.clone().unwrap_or_else(|| "0.0.0".into()));
         let differs = |expected: &str, actual: &str| !expected.is_empty() && expected != actual;
@@ -146,17 +146,17 @@ impl Package {
 
     /// Returns the ansible-core versions that the collection supports.
     pub fn requires_ansible(&self) -> Option<String> {
-        let text = self.content.as_ref()?.tree.text("meta/runtime.yml")?;
+        let text = self.content.as_ref()?.tree.metadata_file("meta/runtime.yml")?;
         let runtime: serde_json::Value = serde_yaml::from_slice(text).ok()?;
         runtime["requires_ansible"].as_str().map(str::to_owned)
     }
 
     /// Stores the package's archive in the cache, under its content digest and its archive digest.
     /// Does nothing if the package has no content or no content digest.
-    pub fn keep(&self, cache: &Cache) {
+    pub fn store_in_cache(&self, cache: &Cache) {
         let (Some(content), Some(digest)) = (&self.content, &self.locked.content) else { return };
         let archive_key = cache::key_of(&content.bytes);
-        cache.keep(
+        cache.store(
             &[digest, self.locked.archive.as_deref().unwrap_or(&archive_key)],
             &content.bytes,
         );
@@ -168,27 +168,31 @@ impl Package {
 ///
 /// # Errors
 /// Fails if the source cannot be fetched or read.
-pub fn direct(
+pub fn fetch_from_source(
     requirement: &Requirement,
     pinned_commit: Option<&str>,
     api: &Api,
 ) -> Result<Vec<Package>> {
-    let (source_type, source) = lock::origin(requirement);
+    let (source_type, source) = lock::type_and_source(requirement);
     let version = pinned_commit.or(requirement.version.as_deref());
     let is_role = requirement.kind == Kind::Role;
     let mut commit = None;
     let mut checkout = |checkout: fetch::Checkout| {
         commit = Some(checkout.commit);
-        if is_role { Ok(vec![checkout.archive]) } else { fetch::collections_in(&checkout.archive) }
+        if is_role {
+            Ok(vec![checkout.archive])
+        } else {
+            fetch::build_collections(&checkout.archive)
+        }
     };
     let archives = match &requirement.origin {
-        Origin::Git(url, folder) => checkout(fetch::git(url, version, folder.as_deref())?)?,
+        Origin::Git(url, directory) => checkout(fetch::git(url, version, directory.as_deref())?)?,
         Origin::Mercurial(url) => checkout(fetch::mercurial(url, version)?)?,
         Origin::Url(url) => vec![fetch::download(url, &api.server)?],
-        Origin::File(path) => vec![fetch::file(path)?],
-        Origin::Folder(path) if is_role => vec![fetch::role_folder(path)?],
-        Origin::Folder(path) => fetch::collection_folder(path, false)?,
-        Origin::Subfolders(path) => fetch::collection_folder(path, true)?,
+        Origin::File(path) => vec![fetch::read_archive(path)?],
+        Origin::Folder(path) if is_role => vec![fetch::pack_directory(path)?],
+        Origin::Folder(path) => fetch::pack_collections(path, false)?,
+        Origin::Subfolders(path) => fetch::pack_collections(path, true)?,
         Origin::Galaxy(..) => Vec::new(),
     };
     let locked = Locked {
@@ -197,11 +201,11 @@ pub fn direct(
         reference: requirement.version.clone().filter(|_| !is_role),
         how: source_type.into(),
         // Lock files are shared, so they must not contain passwords.
-        source: without_password(&source),
+        source: without_credentials(&source),
         commit,
         ..Locked::default()
     };
-    let read = if is_role { Package::role } else { Package::collection };
+    let read = if is_role { Package::from_role_archive } else { Package::from_collection_archive };
     let mut packages = archives
         .into_iter()
         .map(|bytes| read(locked.clone(), bytes))
@@ -211,7 +215,7 @@ pub fn direct(
         if packages.is_empty() {
             return Err(Box::new(Diagnostic::input(format!(
                 "there is no {} `{name}` in {}",
-                requirement.kind.word(),
+                requirement.kind.as_str(),
                 locked.source
             ))));
         }
@@ -223,10 +227,10 @@ pub fn direct(
 /// requirement in `required`, whose URL may contain a password.
 pub fn locked_requirement(kind: Kind, locked: &Locked, required: &[Requirement]) -> Requirement {
     let has_same_source = |requirement: &&Requirement| {
-        let (source_type, source) = lock::origin(requirement);
+        let (source_type, source) = lock::type_and_source(requirement);
         requirement.kind == kind
             && source_type == locked.how
-            && without_password(&source) == locked.source
+            && without_credentials(&source) == locked.source
     };
     let origin = required
         .iter()
@@ -236,7 +240,7 @@ pub fn locked_requirement(kind: Kind, locked: &Locked, required: &[Requirement])
             let source = locked.source.clone();
             match locked.how.as_str() {
                 "git" => match source.split_once("#/") {
-                    Some((url, folder)) => Origin::Git(url.into(), Some(folder.into())),
+                    Some((url, directory)) => Origin::Git(url.into(), Some(directory.into())),
                     None => Origin::Git(source, None),
                 },
                 "hg" => Origin::Mercurial(source),
@@ -257,6 +261,6 @@ pub fn locked_requirement(kind: Kind, locked: &Locked, required: &[Requirement])
         origin,
         signatures: Vec::new(),
         asked_by: "the lock file".into(),
-        place: language::source::Place::synthetic("lock file"),
+        place: language::source::SourceLocation::synthetic("lock file"),
     }
 }

@@ -1,14 +1,14 @@
 //! Installs ansible-core and the packages that it needs, for a project's Python modules and
 //! plugins. They are unpacked from wheels next to the collections. Neither pip nor Python runs.
 
+mod import_scan;
 mod index;
-mod needs;
 
 use super::cache::{self, Cache};
 use host::files::content::large_content::LargeContent;
-use language::collections::installed::FETCHED_PACKAGES;
+pub use import_scan::imports_ansible;
+use language::collections::installed::PYTHON_PACKAGES_DIR;
 use language::diagnostic::{Diagnostic, Kind, Result};
-pub use needs::imports_ansible;
 use serde::{Deserialize, Serialize};
 use std::fs;
 use std::io::{self, Cursor};
@@ -18,7 +18,7 @@ use std::path::Path;
 pub const DEFAULT_INDEX: &str = "https://pypi.org/simple";
 
 /// The file that lists the wheels in an installation.
-const RECORD: &str = "wheels.txt";
+const WHEEL_LIST_FILE: &str = "wheels.txt";
 
 /// The tags of the wheels that are not portable. Only their Python files are unpacked, which work
 /// without the compiled accelerators on any platform.
@@ -97,12 +97,12 @@ impl Wheel {
 
 /// Returns true if exactly these wheels are installed in a collections directory.
 pub fn is_installed(wheels: &[Wheel], target: &Path) -> bool {
-    fs::read_to_string(target.join(FETCHED_PACKAGES).join(RECORD))
-        .is_ok_and(|text| text == record(wheels))
+    fs::read_to_string(target.join(PYTHON_PACKAGES_DIR).join(WHEEL_LIST_FILE))
+        .is_ok_and(|text| text == wheel_list(wheels))
 }
 
 /// Returns the content of `WHEEL_LIST_FILE`: one line per wheel, with its digest and file name.
-fn record(wheels: &[Wheel]) -> String {
+fn wheel_list(wheels: &[Wheel]) -> String {
     wheels.iter().map(|wheel| format!("{} {}\n", wheel.archive, wheel.file)).collect()
 }
 
@@ -145,11 +145,11 @@ pub fn install(
                 "the download may be damaged, or tampered with: try again, then contact the administrator of the package index",
             )));
         }
-        cache.keep(&[wheel.archive.as_str()], &bytes);
+        cache.store(&[wheel.archive.as_str()], &bytes);
         archives.push(bytes);
     }
-    replace(target, &archives, &record(wheels)).map_err(|error| {
-        let path = target.join(FETCHED_PACKAGES);
+    replace_installation(target, &archives, &wheel_list(wheels)).map_err(|error| {
+        let path = target.join(PYTHON_PACKAGES_DIR);
         let summary = format!("cannot unpack ansible-core into `{}`: {error}", path.display());
         Box::new(Diagnostic::new(Kind::System, summary))
     })
@@ -167,9 +167,13 @@ fn unavailable_error<'a>(missing: impl Iterator<Item = &'a Wheel>, why: String) 
 }
 
 /// Unpacks the wheels next to the installation, then swaps the two.
-fn replace(target: &Path, archives: &[LargeContent], record: &str) -> io::Result<()> {
-    let installation = target.join(FETCHED_PACKAGES);
-    if installation.exists() && !installation.join(RECORD).exists() {
+fn replace_installation(
+    target: &Path,
+    archives: &[LargeContent],
+    wheel_list_text: &str,
+) -> io::Result<()> {
+    let installation = target.join(PYTHON_PACKAGES_DIR);
+    if installation.exists() && !installation.join(WHEEL_LIST_FILE).exists() {
         return Err(io::Error::other("it exists, and `engine install` did not create it"));
     }
     fs::create_dir_all(target)?;
@@ -178,7 +182,7 @@ fn replace(target: &Path, archives: &[LargeContent], record: &str) -> io::Result
     fs::create_dir(&new)?;
     archives.iter().try_for_each(|archive| unpack(archive, &new))?;
     fs::write(new.join(".gitignore"), "*\n")?;
-    fs::write(new.join(RECORD), record)?;
+    fs::write(new.join(WHEEL_LIST_FILE), wheel_list_text)?;
     if installation.exists() {
         fs::rename(&installation, old)?;
     }

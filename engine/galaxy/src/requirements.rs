@@ -2,8 +2,8 @@
 
 use super::version::Range;
 use language::diagnostic::{Diagnostic, Result};
-use language::files::unreadable;
-use language::source::{Place, Source};
+use language::files::file_read_error;
+use language::source::{Source, SourceLocation};
 use language::yaml::{self, Data, Node};
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
@@ -40,7 +40,7 @@ pub enum Kind {
 
 impl Kind {
     /// Returns `collection` or `role`, for messages.
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Kind::Collection => "collection",
             Kind::Role => "role",
@@ -85,7 +85,7 @@ pub struct Requirement {
     /// What requires it, for messages.
     pub asked_by: String,
     /// The location of the entry.
-    pub place: Place,
+    pub place: SourceLocation,
 }
 
 impl Requirement {
@@ -105,12 +105,12 @@ impl Requirement {
 
     /// Returns the requirement's name for messages, or else its path or its URL without the
     /// password.
-    pub fn shown(&self) -> String {
+    pub fn display_name(&self) -> String {
         let named = self.name.clone();
         named.unwrap_or_else(|| match &self.origin {
             Origin::Galaxy(_, name) => name.clone(),
             Origin::Git(url, _) | Origin::Mercurial(url) | Origin::Url(url) => {
-                host::clients::http::without_password(url)
+                host::clients::http::without_credentials(url)
             }
             Origin::File(path) | Origin::Folder(path) | Origin::Subfolders(path) => {
                 path.display().to_string()
@@ -120,13 +120,13 @@ impl Requirement {
 }
 
 /// Returns the requirements files that exist at the default locations in a project directory.
-pub fn default_files(folder: &Path) -> Vec<PathBuf> {
-    DEFAULT_FILES.iter().map(|name| folder.join(name)).filter(|path| path.is_file()).collect()
+pub fn default_files(directory: &Path) -> Vec<PathBuf> {
+    DEFAULT_FILES.iter().map(|name| directory.join(name)).filter(|path| path.is_file()).collect()
 }
 
 /// Returns a one-line hint on how to install a role or collection that the file `start_path` needs:
 /// through a requirements file in a parent directory that lists it, or else by name.
-pub fn how_to_install(kind: Kind, name: &str, start_path: &Path) -> Option<String> {
+pub fn install_hint(kind: Kind, name: &str, start_path: &Path) -> Option<String> {
     let start_path = std::path::absolute(start_path).unwrap_or_else(|_| start_path.to_path_buf());
     let current_dir = std::env::current_dir().unwrap_or_default();
     let lists_name = |file: &PathBuf| {
@@ -136,21 +136,22 @@ pub fn how_to_install(kind: Kind, name: &str, start_path: &Path) -> Option<Strin
             })
         })
     };
-    for folder in start_path.ancestors().skip(1).take(MAX_PARENT_DIRS) {
-        let Some(file) = default_files(folder).into_iter().find(lists_name) else { continue };
+    for directory in start_path.ancestors().skip(1).take(MAX_PARENT_DIRS) {
+        let Some(file) = default_files(directory).into_iter().find(lists_name) else { continue };
         let display_path = file.strip_prefix(&current_dir).unwrap_or(&file).display();
-        let command = if folder == current_dir {
+        let command = if directory == current_dir {
             "engine install".to_owned()
         } else {
             format!("engine install -r {display_path}")
         };
         return Some(format!(
             "`{command}` installs it: `{display_path}` lists the {} `{name}`",
-            kind.word()
+            kind.as_str()
         ));
     }
-    is_collection_name(name)
-        .then(|| format!("`engine galaxy {} install {name}` installs it from Galaxy", kind.word()))
+    is_collection_name(name).then(|| {
+        format!("`engine galaxy {} install {name}` installs it from Galaxy", kind.as_str())
+    })
 }
 
 /// Reads a requirements file. Returns the requirements, and warnings about unknown keys.
@@ -158,7 +159,7 @@ pub fn how_to_install(kind: Kind, name: &str, start_path: &Path) -> Option<Strin
 /// # Errors
 /// Fails if the file cannot be read or has an invalid entry.
 pub fn read(path: &Path) -> Result<(Vec<Requirement>, Vec<Diagnostic>)> {
-    let bytes = std::fs::read(path).map_err(|error| unreadable(path, &error))?;
+    let bytes = std::fs::read(path).map_err(|error| file_read_error(path, &error))?;
     let warnings = RefCell::default();
     let requirements = parse(path, bytes, 0, &warnings)?;
     Ok((requirements, warnings.into_inner()))
@@ -171,14 +172,14 @@ fn parse(
     depth: usize,
     warnings: &RefCell<Vec<Diagnostic>>,
 ) -> Result<Vec<Requirement>> {
-    let documents = yaml::parse(&Source::decoded(path, bytes)?)?;
+    let documents = yaml::parse(&Source::decode(path, bytes)?)?;
     let Some(node) = documents.nodes.into_iter().next().filter(|node| !node.is_null()) else {
         return Ok(Vec::new());
     };
-    let file = File { path, depth, warnings };
+    let file = RequirementsParser { path, depth, warnings };
     // A top-level list is the legacy format, which contains only roles.
     if let Some(list) = node.as_list() {
-        return file.roles(list);
+        return file.parse_roles(list);
     }
     let Some(pairs) = node.as_map() else {
         return input_error(
@@ -196,9 +197,11 @@ fn parse(
             );
         }
         match key.as_str() {
-            Some("roles") => requirements.extend(file.roles(list)?),
+            Some("roles") => requirements.extend(file.parse_roles(list)?),
             Some("collections") => requirements.extend(
-                list.iter().map(|entry| file.collection(entry)).collect::<Result<Vec<_>>>()?,
+                list.iter()
+                    .map(|entry| file.parse_collection(entry))
+                    .collect::<Result<Vec<_>>>()?,
             ),
             other => {
                 let name = other.unwrap_or_default();
@@ -207,7 +210,7 @@ fn parse(
                         .at(key.place());
                 return Err(Box::new(
                     error
-                        .nearest(name, ["roles", "collections"])
+                        .suggest_similar(name, ["roles", "collections"])
                         .hint("`roles` and `collections` are lists"),
                 ));
             }
@@ -220,9 +223,9 @@ fn parse(
 ///
 /// # Errors
 /// Fails on an invalid entry.
-pub fn of_role(role: &str, file: &str, bytes: &[u8]) -> Result<Vec<Requirement>> {
+pub fn parse_role_dependencies(role: &str, file: &str, bytes: &[u8]) -> Result<Vec<Requirement>> {
     let path = PathBuf::from(format!("{role}/{file}"));
-    let documents = yaml::parse(&Source::decoded(&path, bytes.to_vec())?)?;
+    let documents = yaml::parse(&Source::decode(&path, bytes.to_vec())?)?;
     let Some(node) = documents.nodes.into_iter().next() else { return Ok(Vec::new()) };
     let list = if node.as_list().is_some() {
         Some(&node)
@@ -232,11 +235,15 @@ pub fn of_role(role: &str, file: &str, bytes: &[u8]) -> Result<Vec<Requirement>>
     let (mut entries, ignored_warnings) = (Vec::new(), RefCell::default());
     for entry in list.and_then(Node::as_list).unwrap_or_default() {
         // Ignore warnings about unknown keys, which are role parameters and keywords here.
-        let reader = File { path: &path, depth: MAX_INCLUDE_DEPTH, warnings: &ignored_warnings };
+        let reader = RequirementsParser {
+            path: &path,
+            depth: MAX_INCLUDE_DEPTH,
+            warnings: &ignored_warnings,
+        };
         let dependency_name = entry
             .as_str()
             .map(str::to_owned)
-            .or_else(|| text(entry, "role").or_else(|| text(entry, "name")));
+            .or_else(|| string_field(entry, "role").or_else(|| string_field(entry, "name")));
         let has_src = entry.get("src").is_some();
         // A collection's role is installed with its collection, and a role without a namespace is
         // local to the project.
@@ -246,7 +253,7 @@ pub fn of_role(role: &str, file: &str, bytes: &[u8]) -> Result<Vec<Requirement>>
         if !has_src && dependency_name.as_deref().is_none_or(is_local_role) {
             continue;
         }
-        let requirement = reader.role(entry)?;
+        let requirement = reader.parse_role(entry)?;
         if let Origin::File(path) | Origin::Folder(path) = &requirement.origin {
             // A role's author must not be able to make the installer read local files.
             return input_error(
@@ -265,12 +272,13 @@ pub fn of_role(role: &str, file: &str, bytes: &[u8]) -> Result<Vec<Requirement>>
 ///
 /// # Errors
 /// Fails if the argument is none of these.
-pub fn of_word(kind: Kind, argument: &str) -> Result<Requirement> {
-    let node = Node::new(Place::synthetic("command line"), Data::Str(argument.into()));
+pub fn parse_argument(kind: Kind, argument: &str) -> Result<Requirement> {
+    let node = Node::new(SourceLocation::synthetic("command line"), Data::Str(argument.into()));
     let warnings = RefCell::default();
-    let file = File { path: Path::new(""), depth: MAX_INCLUDE_DEPTH, warnings: &warnings };
+    let file =
+        RequirementsParser { path: Path::new(""), depth: MAX_INCLUDE_DEPTH, warnings: &warnings };
     let mut requirement =
-        if kind == Kind::Role { file.role(&node)? } else { file.collection(&node)? };
+        if kind == Kind::Role { file.parse_role(&node)? } else { file.parse_collection(&node)? };
     requirement.asked_by = "the command line".into();
     Ok(requirement)
 }
@@ -281,7 +289,7 @@ pub fn of_word(kind: Kind, argument: &str) -> Result<Requirement> {
 ///
 /// # Errors
 /// Fails if the location is invalid.
-pub(crate) fn of_dependency(
+pub(crate) fn parse_location_dependency(
     parent: &str,
     location: &str,
     version: &str,
@@ -289,7 +297,7 @@ pub(crate) fn of_dependency(
     if is_collection_name(location) {
         return Ok(None);
     }
-    let mut requirement = of_word(Kind::Collection, location)?;
+    let mut requirement = parse_argument(Kind::Collection, location)?;
     if matches!(requirement.origin, Origin::Git(..)) && !matches!(version, "" | "*") {
         requirement.version.get_or_insert_with(|| version.to_owned());
     }
@@ -299,19 +307,19 @@ pub(crate) fn of_dependency(
 
 /// A requirements file being parsed. As in Ansible, its source paths are relative to the working
 /// directory.
-struct File<'a> {
+struct RequirementsParser<'a> {
     path: &'a Path,
     depth: usize,
     warnings: &'a RefCell<Vec<Diagnostic>>,
 }
 
-impl File<'_> {
+impl RequirementsParser<'_> {
     /// Parses a list of role entries, following `include` entries into other files.
-    fn roles(&self, list: &[Node]) -> Result<Vec<Requirement>> {
+    fn parse_roles(&self, list: &[Node]) -> Result<Vec<Requirement>> {
         let mut requirements = Vec::new();
         for entry in list {
             let Some(include) = entry.get("include") else {
-                requirements.push(self.role(entry)?);
+                requirements.push(self.parse_role(entry)?);
                 continue;
             };
             let name = include.as_str().unwrap_or_default();
@@ -320,7 +328,7 @@ impl File<'_> {
                 return input_error(include, "requirements files include each other");
             }
             let bytes = std::fs::read(&path)
-                .map_err(|error| Box::new(unreadable(&path, &error).at(include.place())))?;
+                .map_err(|error| Box::new(file_read_error(&path, &error).at(include.place())))?;
             requirements.extend(parse(&path, bytes, self.depth + 1, self.warnings)?);
         }
         Ok(requirements)
@@ -336,7 +344,7 @@ impl File<'_> {
                 ))
                 .at(key.place());
                 let warning = warning
-                    .nearest(name, keys.iter().copied())
+                    .suggest_similar(name, keys.iter().copied())
                     .note(format!("the valid keys are {}", keys.join(", ")));
                 self.warnings.borrow_mut().push(warning);
             }
@@ -360,11 +368,11 @@ impl File<'_> {
     }
 
     /// Parses a role entry: a string `src,version,name`, or a dictionary.
-    fn role(&self, entry: &Node) -> Result<Requirement> {
+    fn parse_role(&self, entry: &Node) -> Result<Requirement> {
         let (mut src, mut version, mut name, scm);
-        if let Some(word) = entry.as_str() {
+        if let Some(short_form) = entry.as_str() {
             // The short form: source, version, name.
-            let mut parts = word
+            let mut parts = short_form
                 .splitn(3, ',')
                 .map(|part| part.trim().to_owned())
                 .map(Some)
@@ -374,11 +382,11 @@ impl File<'_> {
             scm = None;
         } else if entry.as_map().is_some() {
             self.warn_unknown_keys(entry, &ROLE_KEYS, "a role");
-            name = text(entry, "name").or_else(|| text(entry, "role"));
+            name = string_field(entry, "name").or_else(|| string_field(entry, "role"));
             (src, version, scm) = (
-                text(entry, "src").or_else(|| name.clone()),
-                text(entry, "version"),
-                text(entry, "scm"),
+                string_field(entry, "src").or_else(|| name.clone()),
+                string_field(entry, "version"),
+                string_field(entry, "scm"),
             );
             if entry.get("src").is_none()
                 && src.as_deref().is_some_and(|src| src.contains([',', '/', ':']))
@@ -412,7 +420,7 @@ impl File<'_> {
         let name = name
             .filter(|name| !name.is_empty())
             .unwrap_or_else(|| if on_galaxy { source.clone() } else { name_from_source(&source) });
-        if !is_folder_name(&name) {
+        if !is_valid_role_name(&name) {
             let error = Diagnostic::input(format!(
                 "`{name}` is not a valid role name, because it cannot be used as a directory name"
             ))
@@ -425,19 +433,24 @@ impl File<'_> {
     }
 
     /// Parses a collection entry: a string, or a dictionary with `name` or `source`.
-    fn collection(&self, entry: &Node) -> Result<Requirement> {
+    fn parse_collection(&self, entry: &Node) -> Result<Requirement> {
         let (name, mut version, source, kind, signatures);
-        if let Some(word) = entry.as_str() {
+        if let Some(short_form) = entry.as_str() {
             (name, version, source, kind, signatures) =
-                (word.to_owned(), None, None, None, Vec::new());
+                (short_form.to_owned(), None, None, None, Vec::new());
         } else if entry.as_map().is_some() {
             self.warn_unknown_keys(entry, &COLLECTION_KEYS, "a collection");
-            let Some(name_or_source) = text(entry, "name").or_else(|| text(entry, "source")) else {
+            let Some(name_or_source) =
+                string_field(entry, "name").or_else(|| string_field(entry, "source"))
+            else {
                 return input_error(entry, "a collection needs a `name`");
             };
             name = name_or_source;
-            (version, source, kind) =
-                (text(entry, "version"), text(entry, "source"), text(entry, "type"));
+            (version, source, kind) = (
+                string_field(entry, "version"),
+                string_field(entry, "source"),
+                string_field(entry, "type"),
+            );
             signatures = entry.get("signatures").map(string_list).unwrap_or_default();
         } else {
             return input_error(entry, "a collection must be a name, or a dictionary with `name`");
@@ -456,17 +469,17 @@ impl File<'_> {
                 location.split_once(',').map_or((location, None), |(location, inline_version)| {
                     (location, Some(inline_version.to_owned()))
                 });
-            let (url, folder) = location
+            let (url, directory) = location
                 .split_once('#')
-                .map_or((location, None), |(url, folder)| (url, Some(folder)));
+                .map_or((location, None), |(url, directory)| (url, Some(directory)));
             version = inline_version
                 .or(version.take())
                 .filter(|version| !matches!(version.as_str(), "" | "*"));
             Origin::Git(
                 url.to_owned(),
-                folder
-                    .map(|folder| folder.trim_matches('/').to_owned())
-                    .filter(|folder| !folder.is_empty()),
+                directory
+                    .map(|directory| directory.trim_matches('/').to_owned())
+                    .filter(|directory| !directory.is_empty()),
             )
         };
         let origin = match kind {
@@ -495,7 +508,8 @@ impl File<'_> {
                 let error = Diagnostic::input(format!("`{other}` is not a valid collection type"))
                     .at(entry.place());
                 return Err(Box::new(
-                    error.nearest(other, ["galaxy", "git", "url", "file", "dir", "subdirs"]),
+                    error
+                        .suggest_similar(other, ["galaxy", "git", "url", "file", "dir", "subdirs"]),
                 ));
             }
         };
@@ -580,7 +594,7 @@ pub fn is_collection_name(name: &str) -> bool {
 
 /// Returns true if `name` is safe as a role's directory name: it cannot escape the parent directory
 /// or be parsed as an option.
-pub fn is_folder_name(name: &str) -> bool {
+pub fn is_valid_role_name(name: &str) -> bool {
     !name.starts_with(['.', '-'])
         && !name.is_empty()
         && name.chars().all(|character| character.is_alphanumeric() || "._- ".contains(character))
@@ -596,7 +610,7 @@ fn expand_home(path: &str) -> PathBuf {
 
 /// Returns a value as a string. YAML parses a version such as `1.10` as a number, so its source
 /// spelling is used.
-fn text(entry: &Node, key: &str) -> Option<String> {
+fn string_field(entry: &Node, key: &str) -> Option<String> {
     let node = entry.get(key)?;
     match node.data() {
         Data::Str(text) => Some(text.to_string()),

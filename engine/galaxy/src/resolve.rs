@@ -1,9 +1,9 @@
 //! Resolves requirements and their dependencies to exact packages, without installing them.
 
 use super::api::Api;
+use super::install::{self, find_installed};
 use super::lock::{self, Locked};
-use super::package::{Package, direct};
-use super::place::{self, installed};
+use super::package::{Package, fetch_from_source};
 use super::requirements::{self, Kind, Origin, Requirement};
 use super::solve::{self, Choice, Constraint, Solver};
 use super::{Installer, dependencies_by_location, fetch, parallel_map, version};
@@ -19,11 +19,11 @@ impl Installer<'_> {
     /// Fails if a requirement cannot be satisfied or the requirements conflict.
     pub fn resolve(&self, required: &[Requirement]) -> Result<Vec<Package>> {
         if let Some(lock) = self.lock.as_ref().filter(|_| !self.upgrade)
-            && let Ok(found) = lock.covers(required, self.previews)
+            && let Ok(found) = lock.entries_satisfying(required, self.previews)
         {
             return Ok(found
                 .into_iter()
-                .map(|(kind, locked)| Package::locked(kind, locked))
+                .map(|(kind, locked)| Package::from_lock_entry(kind, locked))
                 .collect());
         }
         let (collections, roles): (Vec<_>, Vec<_>) =
@@ -37,8 +37,14 @@ impl Installer<'_> {
     /// upgrading or if no lock file covers the requirement.
     fn locked_with_dependencies(&self, requirement: &Requirement) -> Option<Vec<Package>> {
         let lock = self.lock.as_ref().filter(|_| !self.upgrade)?;
-        let found = lock.covers(std::slice::from_ref(requirement), self.previews).ok()?;
-        Some(found.into_iter().map(|(kind, locked)| Package::locked(kind, locked)).collect())
+        let found =
+            lock.entries_satisfying(std::slice::from_ref(requirement), self.previews).ok()?;
+        Some(
+            found
+                .into_iter()
+                .map(|(kind, locked)| Package::from_lock_entry(kind, locked))
+                .collect(),
+        )
     }
 
     /// Resolves the required collections and their dependencies to exact versions. Fetches those
@@ -60,7 +66,7 @@ impl Installer<'_> {
         }
         let mut fixed = BTreeMap::new();
         for package in &packages {
-            if let Some(why) = version::incompatibility(package.requires_ansible().as_deref())
+            if let Some(why) = version::ansible_core_mismatch(package.requires_ansible().as_deref())
                 .filter(|_| !self.any_ansible)
             {
                 return Err(Box::new(solve::incompatible_core_error(&package.locked.name, &why)));
@@ -74,7 +80,9 @@ impl Installer<'_> {
             for (name, range) in
                 package.locked.dependencies.iter().filter(|_| !self.no_dependencies)
             {
-                if requirements::of_dependency(&package.locked.name, name, range)?.is_some() {
+                if requirements::parse_location_dependency(&package.locked.name, name, range)?
+                    .is_some()
+                {
                     continue;
                 }
                 let range = version::Range::parse(range).map_err(|why| {
@@ -95,7 +103,7 @@ impl Installer<'_> {
             );
         }
         let preferred = self.preferred_versions()?;
-        let source = |name: &str| -> Result<Vec<Arc<Api>>> {
+        let servers_for_collection = |name: &str| -> Result<Vec<Arc<Api>>> {
             let configured_source =
                 on_galaxy.iter().find_map(|requirement| match &requirement.origin {
                     Origin::Galaxy(Some(source), required_name) if required_name == name => {
@@ -105,7 +113,7 @@ impl Installer<'_> {
                 });
             Ok(self.servers_for(configured_source))
         };
-        let mut solver = Solver::new(&source, &preferred, self.previews);
+        let mut solver = Solver::new(&servers_for_collection, &preferred, self.previews);
         solver.alone = self.no_dependencies;
         solver.any_ansible = self.any_ansible;
         let fixed_names: BTreeSet<String> = fixed.keys().cloned().collect();
@@ -133,7 +141,7 @@ impl Installer<'_> {
         while !current_level.is_empty() {
             current_level.retain(|requirement| {
                 seen.insert((
-                    lock::origin(requirement),
+                    lock::type_and_source(requirement),
                     requirement.name.clone(),
                     requirement.version.clone(),
                 ))
@@ -141,16 +149,16 @@ impl Installer<'_> {
             let fetched = parallel_map(&current_level, |requirement| {
                 if let Some(mut locked) = self.locked_with_dependencies(requirement) {
                     // Keep only the packages from this source. Their dependencies are resolved later.
-                    let (source_type, source) = lock::origin(requirement);
+                    let (source_type, source) = lock::type_and_source(requirement);
                     locked.retain(|package| {
                         package.locked.how == source_type
                             && package.locked.source
-                                == host::clients::http::without_password(&source)
+                                == host::clients::http::without_credentials(&source)
                     });
                     return Ok(locked);
                 }
-                self.report_fetching(&requirement.origin, &requirement.shown());
-                direct(requirement, None, &first_api)
+                self.report_fetching(&requirement.origin, &requirement.display_name());
+                fetch_from_source(requirement, None, &first_api)
                     .map_err(|error| add_requirement_context(*error, requirement))
             });
             current_level.clear();
@@ -187,7 +195,7 @@ impl Installer<'_> {
             return Ok(Vec::new());
         }
         let existing =
-            place::all_installed(Kind::Collection, &self.places.target(Kind::Collection)?);
+            install::all_installed(Kind::Collection, &self.places.writable_dir(Kind::Collection)?);
         let versioned = existing.into_iter().filter(|installed| installed.version.is_some());
         let locked = versioned.map(|entry| Locked {
             name: entry.name,
@@ -216,12 +224,13 @@ impl Installer<'_> {
                 .unwrap_or_default();
             return Ok(Package {
                 is_kept: self.lock.is_none(),
-                ..Package::locked(Kind::Collection, &preferred_entry)
+                ..Package::from_lock_entry(Kind::Collection, &preferred_entry)
             });
         };
         let archive = format!("sha256:{}", release.sha256);
         // If the archive digest is unchanged, so is the content digest.
-        let existing = installed(Kind::Collection, &self.places.target(Kind::Collection)?, &name);
+        let existing =
+            find_installed(Kind::Collection, &self.places.writable_dir(Kind::Collection)?, &name);
         let content = existing
             .filter(|existing| existing.archive.as_ref() == Some(&archive))
             .and_then(|existing| existing.content);
@@ -229,7 +238,7 @@ impl Installer<'_> {
             name,
             version: Some(release.version.to_string()),
             how: "galaxy".into(),
-            source: host::clients::http::without_password(&api.server.url),
+            source: host::clients::http::without_credentials(&api.server.url),
             archive: Some(archive),
             content,
             dependencies: release.dependencies.clone(),
@@ -238,7 +247,7 @@ impl Installer<'_> {
         Ok(Package {
             release: Some((release, api)),
             signatures,
-            ..Package::locked(Kind::Collection, &locked)
+            ..Package::from_lock_entry(Kind::Collection, &locked)
         })
     }
 
@@ -308,18 +317,20 @@ impl Installer<'_> {
         }
         let name = requirement.name.clone().unwrap_or_default();
         if self.keeps_installed && !self.upgrade && !self.force && self.lock.is_none() {
-            let existing = installed(Kind::Role, &self.places.target(Kind::Role)?, &name);
+            let existing =
+                find_installed(Kind::Role, &self.places.writable_dir(Kind::Role)?, &name);
             if let Some(existing) = existing.filter(|existing| {
                 existing.version.is_some()
                     && (requirement.version.is_none() || existing.version == requirement.version)
             }) {
                 let meta = std::fs::read(existing.path.join("meta/main.yml")).unwrap_or_default();
-                let dependencies = requirements::of_role(&name, "meta/main.yml", &meta)?;
+                let dependencies =
+                    requirements::parse_role_dependencies(&name, "meta/main.yml", &meta)?;
                 let locked = Locked { name, version: existing.version, ..Locked::default() };
                 return Ok(vec![Package {
                     is_kept: true,
                     needs: dependencies,
-                    ..Package::locked(Kind::Role, &locked)
+                    ..Package::from_lock_entry(Kind::Role, &locked)
                 }]);
             }
         }
@@ -329,7 +340,7 @@ impl Installer<'_> {
                 .servers
                 .first()
                 .ok_or_else(|| Box::new(Diagnostic::input("no galaxy server is configured")))?;
-            return direct(requirement, None, first_api);
+            return fetch_from_source(requirement, None, first_api);
         };
         for api in self.servers_for(source.as_deref()) {
             let Some(info) = api.role(galaxy_name, requirement.version.as_deref())? else {
@@ -339,12 +350,15 @@ impl Installer<'_> {
                 name: name.clone(),
                 version: Some(info.version),
                 how: "galaxy".into(),
-                source: host::clients::http::without_password(&api.server.url),
+                source: host::clients::http::without_credentials(&api.server.url),
                 src: (*galaxy_name != name).then(|| galaxy_name.clone()),
                 url: Some(info.url.clone()),
                 ..Locked::default()
             };
-            return Ok(vec![Package::role(locked, fetch::download(&info.url, &api.server)?)?]);
+            return Ok(vec![Package::from_role_archive(
+                locked,
+                fetch::download(&info.url, &api.server)?,
+            )?]);
         }
         let error = Diagnostic::input(format!("no galaxy server has the role `{galaxy_name}`"));
         let server_names: Vec<&str> =

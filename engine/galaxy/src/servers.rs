@@ -2,7 +2,7 @@
 //! to those servers.
 
 use host::clients::http::{
-    self, HttpError, Request, Response, may_forward_credentials, without_password,
+    self, HttpError, Request, Response, may_forward_credentials, without_credentials,
 };
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
@@ -12,8 +12,11 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
+#[doc(hidden)]
+pub use crate::compat::servers::*;
+
 /// The default server.
-pub const PUBLIC: &str = "https://galaxy.ansible.com";
+pub const DEFAULT_SERVER_URL: &str = "https://galaxy.ansible.com";
 /// The maximum size of an API response, in bytes.
 const MAX_RESPONSE_BYTES: u64 = 64 << 20;
 /// The maximum number of attempts if the connection fails.
@@ -89,13 +92,13 @@ pub struct Options {
 }
 
 /// Looks up a setting by environment variable, or else by section and key in `ansible.cfg`.
-pub type Setting<'a> = &'a dyn Fn(&str, &str, &str) -> Option<String>;
+pub type SettingLookup<'a> = &'a dyn Fn(&str, &str, &str) -> Option<String>;
 
 /// Returns the servers in the order in which they are queried.
 ///
 /// # Errors
 /// Fails if a listed server has no URL.
-pub fn configured(setting: Setting<'_>, options: &Options) -> Result<Vec<Server>> {
+pub fn from_config(setting: SettingLookup<'_>, options: &Options) -> Result<Vec<Server>> {
     let is_true = |text: String| {
         matches!(text.to_lowercase().as_str(), "1" | "yes" | "true" | "on" | "y" | "t")
     };
@@ -168,7 +171,7 @@ pub fn configured(setting: Setting<'_>, options: &Options) -> Result<Vec<Server>
     let standalone_server =
         |url: &str| Server::new(url, url, token(), !ignore_certs, Duration::from_secs(timeout));
     match &options.server {
-        Some(requested) => match servers.iter().position(|server| server.is(requested)) {
+        Some(requested) => match servers.iter().position(|server| server.matches(requested)) {
             Some(index) => Ok(vec![servers.swap_remove(index)]),
             None if requested.contains("://") => Ok(vec![standalone_server(requested)]),
             None => {
@@ -176,8 +179,8 @@ pub fn configured(setting: Setting<'_>, options: &Options) -> Result<Vec<Server>
                     Kind::Usage,
                     format!("there is no galaxy server `{requested}`"),
                 );
-                let error =
-                    error.nearest(requested, servers.iter().map(|server| server.name.as_str()));
+                let error = error
+                    .suggest_similar(requested, servers.iter().map(|server| server.name.as_str()));
                 Err(Box::new(error.hint(
                     "use a server from `server_list` in `ansible.cfg`, or specify a URL: `https://…`",
                 )))
@@ -185,7 +188,7 @@ pub fn configured(setting: Setting<'_>, options: &Options) -> Result<Vec<Server>
         },
         None if servers.is_empty() => {
             let url = setting("ANSIBLE_GALAXY_SERVER", "galaxy", "server")
-                .unwrap_or_else(|| PUBLIC.to_owned());
+                .unwrap_or_else(|| DEFAULT_SERVER_URL.to_owned());
             Ok(vec![standalone_server(&url)])
         }
         None => Ok(servers),
@@ -194,7 +197,7 @@ pub fn configured(setting: Setting<'_>, options: &Options) -> Result<Vec<Server>
 
 /// Reads the API token from the token file of `ansible-galaxy`, by default
 /// `~/.ansible/galaxy_token`.
-fn stored_token(setting: Setting<'_>) -> Option<String> {
+fn stored_token(setting: SettingLookup<'_>) -> Option<String> {
     let path = setting("ANSIBLE_GALAXY_TOKEN_PATH", "galaxy", "token_path")
         .unwrap_or_else(|| "~/.ansible/galaxy_token".into());
     let home = std::env::var("HOME").unwrap_or_default();
@@ -212,7 +215,7 @@ impl Server {
     fn new(name: &str, url: &str, login: Login, validate_certs: bool, timeout: Duration) -> Server {
         let url = url.trim().trim_end_matches('/').to_owned();
         Server {
-            name: without_password(name.trim_end_matches('/')),
+            name: without_credentials(name.trim_end_matches('/')),
             url,
             login,
             validate_certs,
@@ -224,7 +227,7 @@ impl Server {
 
     /// Returns a server without credentials, for a URL that appears only in a requirement. Copies
     /// the timeout and certificate verification from `template`.
-    pub fn named(url: &str, template: Option<&Server>) -> Server {
+    pub fn anonymous(url: &str, template: Option<&Server>) -> Server {
         let (validate_certs, timeout) = template
             .map_or((true, Duration::from_secs(60)), |template| {
                 (template.validate_certs, template.timeout)
@@ -233,7 +236,7 @@ impl Server {
     }
 
     /// Returns true if this name or URL refers to the server.
-    pub fn is(&self, name_or_url: &str) -> bool {
+    pub fn matches(&self, name_or_url: &str) -> bool {
         let name_or_url = name_or_url.trim_end_matches('/');
         let without_api_suffix = |url: &str| url.trim_end_matches("/api").to_owned();
         self.name == name_or_url || without_api_suffix(&self.url) == without_api_suffix(name_or_url)
@@ -243,8 +246,8 @@ impl Server {
     ///
     /// # Errors
     /// Fails if the request fails or the response is not JSON.
-    pub fn json(&self, url: &str) -> Result<Option<Json>> {
-        match self.get_json(url)? {
+    pub fn fetch_json(&self, url: &str) -> Result<Option<Json>> {
+        match self.fetch_json_response(url)? {
             JsonResponse::Json(json) => Ok(Some(json)),
             JsonResponse::NotFound => Ok(None),
             JsonResponse::NotJson(error) => Err(error),
@@ -252,8 +255,9 @@ impl Server {
     }
 
     /// Like [`Server::fetch_json`], for callers that can recover from a response that is not JSON.
-    pub(super) fn get_json(&self, url: &str) -> Result<JsonResponse> {
-        let response = self.ask(Request { limit: MAX_RESPONSE_BYTES, ..self.request(url)? })?;
+    pub(super) fn fetch_json_response(&self, url: &str) -> Result<JsonResponse> {
+        let response =
+            self.send(Request { limit: MAX_RESPONSE_BYTES, ..self.build_request(url)? })?;
         match response.status {
             Some(200..300) => match serde_json::from_slice(&response.body) {
                 Ok(json) => Ok(JsonResponse::Json(json)),
@@ -271,7 +275,7 @@ impl Server {
     ///
     /// # Errors
     /// Fails if the refresh token cannot be exchanged for an access token.
-    pub fn request(&self, url: &str) -> Result<Request> {
+    pub fn build_request(&self, url: &str) -> Result<Request> {
         let mut request = Request {
             timeout: self.timeout,
             validate_certs: self.validate_certs,
@@ -340,7 +344,7 @@ impl Server {
             ),
         };
         let fields: Vec<String> =
-            form.iter().map(|(name, value)| format!("{name}={}", escaped(value))).collect();
+            form.iter().map(|(name, value)| format!("{name}={}", percent_encode(value))).collect();
         let body = fields.join("&");
         let headers =
             vec![("Content-Type".to_owned(), "application/x-www-form-urlencoded".to_owned())];
@@ -350,7 +354,7 @@ impl Server {
             limit: MAX_RESPONSE_BYTES,
             ..Request::get(auth_url)
         };
-        let response = self.ask(Request {
+        let response = self.send(Request {
             method: "POST".into(),
             body: Some(body.into_bytes()),
             headers,
@@ -379,7 +383,7 @@ impl Server {
     ///
     /// # Errors
     /// Fails if the connection still fails on the last attempt.
-    pub fn ask(&self, request: Request) -> Result<Response> {
+    pub fn send(&self, request: Request) -> Result<Response> {
         self.send_with_retries(&request)
             .map_err(|why| Box::new(self.server_error(&request.url, &why)))
     }
@@ -389,7 +393,7 @@ impl Server {
     pub(super) fn send_with_retries(&self, request: &Request) -> Result<Response, String> {
         for attempt in 0.. {
             let is_last = attempt + 1 >= MAX_ATTEMPTS || request.method != "GET";
-            match http::ask(request) {
+            match http::send_request(request) {
                 Ok(response) => match http::pause_before_retry(&request.method, &response, attempt)
                 {
                     Some(pause) => std::thread::sleep(pause),
@@ -444,7 +448,7 @@ impl Server {
             Kind::System,
             format!("the galaxy server {} cannot be used: {why}", self.name),
         );
-        error.note(format!("request URL: {}", without_password(url)))
+        error.note(format!("request URL: {}", without_credentials(url)))
     }
 }
 
@@ -456,7 +460,7 @@ pub(super) enum JsonResponse {
 }
 
 /// Percent-encodes a value for a form or a query string.
-pub fn escaped(value: &str) -> String {
+pub fn percent_encode(value: &str) -> String {
     host::formats::percent::encode(value)
 }
 
@@ -465,15 +469,15 @@ pub fn escaped(value: &str) -> String {
 ///
 /// # Errors
 /// Fails if the signature does not exist or the server cannot be reached.
-pub fn read_anywhere(location: &str, server: &Server) -> Result<Vec<u8>> {
+pub fn read_signature(location: &str, server: &Server) -> Result<Vec<u8>> {
     if let Some(path) =
         location.strip_prefix("file://").or((!location.contains("://")).then_some(location))
     {
         let path = Path::new(path);
-        return std::fs::read(path).map_err(|error| language::files::unreadable(path, &error));
+        return std::fs::read(path).map_err(|error| language::files::file_read_error(path, &error));
     }
     let response =
-        server.ask(Request { limit: MAX_RESPONSE_BYTES, ..server.request(location)? })?;
+        server.send(Request { limit: MAX_RESPONSE_BYTES, ..server.build_request(location)? })?;
     if response.status == Some(200) {
         Ok(response.body.into_vec())
     } else {

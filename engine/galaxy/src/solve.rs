@@ -55,12 +55,12 @@ pub struct Solver<'a> {
     pub alone: bool,
     /// Whether to accept collections that require a different ansible-core version.
     pub any_ansible: bool,
-    lists: Mutex<VersionListCache>,
+    version_lists: Mutex<VersionListCache>,
     releases: Mutex<ReleaseCache>,
     /// The first conflict found. It involves the newest versions, so it is the most useful one to
     /// report.
     conflict: Mutex<Option<Box<Diagnostic>>>,
-    steps: Mutex<usize>,
+    versions_tried: Mutex<usize>,
 }
 
 impl<'a> Solver<'a> {
@@ -77,10 +77,10 @@ impl<'a> Solver<'a> {
             previews: allow_prereleases,
             alone: false,
             any_ansible: false,
-            lists,
+            version_lists: lists,
             releases,
             conflict,
-            steps,
+            versions_tried: steps,
         }
     }
 
@@ -198,15 +198,15 @@ impl<'a> Solver<'a> {
         constraints: &mut Vec<Constraint>,
         chosen: &mut BTreeMap<String, Choice>,
     ) -> Result<bool> {
-        *lock(&self.steps) += 1;
-        if *lock(&self.steps) > MAX_STEPS {
+        *lock(&self.versions_tried) += 1;
+        if *lock(&self.versions_tried) > MAX_STEPS {
             return Ok(false);
         }
         let Some(choice) = self.choice(name, version)? else { return Ok(false) };
         let dependent = format!("{name} {version}");
         let required =
             choice.release.as_ref().and_then(|(release, _)| release.requires_ansible.as_deref());
-        if let Some(why) = version::incompatibility(required).filter(|_| !self.any_ansible) {
+        if let Some(why) = version::ansible_core_mismatch(required).filter(|_| !self.any_ansible) {
             lock(&self.conflict)
                 .get_or_insert_with(|| Box::new(incompatible_core_error(&dependent, &why)));
             return Ok(false);
@@ -334,7 +334,7 @@ impl<'a> Solver<'a> {
     /// servers are ignored to prevent dependency confusion, in which someone publishes a private
     /// name elsewhere with a higher version.
     fn available_versions(&self, name: &str) -> Result<Option<ServerVersions>> {
-        if let Some(cached) = lock(&self.lists).get(name) {
+        if let Some(cached) = lock(&self.version_lists).get(name) {
             return cached.clone();
         }
         let fetch = || {
@@ -350,7 +350,7 @@ impl<'a> Solver<'a> {
             Ok(None)
         };
         let found = fetch();
-        lock(&self.lists).insert(name.to_owned(), found.clone());
+        lock(&self.version_lists).insert(name.to_owned(), found.clone());
         found
     }
 
@@ -362,7 +362,7 @@ impl<'a> Solver<'a> {
             return cached.clone();
         }
         let fetch = || {
-            let cached_list = lock(&self.lists).get(name).cloned().transpose()?.flatten();
+            let cached_list = lock(&self.version_lists).get(name).cloned().transpose()?.flatten();
             let servers = match cached_list {
                 Some((api, _)) => vec![api],
                 None => (self.servers)(name)?,

@@ -112,7 +112,7 @@ pub fn parse(text: &str) -> Option<Version> {
 
 /// Returns the reason if a collection's `requires_ansible` excludes the ansible-core version that
 /// `engine` emulates. Returns `None` if it does not, or if it is not a valid range.
-pub fn incompatibility(requires_ansible: Option<&str>) -> Option<String> {
+pub fn ansible_core_mismatch(requires_ansible: Option<&str>) -> Option<String> {
     let required = requires_ansible?;
     let (range, supported) = (Range::parse(required).ok()?, parse(language::ANSIBLE_CORE_VERSION)?);
     (!range.allows(&supported, true)).then(|| {

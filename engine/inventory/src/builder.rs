@@ -6,7 +6,7 @@ use super::{
     variable_location,
 };
 use language::diagnostic::Diagnostic;
-use language::source::Place;
+use language::source::SourceLocation;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -38,14 +38,14 @@ pub(super) struct InventoryBuilder {
     pub(super) inventory: Inventory,
     pub(super) errors: Vec<Diagnostic>,
     /// Settings and passwords.
-    pub(super) reading: ReadOptions,
+    pub(super) options: ReadOptions,
     /// The source being read.
     pub(super) source: Option<PathBuf>,
 }
 
 impl InventoryBuilder {
     /// Records an input error at `place` without stopping.
-    pub(super) fn record_error(&mut self, place: &Place, summary: impl Into<String>) {
+    pub(super) fn record_error(&mut self, place: &SourceLocation, summary: impl Into<String>) {
         self.errors.push(Diagnostic::input(summary).at(place));
     }
 
@@ -55,7 +55,7 @@ impl InventoryBuilder {
 
     /// Returns the group of this name, creating it if it does not exist.
     pub(super) fn ensure_group(&mut self, name: &str) -> &mut Group {
-        self.inventory.index.take();
+        self.inventory.hierarchy.take();
         let name = self.group_name(name);
         self.inventory.groups.entry(name).or_default()
     }
@@ -63,7 +63,7 @@ impl InventoryBuilder {
     /// Returns a group's name, with invalid characters replaced by `_` if `force_valid_group_names`
     /// requires it.
     fn group_name(&mut self, original: &str) -> String {
-        if self.reading.group_names == GroupNames::Kept {
+        if self.options.group_names == GroupNames::Kept {
             return original.to_owned();
         }
         let is_valid =
@@ -74,7 +74,7 @@ impl InventoryBuilder {
             .map(|(index, c)| if is_valid(index, c) { c } else { '_' })
             .collect();
         if name != original
-            && self.reading.group_names == GroupNames::Changed
+            && self.options.group_names == GroupNames::Changed
             && !self.inventory.groups.contains_key(&name)
         {
             self.warn(Diagnostic::input(format!(
@@ -91,7 +91,7 @@ impl InventoryBuilder {
         names: &[&str],
         path: &Path,
     ) -> language::diagnostic::Result<()> {
-        let enabled = &self.reading.enabled;
+        let enabled = &self.options.enabled;
         if enabled.is_empty() || enabled.iter().any(|name| names.contains(&name.as_str())) {
             return Ok(());
         }
@@ -106,7 +106,7 @@ impl InventoryBuilder {
     }
 
     /// Adds a child group to a parent. A cycle is an error.
-    pub(super) fn add_child(&mut self, parent: &str, child: &str, place: &Place) {
+    pub(super) fn add_child(&mut self, parent: &str, child: &str, place: &SourceLocation) {
         let (parent, child) = (&*self.group_name(parent), &*self.group_name(child));
         self.ensure_group(child);
         self.ensure_group(parent);
@@ -116,7 +116,7 @@ impl InventoryBuilder {
             self.errors.push(error.label(format!("`{parent}` is already within `{child}`")));
             return;
         }
-        self.inventory.link(parent, child);
+        self.inventory.link_child_group(parent, child);
     }
 
     /// Adds a host to a group. The name must already be validated or come from
@@ -140,7 +140,7 @@ impl InventoryBuilder {
         &mut self,
         host_pattern: &str,
         group: &str,
-        place: &Place,
+        place: &SourceLocation,
     ) -> Vec<String> {
         let (names, port) = match host_names::expand(host_pattern) {
             Ok(expanded) => expanded,
@@ -172,7 +172,7 @@ impl InventoryBuilder {
     pub(super) fn set_host_var(&mut self, host: &str, name: &str, var: Var) {
         self.reject_ssh_option(name, &var);
         self.record_definition(|_| Owner::Host(host.to_owned()), name, &var);
-        let merge = self.reading.merge;
+        let merge = self.options.merge;
         if let Some(host) = self.inventory.hosts.get_mut(host) {
             set_variable(Arc::make_mut(&mut host.vars), name, var, merge);
         }
@@ -183,7 +183,7 @@ impl InventoryBuilder {
     pub(super) fn set_group_var(&mut self, group: &str, name: &str, var: Var) {
         self.reject_ssh_option(name, &var);
         if name != "ansible_group_priority" {
-            let merge = self.reading.merge;
+            let merge = self.options.merge;
             set_variable(
                 Arc::make_mut(&mut self.ensure_group(group).vars),
                 name,
@@ -242,7 +242,7 @@ impl InventoryBuilder {
             .cloned()
             .collect();
         for root in roots {
-            self.inventory.link("all", &root);
+            self.inventory.link_child_group("all", &root);
         }
         let Inventory { hosts, groups, .. } = &mut self.inventory;
         if let Some(ungrouped) = groups.get_mut("ungrouped") {
@@ -275,46 +275,47 @@ impl InventoryBuilder {
 
     /// Reads the `group_vars/` and `host_vars/` next to the sources read so far.
     pub(super) fn read_vars_dirs(&mut self) {
-        let folders: Vec<PathBuf> =
+        let directories: Vec<PathBuf> =
             self.inventory.sources.iter().map(|path| super::sources::vars_dir_of(path)).collect();
-        folders.iter().for_each(|folder| self.read_vars_dirs_in(folder));
+        directories.iter().for_each(|directory| self.read_vars_dirs_in(directory));
         // The caller builds groups from the variables of every host.
         self.errors.extend(
             self.inventory.require_variables(self.inventory.hosts.keys()).err().map(|error| *error),
         );
         // They are read again once all groups are known.
-        self.inventory.unreadable = super::UnreadableVars::default();
-        self.inventory.folders.clear();
+        self.inventory.unreadable_vars = super::UnreadableVars::default();
+        self.inventory.vars_dirs.clear();
     }
 
     /// Reads the `group_vars/` and `host_vars/` in a directory.
-    pub(super) fn read_vars_dirs_in(&mut self, folder: &Path) {
-        let folders = match super::files::VarsDirs::scan(folder, &self.reading.vault) {
-            Ok(folders) => folders,
+    pub(super) fn read_vars_dirs_in(&mut self, directory: &Path) {
+        let directories = match super::files::VarsDirs::scan(directory, &self.options.vault) {
+            Ok(directories) => directories,
             Err(error) => return self.errors.push(*error),
         };
-        let merge = self.reading.merge;
-        let Inventory { hosts, groups, warnings, unreadable, .. } = &mut self.inventory;
+        let merge = self.options.merge;
+        let Inventory { hosts, groups, warnings, unreadable_vars: unreadable, .. } =
+            &mut self.inventory;
         for (name, group) in groups.iter_mut() {
-            match folders.read_group_vars(name, warnings) {
+            match directories.read_group_vars(name, warnings) {
                 Ok(vars) => set_variables(&mut group.files, vars, merge),
                 Err(error) => _ = unreadable.groups.entry(name.clone()).or_insert(*error),
             }
         }
         for (name, host) in hosts.iter_mut() {
-            match folders.read_host_vars(name, warnings) {
+            match directories.read_host_vars(name, warnings) {
                 Ok(vars) => set_variables(&mut host.files, vars, merge),
                 Err(error) => _ = unreadable.hosts.entry(name.clone()).or_insert(*error),
             }
         }
-        for name in super::LOCAL_NAMES.into_iter().filter(|name| !hosts.contains_key(*name)) {
+        for name in super::LOCALHOST_NAMES.into_iter().filter(|name| !hosts.contains_key(*name)) {
             unreadable.hosts.extend(
-                folders
+                directories
                     .read_host_vars(name, &mut Vec::new())
                     .err()
                     .map(|error| (name.to_owned(), *error)),
             );
         }
-        self.inventory.folders.push(folders);
+        self.inventory.vars_dirs.push(directories);
     }
 }

@@ -3,4 +3,4 @@
 
 mod methods;
 
-pub use crate::ReadOptions as Reading;
+pub use crate::{LOCALHOST_NAMES as LOCAL_NAMES, ReadOptions as Reading};

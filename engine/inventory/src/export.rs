@@ -27,7 +27,7 @@ struct Target {
     address: String,
     user: Option<String>,
     port: Option<i64>,
-    key: Option<String>,
+    private_key_file: Option<String>,
     groups: Vec<String>,
     /// The port of its Prometheus exporter.
     metrics_port: i64,
@@ -39,9 +39,9 @@ const NON_NETWORK_CONNECTIONS: [&str; 2] = ["local", "docker"];
 impl Inventory {
     /// Renders all hosts that are reached over a network in `format`, sorted by name. Also returns
     /// warnings about hosts that cannot be exported.
-    pub fn exported(self, format: Format) -> (String, Vec<Diagnostic>) {
+    pub fn export(self, format: Format) -> (String, Vec<Diagnostic>) {
         let inventory = Arc::new(self);
-        let templates = Templates::decrypting(inventory.reading.vault.clone());
+        let templates = Templates::with_vault(inventory.reading.vault.clone());
         let mut names: Vec<&String> = inventory.hosts.keys().collect();
         names.sort();
         let (mut targets, mut warnings) = (Vec::new(), Vec::new());
@@ -71,14 +71,14 @@ impl Target {
     /// with a local or Docker connection.
     fn of(name: &str, inventory: &Arc<Inventory>, templates: &Templates) -> Result<Option<Target>> {
         let scope = host_scope(inventory, name);
-        let first = |variables: &[&str]| {
+        let first_defined = |variables: &[&str]| {
             variables
                 .iter()
                 .find_map(|variable| rendered_variable(variable, templates, &scope).transpose())
                 .transpose()
         };
         let text = |variables: &[&str]| {
-            Ok::<_, Box<Diagnostic>>(first(variables)?.map(|value| value.to_string()))
+            Ok::<_, Box<Diagnostic>>(first_defined(variables)?.map(|value| value.to_string()))
         };
         let number = |variables: &[&str]| {
             Ok::<_, Box<Diagnostic>>(text(variables)?.and_then(|text| text.parse().ok()))
@@ -95,7 +95,7 @@ impl Target {
                 .unwrap_or_else(|| name.to_owned()),
             user: text(&["ansible_ssh_user", "ansible_user"])?,
             port: number(&["ansible_ssh_port", "ansible_port"])?,
-            key: text(&["ansible_ssh_private_key_file", "ansible_private_key_file"])?,
+            private_key_file: text(&["ansible_ssh_private_key_file", "ansible_private_key_file"])?,
             groups: inventory
                 .groups_of(name)
                 .into_iter()
@@ -116,9 +116,11 @@ fn rendered_variable(
     if scope.lookup(variable).is_none() {
         return Ok(None);
     }
-    let place = language::source::Place::synthetic(variable);
-    let value = templates
-        .value(&Node::new(place, Data::Str(format!("{{{{ {variable} }}}}").into())), scope)?;
+    let place = language::source::SourceLocation::synthetic(variable);
+    let value = templates.render_value(
+        &Node::new(place, Data::Str(format!("{{{{ {variable} }}}}").into())),
+        scope,
+    )?;
     Ok(Some(value.reveal().clone())
         .filter(|value| !matches!(value, Value::Null) && value.as_str() != Some("")))
 }
@@ -133,14 +135,14 @@ fn ssh_config(targets: &[Target], warnings: &mut Vec<Diagnostic>) -> String {
             ("HostName", Some(&target.address)),
             ("User", target.user.as_ref()),
             ("Port", port.as_ref()),
-            ("IdentityFile", target.key.as_ref()),
+            ("IdentityFile", target.private_key_file.as_ref()),
         ];
-        let words: Vec<&String> = std::iter::once(&target.name)
+        let values: Vec<&String> = std::iter::once(&target.name)
             .chain(lines.iter().filter_map(|(_, value)| *value))
             .collect();
         let is_pattern = target.name.contains(['*', '?', '!', ',']);
         if is_pattern
-            || words
+            || values
                 .iter()
                 .any(|word| word.chars().any(|c| c.is_control() || matches!(c, '"' | '\\')))
         {
@@ -201,13 +203,13 @@ mod tests {
 
     #[test]
     fn exports_hosts_for_other_programs() {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let text = "all:\n  vars: {ip: 10.0.0.9}\n  hosts:\n    me: {ansible_connection: local}\n    'w*': {}\nweb:\n  hosts:\n    \
                     a 1: {ansible_host: '{{ ip }}', ansible_user: ann, ansible_port: 2222, prometheus_port: 9}\n    b: {ansible_host: 'fe80::1'}\n";
-        let path = folder.path().join("hosts.yaml");
+        let path = directory.path().join("hosts.yaml");
         std::fs::write(&path, text).unwrap();
         let exported =
-            |format| Inventory::read(&[path.display().to_string()]).unwrap().exported(format);
+            |format| Inventory::read(&[path.display().to_string()]).unwrap().export(format);
         let (text, warnings) = exported(Format::SshConfig);
         assert_eq!(
             text,

@@ -25,11 +25,11 @@ pub(super) struct VarsDirs {
 
 impl VarsDirs {
     /// Lists the files in a directory's `group_vars/` and `host_vars/`, without reading them.
-    pub(super) fn scan(folder: &Path, vault: &Arc<Vault>) -> Result<VarsDirs> {
-        let sops = SopsVars::configured()?;
+    pub(super) fn scan(directory: &Path, vault: &Arc<Vault>) -> Result<VarsDirs> {
+        let sops = SopsVars::from_config()?;
         Ok(VarsDirs {
-            groups: files_by_name(&folder.join("group_vars"), &sops)?,
-            hosts: files_by_name(&folder.join("host_vars"), &sops)?,
+            groups: files_by_name(&directory.join("group_vars"), &sops)?,
+            hosts: files_by_name(&directory.join("host_vars"), &sops)?,
             vault: vault.clone(),
             sops,
         })
@@ -108,13 +108,13 @@ impl VarsDirs {
             (Vec::new(), Vec::new(), Vec::new());
         for path in paths {
             visit_files(path, &mut |file| {
-                let is_inside = file != path.as_path();
+                let is_nested = file != path.as_path();
                 let name = file.file_name().unwrap_or_default().to_string_lossy();
                 if self.sops.stem(&name).is_none() {
                     plain.push(file.to_owned());
-                } else if self.sops.includes(file, is_inside, warnings)? {
+                } else if self.sops.should_read(file, is_nested, warnings)? {
                     let list =
-                        if is_inside { &mut nested_sops_files } else { &mut top_level_sops_files };
+                        if is_nested { &mut nested_sops_files } else { &mut top_level_sops_files };
                     list.push(file.to_owned());
                 }
                 Ok(())
@@ -129,14 +129,14 @@ impl VarsDirs {
 }
 
 /// Returns the sorted entry names of a directory, or an empty list if it does not exist.
-pub(super) fn entries(folder: &Path) -> Result<Vec<String>> {
+pub(super) fn sorted_entry_names(directory: &Path) -> Result<Vec<String>> {
     let read_error = |e: std::io::Error| {
         Box::new(
-            Diagnostic::input(format!("cannot read the directory `{}`", folder.display()))
+            Diagnostic::input(format!("cannot read the directory `{}`", directory.display()))
                 .note(e.to_string()),
         )
     };
-    let entries = match fs::read_dir(folder) {
+    let entries = match fs::read_dir(directory) {
         Err(e)
             if matches!(
                 e.kind(),
@@ -159,20 +159,20 @@ pub(super) fn entries(folder: &Path) -> Result<Vec<String>> {
 
 /// Maps each group or host name in a directory to its files: the first of `web`, `web.yml`,
 /// `web.yaml` and `web.json`, followed by any SOPS-encrypted files.
-fn files_by_name(folder: &Path, sops: &SopsVars) -> Result<IndexMap<String, Vec<PathBuf>>> {
+fn files_by_name(directory: &Path, sops: &SopsVars) -> Result<IndexMap<String, Vec<PathBuf>>> {
     let mut best_by_name: IndexMap<String, (usize, PathBuf)> = IndexMap::new();
-    let names = entries(folder)?;
+    let names = sorted_entry_names(directory)?;
     let mut consider = |name: &str, rank: usize, file: &str| {
         let entry =
-            best_by_name.entry(name.to_owned()).or_insert_with(|| (rank, folder.join(file)));
+            best_by_name.entry(name.to_owned()).or_insert_with(|| (rank, directory.join(file)));
         if rank < entry.0 {
-            *entry = (rank, folder.join(file));
+            *entry = (rank, directory.join(file));
         }
     };
     let mut sops_files: IndexMap<String, Vec<PathBuf>> = IndexMap::new();
     for file in names.iter().filter(|n| !n.starts_with('.') && !n.ends_with('~')) {
         if let Some(name) = sops.stem(file) {
-            sops_files.entry(name.to_owned()).or_default().push(folder.join(file));
+            sops_files.entry(name.to_owned()).or_default().push(directory.join(file));
             continue;
         }
         for (rank, extension) in EXTENSIONS.iter().enumerate() {
@@ -192,7 +192,9 @@ fn visit_files(path: &Path, visit: &mut dyn FnMut(&Path) -> Result<()>) -> Resul
     if !path.is_dir() {
         return visit(path);
     }
-    for name in entries(path)?.iter().filter(|n| !n.starts_with('.') && !n.ends_with('~')) {
+    for name in
+        sorted_entry_names(path)?.iter().filter(|n| !n.starts_with('.') && !n.ends_with('~'))
+    {
         let child = path.join(name);
         let extension = Path::new(name)
             .extension()
@@ -208,7 +210,7 @@ fn visit_files(path: &Path, visit: &mut dyn FnMut(&Path) -> Result<()>) -> Resul
 }
 
 fn read_file(path: &Path, vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
-    let documents = yaml::parse(&vault.source(path)?)?;
+    let documents = yaml::parse(&vault.read_source(path)?)?;
     warnings.extend(documents.warnings);
     let Some(root) = documents.nodes.first().filter(|n| !n.is_null()) else {
         return Ok(Vars::default());
@@ -228,6 +230,6 @@ fn read_file(path: &Path, vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Resu
     };
     Ok(pairs
         .iter()
-        .map(|(key, value)| (key.raw().to_string(), Var::Source(value.clone())))
+        .map(|(key, value)| (key.raw_value().to_string(), Var::Source(value.clone())))
         .collect())
 }

@@ -5,7 +5,7 @@ pub(crate) mod ini;
 pub(crate) mod machines;
 pub mod python_literal;
 pub(crate) mod script;
-pub(crate) mod stand_ins;
+pub(crate) mod substitute_hosts;
 pub(crate) mod toml;
 pub(crate) mod vagrant;
 pub(crate) mod yaml;

@@ -23,19 +23,19 @@ mod unreadable;
 pub use export::Format;
 use files::VarsDirs;
 pub use formats::python_literal;
-pub use formats::stand_ins::StandIns;
+pub use formats::substitute_hosts::SubstituteHosts;
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::{Diagnostic, Result};
-use language::source::Place;
+use language::source::SourceLocation;
 use language::template::Binding;
 use language::vault::Vault;
 use language::yaml::{Data, Node};
 use machines::Cluster;
 use origins::{InlineDefinitions, LayerKind};
-pub use pattern::is_like;
+pub use pattern::matches_glob;
 use protocol::value::Value;
 pub use show::View;
-pub use sources::is_list;
+pub use sources::is_host_list;
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
@@ -45,7 +45,7 @@ pub use unreadable::UnreadableVars;
 pub use crate::compat::*;
 
 /// Names for the controller. They can be used as hosts even if the inventory does not list them.
-pub const LOCAL_NAMES: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
+pub const LOCALHOST_NAMES: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 
 /// The default precedence of group variables, lowest first. It covers variables in inventories, and
 /// in `group_vars/` next to inventories and playbooks.
@@ -79,7 +79,7 @@ impl Var {
     /// Returns the unrendered value.
     pub fn raw(&self) -> Value {
         match self {
-            Var::Source(node) => node.raw(),
+            Var::Source(node) => node.raw_value(),
             Var::Data(value) => value.clone(),
         }
     }
@@ -103,17 +103,17 @@ pub struct Inventory {
     pub reading: ReadOptions,
     /// The `group_vars/` and `host_vars/` next to the sources, for groups and hosts that tasks add
     /// later.
-    folders: Vec<VarsDirs>,
+    vars_dirs: Vec<VarsDirs>,
     /// The variables next to the playbook, used when the inventory is only displayed.
     playbook_vars: Arc<PlaybookVars>,
     /// The variable files that could not be read.
-    unreadable: UnreadableVars,
+    unreadable_vars: UnreadableVars,
     /// The virtual machines that the sources declare.
     clusters: Vec<Arc<Cluster>>,
     /// Every definition in the sources. Only `engine explain` records them.
     inline_definitions: Option<Arc<InlineDefinitions>>,
     /// Derived from `groups`, and cleared whenever they change.
-    index: OnceLock<Index>,
+    hierarchy: OnceLock<GroupHierarchy>,
 }
 
 /// Options for reading inventories, from the command line and `ansible.cfg`.
@@ -229,31 +229,31 @@ impl Default for Inventory {
             sources: Vec::new(),
             warnings: Vec::new(),
             reading: ReadOptions::default(),
-            folders: Vec::new(),
+            vars_dirs: Vec::new(),
             playbook_vars: Arc::default(),
-            unreadable: UnreadableVars::default(),
+            unreadable_vars: UnreadableVars::default(),
             clusters: Vec::new(),
             inline_definitions: None,
-            index: OnceLock::new(),
+            hierarchy: OnceLock::new(),
         }
     }
 }
 
 /// The parents of each group.
 #[derive(Debug, Clone, Default)]
-struct Index {
+struct GroupHierarchy {
     parents: HashMap<String, Vec<String>>,
     /// The longest distance from `all`.
     depth: HashMap<String, usize>,
 }
 
-impl Index {
-    fn of(groups: &IndexMap<String, Group>) -> Index {
-        let mut index = Index::default();
+impl GroupHierarchy {
+    fn of(groups: &IndexMap<String, Group>) -> GroupHierarchy {
+        let mut hierarchy = GroupHierarchy::default();
         let mut pending_parents: HashMap<&str, usize> = HashMap::new();
         for (name, group) in groups {
             for child in &group.children {
-                index.parents.entry(child.clone()).or_default().push(name.clone());
+                hierarchy.parents.entry(child.clone()).or_default().push(name.clone());
                 *pending_parents.entry(child).or_default() += 1;
             }
         }
@@ -265,9 +265,9 @@ impl Index {
             .filter(|g| !pending_parents.contains_key(g))
             .collect();
         while let Some(name) = ready.pop() {
-            let depth = *index.depth.entry(name.to_owned()).or_default();
+            let depth = *hierarchy.depth.entry(name.to_owned()).or_default();
             for child in groups.get(name).into_iter().flat_map(|g| &g.children) {
-                let child_depth = index.depth.entry(child.clone()).or_default();
+                let child_depth = hierarchy.depth.entry(child.clone()).or_default();
                 *child_depth = (*child_depth).max(depth + 1);
                 if let Some(remaining) = pending_parents.get_mut(child.as_str()) {
                     *remaining -= 1;
@@ -277,7 +277,7 @@ impl Index {
                 }
             }
         }
-        index
+        hierarchy
     }
 }
 
@@ -303,16 +303,16 @@ impl Inventory {
         sources: &[String],
         read_options: &ReadOptions,
     ) -> Result<Inventory, Vec<Diagnostic>> {
-        let inventory = Inventory::read_deferring(sources, read_options)?;
-        if inventory.unreadable.is_empty() {
+        let inventory = Inventory::read_deferring_var_errors(sources, read_options)?;
+        if inventory.unreadable_vars.is_empty() {
             Ok(inventory)
         } else {
-            Err(inventory.unreadable.into_errors())
+            Err(inventory.unreadable_vars.into_errors())
         }
     }
 
-    fn index(&self) -> &Index {
-        self.index.get_or_init(|| Index::of(&self.groups))
+    fn hierarchy(&self) -> &GroupHierarchy {
+        self.hierarchy.get_or_init(|| GroupHierarchy::of(&self.groups))
     }
 
     /// Returns all groups of a host, including ancestors but not `all`, sorted by name as in
@@ -322,8 +322,9 @@ impl Inventory {
         let mut ancestors: IndexSet<&str> = host.groups.iter().map(String::as_str).collect();
         let mut next = 0;
         while let Some(name) = ancestors.get_index(next).copied() {
-            ancestors
-                .extend(self.index().parents.get(name).into_iter().flatten().map(String::as_str));
+            ancestors.extend(
+                self.hierarchy().parents.get(name).into_iter().flatten().map(String::as_str),
+            );
             next += 1;
         }
         let mut names: Vec<String> =
@@ -352,9 +353,13 @@ impl Inventory {
     /// `all`, inline groups (by depth, priority and name), `all` files, group files, inline host,
     /// host files. The `group_vars` and `host_vars` in `playbook_vars`, if given, follow those next
     /// to the inventory at each level.
-    pub fn variables(&self, host: &str, playbook_dir: Option<&PlaybookVars>) -> Vec<Arc<Vars>> {
+    pub fn variable_layers(
+        &self,
+        host: &str,
+        playbook_vars: Option<&PlaybookVars>,
+    ) -> Vec<Arc<Vars>> {
         let mut layers = Vec::new();
-        self.visit_layers(host, playbook_dir, |_, _, vars| layers.push(vars.clone()));
+        self.visit_layers(host, playbook_vars, |_, _, vars| layers.push(vars.clone()));
         layers
     }
 
@@ -363,10 +368,10 @@ impl Inventory {
     fn visit_layers(
         &self,
         host: &str,
-        playbook_dir: Option<&PlaybookVars>,
+        playbook_vars: Option<&PlaybookVars>,
         mut visit: impl FnMut(LayerKind, Option<&str>, &Arc<Vars>),
     ) {
-        let depth = |name: &String| self.index().depth.get(name).copied().unwrap_or_default();
+        let depth = |name: &String| self.hierarchy().depth.get(name).copied().unwrap_or_default();
         let mut groups: Vec<(&String, &Group)> =
             self.groups_of(host).iter().filter_map(|g| self.groups.get_key_value(g)).collect();
         groups.sort_by_cached_key(|(name, group)| (depth(name), group.priority, (*name).clone()));
@@ -391,7 +396,7 @@ impl Inventory {
                 let vars = match kind {
                     LayerKind::Inline => Some(&group.vars),
                     LayerKind::BesideInventory => Some(&group.files),
-                    LayerKind::BesidePlaybook => playbook_dir.and_then(|p| p.groups.get(name)),
+                    LayerKind::BesidePlaybook => playbook_vars.and_then(|p| p.groups.get(name)),
                 };
                 add(kind, Some(name.as_str()), vars);
             }
@@ -405,28 +410,31 @@ impl Inventory {
                 add(LayerKind::Inline, None, Some(&host.vars));
                 add(LayerKind::BesideInventory, None, Some(&host.files));
             }
-            None if LOCAL_NAMES.contains(&host) => {
+            None if LOCALHOST_NAMES.contains(&host) => {
                 add(LayerKind::Inline, None, Some(&Arc::new(implicit_localhost_vars())));
                 // Errors were recorded when the inventory was read.
-                for vars in
-                    self.folders.iter().filter_map(|f| f.read_host_vars(host, &mut Vec::new()).ok())
+                for vars in self
+                    .vars_dirs
+                    .iter()
+                    .filter_map(|f| f.read_host_vars(host, &mut Vec::new()).ok())
                 {
                     add(LayerKind::BesideInventory, None, Some(&Arc::new(vars)));
                 }
             }
             None => {}
         }
-        add(LayerKind::BesidePlaybook, None, playbook_dir.and_then(|p| p.hosts.get(host)));
+        add(LayerKind::BesidePlaybook, None, playbook_vars.and_then(|p| p.hosts.get(host)));
     }
 
     /// Adds a host with its groups and variables, for `add_host`. Returns true if anything changed.
     pub fn add_host(&mut self, name: &str, groups: &[String], vars: Vars) -> bool {
         let mut changed = !self.hosts.contains_key(name);
         if changed {
-            let files =
-                self.read_vars_of_added(|folders, warnings| folders.read_host_vars(name, warnings));
+            let files = self.read_vars_of_added(|directories, warnings| {
+                directories.read_host_vars(name, warnings)
+            });
             let files = files
-                .map_err(|error| self.unreadable.hosts.insert(name.to_owned(), *error))
+                .map_err(|error| self.unreadable_vars.hosts.insert(name.to_owned(), *error))
                 .unwrap_or_default();
             self.hosts.insert(name.to_owned(), Host { files: Arc::new(files), ..Host::default() });
         }
@@ -452,11 +460,11 @@ impl Inventory {
             self.ensure_group(parent);
             // Skip a link that would create a cycle.
             if !self.contains_group(group, parent) {
-                self.link(parent, group);
+                self.link_child_group(parent, group);
             }
         }
         if group != "all" && !self.contains_group("all", group) {
-            self.link("all", group);
+            self.link_child_group("all", group);
         }
         let Some(entry) = self.hosts.get_mut(host) else { return false };
         if group != "all" {
@@ -474,23 +482,24 @@ impl Inventory {
 
     fn ensure_group(&mut self, name: &str) {
         if !self.groups.contains_key(name) {
-            let files = self
-                .read_vars_of_added(|folders, warnings| folders.read_group_vars(name, warnings));
+            let files = self.read_vars_of_added(|directories, warnings| {
+                directories.read_group_vars(name, warnings)
+            });
             let files = files
-                .map_err(|error| self.unreadable.groups.insert(name.to_owned(), *error))
+                .map_err(|error| self.unreadable_vars.groups.insert(name.to_owned(), *error))
                 .unwrap_or_default();
             self.groups
                 .insert(name.to_owned(), Group { files: Arc::new(files), ..Group::default() });
-            self.index.take();
+            self.hierarchy.take();
         }
     }
 
     /// Makes `child` a child group of `parent`, without checking for cycles.
-    fn link(&mut self, parent: &str, child: &str) {
+    fn link_child_group(&mut self, parent: &str, child: &str) {
         if let Some(group) = self.groups.get_mut(parent)
             && group.children.insert(child.to_owned())
         {
-            self.index.take();
+            self.hierarchy.take();
         }
     }
 
@@ -516,8 +525,8 @@ impl Inventory {
         read: impl Fn(&VarsDirs, &mut Vec<Diagnostic>) -> Result<Vars>,
     ) -> Result<Vars> {
         let mut vars = Vars::default();
-        for folders in &self.folders {
-            vars.extend(read(folders, &mut self.warnings)?);
+        for directories in &self.vars_dirs {
+            vars.extend(read(directories, &mut self.warnings)?);
         }
         Ok(vars)
     }
@@ -537,7 +546,7 @@ pub struct PlaybookVars {
 impl PlaybookVars {
     /// Reads the variable files next to a playbook.
     pub fn read(playbook_dir: &Path, vault: &Arc<Vault>) -> Result<PlaybookVars> {
-        let (vars, unreadable) = PlaybookVars::read_deferring(playbook_dir, vault)?;
+        let (vars, unreadable) = PlaybookVars::read_deferring_var_errors(playbook_dir, vault)?;
         unreadable.into_errors().into_iter().next().map_or(Ok(vars), |error| Err(Box::new(error)))
     }
 }
@@ -547,14 +556,14 @@ fn implicit_localhost_vars() -> Vars {
     let mut vars =
         Vars::from_iter([("ansible_connection".to_owned(), Var::Data(Value::str("local")))]);
     vars.extend(
-        python()
+        controller_python_path()
             .map(|path| ("ansible_python_interpreter".to_owned(), Var::Data(Value::from(path)))),
     );
     vars
 }
 
 /// Returns the source location of a user-written variable.
-fn variable_location(var: &Var) -> Option<&Place> {
+fn variable_location(var: &Var) -> Option<&SourceLocation> {
     match var {
         Var::Source(node) => Some(node.place()),
         Var::Data(_) => None,
@@ -575,10 +584,10 @@ fn as_integer(var: &Var) -> Option<i64> {
 
 /// Returns the path of the controller's `python3` in `$PATH`, for commands in playbooks. The engine
 /// itself does not need it.
-pub fn python() -> Option<String> {
-    let folders = std::env::var_os("PATH")?;
-    let found = std::env::split_paths(&folders)
-        .map(|folder| folder.join("python3"))
+pub fn controller_python_path() -> Option<String> {
+    let directories = std::env::var_os("PATH")?;
+    let found = std::env::split_paths(&directories)
+        .map(|directory| directory.join("python3"))
         .find(|path| path.is_file())?;
     Some(found.display().to_string())
 }

@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// The options of one file.
 pub(super) struct Options<'a> {
     pub(super) file: &'a Node,
-    pub(super) reading: &'a ReadOptions,
+    pub(super) read_options: &'a ReadOptions,
     /// The process environment.
     pub(super) environment: Environment,
     pub(super) templates: Templates,
@@ -43,9 +43,9 @@ impl<'a> Options<'a> {
         let scope = Arc::new(FixedScope(read_options.extra.clone()));
         Options {
             file,
-            reading: read_options,
+            read_options,
             environment: Environment::of_process(),
-            templates: Templates::decrypting(read_options.vault.clone()),
+            templates: Templates::with_vault(read_options.vault.clone()),
             scope,
             warnings: Mutex::default(),
         }
@@ -73,13 +73,13 @@ impl<'a> Options<'a> {
     /// none is set or the value is null.
     pub(super) fn value(&self, names: &[&str]) -> Result<Option<Value>> {
         let Some(node) = names.iter().find_map(|name| self.file.get(name)) else { return Ok(None) };
-        Ok(Some(self.templates.value(node, &self.scope)?)
+        Ok(Some(self.templates.render_value(node, &self.scope)?)
             .filter(|value| !matches!(value, Value::Null)))
     }
 
     /// Returns an option, by any of its aliases, as a rendered and unredacted string. Returns
     /// `None` if it is unset or empty.
-    pub(super) fn text(&self, names: &[&str]) -> Result<Option<String>> {
+    pub(super) fn string(&self, names: &[&str]) -> Result<Option<String>> {
         Ok(self
             .value(names)?
             .map(|value| value.reveal().to_string())
@@ -87,7 +87,7 @@ impl<'a> Options<'a> {
     }
 
     /// Returns an option as a string, or `default` if it is unset. An empty string is a value.
-    pub(super) fn text_or(&self, name: &str, default: &str) -> Result<String> {
+    pub(super) fn string_or(&self, name: &str, default: &str) -> Result<String> {
         Ok(self
             .value(&[name])?
             .map_or_else(|| default.to_owned(), |value| value.reveal().to_string()))
@@ -95,7 +95,7 @@ impl<'a> Options<'a> {
 
     /// Returns an option that must be one of `choices`. The first choice is the default.
     pub(super) fn choice(&self, name: &str, choices: &[&'static str]) -> Result<&'static str> {
-        let configured = self.text(&[name])?;
+        let configured = self.string(&[name])?;
         let matching = choices
             .iter()
             .copied()
@@ -108,19 +108,23 @@ impl<'a> Options<'a> {
 
     /// Returns an option as a string, or else the first of the environment variables `variables`
     /// that is set.
-    pub(super) fn text_or_env(&self, names: &[&str], variables: &[&str]) -> Result<Option<String>> {
-        Ok(self.text(names)?.or_else(|| self.environment.first(variables).map(str::to_owned)))
+    pub(super) fn string_or_env(
+        &self,
+        names: &[&str],
+        variables: &[&str],
+    ) -> Result<Option<String>> {
+        Ok(self.string(names)?.or_else(|| self.environment.first_set(variables).map(str::to_owned)))
     }
 
     /// Returns a required option, such as a credential, from the file or else from the environment
     /// variables `variables`. Fails with a hint if it is unset.
-    pub(super) fn required_text(
+    pub(super) fn required_string(
         &self,
         service: &str,
         names: &[&str],
         variables: &[&str],
     ) -> Result<String> {
-        self.text_or_env(names, variables)?.ok_or_else(|| {
+        self.string_or_env(names, variables)?.ok_or_else(|| {
             let name = names.first().copied().unwrap_or_default();
             let settings = std::iter::once(format!("`{name}`"))
                 .chain(variables.first().map(|name| (*name).to_owned()));
@@ -133,13 +137,13 @@ impl<'a> Options<'a> {
 
     /// Returns an option from the file, or else the default for all plugins from `ansible.cfg` or
     /// the environment.
-    pub(super) fn setting(&self, name: &str) -> Result<Option<Value>> {
-        Ok(self.value(&[name])?.or_else(|| self.reading.plugin_options.get(name).cloned()))
+    pub(super) fn value_or_global(&self, name: &str) -> Result<Option<Value>> {
+        Ok(self.value(&[name])?.or_else(|| self.read_options.plugin_options.get(name).cloned()))
     }
 
     /// Returns a boolean option, or `default` if it is unset.
     pub(super) fn flag(&self, name: &str, default: bool) -> Result<bool> {
-        let Some(value) = self.setting(name)? else { return Ok(default) };
+        let Some(value) = self.value_or_global(name)? else { return Ok(default) };
         bool::from_value(&value)
             .map_err(|_| self.invalid_option_error(name, "must be a boolean", &value))
     }
@@ -161,9 +165,11 @@ impl<'a> Options<'a> {
 
     /// Returns the boolean `name` of the nested dictionary `parent`, or `default` if it is
     /// unset.
-    pub(super) fn nested_flag(&self, part: &Node, name: &str, default: bool) -> Result<bool> {
-        let Some(node) = part.get(name).filter(|node| !node.is_null()) else { return Ok(default) };
-        let value = self.templates.value(node, &self.scope)?;
+    pub(super) fn nested_flag(&self, parent: &Node, name: &str, default: bool) -> Result<bool> {
+        let Some(node) = parent.get(name).filter(|node| !node.is_null()) else {
+            return Ok(default);
+        };
+        let value = self.templates.render_value(node, &self.scope)?;
         bool::from_value(&value)
             .map_err(|_| self.invalid_option_error(name, "must be a boolean", &value))
     }
@@ -185,12 +191,12 @@ impl<'a> Options<'a> {
     }
 
     /// Like `list`, but converts the items to strings.
-    pub(super) fn texts(&self, name: &str) -> Result<Vec<String>> {
-        self.texts_or(name, &[])
+    pub(super) fn strings(&self, name: &str) -> Result<Vec<String>> {
+        self.strings_or(name, &[])
     }
 
     /// Like `strings`, but returns `default` if the option is unset. An empty list is a value.
-    pub(super) fn texts_or(&self, name: &str, default: &[&str]) -> Result<Vec<String>> {
+    pub(super) fn strings_or(&self, name: &str, default: &[&str]) -> Result<Vec<String>> {
         Ok(match self.value(&[name])? {
             None => default.iter().map(|text| (*text).to_owned()).collect(),
             Some(value) => into_list(value).iter().map(|item| item.reveal().to_string()).collect(),
@@ -211,15 +217,21 @@ impl<'a> Options<'a> {
 
     /// Returns the unrendered entries of a dictionary option, or none if it is unset.
     pub(super) fn entries(&self, name: &str) -> Result<&'a [(Node, Node)]> {
-        let Some(node) = self.node(name).filter(|node| node.raw().truthy()) else { return Ok(&[]) };
-        node.as_map()
-            .ok_or_else(|| self.invalid_option_error(name, "must be a dictionary", &node.raw()))
+        let Some(node) = self.node(name).filter(|node| node.raw_value().truthy()) else {
+            return Ok(&[]);
+        };
+        node.as_map().ok_or_else(|| {
+            self.invalid_option_error(name, "must be a dictionary", &node.raw_value())
+        })
     }
 
     /// Returns the unrendered items of a list option, or none if it is unset.
     pub(super) fn items(&self, name: &str) -> Result<&'a [Node]> {
-        let Some(node) = self.node(name).filter(|node| node.raw().truthy()) else { return Ok(&[]) };
-        node.as_list().ok_or_else(|| self.invalid_option_error(name, "must be a list", &node.raw()))
+        let Some(node) = self.node(name).filter(|node| node.raw_value().truthy()) else {
+            return Ok(&[]);
+        };
+        node.as_list()
+            .ok_or_else(|| self.invalid_option_error(name, "must be a list", &node.raw_value()))
     }
 
     /// Returns the error for an invalid `value` of the option `name`; `requirement` completes the
@@ -243,13 +255,17 @@ impl<'a> Options<'a> {
     pub(super) fn apply_filters(&self, text: &str, filters: &str) -> Result<Value> {
         let names = Map::from_iter([(Value::str("found"), Value::str(text))]);
         let scope: Arc<dyn Scope> = Arc::new(FixedScope(Arc::new(names)));
-        self.templates.text(&format!("{{{{ found | {filters} }}}}"), self.file.place(), &scope)
+        self.templates.render_text(
+            &format!("{{{{ found | {filters} }}}}"),
+            self.file.place(),
+            &scope,
+        )
     }
 
     /// Renders a template from the file with only these variables.
-    pub(super) fn rendered(&self, template: &Node, variables: &Map) -> Result<Value> {
+    pub(super) fn render(&self, template: &Node, variables: &Map) -> Result<Value> {
         let scope: Arc<dyn Scope> = Arc::new(FixedScope(Arc::new(variables.clone())));
-        self.templates.value(template, &scope)
+        self.templates.render_value(template, &scope)
     }
 
     /// Evaluates a Jinja expression from the file, written without braces, in `scope`.
@@ -258,14 +274,15 @@ impl<'a> Options<'a> {
         expression: &Node,
         scope: &Arc<dyn Scope>,
     ) -> Result<Value> {
-        let text = format!("{{{{ {} }}}}", expression.raw());
-        self.templates.value(&Node::new(expression.place().clone(), Data::Str(text.into())), scope)
+        let text = format!("{{{{ {} }}}}", expression.raw_value());
+        self.templates
+            .render_value(&Node::new(expression.place().clone(), Data::Str(text.into())), scope)
     }
 
     /// Returns true if a Jinja condition holds with `facts` as its variables.
     pub(super) fn condition_holds(&self, condition: &Node, facts: &Map) -> Result<bool> {
         let scope: Arc<dyn Scope> = Arc::new(FixedScope(Arc::new(facts.clone())));
-        Ok(matches!(self.templates.condition(condition, &scope)?, Condition::True))
+        Ok(matches!(self.templates.evaluate_condition(condition, &scope)?, Condition::True))
     }
 
     /// Returns the conditions in an option, which may be a list or a single condition.
@@ -295,7 +312,7 @@ impl<'a> Options<'a> {
                 Err(error) if self.flag("strict", false)? => return Err(error),
                 Err(error) => self.warn(format!(
                     "the condition `{}` in `{name}` does not exclude hosts for which it fails: {}",
-                    condition.raw(),
+                    condition.raw_value(),
                     error.summary
                 )),
             }
@@ -305,13 +322,13 @@ impl<'a> Options<'a> {
 
     /// Picks the fields listed in the `attributes` option, or else in `default`, from the API
     /// object `resource`, and prefixes their names.
-    pub(super) fn attributes(
+    pub(super) fn select_attributes(
         &self,
         resource: &Value,
         default: &[&str],
         prefix: &str,
     ) -> Result<Map> {
-        let names = self.texts_or("attributes", default)?;
+        let names = self.strings_or("attributes", default)?;
         let prefixed_attribute = |name: String| {
             Some((Value::from(format!("{prefix}{name}")), resource.get(&name)?.clone()))
         };

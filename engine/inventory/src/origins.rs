@@ -62,7 +62,7 @@ impl Inventory {
     }
 
     /// Returns the origin of each layer of [`Inventory::variable_layers`], in the same order.
-    pub fn layers(&self, host: &str, playbook_vars: Option<&PlaybookVars>) -> Vec<Layer> {
+    pub fn layer_origins(&self, host: &str, playbook_vars: Option<&PlaybookVars>) -> Vec<Layer> {
         let mut layers = Vec::new();
         self.visit_layers(host, playbook_vars, |kind, group, _| {
             layers.push(Layer { kind, group: group.map(str::to_owned) });
@@ -95,7 +95,7 @@ impl Inventory {
                     owner_definitions.into_iter().flatten().filter(|(other, _)| other == name);
                 return Ok(matching.map(|(_, definition)| definition.clone()).collect());
             }
-            LayerKind::BesideInventory => &self.folders,
+            LayerKind::BesideInventory => &self.vars_dirs,
             LayerKind::BesidePlaybook => {
                 beside_playbook = [VarsDirs::scan(playbook_dir, &self.reading.vault)?];
                 &beside_playbook

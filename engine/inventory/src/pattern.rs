@@ -1,6 +1,6 @@
 //! Host patterns: <https://docs.ansible.com/ansible/latest/inventory_guide/intro_patterns.html>.
 
-use super::{Inventory, LOCAL_NAMES, host_names};
+use super::{Inventory, LOCALHOST_NAMES, host_names};
 use host::formats::python_regex::{Flags, Pattern};
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Result};
@@ -51,7 +51,7 @@ impl Inventory {
         }
         let mut selected: IndexSet<String> = IndexSet::new();
         for part in &parts {
-            let hosts = self.matches(part)?;
+            let hosts = self.matching_hosts(part)?;
             match part.operator {
                 Operator::Add => selected.extend(hosts),
                 Operator::Intersect => {
@@ -69,32 +69,32 @@ impl Inventory {
 
     /// Returns a warning, with a spelling suggestion, for each part of a pattern that matches
     /// nothing.
-    pub fn warnings_for(&self, pattern: &str) -> Vec<Diagnostic> {
+    pub fn unmatched_pattern_warnings(&self, pattern: &str) -> Vec<Diagnostic> {
         let names = || self.groups.keys().chain(self.hosts.keys()).map(String::as_str);
         let is_unmatched = |part: &Part| {
             let is_group = self.groups.contains_key(&part.expression);
             let unsliced =
                 Part { operator: part.operator, expression: part.expression.clone(), slice: None };
-            !is_group && self.matches(&unsliced).is_ok_and(|hosts| hosts.is_empty())
+            !is_group && self.matching_hosts(&unsliced).is_ok_and(|hosts| hosts.is_empty())
         };
         let parts = parse_parts(pattern).unwrap_or_default();
         let warn = |part: &Part| {
             let warning =
                 Diagnostic::input(format!("no host or group matches `{}`", part.expression));
-            warning.nearest(&part.expression, names())
+            warning.suggest_similar(&part.expression, names())
         };
         parts.iter().filter(|p| is_unmatched(p)).map(warn).collect()
     }
 
     /// Returns the hosts that one part of a pattern names by group, host name, glob or regular
     /// expression, with its slice applied.
-    fn matches(&self, part: &Part) -> Result<Vec<String>> {
+    fn matching_hosts(&self, part: &Part) -> Result<Vec<String>> {
         let expression = part.expression.as_str();
         let mut hosts: IndexSet<String> = IndexSet::new();
         let may_match_many =
             expression.starts_with('~') || expression.contains(['.', '?', '*', '[']);
         if let Some(matcher) = matcher(expression)? {
-            let is_match = |name: &&String| matcher.found(name);
+            let is_match = |name: &&String| matcher.is_found_in(name);
             for group in self.groups.keys().filter(is_match) {
                 hosts.extend(self.hosts_of(group));
             }
@@ -106,19 +106,19 @@ impl Inventory {
                 hosts.insert(expression.to_owned());
             }
         }
-        if hosts.is_empty() && LOCAL_NAMES.contains(&expression) {
+        if hosts.is_empty() && LOCALHOST_NAMES.contains(&expression) {
             let declared_localhost =
-                self.hosts.keys().find(|name| LOCAL_NAMES.contains(&name.as_str()));
+                self.hosts.keys().find(|name| LOCALHOST_NAMES.contains(&name.as_str()));
             hosts.insert(declared_localhost.map_or(expression, String::as_str).to_owned());
         }
         let hosts: Vec<String> = hosts.into_iter().collect();
-        Ok(part.slice.map_or_else(|| hosts.clone(), |slice| slice.of(&hosts)))
+        Ok(part.slice.map_or_else(|| hosts.clone(), |slice| slice.apply(&hosts)))
     }
 }
 
 impl Slice {
     /// Returns the hosts at this index or in this range.
-    fn of(self, hosts: &[String]) -> Vec<String> {
+    fn apply(self, hosts: &[String]) -> Vec<String> {
         match self {
             Slice::At(index) => {
                 let index = if index < 0 { index + hosts.len() as i64 } else { index };
@@ -144,7 +144,7 @@ fn matcher(expression: &str) -> Result<Option<Pattern>> {
         None if expression.contains(['?', '*', '[']) => glob_to_regex(expression),
         None => return Ok(None),
     };
-    match Pattern::at_start(&source, Flags::default()) {
+    match Pattern::anchored_at_start(&source, Flags::default()) {
         Ok(regex) => Ok(Some(regex)),
         Err(e) => Err(Box::new(
             Diagnostic::input(format!("the host pattern `{expression}` is not a valid expression"))
@@ -154,9 +154,9 @@ fn matcher(expression: &str) -> Result<Option<Pattern>> {
 }
 
 /// Returns true if `text` matches a glob.
-pub fn is_like(text: &str, pattern: &str) -> bool {
-    Pattern::at_start(&glob_to_regex(pattern), Flags::default())
-        .is_ok_and(|pattern| pattern.found(text))
+pub fn matches_glob(text: &str, pattern: &str) -> bool {
+    Pattern::anchored_at_start(&glob_to_regex(pattern), Flags::default())
+        .is_ok_and(|pattern| pattern.is_found_in(text))
 }
 
 /// Translates a glob into a regular expression that matches the whole name.

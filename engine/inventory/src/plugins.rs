@@ -20,12 +20,12 @@ use super::builder::InventoryBuilder;
 use super::formats::constructed;
 use super::options::Options;
 use super::{Var, host_names};
-use cache::Selectors;
+use cache::CacheKeyInputs;
 use clouds::{
     aws_ec2, aws_rds, azure_rm, digitalocean, gcp_compute, hcloud, linode, openstack, vultr,
 };
 use host::files::content::large_content::LargeContent;
-use host::{Blobs, Host};
+use host::{BlobSource, Host};
 use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Result};
 use language::yaml::Node;
@@ -36,7 +36,7 @@ use protocol::value::{Map, Value};
 use std::sync::Arc;
 
 /// All plugins.
-const ALL: [&Plugin; 21] = [
+const PLUGINS: [&Plugin; 21] = [
     &aws_ec2::PLUGIN,
     &aws_rds::PLUGIN,
     &azure_rm::PLUGIN,
@@ -54,8 +54,8 @@ const ALL: [&Plugin; 21] = [
     &ssh_config::PLUGIN,
     &terraform::STATE,
     &terraform::PROVIDER,
-    &vmware::MACHINES,
-    &vmware::HOSTS,
+    &vmware::VMS,
+    &vmware::ESXI_HOSTS,
     &vmware::LEGACY,
     &vultr::PLUGIN,
 ];
@@ -73,7 +73,7 @@ struct Plugin {
     /// ansible-core.
     unsupported_options: &'static [Unsupported],
     /// The environment variables and files that select its account, for the cache key.
-    selectors: Selectors,
+    cache_key_inputs: CacheKeyInputs,
     /// The group to which all of its hosts are added.
     group: Option<&'static str>,
     /// Queries the service. The response is what gets cached.
@@ -102,7 +102,7 @@ impl Unsupported {
                 (name, options.value(&[name])?.is_some_and(is_enabled))
             }
             Unsupported::Equals(name, value) => {
-                (name, options.text(&[name])?.as_deref() == Some(value))
+                (name, options.string(&[name])?.as_deref() == Some(value))
             }
             Unsupported::Variable(name) => (name, options.environment.get(name).is_some()),
         };
@@ -116,7 +116,7 @@ struct DiscoveredInventory {
     hosts: Vec<FoundHost>,
     groups: Vec<FoundGroup>,
     warnings: Vec<Diagnostic>,
-    rules: constructed::Rules,
+    quirks: constructed::PluginQuirks,
 }
 
 /// A group reported by a service.
@@ -135,15 +135,15 @@ struct FoundHost {
     /// Its variables.
     vars: Map,
     /// Data that only the file's expressions can see. It takes precedence over the variables.
-    facts: Map,
+    expression_vars: Map,
     /// Its groups, in addition to those that the file constructs.
     groups: Vec<String>,
 }
 
 /// An empty blob store, because service queries need no file content.
-struct NoContent;
+struct EmptyBlobStore;
 
-impl Blobs for NoContent {
+impl BlobSource for EmptyBlobStore {
     fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
         Err(ModuleError::failed(format!("there is no content {hash}")))
     }
@@ -152,11 +152,11 @@ impl Blobs for NoContent {
 /// Returns a module host for the controller, without file content, for module code that only
 /// queries services.
 fn controller_module_host() -> Host {
-    Host::new(Box::new(NoContent))
+    Host::new(Box::new(EmptyBlobStore))
 }
 
 /// Returns the value at a dotted path such as `metadata.name`, or `None` if it is missing or null.
-fn at(value: &Value, field_path: &str) -> Option<Value> {
+fn get_path(value: &Value, field_path: &str) -> Option<Value> {
     field_path
         .split('.')
         .try_fold(value.clone(), |at, name| at.get(name).cloned())
@@ -170,18 +170,18 @@ pub(super) fn read(
     plugin_name: &str,
     builder: &mut InventoryBuilder,
 ) -> Option<Result<()>> {
-    let plugin = ALL.into_iter().find(|p| {
+    let plugin = PLUGINS.into_iter().find(|p| {
         p.name == plugin_name
             || p.former_names.contains(&plugin_name)
             || playbook::short_name(p.name) == plugin_name
     })?;
-    let read_options = builder.reading.clone();
+    let read_options = builder.options.clone();
     let options = Options::new(config, &read_options);
     let mut settings = plugin.unsupported_options.iter();
     match settings.find_map(|setting| setting.used_name(&options).transpose()) {
         None => Some(run_plugin(plugin, &options, builder)),
         Some(Err(error)) => Some(Err(error)),
-        Some(_) if playbook::library::installed().is_some() => None,
+        Some(_) if playbook::library::ansible_installation().is_some() => None,
         Some(Ok(name)) => {
             let place = config.get(name).map_or_else(|| config.place(), Node::place);
             let error =
@@ -220,7 +220,7 @@ fn run_plugin(
         return Err(Box::new(error.hint(format!("the name must end with {}", names.join(" or ")))));
     }
     let response = cache::cached_or_fetch(plugin, options)?;
-    let DiscoveredInventory { hosts: found_hosts, groups, warnings, rules } =
+    let DiscoveredInventory { hosts: found_hosts, groups, warnings, quirks } =
         (plugin.hosts)(&response, options)?;
     for summary in options.warnings() {
         builder.warn(Diagnostic::input(summary).at(config.place()));
@@ -237,7 +237,7 @@ fn run_plugin(
     if let Some(group) = plugin.group {
         builder.ensure_group(group);
     }
-    for FoundHost { names, vars, facts, groups } in found_hosts {
+    for FoundHost { names, vars, expression_vars: facts, groups } in found_hosts {
         let facts = Arc::new(facts);
         for name in names {
             if let Some(why) = host_names::invalid_name_reason(&name) {
@@ -258,7 +258,7 @@ fn run_plugin(
     constructed::construct_for_hosts(
         options,
         &hosts.into_iter().collect::<Vec<_>>(),
-        &rules,
+        &quirks,
         builder,
     )
 }

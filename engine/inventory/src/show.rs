@@ -44,12 +44,12 @@ fn display_node(node: &Node) -> Value {
         Data::List(items) => Value::list(items.iter().map(display_node)),
         Data::Map(pairs) => pairs
             .iter()
-            .map(|(key, value)| (key.raw(), display_node(value)))
+            .map(|(key, value)| (key.raw_value(), display_node(value)))
             .collect::<protocol::value::Map>()
             .into(),
-        Data::Null | Data::Bool(_) => node.raw(),
-        _ if node.place().source.is_secret() => node.raw().into_secret(),
-        _ => node.raw(),
+        Data::Null | Data::Bool(_) => node.raw_value(),
+        _ if node.place().source.is_secret() => node.raw_value().into_secret(),
+        _ => node.raw_value(),
     }
 }
 
@@ -171,8 +171,8 @@ impl Inventory {
     }
 
     /// Returns all variables of a host, merged, unrendered and sorted by name.
-    pub fn raw_variables(&self, host: &str, playbook_dir: Option<&PlaybookVars>) -> Value {
-        let layers = self.variables(host, Some(playbook_dir.unwrap_or(&self.playbook_vars)));
+    pub fn raw_variables(&self, host: &str, playbook_vars: Option<&PlaybookVars>) -> Value {
+        let layers = self.variable_layers(host, Some(playbook_vars.unwrap_or(&self.playbook_vars)));
         match self.reading.merge {
             true => {
                 let mut all = Vars::default();
@@ -187,28 +187,28 @@ impl Inventory {
 
     /// Draws a group with its descendants and hosts as a tree, optionally with variables. Returns
     /// an empty string if the group does not exist.
-    pub fn to_graph(&self, group: &str, vars: bool, view: &View) -> String {
+    pub fn to_graph(&self, group: &str, show_vars: bool, view: &View) -> String {
         let mut out = String::new();
         if self.groups.contains_key(group) {
-            self.draw(group, 0, vars, view, &mut out);
+            self.draw(group, 0, show_vars, view, &mut out);
         }
         out
     }
 
     /// Appends a group with its descendants and hosts to the `--graph` tree.
-    fn draw(&self, name: &str, depth: usize, vars: bool, view: &View, out: &mut String) {
+    fn draw(&self, name: &str, depth: usize, show_vars: bool, view: &View, out: &mut String) {
         out.push_str(&format!("{}@{name}:\n", tree_prefix(depth)));
         let Some(group) = self.groups.get(name) else { return };
         for child in &group.children {
-            self.draw(child, depth + 1, vars, view, out);
+            self.draw(child, depth + 1, show_vars, view, out);
         }
         for host in group.hosts.iter().filter(|host| name != "all" && view.shows(host)) {
             out.push_str(&format!("{}{host}\n", tree_prefix(depth + 1)));
-            if vars {
+            if show_vars {
                 draw_vars(&self.raw_variables(host, None), depth + 2, out);
             }
         }
-        if vars {
+        if show_vars {
             draw_vars(&self.group_display_vars(name, group), depth + 1, out);
         }
     }

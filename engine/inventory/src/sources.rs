@@ -6,7 +6,7 @@ use super::formats::{ini, script, toml, vagrant, yaml};
 use super::{Inventory, ReadOptions, files};
 use host::formats::python_regex::{Flags, Pattern};
 use language::diagnostic::{Diagnostic, Result};
-use language::source::{Place, Source};
+use language::source::{Source, SourceLocation};
 use std::fs;
 use std::io::Read;
 use std::os::unix::fs::PermissionsExt;
@@ -32,13 +32,13 @@ pub(super) fn read(
 ) -> Result<Inventory, Vec<Diagnostic>> {
     let mut builder = InventoryBuilder {
         inventory,
-        reading: read_options.clone(),
+        options: read_options.clone(),
         ..InventoryBuilder::default()
     };
     builder.inventory.reading = read_options.clone();
     let mut parsed_count = 0;
     for source_name in sources {
-        let before = builder.reading.lenient.then(|| builder.inventory.clone());
+        let before = builder.options.lenient.then(|| builder.inventory.clone());
         read_source(source_name, &mut builder);
         match before {
             Some(before) if !builder.errors.is_empty() => {
@@ -61,7 +61,7 @@ pub(super) fn read(
         ));
     }
     builder.finalize();
-    for source_name in sources.iter().filter(|s| !is_list(s)) {
+    for source_name in sources.iter().filter(|s| !is_host_list(s)) {
         builder.read_vars_dirs_in(&vars_dir_of(Path::new(source_name)));
     }
     if builder.errors.is_empty() { Ok(builder.inventory) } else { Err(builder.errors) }
@@ -102,14 +102,14 @@ pub(super) fn vars_dir_of(path: &Path) -> PathBuf {
 }
 
 /// Returns true if a source is a list of hosts.
-pub fn is_list(source_name: &str) -> bool {
+pub fn is_host_list(source_name: &str) -> bool {
     source_name.contains(',') && !Path::new(source_name).exists()
 }
 
 /// Reads one `-i` argument into `builder`: a comma-separated list of hosts, a directory or a file.
 fn read_source(source_name: &str, builder: &mut InventoryBuilder) {
-    if is_list(source_name) {
-        let place = Place { length: 0, ..Place::synthetic("--inventory") };
+    if is_host_list(source_name) {
+        let place = SourceLocation { length: 0, ..SourceLocation::synthetic("--inventory") };
         builder.source = Some(PathBuf::from(source_name));
         for host in source_name.split(',').map(str::trim).filter(|h| !h.is_empty()) {
             builder.add_host_range(host, "ungrouped", &place);
@@ -146,7 +146,7 @@ fn read_directory(path: &Path, builder: &mut InventoryBuilder, depth: usize) {
         }
         return;
     }
-    let names = match files::entries(path) {
+    let names = match files::sorted_entry_names(path) {
         Ok(names) if depth < DEPTH_LIMIT => names,
         Ok(_) => {
             return builder.errors.push(Diagnostic::input(format!(
@@ -157,7 +157,7 @@ fn read_directory(path: &Path, builder: &mut InventoryBuilder, depth: usize) {
         Err(error) => return builder.errors.push(*error),
     };
     for name in names {
-        let ignored = name.starts_with('.') || is_ignored(&name, &builder.reading);
+        let ignored = name.starts_with('.') || is_ignored(&name, &builder.options);
         if ignored || matches!(name.as_str(), "group_vars" | "host_vars") {
             continue;
         }
@@ -166,7 +166,7 @@ fn read_directory(path: &Path, builder: &mut InventoryBuilder, depth: usize) {
             read_directory(&inner, builder, depth + 1);
             continue;
         }
-        let errors = builder.errors.len();
+        let previous_error_count = builder.errors.len();
         let outer_source = builder.source.replace(inner.clone());
         if let Err(error) = read_file(&inner, builder) {
             builder.errors.push(*error);
@@ -175,7 +175,7 @@ fn read_directory(path: &Path, builder: &mut InventoryBuilder, depth: usize) {
         // Keys, certificates and notes may be stored next to inventories, so errors are fatal only
         // for files that look like inventories.
         if !matches!(lowercase_extension(&inner).as_str(), "" | "yml" | "yaml" | "json" | "ini") {
-            let skipped_errors = builder.errors.split_off(errors);
+            let skipped_errors = builder.errors.split_off(previous_error_count);
             builder.inventory.warnings.extend(
                 skipped_errors
                     .into_iter()
@@ -192,7 +192,7 @@ fn is_ignored(name: &str, read_options: &ReadOptions) -> bool {
         None => DEFAULT_IGNORED_SUFFIXES.iter().any(|suffix| name.ends_with(suffix)),
     };
     let is_match = |pattern: &String| {
-        Pattern::new(pattern, Flags::default()).is_ok_and(|pattern| pattern.found(name))
+        Pattern::new(pattern, Flags::default()).is_ok_and(|pattern| pattern.is_found_in(name))
     };
     has_ignored_suffix || read_options.ignored_names.iter().any(is_match)
 }
@@ -225,7 +225,7 @@ fn read_file(path: &Path, builder: &mut InventoryBuilder) -> Result<()> {
         }
         _ => {}
     }
-    let source = builder.reading.vault.source(path)?;
+    let source = builder.options.vault.read_source(path)?;
     if lowercase_extension(path) == "toml" {
         yaml::read(&toml::parse(&source)?, builder);
         return Ok(());
@@ -271,10 +271,10 @@ fn read_yaml_or_ini(source: &Source, builder: &mut InventoryBuilder) -> Result<(
         ini::read(source, builder);
         return Ok(());
     }
-    let (errors, before) = (builder.errors.len(), builder.inventory.clone());
+    let (previous_error_count, before) = (builder.errors.len(), builder.inventory.clone());
     ini::read(source, builder);
-    if builder.errors.len() > errors {
-        builder.errors.truncate(errors);
+    if builder.errors.len() > previous_error_count {
+        builder.errors.truncate(previous_error_count);
         builder.inventory = before;
         return Err(yaml_error);
     }

@@ -9,36 +9,36 @@ use std::os::unix::fs::PermissionsExt;
 use tempfile::TempDir;
 
 /// Creates a temporary directory with these files. Files that start with `#!` are executable.
-fn folder(files: &[(&str, &str)]) -> TempDir {
-    let folder = tempfile::tempdir().unwrap();
+fn directory_with(files: &[(&str, &str)]) -> TempDir {
+    let directory = tempfile::tempdir().unwrap();
     for (name, text) in files {
-        let path = folder.path().join(name);
+        let path = directory.path().join(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(&path, text).unwrap();
         if text.starts_with("#!") {
             fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
         }
     }
-    folder
+    directory
 }
 
-fn read_at(folder: &TempDir, names: &[&str]) -> Result<Inventory, Vec<Diagnostic>> {
+fn read_sources(directory: &TempDir, names: &[&str]) -> Result<Inventory, Vec<Diagnostic>> {
     let sources: Vec<String> =
-        names.iter().map(|n| folder.path().join(n).display().to_string()).collect();
+        names.iter().map(|n| directory.path().join(n).display().to_string()).collect();
     Inventory::read(&sources)
 }
 
-fn one(name: &str, text: &str) -> Inventory {
-    let folder = folder(&[(name, text)]);
-    read_at(&folder, &[name])
+fn read_inventory(name: &str, text: &str) -> Inventory {
+    let directory = directory_with(&[(name, text)]);
+    read_sources(&directory, &[name])
         .unwrap_or_else(|e| panic!("{}", language::diagnostic::render_all(&e, false)))
 }
 
-fn failure(name: &str, text: &str) -> String {
-    let folder = folder(&[(name, text)]);
-    let errors = read_at(&folder, &[name]).expect_err(text);
+fn rendered_errors(name: &str, text: &str) -> String {
+    let directory = directory_with(&[(name, text)]);
+    let errors = read_sources(&directory, &[name]).expect_err(text);
     language::diagnostic::render_all(&errors, false)
-        .replace(&format!("{}/", folder.path().display()), "")
+        .replace(&format!("{}/", directory.path().display()), "")
 }
 
 fn vars(inventory: &Inventory, host: &str) -> Json {
@@ -49,7 +49,7 @@ fn vars(inventory: &Inventory, host: &str) -> Json {
 fn toml_is_read_as_yaml_is() {
     let text = "[all.vars]\nhas_java = false\n[web]\nchildren = [\"apache\", \"nginx\"]\nvars = { port = 8080, mask = 0xff, pi = 3.25, l = [1, \"a\"] }\n\
         [web.hosts]\nhost1 = {}\nhost2 = { port = 222 }\n[apache.hosts.tomcat1]\nname = \"{{ 1 + 1 }}\"\n[nginx.hosts.\"jenkins[1:2]\"]\n[nginx.vars]\nhas_java = true\n";
-    let inventory = one("x.toml", text);
+    let inventory = read_inventory("x.toml", text);
     assert_eq!(vars(&inventory, "host2")["port"], 222);
     let tomcat = vars(&inventory, "tomcat1");
     assert_eq!(
@@ -65,7 +65,7 @@ fn toml_is_read_as_yaml_is() {
 
 #[test]
 fn yaml_groups_hosts_and_variables() {
-    let inventory = one(
+    let inventory = read_inventory(
         "a.yml",
         r#"
 all:
@@ -145,7 +145,7 @@ all:
 
 #[test]
 fn ini_lines_and_sections() {
-    let inventory = one(
+    let inventory = read_inventory(
         "b.ini",
         r#"
 top1 a=1 b='x y' c="q # r" d=True e=[1,2] f={'a':1} g=0755 h=yes i=1.5 j=None k=a=b  # comment
@@ -207,14 +207,14 @@ zz=all
 
 #[test]
 fn files_without_an_extension_are_yaml_or_ini() {
-    assert_eq!(one("hosts", "all: {hosts: {a: }}").hosts_of("all"), ["a"]);
-    assert_eq!(one("hosts", "---\n").hosts_of("all"), Vec::<String>::new());
-    assert_eq!(one("hosts", "h1\nh2 x=1\n").hosts_of("all"), ["h1", "h2"]);
+    assert_eq!(read_inventory("hosts", "all: {hosts: {a: }}").hosts_of("all"), ["a"]);
+    assert_eq!(read_inventory("hosts", "---\n").hosts_of("all"), Vec::<String>::new());
+    assert_eq!(read_inventory("hosts", "h1\nh2 x=1\n").hosts_of("all"), ["h1", "h2"]);
     assert_eq!(
-        one("hosts", "h1\n[b]\nh2\n[a]\nh3\n[c:children]\na\n[d]\n").to_json_list()["all"],
+        read_inventory("hosts", "h1\n[b]\nh2\n[a]\nh3\n[c:children]\na\n[d]\n").to_json_list()["all"],
         json!({"children": ["ungrouped", "b", "c", "d"]})
     );
-    assert_eq!(one("hosts.yml", "[web]\nh1 a=1\n").hosts_of("web"), ["h1"]);
+    assert_eq!(read_inventory("hosts.yml", "[web]\nh1 a=1\n").hosts_of("web"), ["h1"]);
 }
 
 #[test]
@@ -235,8 +235,8 @@ fn directories_are_read_in_order_skipping_other_files() {
         ("13.json", "{\"all\": {\"hosts\": {\"j1\": null}}}"),
         ("20.pem", "----- BEGIN: x\n"),
     ];
-    let folder = folder(&files);
-    let inventory = read_at(&folder, &["."]).unwrap();
+    let directory = directory_with(&files);
+    let inventory = read_sources(&directory, &["."]).unwrap();
     assert_eq!(inventory.hosts_of("all"), ["c1", "j1", "a1", "b1", "sub1"]);
     assert_eq!(inventory.hosts_of("ungrouped"), ["a1", "b1", "sub1", "c1", "j1"]);
     assert_eq!(vars(&inventory, "b1"), json!({"g": 1, "x": 1}));
@@ -272,8 +272,8 @@ fn variables_are_layered() {
         ("play/group_vars/db.yml", "n: playdb"),
         ("play/host_vars/h1", "k: playhost"),
     ];
-    let folder = folder(&files);
-    let mut inventory = read_at(&folder, &["one/hosts", "two/hosts"]).unwrap();
+    let directory = directory_with(&files);
+    let mut inventory = read_sources(&directory, &["one/hosts", "two/hosts"]).unwrap();
     let expected = json!({"k": "hostfile", "n": "two", "n2": "p", "o1": "webinline", "o2": "allfile", "o3": "allfile", "wd": "a", "x": "sub"});
     assert_eq!(vars(&inventory, "h1"), expected);
     assert_eq!(
@@ -290,13 +290,14 @@ fn variables_are_layered() {
         (&json!("local"), &json!(true), &json!("allinline"))
     );
 
-    let beside = PlaybookVars::read(&folder.path().join("play"), &Default::default()).unwrap();
-    let both = inventory.raw_variables("h1", Some(&beside)).to_json();
+    let playbook_vars =
+        PlaybookVars::read(&directory.path().join("play"), &Default::default()).unwrap();
+    let both = inventory.raw_variables("h1", Some(&playbook_vars)).to_json();
     assert_eq!(
         (&both["k"], &both["n"], &both["o1"]),
         (&json!("playhost"), &json!("playdb"), &json!("playall"))
     );
-    assert!(PlaybookVars::read(folder.path(), &Default::default()).unwrap().groups.is_empty());
+    assert!(PlaybookVars::read(directory.path(), &Default::default()).unwrap().groups.is_empty());
 
     inventory.add_to_group("h2", "late", &[]);
     assert_eq!(vars(&inventory, "h2")["late"], json!(1));
@@ -304,7 +305,7 @@ fn variables_are_layered() {
 
 #[test]
 fn group_precedence_is_depth_then_priority_then_name() {
-    let inventory = one(
+    let inventory = read_inventory(
         "e.yml",
         "all:\n  hosts: {a: , b: }\n  children:\n    p1: {hosts: {a: }, vars: {v: p1, ansible_group_priority: 2}}\n    \
          p2: {hosts: {a: }, vars: {v: p2}}\n    p0: {children: {deep: {hosts: {a: }, vars: {v: deep}}}}\n    \
@@ -318,9 +319,9 @@ fn group_precedence_is_depth_then_priority_then_name() {
 
 #[test]
 fn scripts_are_run() {
-    let new = "#!/bin/sh\n[ \"$1\" = --list ] || exit 1\necho '{\"web\":{\"hosts\":[\"a1\",\"a2\"],\"vars\":{\"x\":1}},\"db\":[\"b1\"],\
+    let script_with_meta = "#!/bin/sh\n[ \"$1\" = --list ] || exit 1\necho '{\"web\":{\"hosts\":[\"a1\",\"a2\"],\"vars\":{\"x\":1}},\"db\":[\"b1\"],\
         \"prod\":{\"children\":[\"web\",\"db\"]},\"lone\":{\"v\":1},\"_meta\":{\"hostvars\":{\"a1\":{\"q\":\"{{ x }}\"}}}}'\n";
-    let inventory = one("s1", new);
+    let inventory = read_inventory("s1", script_with_meta);
     assert_eq!(inventory.hosts_of("prod"), ["a1", "a2", "b1"]);
     assert_eq!(vars(&inventory, "a1"), json!({"q": "{{ x }}", "x": 1}));
     assert_eq!(vars(&inventory, "lone"), json!({"v": 1}));
@@ -328,29 +329,29 @@ fn scripts_are_run() {
         matches!(&inventory.hosts["a1"].vars["q"], Var::Data(_)),
         "what a script prints is data"
     );
-    let old = "#!/bin/sh\nif [ \"$1\" = --list ]; then echo '{\"web\":[\"a1\"],\"all\":{\"hosts\":[\"c1\"],\"vars\":{\"k\":1}}}'; \
+    let script_without_meta = "#!/bin/sh\nif [ \"$1\" = --list ]; then echo '{\"web\":[\"a1\"],\"all\":{\"hosts\":[\"c1\"],\"vars\":{\"k\":1}}}'; \
         else echo \"{\\\"me\\\": \\\"$2\\\"}\"; fi\n";
-    let inventory = one("s2", old);
+    let inventory = read_inventory("s2", script_without_meta);
     assert_eq!(
         (vars(&inventory, "a1"), vars(&inventory, "c1")),
         (json!({"k": 1, "me": "a1"}), json!({"k": 1, "me": "c1"}))
     );
-    insta::assert_snapshot!(failure("s3", "#!/bin/sh\necho oops >&2\nexit 3\n").replace("s3 --list", "S"), @r"
+    insta::assert_snapshot!(rendered_errors("s3", "#!/bin/sh\necho oops >&2\nexit 3\n").replace("s3 --list", "S"), @r"
     error: the inventory script failed: `S`
       --> s3
     note: exit status: 3
     note: its output: oops
     ");
-    assert!(failure("s4", "#!/bin/sh\necho not json\n").contains("printed no JSON"));
-    assert!(failure("s5", "#!/no/such/interpreter\n").contains("cannot be run"));
+    assert!(rendered_errors("s4", "#!/bin/sh\necho not json\n").contains("printed no JSON"));
+    assert!(rendered_errors("s5", "#!/no/such/interpreter\n").contains("cannot be run"));
     assert!(
-        failure("s6", "#!/bin/sh\necho '{\"web\": [\"-oProxyCommand=x\"]}'\n")
+        rendered_errors("s6", "#!/bin/sh\necho '{\"web\": [\"-oProxyCommand=x\"]}'\n")
             .contains("cannot start with `-`")
     );
-    let folder = folder(&[("s7", "#!/bin/sh\n")]);
-    fs::set_permissions(folder.path().join("s7"), fs::Permissions::from_mode(0o644)).unwrap();
+    let directory = directory_with(&[("s7", "#!/bin/sh\n")]);
+    fs::set_permissions(directory.path().join("s7"), fs::Permissions::from_mode(0o644)).unwrap();
     assert!(
-        read_at(&folder, &["s7"]).unwrap_err()[0].hints[0]
+        read_sources(&directory, &["s7"]).unwrap_err()[0].hints[0]
             .starts_with("make it executable: chmod +x")
     );
 }
@@ -441,35 +442,35 @@ fn errors_show_their_location() {
         ("x.toml", "[a]\nhosts = 1\n", "`hosts` of group `a` must be a dictionary", "x.toml:2:9"),
     ];
     for (name, text, summary, place) in table {
-        let shown = failure(name, text);
+        let shown = rendered_errors(name, text);
         assert!(shown.contains(summary) && shown.contains(place), "{text}\n{shown}");
     }
-    let inventory = one(
+    let inventory = read_inventory(
         "w.yml",
         "web: {host: {a: }}\ndb: [a]\nx: {hosts: {x: , y: 1x }}\n".replace(", y: 1x", "").as_str(),
     );
-    let shown: Vec<(&str, &[String])> =
+    let warnings: Vec<(&str, &[String])> =
         inventory.warnings.iter().map(|w| (w.summary.as_str(), w.hints.as_slice())).collect();
     assert_eq!(
-        shown[0],
+        warnings[0],
         (
             "skipping unknown key `host` in group `web`",
             ["did you mean `hosts`?".to_owned()].as_slice()
         )
     );
-    assert_eq!(shown[1].0, "skipping `db`: a group must be a dictionary");
-    assert_eq!(shown[2].0, "`x` names both a host and a group");
-    let folder = folder(&[
+    assert_eq!(warnings[1].0, "skipping `db`: a group must be a dictionary");
+    assert_eq!(warnings[2].0, "`x` names both a host and a group");
+    let directory = directory_with(&[
         ("hosts", "[web]\nh1"),
         ("group_vars/web.yml", "- a"),
         ("host_vars/h1", "$ANSIBLE_VAULT;1.1;AES256\n31"),
     ]);
-    assert_eq!(read_at(&folder, &["hosts"]).unwrap_err().len(), 2);
+    assert_eq!(read_sources(&directory, &["hosts"]).unwrap_err().len(), 2);
 }
 
 #[test]
 fn patterns_select_as_in_ansible() {
-    let inventory = one(
+    let inventory = read_inventory(
         "deep.yml",
         "all:\n  hosts: {z: , a: }\n  children:\n    g1:\n      hosts: {h1: , h2: }\n      children:\n        \
          g1b: {hosts: {h5: , h1: }, children: {g1c: {hosts: {h9: }}}}\n        g1a: {hosts: {h4: , h6: }, children: {g1d: {hosts: {h8: , a: }}}}\n    \
@@ -533,7 +534,7 @@ fn patterns_select_as_in_ansible() {
         inventory.select("h[1-2]").unwrap_err().hints,
         ["write `h[1:2]`; both ends are included"]
     );
-    let warnings = inventory.warnings_for("h11:!nope:g1[99]:G5:localhost");
+    let warnings = inventory.unmatched_pattern_warnings("h11:!nope:g1[99]:G5:localhost");
     let shown: Vec<String> =
         warnings.iter().map(|w| format!("{} {:?}", w.summary, w.hints)).collect();
     assert_eq!(
@@ -543,19 +544,20 @@ fn patterns_select_as_in_ansible() {
             "no host or group matches `nope` []"
         ]
     );
-    let folder = folder(&[("limit", "h1\n# not h2\n\nG5:!h1\n"), ("local", "localhost x=1")]);
+    let directory =
+        directory_with(&[("limit", "h1\n# not h2\n\nG5:!h1\n"), ("local", "localhost x=1")]);
     assert_eq!(
-        inventory.select(&format!("@{}", folder.path().join("limit").display())).unwrap(),
+        inventory.select(&format!("@{}", directory.path().join("limit").display())).unwrap(),
         ["h10"]
     );
-    let local = read_at(&folder, &["local"]).unwrap();
+    let local = read_sources(&directory, &["local"]).unwrap();
     assert_eq!(local.select("127.0.0.1").unwrap(), ["localhost"]);
     assert_eq!(vars(&local, "localhost"), json!({"x": 1}));
 }
 
 #[test]
 fn tasks_add_hosts_and_groups() {
-    let mut inventory = one("hosts", "h1\n[web]\nh2\n");
+    let mut inventory = read_inventory("hosts", "h1\n[web]\nh2\n");
     let port = |n: i64| Vars::from_iter([("p".to_owned(), Var::Data(Value::Int(n)))]);
     assert!(inventory.add_host("n1", &["web".into(), "new".into()], port(1)));
     assert!(!inventory.add_host("n1", &["web".into(), "new".into()], port(1)));
@@ -598,11 +600,14 @@ fn ten_thousand_hosts_are_read_linearly() {
         (0..20).for_each(|host| yaml += &format!("        h{group}-{host}: {{a: 1, b: x}}\n"));
     }
     let start = std::time::Instant::now();
-    assert_eq!(one("hosts.yml", &yaml).hosts.len(), 10_000);
-    let inventory = one("hosts", &text);
+    assert_eq!(read_inventory("hosts.yml", &yaml).hosts.len(), 10_000);
+    let inventory = read_inventory("hosts", &text);
     assert_eq!(inventory.select("parents:!g0").unwrap().len(), 9980);
     let names: Vec<&String> = inventory.hosts.keys().collect();
-    assert_eq!(names.iter().map(|h| inventory.variables(h, None).len()).sum::<usize>(), 20_000);
+    assert_eq!(
+        names.iter().map(|h| inventory.variable_layers(h, None).len()).sum::<usize>(),
+        20_000
+    );
     // The limit is far above the time of an unoptimised build. Quadratic behaviour would take
     // minutes.
     assert!(start.elapsed().as_secs() < 10, "{:?}", start.elapsed());
@@ -611,12 +616,12 @@ fn ten_thousand_hosts_are_read_linearly() {
 /// Tests `hash_behaviour = merge`.
 #[test]
 fn dictionaries_from_several_sources_are_merged() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let sources: Vec<String> = ["d: {a: 1, deep: {x: 1}}", "d: {b: 2, deep: {y: 2}}"]
         .iter()
         .enumerate()
         .map(|(number, var)| {
-            let path = folder.path().join(format!("{number}.yaml"));
+            let path = directory.path().join(format!("{number}.yaml"));
             std::fs::write(&path, format!("all: {{hosts: {{h: {{{var}}}}}}}\n")).unwrap();
             path.display().to_string()
         })

@@ -43,7 +43,7 @@ impl UnreadableVars {
 impl PlaybookVars {
     /// Reads the variables next to a playbook, and returns errors in individual files separately.
     /// Every host needs the group `all`, so an error in its files is not deferred.
-    pub fn read_deferring(
+    pub fn read_deferring_var_errors(
         playbook_dir: &Path,
         vault: &Arc<Vault>,
     ) -> Result<(PlaybookVars, UnreadableVars)> {
@@ -58,7 +58,7 @@ impl PlaybookVars {
 impl Inventory {
     /// Like [`Inventory::read_with`], but an unreadable variable file is not yet an error. Call
     /// `require_variables` before using a host.
-    pub fn read_deferring(
+    pub fn read_deferring_var_errors(
         sources: &[String],
         read_options: &ReadOptions,
     ) -> Result<Inventory, Vec<Diagnostic>> {
@@ -66,28 +66,29 @@ impl Inventory {
     }
 
     /// Attaches the variables next to a playbook for display, deferring errors in individual files.
-    pub fn beside_dir(mut self, playbook_dir: &Path) -> Result<Inventory> {
-        let (vars, unreadable) = PlaybookVars::read_deferring(playbook_dir, &self.reading.vault)?;
-        self.unreadable.groups.extend(unreadable.groups);
-        self.unreadable.hosts.extend(unreadable.hosts);
+    pub fn with_playbook_dir(mut self, playbook_dir: &Path) -> Result<Inventory> {
+        let (vars, unreadable) =
+            PlaybookVars::read_deferring_var_errors(playbook_dir, &self.reading.vault)?;
+        self.unreadable_vars.groups.extend(unreadable.groups);
+        self.unreadable_vars.hosts.extend(unreadable.hosts);
         Ok(self.with_playbook_vars(vars))
     }
 
     /// Returns the deferred errors in variable files.
-    pub fn unreadable(&self) -> &UnreadableVars {
-        &self.unreadable
+    pub fn unreadable_vars(&self) -> &UnreadableVars {
+        &self.unreadable_vars
     }
 
     /// Fails if one of these hosts needs a variable file that could not be read.
     pub fn require_variables<'a>(&self, hosts: impl IntoIterator<Item = &'a String>) -> Result<()> {
-        let error = hosts.into_iter().find_map(|host| self.unreadable.error_for(host, self));
+        let error = hosts.into_iter().find_map(|host| self.unreadable_vars.error_for(host, self));
         error.map_or(Ok(()), |error| Err(Box::new(error.clone())))
     }
 
     /// Fails if a variable file of any host or group in the inventory could not be read.
     pub fn require_all_variables(&self) -> Result<()> {
         self.require_variables(self.hosts.keys())?;
-        let error = self.groups.keys().find_map(|group| self.unreadable.groups.get(group));
+        let error = self.groups.keys().find_map(|group| self.unreadable_vars.groups.get(group));
         error.map_or(Ok(()), |error| Err(Box::new(error.clone())))
     }
 }

@@ -27,7 +27,7 @@ pub(crate) fn file_path() -> Option<PathBuf> {
 /// A place in which a plugin's option can be set. An option is a list of these, in order of
 /// precedence.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Origin<'a> {
+pub(crate) enum OptionOrigin<'a> {
     /// A keyword argument of a lookup, or an option inside its term.
     Argument(&'a str),
     /// An Ansible variable.
@@ -40,19 +40,19 @@ pub(crate) enum Origin<'a> {
     IniPath(&'a str, &'a str),
 }
 
-impl Origin<'_> {
+impl OptionOrigin<'_> {
     /// Returns the value in the environment or the configuration file. Arguments and variables
     /// exist only within a template, so they give `None`.
-    pub(crate) fn configured(self) -> Option<String> {
+    pub(crate) fn configured_value(self) -> Option<String> {
         match self {
-            Origin::Argument(_) | Origin::Variable(_) => None,
-            Origin::Env(name) => std::env::var(name).ok(),
-            Origin::Ini(section, key) => {
+            OptionOrigin::Argument(_) | OptionOrigin::Variable(_) => None,
+            OptionOrigin::Env(name) => std::env::var(name).ok(),
+            OptionOrigin::Ini(section, key) => {
                 let key = (section.to_owned(), key.to_owned());
                 read(&CONFIG_FILE).as_ref()?.values.get(&key).cloned()
             }
-            Origin::IniPath(section, key) => {
-                let text = Origin::Ini(section, key).configured()?;
+            OptionOrigin::IniPath(section, key) => {
+                let text = OptionOrigin::Ini(section, key).configured_value()?;
                 Some(if text.is_empty() {
                     text
                 } else {
@@ -65,8 +65,8 @@ impl Origin<'_> {
 
 /// Returns the first of these origins' values that is set in the environment or `ansible.cfg`.
 /// Returns `None` if that value is empty.
-pub(crate) fn first(origins: &[Origin<'_>]) -> Option<String> {
-    origins.iter().find_map(|origin| origin.configured()).filter(|text| !text.is_empty())
+pub(crate) fn first_configured_value(origins: &[OptionOrigin<'_>]) -> Option<String> {
+    origins.iter().find_map(|origin| origin.configured_value()).filter(|text| !text.is_empty())
 }
 
 /// Expands `~` and environment variables in a path.

@@ -8,7 +8,7 @@
 mod identity;
 
 use crate::locks::{read, write};
-pub use identity::{Identity, IdentityBuilder, without_identities};
+pub use identity::{Identity, IdentityBuilder, describe_identities};
 use std::path::{Component, Path, PathBuf};
 use std::sync::{OnceLock, RwLock};
 
@@ -52,7 +52,7 @@ fn resolve_missing(path: &Path) -> PathBuf {
 /// Returns the name of a variable that stands in for the variables of a source that cannot be read,
 /// such as an encrypted file. Its value must be the label of the source's [`Identity`]. The usual
 /// precedence rules then decide which hosts and tasks the source applies to.
-pub fn marker_variable(source: &Path) -> String {
+pub fn unreadable_source_variable(source: &Path) -> String {
     // Each of these variables is looked up for every task, so all `host_vars` files share one.
     let is_host_vars = source.components().any(|part| part.as_os_str() == "host_vars");
     let key = if is_host_vars { "host_vars".into() } else { source.to_string_lossy() };
@@ -65,6 +65,6 @@ pub fn marker_variable(source: &Path) -> String {
 }
 
 /// Returns the names of all placeholder variables for unreadable sources, such as encrypted files.
-pub(crate) fn marker_variables() -> Vec<String> {
+pub(crate) fn unreadable_source_variables() -> Vec<String> {
     read(&MARKERS).clone()
 }

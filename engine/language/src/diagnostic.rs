@@ -2,7 +2,7 @@
 
 mod render;
 
-use crate::source::Place;
+use crate::source::SourceLocation;
 pub use render::render_all;
 
 /// Exit code: success, or nothing to do.
@@ -61,7 +61,7 @@ pub struct Diagnostic {
     /// the summary is sufficient.
     pub said: Option<String>,
     /// The source location.
-    pub place: Option<Place>,
+    pub place: Option<SourceLocation>,
     /// Details shown under the highlighted source text.
     pub label: Option<String>,
     /// Additional context, such as the OS error or the include chain.
@@ -94,7 +94,7 @@ impl Diagnostic {
     }
     /// Sets the source location, unless the diagnostic has one already.
     #[must_use]
-    pub fn at(mut self, place: &Place) -> Diagnostic {
+    pub fn at(mut self, place: &SourceLocation) -> Diagnostic {
         self.place.get_or_insert_with(|| place.clone());
         self
     }
@@ -134,12 +134,12 @@ impl Diagnostic {
     }
     /// Adds a "did you mean" hint if one of the `candidates` is similar to `misspelled`.
     #[must_use]
-    pub fn nearest<'a>(
+    pub fn suggest_similar<'a>(
         self,
         misspelled: &str,
         candidates: impl IntoIterator<Item = &'a str>,
     ) -> Diagnostic {
-        match protocol::arguments::nearest(misspelled, candidates) {
+        match protocol::arguments::closest_match(misspelled, candidates) {
             Some(name) => self.hint(format!("did you mean `{name}`?")),
             None => self,
         }

@@ -11,7 +11,10 @@ mod read;
 pub mod trust;
 pub mod write;
 
-pub use read::{listed, near, unreadable};
+pub use read::{file_read_error, format_path_list, similar_file_name};
+
+#[doc(hidden)]
+pub use crate::compat::files::*;
 
 /// Returns this program's cache directory on the controller: `engine` in `$XDG_CACHE_HOME`, or else
 /// in `~/.cache`.

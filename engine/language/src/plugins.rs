@@ -8,11 +8,14 @@ mod process;
 pub mod stand_ins;
 
 use crate::diagnostic::{Diagnostic, Kind as ErrorKind, Result};
-pub use files::{also, bases, generation, near};
+pub use files::{add_base_dir, add_configured_dirs, base_dirs, search_path_generation};
 use protocol::value::{Map, Value};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
+
+#[doc(hidden)]
+pub use crate::compat::plugins::*;
 
 /// The type of a plugin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,7 +36,7 @@ impl Kind {
 
     /// Returns the type's name (`filter`, `test`, `lookup`, `action`), as used in plugin directory
     /// names.
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Kind::Filter => "filter",
             Kind::Test => "test",
@@ -45,7 +48,7 @@ impl Kind {
 
 /// A request from a running plugin to the engine.
 #[derive(Debug)]
-pub enum Question {
+pub enum PluginRequest {
     /// Get the value at a key path whose first element is a variable name.
     Variable(Vec<Value>),
     /// List the keys at such a path, or all variable names if the path is empty.
@@ -57,12 +60,12 @@ pub enum Question {
     /// Render a template with extra variables and syntax options.
     Render(String, Vec<(String, Value)>, Vec<(String, Value)>),
     /// Run an operation for an action plugin, with these arguments.
-    Work(Work, Map),
+    Work(ActionOperation, Map),
 }
 
 /// An operation that an action plugin delegates to the engine.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Work {
+pub enum ActionOperation {
     /// Run the named action as a task would.
     Action(String),
     /// Run the named module on the host.
@@ -75,7 +78,7 @@ pub enum Work {
 ///
 /// # Errors
 /// The error message to send to the plugin.
-pub type Answers<'a> = dyn FnMut(Question) -> Result<Option<Value>, String> + 'a;
+pub type RequestHandler<'a> = dyn FnMut(PluginRequest) -> Result<Option<Value>, String> + 'a;
 
 /// A user's Python plugin.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -98,7 +101,7 @@ impl Plugin {
         &self,
         args: &[Value],
         kwargs: &[(String, Value)],
-        handler: &mut Answers<'_>,
+        handler: &mut RequestHandler<'_>,
     ) -> Result<Value> {
         let request = messages::call_request(self, args, kwargs);
         // An action can be slow, so it gets its own process and does not block other plugins.
@@ -188,7 +191,7 @@ enum PluginError {
 impl PluginError {
     /// Converts the failure of a plugin call to a diagnostic that names the plugin and its file.
     fn into_call_diagnostic(self, kind: Kind, name: &str, path: &Path) -> Diagnostic {
-        let description = format!("the {} `{name}`", kind.word());
+        let description = format!("the {} `{name}`", kind.as_str());
         match self {
             PluginError::Raised(message, line) => {
                 let line = line.map_or_else(String::new, |line| format!(":{line}"));
@@ -206,7 +209,7 @@ impl PluginError {
 
     /// Converts the failure to load a plugin file to a diagnostic.
     fn into_load_diagnostic(self, kind: Kind, path: &Path) -> Diagnostic {
-        let description = format!("the {}s of `{}`", kind.word(), path.display());
+        let description = format!("the {}s of `{}`", kind.as_str(), path.display());
         match self {
             PluginError::Raised(message, _) => Diagnostic::new(
                 ErrorKind::Template,

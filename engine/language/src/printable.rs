@@ -22,7 +22,7 @@ const ESCAPE_PREFIX: &str = "\\u{";
 const CI_COMMAND_PREFIXES: [&str; 3] = ["##[", "##vso[", "##teamcity["];
 
 /// Returns a value on one line, truncated to `max_chars` characters and escaped for the terminal.
-pub fn brief(value: &Value, max_chars: usize) -> String {
+pub fn truncated_value(value: &Value, max_chars: usize) -> String {
     let text = match value {
         Value::Null => "(none)".to_string(),
         v => v.to_string(),
@@ -31,12 +31,12 @@ pub fn brief(value: &Value, max_chars: usize) -> String {
         true => text.chars().take(max_chars.saturating_sub(1)).chain(['…']).collect(),
         false => text,
     };
-    line(&text).into_owned()
+    escape_single_line(&text).into_owned()
 }
 
 /// Escapes control characters, invisible characters and CI runner commands as `\u{…}`, keeping line
 /// breaks.
-pub fn lines(text: &str) -> Cow<'_, str> {
+pub fn escape_multiline(text: &str) -> Cow<'_, str> {
     if needs_no_escaping(text, true) {
         return Cow::Borrowed(text);
     }
@@ -46,11 +46,11 @@ pub fn lines(text: &str) -> Cow<'_, str> {
 }
 
 /// Escapes a string as `escape_multiline` does, and replaces each line break with `↵`.
-pub fn line(text: &str) -> Cow<'_, str> {
+pub fn escape_single_line(text: &str) -> Cow<'_, str> {
     if needs_no_escaping(text, false) {
         return Cow::Borrowed(text);
     }
-    match lines(text) {
+    match escape_multiline(text) {
         escaped if escaped.contains('\n') => {
             Cow::Owned(escaped.replace('\n', &NEWLINE_MARKER.to_string()))
         }
@@ -60,16 +60,16 @@ pub fn line(text: &str) -> Cow<'_, str> {
 
 /// Formats a value as one escaped line: a string without quotes, anything else as JSON with secrets
 /// redacted.
-pub fn value(value: &Value) -> Cow<'_, str> {
+pub fn escape_value(value: &Value) -> Cow<'_, str> {
     match value {
-        Value::Str(text) => line(text),
-        value => Cow::Owned(json(&value.redacted().to_json().to_string()).into_owned()),
+        Value::Str(text) => escape_single_line(text),
+        value => Cow::Owned(escape_json(&value.redacted().to_json().to_string()).into_owned()),
     }
 }
 
 /// Rewrites control characters, invisible characters and CI runner commands in JSON text as JSON's
 /// `\uXXXX` escapes.
-pub fn json(text: &str) -> Cow<'_, str> {
+pub fn escape_json(text: &str) -> Cow<'_, str> {
     if needs_no_escaping(text, true) {
         return Cow::Borrowed(text);
     }
@@ -90,7 +90,7 @@ pub fn json(text: &str) -> Cow<'_, str> {
 }
 
 /// Undoes `escape_single_line` or `escape_multiline`.
-pub fn original(escaped: &str) -> String {
+pub fn unescape(escaped: &str) -> String {
     let mut out = String::with_capacity(escaped.len());
     let mut rest = escaped;
     while let Some(offset) = rest.find([NEWLINE_MARKER, '\\']) {
@@ -127,7 +127,7 @@ fn needs_no_escaping(text: &str, allow_newlines: bool) -> bool {
 
 /// Appends a character, escaped as `\u{…}` if it is a control or invisible character. `before` is
 /// the preceding character.
-pub fn push(out: &mut String, before: Option<char>, c: char) {
+pub fn push_escaped(out: &mut String, before: Option<char>, c: char) {
     if is_hidden(before, c) { write_unicode_escape(out, c) } else { out.push(c) }
 }
 
@@ -225,10 +225,10 @@ mod tests {
             ),
             ("x ##[group]y\n## head", "x \\u{23}#[group]y\n## head"),
         ] {
-            assert_eq!(lines(text), escaped);
-            assert_eq!(original(&lines(text)), text);
-            assert_eq!(original(&line(text)), text);
-            assert!(!line(text).contains('\n'));
+            assert_eq!(escape_multiline(text), escaped);
+            assert_eq!(unescape(&escape_multiline(text)), text);
+            assert_eq!(unescape(&escape_single_line(text)), text);
+            assert!(!escape_single_line(text).contains('\n'));
         }
     }
 
@@ -237,7 +237,7 @@ mod tests {
         let text =
             serde_json::json!({"a": "\u{202e}\u{e0041}\u{7f}\u{9b}::x::y ##[error]z", "b": "ü\n"})
                 .to_string();
-        let escaped = json(&text);
+        let escaped = escape_json(&text);
         assert!(
             escaped.chars().all(|c| !is_hidden(None, c)) && !escaped.contains("##["),
             "{escaped}"

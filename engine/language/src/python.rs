@@ -7,6 +7,9 @@ pub(crate) mod order;
 use std::ffi::{OsStr, OsString};
 use std::process::Command;
 
+#[doc(hidden)]
+pub use crate::compat::python::*;
+
 /// Removes the working directory, which Python prepends to `sys.path` for `-c` and `-m`. Only
 /// Python 3.11 and later have an option to disable that.
 const REMOVE_CWD_FROM_PATH: &str = "import sys; sys.path[:] = filter(None, sys.path); ";
@@ -17,7 +20,7 @@ const RUN_MODULE: &str =
 
 /// Builds the command `python OPTIONS -c CODE`, with the working directory removed from the module
 /// search path.
-pub fn code(python: impl AsRef<OsStr>, options: &[&str], code: &str) -> Command {
+pub fn code_command(python: impl AsRef<OsStr>, options: &[&str], code: &str) -> Command {
     let mut command = Command::new(python);
     command.args(options).args(["-c", &format!("{REMOVE_CWD_FROM_PATH}{code}")]);
     // An empty `PYTHONPATH` entry also means the working directory.
@@ -28,17 +31,17 @@ pub fn code(python: impl AsRef<OsStr>, options: &[&str], code: &str) -> Command 
 
 /// Builds a command that runs a Python module as `-m` does, without the working directory on the
 /// module search path.
-pub fn module(python: impl AsRef<OsStr>, name: &str) -> Command {
-    let mut command = code(python, &[], RUN_MODULE);
+pub fn module_command(python: impl AsRef<OsStr>, name: &str) -> Command {
+    let mut command = code_command(python, &[], RUN_MODULE);
     command.arg(name);
     command
 }
 
 /// Returns a search path without its empty entries; `None` if there are none to remove.
 fn without_empty_entries(path: &OsStr) -> Option<OsString> {
-    let folders: Vec<_> = std::env::split_paths(path).collect();
-    let non_empty = folders.iter().filter(|folder| !folder.as_os_str().is_empty());
-    if non_empty.clone().count() == folders.len() {
+    let directories: Vec<_> = std::env::split_paths(path).collect();
+    let non_empty = directories.iter().filter(|directory| !directory.as_os_str().is_empty());
+    if non_empty.clone().count() == directories.len() {
         None
     } else {
         std::env::join_paths(non_empty).ok()
@@ -51,19 +54,19 @@ mod tests {
 
     #[test]
     fn modules_are_not_imported_from_the_working_directory() {
-        let folder = tempfile::tempdir().expect("a folder");
+        let directory = tempfile::tempdir().expect("a directory");
         for name in ["json.py", "runpy.py", "antigravity.py"] {
-            std::fs::write(folder.path().join(name), "print('theirs')").expect("written");
+            std::fs::write(directory.path().join(name), "print('theirs')").expect("written");
         }
         let printed = |mut command: Command| {
-            let output = command.current_dir(folder.path()).output().expect("Python runs");
+            let output = command.current_dir(directory.path()).output().expect("Python runs");
             String::from_utf8_lossy(&output.stdout).into_owned()
         };
         assert_eq!(
-            printed(code("python3", &["-B"], "import json; print(json.dumps([1]))")),
+            printed(code_command("python3", &["-B"], "import json; print(json.dumps([1]))")),
             "[1]\n"
         );
-        let mut tool = module("python3", "json.tool");
+        let mut tool = module_command("python3", "json.tool");
         tool.arg("--help");
         assert!(printed(tool).starts_with("usage:"));
     }

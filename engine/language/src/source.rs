@@ -4,11 +4,14 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+#[doc(hidden)]
+pub use crate::compat::source::*;
+
 /// Source text and its display name. Cloning is cheap.
 #[derive(Clone)]
-pub struct Source(Arc<Text>);
+pub struct Source(Arc<SourceData>);
 
-struct Text {
+struct SourceData {
     path: PathBuf,
     text: String,
     secret: bool,
@@ -18,18 +21,18 @@ impl Source {
     /// Creates a source with the path or name to display for it, such as `site.yaml` or
     /// `--extra-vars`.
     pub fn new(path: impl Into<PathBuf>, text: impl Into<String>) -> Source {
-        Source::with(path.into(), text.into(), false)
+        Source::with_secrecy(path.into(), text.into(), false)
     }
     /// Creates a source from decrypted text. Messages never quote it, and its values are secret.
     pub fn secret(path: impl Into<PathBuf>, text: impl Into<String>) -> Source {
-        Source::with(path.into(), text.into(), true)
+        Source::with_secrecy(path.into(), text.into(), true)
     }
-    fn with(path: PathBuf, text: String, secret: bool) -> Source {
+    fn with_secrecy(path: PathBuf, text: String, secret: bool) -> Source {
         let text = text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text);
-        Source(Arc::new(Text { path, text, secret }))
+        Source(Arc::new(SourceData { path, text, secret }))
     }
     /// Returns true if both are clones of one `Source`; equal text is not enough.
-    pub fn is(&self, other: &Source) -> bool {
+    pub fn ptr_eq(&self, other: &Source) -> bool {
         Arc::ptr_eq(&self.0, &other.0)
     }
     /// Returns true if the text was encrypted.
@@ -58,7 +61,7 @@ impl fmt::Debug for Source {
 
 /// The location in a source where a value starts.
 #[derive(Debug, Clone)]
-pub struct Place {
+pub struct SourceLocation {
     /// The source text.
     pub source: Source,
     /// The 1-based line number.
@@ -69,15 +72,15 @@ pub struct Place {
     pub length: u32,
 }
 
-impl Place {
+impl SourceLocation {
     /// Returns a location outside any file, for values that the engine generates.
-    pub fn synthetic(name: &str) -> Place {
-        Place { source: Source::new(name, ""), line: 0, column: 0, length: 0 }
+    pub fn synthetic(name: &str) -> SourceLocation {
+        SourceLocation { source: Source::new(name, ""), line: 0, column: 0, length: 0 }
     }
 }
 
 /// Formats as `path:line:column`, which editors and terminals turn into a link.
-impl fmt::Display for Place {
+impl fmt::Display for SourceLocation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.line {
             0 => write!(f, "{}", self.source.path().display()),

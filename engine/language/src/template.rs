@@ -21,26 +21,26 @@ mod values;
 
 use crate::confinement::Identity;
 use crate::diagnostic::Result;
-use crate::plugins::Question;
-use crate::source::{Place, Source};
+use crate::plugins::PluginRequest;
+use crate::source::{Source, SourceLocation};
 use crate::vault::Vault;
 use crate::yaml::Node;
 pub use crate::yaml::{to_folded_yaml, to_indented_yaml, to_yaml};
 use environment::Environments;
-pub use plugins::missing;
+pub use plugins::missing_plugin_error;
 use protocol::value::Value;
+pub use rendering::allocator::Allocator;
 pub use rendering::condition::{Condition, reads_variables, sole_expression};
-pub use rendering::memory::Allocator;
-use rendering::{condition, evaluate, files, gaps, plugins as user_plugins, variables};
+use rendering::{condition, evaluate, files, partial, plugins as user_plugins, variables};
 use scope::cache::{FileKey, NodeKey, RenderCache};
-pub use scope::configured::{Configured, configure, managed};
-pub use scope::guess::speculatively;
 pub use scope::omit::OMIT;
+pub use scope::settings::{TemplateSettings, ansible_managed, configure};
+pub use scope::speculation::speculatively;
 pub use scope::{Binding, Scope, Scopes};
 use std::path::PathBuf;
 use std::sync::Arc;
-pub use syntax::free_variables::Names;
-pub use syntax::truth_values::{Kind, NoTruthValue};
+pub use syntax::free_variables::TemplateReferences;
+pub use syntax::non_boolean::{NonBooleanCondition, NonBooleanType};
 use values::frame::{Engine, Frame};
 use values::{convert, errors, identify, node_values, unreadable};
 
@@ -51,9 +51,9 @@ pub use crate::compat::template::*;
 #[derive(Default)]
 pub struct Templates {
     environments: Arc<Environments>,
-    files: RenderCache<FileKey, Value>,
-    values: RenderCache<NodeKey, Value>,
-    conditions: RenderCache<NodeKey, Condition>,
+    file_cache: RenderCache<FileKey, Value>,
+    value_cache: RenderCache<NodeKey, Value>,
+    condition_cache: RenderCache<NodeKey, Condition>,
 }
 
 impl Templates {
@@ -63,7 +63,7 @@ impl Templates {
     }
 
     /// Creates a renderer that also decrypts values with this vault's passwords.
-    pub fn decrypting(vault: Arc<Vault>) -> Templates {
+    pub fn with_vault(vault: Arc<Vault>) -> Templates {
         Templates { environments: Arc::new(Environments::new(vault)), ..Templates::default() }
     }
 
@@ -80,21 +80,22 @@ impl Templates {
 
     /// Starts a rendering: clears the recorded undefined names and returns a new frame over this
     /// scope.
-    fn frame(&self, scope: &Arc<dyn Scope>) -> Arc<Frame> {
-        errors::clear_misses();
+    fn new_frame(&self, scope: &Arc<dyn Scope>) -> Arc<Frame> {
+        errors::clear_failed_lookups();
         Frame::new(scope.clone(), self.environments.clone())
     }
 
     /// Calls `render` with a new frame. If it fails on an undefined variable that an undecryptable
     /// file may define, calls it again with such variables treated as unknown.
-    fn render<T>(
+    fn render_in_frame<T>(
         &self,
         scope: &Arc<dyn Scope>,
         render: impl Fn(&Arc<Frame>) -> Result<T>,
     ) -> Result<T> {
-        match render(&self.frame(scope)) {
+        match render(&self.new_frame(scope)) {
             Err(error) if error.kind == crate::diagnostic::Kind::Undefined => {
-                unreadable::with_all_defined(|| render(&self.frame(scope))).unwrap_or(Err(error))
+                unreadable::with_all_defined(|| render(&self.new_frame(scope)))
+                    .unwrap_or(Err(error))
             }
             result => result,
         }
@@ -103,7 +104,7 @@ impl Templates {
     /// Returns a digest of files and directories, and of the variables that they may read, so that
     /// `engine diff` can compare them between revisions.
     pub fn identify_paths(&self, paths: &[PathBuf], scope: &Arc<dyn Scope>) -> Identity {
-        identify::identify_paths(paths, &self.frame(scope))
+        identify::identify_paths(paths, &self.new_frame(scope))
     }
 
     /// Marks strings that contain a `register_secret` value as secret. If the result contains any
@@ -123,13 +124,17 @@ impl Templates {
     /// # Errors
     /// An undefined name (kind `Undefined`, with the most similar defined name) or a template
     /// error, located in `node`.
-    pub fn value(&self, node: &Node, scope: &Arc<dyn Scope>) -> Result<Value> {
+    pub fn render_value(&self, node: &Node, scope: &Arc<dyn Scope>) -> Result<Value> {
         // Most task values contain no template.
         match node_values::constant_value(node) {
             Some(value) => self.report_secrets(Ok(value), scope),
             None => {
-                let render = || self.render(scope, |frame| evaluate::node_value(node, frame));
-                self.report_secrets(self.values.of(NodeKey(node.clone()), scope, render), scope)
+                let render =
+                    || self.render_in_frame(scope, |frame| evaluate::render_node(node, frame));
+                self.report_secrets(
+                    self.value_cache.get_or_render(NodeKey(node.clone()), scope, render),
+                    scope,
+                )
             }
         }
     }
@@ -139,10 +144,11 @@ impl Templates {
     ///
     /// # Errors
     /// The same as [`Templates::render_value`]. Also fails if the result is not a boolean.
-    pub fn condition(&self, node: &Node, scope: &Arc<dyn Scope>) -> Result<Condition> {
-        let evaluate_condition = || self.render(scope, |frame| condition::condition(node, frame));
+    pub fn evaluate_condition(&self, node: &Node, scope: &Arc<dyn Scope>) -> Result<Condition> {
+        let evaluate_condition =
+            || self.render_in_frame(scope, |frame| condition::evaluate_condition(node, frame));
         if node.as_str().is_some() {
-            self.conditions.of(NodeKey(node.clone()), scope, evaluate_condition)
+            self.condition_cache.get_or_render(NodeKey(node.clone()), scope, evaluate_condition)
         } else {
             evaluate_condition()
         }
@@ -152,16 +158,16 @@ impl Templates {
     ///
     /// # Errors
     /// The first syntax error.
-    pub fn readable(&self, node: &Node) -> Result<()> {
-        self.environments.check(node)
+    pub fn check_syntax(&self, node: &Node) -> Result<()> {
+        self.environments.check_syntax(node)
     }
 
     /// Checks that a node can be a condition and that its expression parses.
     ///
     /// # Errors
     /// It is a list or dictionary, or has a syntax error.
-    pub fn readable_condition(&self, node: &Node) -> Result<()> {
-        self.environments.check_condition(node)
+    pub fn check_condition_syntax(&self, node: &Node) -> Result<()> {
+        self.environments.check_condition_syntax(node)
     }
 
     /// Uses static analysis to find why a condition cannot evaluate to a boolean. Returns `None` if
@@ -170,10 +176,10 @@ impl Templates {
     pub fn non_boolean_reason(
         &self,
         condition: &str,
-        variable: &dyn Fn(&str) -> Option<Kind>,
-    ) -> Option<NoTruthValue> {
-        syntax::truth_values::find_non_boolean(condition, variable)
-            .filter(|_| !scope::configured::allows_broken_conditions())
+        variable: &dyn Fn(&str) -> Option<NonBooleanType>,
+    ) -> Option<NonBooleanCondition> {
+        syntax::non_boolean::find_non_boolean(condition, variable)
+            .filter(|_| !scope::settings::allows_broken_conditions())
     }
 
     /// Returns the variables that a template reads. If `is_condition` is true, the text is a bare
@@ -181,8 +187,13 @@ impl Templates {
     ///
     /// # Errors
     /// The text has a syntax error.
-    pub fn names(&self, text: &str, place: &Place, condition: bool) -> Result<Names> {
-        match condition {
+    pub fn variables_read(
+        &self,
+        text: &str,
+        place: &SourceLocation,
+        is_condition: bool,
+    ) -> Result<TemplateReferences> {
+        match is_condition {
             true => condition::variables_read(text, place),
             false => variables::variables_read(text, place),
         }
@@ -193,8 +204,13 @@ impl Templates {
     /// # Errors
     /// The same as [`Templates::render_value`], located in the file. `place` is the start of the
     /// file.
-    pub fn text(&self, text: &str, place: &Place, scope: &Arc<dyn Scope>) -> Result<Value> {
-        self.report_secrets(files::render_file(text, &[], place, &self.frame(scope)), scope)
+    pub fn render_text(
+        &self,
+        text: &str,
+        place: &SourceLocation,
+        scope: &Arc<dyn Scope>,
+    ) -> Result<Value> {
+        self.report_secrets(files::render_file(text, &[], place, &self.new_frame(scope)), scope)
     }
 
     /// Renders a template file. The Jinja `options` (`trim_blocks`, `block_start_string`, …) apply
@@ -203,27 +219,30 @@ impl Templates {
     ///
     /// # Errors
     /// The same as [`Templates::render_text`].
-    pub fn file(
+    pub fn render_file(
         &self,
         file: &Source,
         options: &[(&'static str, String)],
         scope: &Arc<dyn Scope>,
     ) -> Result<Value> {
-        let place = Place { source: file.clone(), line: 1, column: 1, length: 0 };
-        let render =
-            || self.render(scope, |frame| files::render_file(file.text(), options, &place, frame));
+        let place = SourceLocation { source: file.clone(), line: 1, column: 1, length: 0 };
+        let render = || {
+            self.render_in_frame(scope, |frame| {
+                files::render_file(file.text(), options, &place, frame)
+            })
+        };
         self.report_secrets(
-            self.files.of(FileKey(file.clone(), options.to_vec()), scope, render),
+            self.file_cache.get_or_render(FileKey(file.clone(), options.to_vec()), scope, render),
             scope,
         )
     }
 
-    /// Renders an argument partially, for a plan. [`protocol::value::GAP`] replaces unknown values
-    /// and the parts that depend on them, and [`crate::vault::REDACTED`] replaces secrets. Returns
-    /// `None` if the rest cannot be rendered either.
+    /// Renders an argument partially, for a plan. [`protocol::value::UNKNOWN_PLACEHOLDER`] replaces
+    /// unknown values and the parts that depend on them, and [`crate::vault::REDACTED`] replaces
+    /// secrets. Returns `None` if the rest cannot be rendered either.
     pub fn render_partial(&self, node: &Node, scope: &Arc<dyn Scope>) -> Option<String> {
-        let sketch = || gaps::text_with_gaps(node, &self.frame(scope));
-        sketch().or_else(|| unreadable::with_all_defined(sketch).flatten())
+        let try_render = || partial::render_string_partially(node, &self.new_frame(scope));
+        try_render().or_else(|| unreadable::with_all_defined(try_render).flatten())
     }
 
     /// Renders a template file partially, as `render_partial` does, with placeholders for unknown
@@ -234,9 +253,10 @@ impl Templates {
         options: &[(&'static str, String)],
         scope: &Arc<dyn Scope>,
     ) -> Option<String> {
-        let place = Place { source: file.clone(), line: 1, column: 1, length: 0 };
-        let sketch = || gaps::file_with_gaps(file.text(), options, &place, &self.frame(scope));
-        sketch().or_else(|| unreadable::with_all_defined(sketch).flatten())
+        let place = SourceLocation { source: file.clone(), line: 1, column: 1, length: 0 };
+        let try_render =
+            || partial::render_file_partially(file.text(), options, &place, &self.new_frame(scope));
+        try_render().or_else(|| unreadable::with_all_defined(try_render).flatten())
     }
 
     /// Handles a request from a Python plugin that runs outside a template, such as a variable
@@ -244,17 +264,21 @@ impl Templates {
     ///
     /// # Errors
     /// The same as [`Templates::render_value`].
-    pub fn answer(&self, question: Question, scope: &Arc<dyn Scope>) -> Result<Option<Value>> {
-        let (frame, place) = (self.frame(scope), Place::synthetic("a plugin"));
+    pub fn handle_plugin_request(
+        &self,
+        request: PluginRequest,
+        scope: &Arc<dyn Scope>,
+    ) -> Result<Option<Value>> {
+        let (frame, place) = (self.new_frame(scope), SourceLocation::synthetic("a plugin"));
         let mut missing = false;
-        let answer = || {
-            let answer = user_plugins::handle_plugin_request(question, &frame)
-                .map_err(|e| Box::new(errors::diagnose(&e, &place, None, &frame)))?;
-            missing = answer.is_none();
-            Ok(convert::to_jinja(answer.unwrap_or(Value::Null)))
+        let compute_reply = || {
+            let reply = user_plugins::handle_plugin_request(request, &frame)
+                .map_err(|e| Box::new(errors::to_diagnostic(&e, &place, None, &frame)))?;
+            missing = reply.is_none();
+            Ok(convert::to_jinja(reply.unwrap_or(Value::Null)))
         };
         let value = self.report_secrets(
-            evaluate::compute_as_data(&place, &frame, || frame.run(answer)),
+            evaluate::compute_as_data(&place, &frame, || frame.run_as_current(compute_reply)),
             scope,
         )?;
         Ok(Some(value).filter(|_| !missing))
@@ -271,7 +295,8 @@ impl Templates {
         module: &str,
         scope: &Arc<dyn Scope>,
     ) -> Result<Value> {
-        let found = self.render(scope, |frame| lookups::with_lookup(name, terms, module, frame));
+        let found = self
+            .render_in_frame(scope, |frame| lookups::run_loop_lookup(name, terms, module, frame));
         self.report_secrets(found, scope)
     }
 }
@@ -291,7 +316,7 @@ pub fn glob(pattern: &std::path::Path) -> Vec<PathBuf> {
 ///
 /// # Errors
 /// The encoding is unknown or cannot represent a character.
-pub fn encoded(text: &str, encoding: &str) -> Result<Vec<u8>> {
+pub fn encode_string(text: &str, encoding: &str) -> Result<Vec<u8>> {
     let encoding_error = |e: minijinja::Error| {
         Box::new(crate::diagnostic::Diagnostic::input(e.detail().unwrap_or("unknown encoding")))
     };
@@ -299,6 +324,6 @@ pub fn encoded(text: &str, encoding: &str) -> Result<Vec<u8>> {
 }
 
 /// Formats the controller's current local time with a `strftime` pattern.
-pub fn local_time(pattern: &str) -> String {
+pub fn format_current_time(pattern: &str) -> String {
     filters::dates::format_current_time(pattern)
 }

@@ -11,9 +11,9 @@ pub(crate) mod sops;
 use crate::diagnostic::{Diagnostic, Kind, Result};
 use crate::files::file_cache::FileCache;
 use crate::locks::lock;
-use crate::source::{Place, Source};
+use crate::source::{Source, SourceLocation};
 use envelope::Envelope;
-pub use password::{Ask, Wanted, collect};
+pub use password::{PasswordPrompt, PasswordSource, read_passwords};
 use protocol::byte_text;
 use protocol::value::Value;
 pub use redaction::{REDACTED, Redaction};
@@ -23,6 +23,9 @@ use std::fmt;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
+#[doc(hidden)]
+pub use crate::compat::vault::*;
+
 /// The vault ID of passwords that were given without one.
 pub const DEFAULT_ID: &str = "default";
 
@@ -31,7 +34,7 @@ const VAULT_PREFIX: &str = "$ANSIBLE_VAULT;";
 
 /// A password and its vault ID.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Secret {
+pub struct VaultPassword {
     /// The vault ID.
     pub id: String,
     /// The password.
@@ -39,7 +42,7 @@ pub struct Secret {
 }
 
 /// Omits the password, so that it cannot be printed by accident.
-impl fmt::Debug for Secret {
+impl fmt::Debug for VaultPassword {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Secret({})", self.id)
     }
@@ -48,7 +51,7 @@ impl fmt::Debug for Secret {
 /// The vault passwords of a run, and a cache of what they have decrypted.
 #[derive(Default)]
 pub struct Vault {
-    secrets: Vec<Secret>,
+    passwords: Vec<VaultPassword>,
     /// Whether ciphertext with a vault ID is decrypted only with that ID's passwords.
     match_vault_id: bool,
     plaintexts: Mutex<HashMap<String, Arc<[u8]>>>,
@@ -61,7 +64,7 @@ pub struct Vault {
 
 impl fmt::Debug for Vault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Vault").field(&self.secrets).finish()
+        f.debug_tuple("Vault").field(&self.passwords).finish()
     }
 }
 
@@ -74,15 +77,15 @@ pub fn is_encrypted(bytes: &[u8]) -> bool {
 ///
 /// # Errors
 /// The system's random number source cannot be read.
-pub fn seal(plain: &[u8], secret: &Secret) -> Result<String> {
-    seal_with(plain, secret, None)
+pub fn encrypt(plain: &[u8], secret: &VaultPassword) -> Result<String> {
+    encrypt_with(plain, secret, None)
 }
 
 /// Encrypts with `salt`, if given, which makes the result deterministic.
 ///
 /// # Errors
 /// The same as [`encrypt`].
-pub fn seal_with(plain: &[u8], secret: &Secret, salt: Option<&[u8]>) -> Result<String> {
+pub fn encrypt_with(plain: &[u8], secret: &VaultPassword, salt: Option<&[u8]>) -> Result<String> {
     if let Some(salt) = salt {
         return Ok(encrypt_with_salt(plain, secret, salt));
     }
@@ -93,16 +96,16 @@ pub fn seal_with(plain: &[u8], secret: &Secret, salt: Option<&[u8]>) -> Result<S
 }
 
 /// Encrypts with this salt and formats the result as Ansible Vault text.
-fn encrypt_with_salt(plain: &[u8], secret: &Secret, salt: &[u8]) -> String {
+fn encrypt_with_salt(plain: &[u8], secret: &VaultPassword, salt: &[u8]) -> String {
     let (text, digest) = cipher::encrypt(plain, &secret.password, salt);
     let id = Some(secret.id.clone()).filter(|id| id != DEFAULT_ID);
-    Envelope { id, salt: salt.to_vec(), digest, text }.to_string()
+    Envelope { id, salt: salt.to_vec(), hmac: digest, ciphertext: text }.to_string()
 }
 
 impl Vault {
     /// Creates a vault that tries these passwords in order.
-    pub fn new(secrets: Vec<Secret>) -> Vault {
-        Vault { secrets, ..Vault::default() }
+    pub fn new(secrets: Vec<VaultPassword>) -> Vault {
+        Vault { passwords: secrets, ..Vault::default() }
     }
 
     /// Sets `vault_id_match`. If true, ciphertext with a vault ID is decrypted only with that ID's
@@ -113,8 +116,8 @@ impl Vault {
     }
 
     /// Returns the passwords.
-    pub fn secrets(&self) -> &[Secret] {
-        &self.secrets
+    pub fn passwords(&self) -> &[VaultPassword] {
+        &self.passwords
     }
 
     /// Decrypts the ciphertext at `place`. The password for its vault ID is tried first, then all
@@ -122,12 +125,12 @@ impl Vault {
     ///
     /// # Errors
     /// The ciphertext is corrupt, or no password decrypts it.
-    pub fn open(&self, text: &str, place: &Place) -> Result<Arc<[u8]>> {
-        if let Some(cached) = lock(&self.plaintexts).get(text) {
+    pub fn decrypt(&self, ciphertext: &str, place: &SourceLocation) -> Result<Arc<[u8]>> {
+        if let Some(cached) = lock(&self.plaintexts).get(ciphertext) {
             return Ok(cached.clone());
         }
-        let (plain, _) = self.decrypt_and_identify(text, place)?;
-        lock(&self.plaintexts).insert(text.to_owned(), plain.clone());
+        let (plain, _) = self.decrypt_and_identify(ciphertext, place)?;
+        lock(&self.plaintexts).insert(ciphertext.to_owned(), plain.clone());
         Ok(plain)
     }
 
@@ -135,21 +138,25 @@ impl Vault {
     ///
     /// # Errors
     /// The same as [`Vault::decrypt`].
-    pub fn decrypt_and_identify(&self, text: &str, place: &Place) -> Result<(Arc<[u8]>, &Secret)> {
-        if self.secrets.is_empty() {
+    pub fn decrypt_and_identify(
+        &self,
+        text: &str,
+        place: &SourceLocation,
+    ) -> Result<(Arc<[u8]>, &VaultPassword)> {
+        if self.passwords.is_empty() {
             return Err(Box::new(self.password_error(Vault::id_of(text).as_deref()).at(place)));
         }
         let envelope: Envelope =
             text.parse().map_err(|reason| Box::new(envelope::corrupt_error(reason).at(place)))?;
-        let has_matching_id = |s: &&Secret| envelope.id.as_deref() == Some(s.id.as_str());
+        let has_matching_id = |s: &&VaultPassword| envelope.id.as_deref() == Some(s.id.as_str());
         let fallback_passwords = self
-            .secrets
+            .passwords
             .iter()
             .filter(|s| !(has_matching_id(s) || self.match_vault_id && envelope.id.is_some()));
-        for secret in self.secrets.iter().filter(has_matching_id).chain(fallback_passwords) {
+        for secret in self.passwords.iter().filter(has_matching_id).chain(fallback_passwords) {
             match cipher::decrypt(
-                &envelope.text,
-                &envelope.digest,
+                &envelope.ciphertext,
+                &envelope.hmac,
                 &secret.password,
                 &envelope.salt,
             ) {
@@ -176,20 +183,20 @@ impl Vault {
     ///
     /// # Errors
     /// The same as [`Vault::decrypt`].
-    pub fn text(&self, text: &str, place: &Place) -> Result<Arc<str>> {
-        let plain: Arc<str> = byte_text::lossless(&self.open(text, place)?).into();
-        self.remember(plain.clone());
+    pub fn decrypt_string(&self, text: &str, place: &SourceLocation) -> Result<Arc<str>> {
+        let plain: Arc<str> = byte_text::decode_lossless(&self.decrypt(text, place)?).into();
+        self.record_secret(plain.clone());
         lock(&self.ciphertexts).entry(plain.clone()).or_insert_with(|| text.into());
         Ok(plain)
     }
 
     /// Returns the ciphertext that was decrypted to this plaintext earlier, if there is one.
-    pub fn sealed(&self, plain: &str) -> Option<Arc<str>> {
+    pub fn ciphertext_of(&self, plain: &str) -> Option<Arc<str>> {
         lock(&self.ciphertexts).get(plain).cloned()
     }
 
     /// Records a string from an encrypted file, so that it can be redacted in results.
-    pub fn remember(&self, text: Arc<str>) {
+    pub fn record_secret(&self, text: Arc<str>) {
         lock(&self.masking).add_known(text.clone());
         lock(&self.secret_strings).insert(text);
     }
@@ -197,7 +204,7 @@ impl Vault {
     /// Remembers the strings of a secret value that a template has used. If only some members of a
     /// container are marked as secret, the others are not remembered: a directory listed next to a
     /// password must stay visible in other tasks.
-    pub(crate) fn remember_used(&self, value: &Value) {
+    pub(crate) fn record_used_secret(&self, value: &Value) {
         // Every task with a secret searches these, and results under `no_log` can add any number of
         // them.
         const MAX_TEXTS: usize = 4096;
@@ -211,25 +218,25 @@ impl Vault {
         match value.reveal() {
             _ if lock(&self.secret_strings).len() >= MAX_TEXTS => {}
             container if !is_partly_secret && container.has_secret() => {
-                self.remember_used(&container.revealed())
+                self.record_used_secret(&container.reveal_deep())
             }
             Value::Str(text) => _ = lock(&self.secret_strings).insert(text.clone()),
             Value::List(items) => items
                 .iter()
                 .take(MAX_MEMBERS)
                 .filter(is_worth_remembering)
-                .for_each(|item| self.remember_used(item)),
+                .for_each(|item| self.record_used_secret(item)),
             Value::Map(map) => map
                 .values()
                 .take(MAX_MEMBERS)
                 .filter(is_worth_remembering)
-                .for_each(|member| self.remember_used(member)),
+                .for_each(|member| self.record_used_secret(member)),
             _ => {}
         }
     }
 
     /// Returns the recorded secrets that occur in `text`.
-    pub fn within(&self, text: &str) -> Vec<Arc<str>> {
+    pub fn secrets_in(&self, text: &str) -> Vec<Arc<str>> {
         lock(&self.secret_strings)
             .iter()
             .filter(|t| !t.is_empty() && text.contains(t.as_ref()))
@@ -242,9 +249,9 @@ impl Vault {
     ///
     /// # Errors
     /// The same as [`Source::read`] and [`Vault::decrypt`].
-    pub fn source(&self, path: impl AsRef<Path>) -> Result<Source> {
+    pub fn read_source(&self, path: impl AsRef<Path>) -> Result<Source> {
         let path = path.as_ref();
-        self.source_cache.of(path, || self.plain(Source::read(path)?))
+        self.source_cache.get_or_compute(path, || self.decrypt_source(Source::read(path)?))
     }
 
     /// Decrypts a source that is encrypted with Ansible Vault or SOPS, and marks it secret. Any
@@ -252,7 +259,7 @@ impl Vault {
     ///
     /// # Errors
     /// The same as [`Vault::decrypt`].
-    pub fn plain(&self, source: Source) -> Result<Source> {
+    pub fn decrypt_source(&self, source: Source) -> Result<Source> {
         if crate::confinement::is_active()
             && let Some(placeholder) = self.placeholder_for(&source)
         {
@@ -267,7 +274,7 @@ impl Vault {
             return Ok(decrypted.unwrap_or(source));
         }
         let plain = self
-            .open(source.text(), &header_place(&source))
+            .decrypt(source.text(), &header_place(&source))
             .map_err(|e| self.file_decryption_error(e, source.path()))?;
         let text = std::str::from_utf8(&plain).map_err(|_| {
             Box::new(Diagnostic::input(format!(
@@ -282,19 +289,19 @@ impl Vault {
     ///
     /// # Errors
     /// The same as [`Vault::decrypt`].
-    pub fn content(&self, path: &Path, bytes: &[u8]) -> Result<Option<Arc<[u8]>>> {
+    pub fn decrypt_if_encrypted(&self, path: &Path, bytes: &[u8]) -> Result<Option<Arc<[u8]>>> {
         if !is_encrypted(bytes) {
             return Ok(None);
         }
         let source = Source::new(path, String::from_utf8_lossy(bytes));
-        self.open(source.text(), &header_place(&source))
+        self.decrypt(source.text(), &header_place(&source))
             .map(Some)
             .map_err(|e| self.file_decryption_error(e, path))
     }
 
     /// Adds Ansible's wording to a file's decryption error if no vault password was given.
     fn file_decryption_error(&self, error: Box<Diagnostic>, path: &Path) -> Box<Diagnostic> {
-        match self.secrets.is_empty() {
+        match self.passwords.is_empty() {
             true => Box::new(error.with_ansible_message(format!(
                 "A vault password or secret must be specified to decrypt {}",
                 path.display()
@@ -314,14 +321,14 @@ impl Vault {
                 "give the password: `--vault-password-file FILE`, or `--ask-vault-pass`".to_owned()
             }
         };
-        if self.secrets.is_empty() {
+        if self.passwords.is_empty() {
             let error =
                 Diagnostic::input("this is encrypted, and no vault password was given").hint(hint);
             return error.with_ansible_message("Attempting to decrypt but no vault secrets found.");
         }
         let error = Diagnostic::input("none of the vault passwords can decrypt this");
-        let ids: Vec<String> = self.secrets.iter().map(|s| format!("`{}`", s.id)).collect();
-        let error = match id.filter(|id| self.secrets.iter().all(|s| s.id != *id)) {
+        let ids: Vec<String> = self.passwords.iter().map(|s| format!("`{}`", s.id)).collect();
+        let error = match id.filter(|id| self.passwords.iter().all(|s| s.id != *id)) {
             Some(id) => error.note(format!(
                 "it is encrypted for the vault id `{id}`, but no password was given for that id"
             )),
@@ -332,8 +339,8 @@ impl Vault {
 }
 
 /// Returns the location of the `$ANSIBLE_VAULT` header at the start of a source.
-fn header_place(source: &Source) -> Place {
-    Place {
+fn header_place(source: &Source) -> SourceLocation {
+    SourceLocation {
         source: source.clone(),
         line: 1,
         column: 1,

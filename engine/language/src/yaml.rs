@@ -1,14 +1,14 @@
 //! Parses YAML as Ansible does, into values with source locations.
 
-mod advice;
 mod compose;
+mod diagnostics;
 mod json;
 mod scalars;
 mod tags;
 pub(crate) mod writer;
 
 use crate::diagnostic::Result;
-use crate::source::{Place, Source};
+use crate::source::{Source, SourceLocation};
 use protocol::value::Value;
 use std::sync::Arc;
 pub use writer::{to_folded_yaml, to_indented_yaml, to_yaml};
@@ -19,7 +19,7 @@ pub struct Node(Arc<Inner>);
 
 #[derive(Debug)]
 struct Inner {
-    place: Place,
+    place: SourceLocation,
     data: Data,
 }
 
@@ -51,25 +51,25 @@ pub enum Data {
 
 impl Node {
     /// Creates a node.
-    pub fn new(place: Place, data: Data) -> Node {
+    pub fn new(place: SourceLocation, data: Data) -> Node {
         Node(Arc::new(Inner { place, data }))
     }
     /// Returns the node's source location.
-    pub fn place(&self) -> &Place {
+    pub fn place(&self) -> &SourceLocation {
         &self.0.place
     }
     /// Returns true if a string value anywhere in the node equals `text`, which is then trusted as
     /// an expression. Keys, `!unsafe` values and `!vault` values are ignored.
-    pub fn holds(&self, text: &str) -> bool {
+    pub fn contains_string(&self, text: &str) -> bool {
         match self.data() {
             Data::Str(string) | Data::Exact(string) => **string == *text,
-            Data::List(items) => items.iter().any(|item| item.holds(text)),
-            Data::Map(pairs) => pairs.iter().any(|(_, value)| value.holds(text)),
+            Data::List(items) => items.iter().any(|item| item.contains_string(text)),
+            Data::Map(pairs) => pairs.iter().any(|(_, value)| value.contains_string(text)),
             _ => false,
         }
     }
     /// Returns true if both are clones of one node; equal content is not enough.
-    pub fn is(&self, other: &Node) -> bool {
+    pub fn ptr_eq(&self, other: &Node) -> bool {
         Arc::ptr_eq(&self.0, &other.0)
     }
     /// Returns the node's memory address. It identifies the node and its clones as long as any of
@@ -111,18 +111,18 @@ impl Node {
         matches!(self.data(), Data::Null)
     }
     /// Returns the value as written, without rendering templates or decrypting.
-    pub fn raw(&self) -> Value {
+    pub fn raw_value(&self) -> Value {
         match self.data() {
             Data::Null => Value::Null,
             Data::Bool(b) => Value::Bool(*b),
             Data::Int(i) => Value::Int(*i),
             Data::Float(f) => Value::Float(*f),
             Data::Str(s) | Data::Exact(s) | Data::Vault(s) => Value::Str(s.clone()),
-            Data::Unsafe(inner) => inner.raw(),
-            Data::List(items) => Value::list(items.iter().map(Node::raw)),
-            Data::Map(pairs) => {
-                Value::Map(Arc::new(pairs.iter().map(|(k, v)| (k.raw(), v.raw())).collect()))
-            }
+            Data::Unsafe(inner) => inner.raw_value(),
+            Data::List(items) => Value::list(items.iter().map(Node::raw_value)),
+            Data::Map(pairs) => Value::Map(Arc::new(
+                pairs.iter().map(|(k, v)| (k.raw_value(), v.raw_value())).collect(),
+            )),
         }
     }
     /// Returns the type name used in messages.

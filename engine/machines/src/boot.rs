@@ -1,6 +1,6 @@
 //! Starts a machine's QEMU process, and waits until the machine accepts a login.
 
-use crate::error::{cannot, log_tail};
+use crate::error::{io_error, log_tail};
 use crate::progress::Progress;
 use crate::qemu::{self, Accelerator, CONSOLE_LOG, Qemu};
 use crate::state::Instance;
@@ -23,7 +23,7 @@ const CONSOLE_LINES: usize = 25;
 pub(crate) fn start(instance: &mut Instance, qemu: &mut Qemu, progress: &Progress) -> Result<()> {
     let spec = instance.record.spec.clone();
     disks::grow(&instance.directory, &spec.disk_bytes)?;
-    let port = resources::ssh_port(instance.name(), spec.ssh_port, instance.record.port)?;
+    let port = resources::choose_ssh_port(instance.name(), spec.ssh_port, instance.record.port)?;
     instance.record.port = Some(port);
     instance.record.ready = false;
     instance.record.connected = false;
@@ -111,7 +111,7 @@ fn try_login(instance: &Instance, connect_timeout: &str, deadline: Instant) -> R
     let log = instance.directory.join(LOGIN_LOG);
     let mut command = instance.ssh_command(&["BatchMode=yes", connect_timeout]);
     command.arg("true").stdin(Stdio::null()).stdout(Stdio::null());
-    command.stderr(File::create(&log).map_err(cannot("create", &log))?);
+    command.stderr(File::create(&log).map_err(io_error("create", &log))?);
     let mut attempt = || -> std::io::Result<bool> {
         let mut child = command.spawn()?;
         loop {
@@ -125,5 +125,5 @@ fn try_login(instance: &Instance, connect_timeout: &str, deadline: Instant) -> R
             std::thread::sleep(process::POLL_INTERVAL);
         }
     };
-    attempt().map_err(cannot("run", std::path::Path::new("ssh")))
+    attempt().map_err(io_error("run", std::path::Path::new("ssh")))
 }

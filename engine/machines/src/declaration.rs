@@ -1,7 +1,7 @@
 //! Reads and validates an inventory file with `plugin: machines`.
 
 use crate::addresses::{self, Network};
-use crate::error::cannot;
+use crate::error::io_error;
 use crate::images::{self, Checksum, Image, Location};
 use crate::presets;
 use crate::spec::{Arch, GIB, MIB, Spec, parse_size};
@@ -65,7 +65,7 @@ impl Cluster {
     /// Fails if the declaration is invalid, or the machines' state cannot be read.
     pub fn read(root: &Node) -> Result<Cluster> {
         let path = root.place().source.path();
-        let inventory = path.canonicalize().map_err(cannot("resolve", path))?;
+        let inventory = path.canonicalize().map_err(io_error("resolve", path))?;
         let store = Store::of_inventory(&inventory)?;
         Cluster::read_with_store(root, inventory, store)
     }
@@ -81,9 +81,8 @@ impl Cluster {
             check_keys(defaults, "`defaults`", &SHARED_KEYS)?;
         }
         let network = match root.get("network") {
-            Some(node) => {
-                Network::parse(string(node, "network")?).map_err(|why| invalid_error(node, why))?
-            }
+            Some(node) => Network::parse(expect_string(node, "network")?)
+                .map_err(|why| invalid_error(node, why))?,
             None => Network::DEFAULT,
         };
         let entries = root.get("machines").ok_or_else(|| {
@@ -92,9 +91,9 @@ impl Cluster {
         })?;
         let directory = inventory.parent().unwrap_or(Path::new("/"));
         let mut machines: Vec<Machine> = Vec::new();
-        for node in list(entries, "machines")? {
+        for node in expect_list(entries, "machines")? {
             check_keys(node, "a machine", &[&ENTRY_KEYS[..], &SHARED_KEYS[..]].concat())?;
-            for machine in (Entry { node, defaults }).machines(directory, network)? {
+            for machine in (Entry { node, defaults }).expand(directory, network)? {
                 if let Some(conflict) = machines.iter().find_map(|other| conflict(other, &machine))
                 {
                     return Err(invalid_error(node, conflict));
@@ -136,12 +135,12 @@ struct Entry<'a> {
 
 impl<'a> Entry<'a> {
     /// Returns the values of a key in the defaults and in the entry, in that order.
-    fn all(&self, key: &str) -> Vec<&'a Node> {
+    fn get_all(&self, key: &str) -> Vec<&'a Node> {
         [self.defaults, Some(self.node)].into_iter().flatten().filter_map(|n| n.get(key)).collect()
     }
 
     fn get(&self, key: &str) -> Option<&'a Node> {
-        self.all(key).pop()
+        self.get_all(key).pop()
     }
 
     fn number(&self, key: &str, range: RangeInclusive<u16>) -> Result<Option<u16>> {
@@ -157,13 +156,13 @@ impl<'a> Entry<'a> {
     }
 
     /// Expands the entry. A machine without a declared `private_ip` gets the unspecified address.
-    fn machines(&self, directory: &Path, network: Network) -> Result<Vec<Machine>> {
+    fn expand(&self, directory: &Path, network: Network) -> Result<Vec<Machine>> {
         let name_node =
             self.get("name").ok_or_else(|| invalid_error(self.node, "a machine needs a `name`"))?;
-        let name = string(name_node, "name")?;
+        let name = expect_string(name_node, "name")?;
         let count = self.number("count", 0..=MAX_COUNT)?;
         let first = self.first_machine(name, directory)?;
-        let first_ip = self.get("private_ip").map(address).transpose()?;
+        let first_ip = self.get("private_ip").map(expect_address).transpose()?;
         let mut machines = Vec::new();
         for index in 0..count.unwrap_or(1) {
             let mut machine = first.clone();
@@ -199,25 +198,25 @@ impl<'a> Entry<'a> {
     /// Reads the settings that all machines of the entry share.
     fn first_machine(&self, name: &str, directory: &Path) -> Result<Machine> {
         let arch = match self.get("arch") {
-            Some(node) => Arch::parse(string(node, "arch")?)
+            Some(node) => Arch::parse(expect_string(node, "arch")?)
                 .ok_or_else(|| invalid_error(node, "`arch` must be `x86_64` or `aarch64`"))?,
             None => Arch::native().unwrap_or(Arch::Amd64),
         };
         let (image_name, image) = match self.get("image") {
             Some(node) if node.as_map().is_some() => custom_image(node, directory)?,
-            Some(node) => preset(string(node, "image")?, node, arch)?,
+            Some(node) => preset(expect_string(node, "image")?, node, arch)?,
             None => preset(presets::DEFAULT, self.node, arch)?,
         };
         let memory_bytes = match self.get("memory") {
-            Some(node) if size(node)? < MIN_MEMORY_BYTES => {
+            Some(node) if expect_size(node)? < MIN_MEMORY_BYTES => {
                 return Err(invalid_error(node, "`memory` must be at least 128M"));
             }
-            Some(node) => size(node)?,
+            Some(node) => expect_size(node)?,
             None => DEFAULT_MEMORY_BYTES,
         };
-        let mut disk_bytes = vec![self.get("disk").map_or(Ok(DEFAULT_DISK_BYTES), size)?];
+        let mut disk_bytes = vec![self.get("disk").map_or(Ok(DEFAULT_DISK_BYTES), expect_size)?];
         if let Some(node) = self.get("extra_disks") {
-            let disks = list(node, "extra_disks")?;
+            let disks = expect_list(node, "extra_disks")?;
             if disks.len() > MAX_EXTRA_DISKS {
                 return Err(invalid_error(
                     node,
@@ -225,19 +224,21 @@ impl<'a> Entry<'a> {
                 ));
             }
             for disk in disks {
-                disk_bytes.push(size(disk)?);
+                disk_bytes.push(expect_size(disk)?);
             }
         }
         let (mut groups, mut vars) = (Vec::new(), Vec::new());
-        for node in self.all("groups") {
-            for group in list(node, "groups")? {
-                groups.push(string(group, "groups")?.to_owned());
+        for node in self.get_all("groups") {
+            for group in expect_list(node, "groups")? {
+                groups.push(expect_string(group, "groups")?.to_owned());
             }
         }
-        for node in self.all("vars") {
+        for node in self.get_all("vars") {
             let pairs =
                 node.as_map().ok_or_else(|| invalid_error(node, "`vars` must be a dictionary"))?;
-            vars.extend(pairs.iter().map(|(key, value)| (key.raw().to_string(), value.clone())));
+            vars.extend(
+                pairs.iter().map(|(key, value)| (key.raw_value().to_string(), value.clone())),
+            );
         }
         let spec = Spec {
             image: image_name,
@@ -270,7 +271,7 @@ fn preset(name: &str, node: &Node, arch: Arch) -> Result<(String, Image)> {
         let error = Diagnostic::input(format!("unknown image preset `{name}`"))
             .at(node.place())
             .note(format!("the presets are {}", presets::NAMES.join(", ")))
-            .nearest(name, presets::NAMES);
+            .suggest_similar(name, presets::NAMES);
         Box::new(
             error.hint("for another image, write `image: {url: URL, checksum: \"sha256:DIGEST\"}`"),
         )
@@ -282,13 +283,13 @@ fn preset(name: &str, node: &Node, arch: Arch) -> Result<(String, Image)> {
 fn custom_image(node: &Node, directory: &Path) -> Result<(String, Image)> {
     check_keys(node, "`image`", &["url", "path", "checksum"])?;
     let location = match (node.get("url"), node.get("path")) {
-        (Some(url), None) if is_url(string(url, "url")?) => {
-            Location::Url(string(url, "url")?.to_owned())
+        (Some(url), None) if is_url(expect_string(url, "url")?) => {
+            Location::Url(expect_string(url, "url")?.to_owned())
         }
         (Some(url), None) => {
             return Err(invalid_error(url, "`url` must start with `https://` or `http://`"));
         }
-        (None, Some(path)) => Location::Path(directory.join(string(path, "path")?)),
+        (None, Some(path)) => Location::Path(directory.join(expect_string(path, "path")?)),
         _ => return Err(invalid_error(node, "`image` needs either a `url` or a `path`")),
     };
     let checksum_error =
@@ -299,7 +300,7 @@ fn custom_image(node: &Node, directory: &Path) -> Result<(String, Image)> {
             ))
         };
     let checksum_node = node.get("checksum").ok_or_else(|| checksum_error(node))?;
-    let (algorithm, value) = match string(checksum_node, "checksum")?.split_once(':') {
+    let (algorithm, value) = match expect_string(checksum_node, "checksum")?.split_once(':') {
         Some(("sha256", value)) => ("sha256", value),
         Some(("sha512", value)) => ("sha512", value),
         _ => return Err(checksum_error(checksum_node)),
@@ -329,18 +330,18 @@ fn check_keys(node: &Node, owner: &str, known: &[&str]) -> Result<()> {
         .as_map()
         .ok_or_else(|| invalid_error(node, format!("{owner} must be a dictionary")))?;
     for (key, _) in pairs {
-        let name = key.raw().to_string();
+        let name = key.raw_value().to_string();
         if !known.contains(&name.as_str()) {
             let error = Diagnostic::input(format!("unknown key `{name}` in {owner}"))
                 .at(key.place())
                 .note(format!("the keys are {}", known.join(", ")));
-            return Err(Box::new(error.nearest(&name, known.iter().copied())));
+            return Err(Box::new(error.suggest_similar(&name, known.iter().copied())));
         }
     }
     Ok(())
 }
 
-fn string<'a>(node: &'a Node, key: &str) -> Result<&'a str> {
+fn expect_string<'a>(node: &'a Node, key: &str) -> Result<&'a str> {
     match node.as_str() {
         Some(text) if text.contains("{{") => {
             Err(invalid_error(node, format!("`{key}` cannot be a template; only `vars` can")))
@@ -350,18 +351,18 @@ fn string<'a>(node: &'a Node, key: &str) -> Result<&'a str> {
     }
 }
 
-fn list<'a>(node: &'a Node, key: &str) -> Result<&'a [Node]> {
+fn expect_list<'a>(node: &'a Node, key: &str) -> Result<&'a [Node]> {
     node.as_list().ok_or_else(|| invalid_error(node, format!("`{key}` must be a list")))
 }
 
-fn size(node: &Node) -> Result<u64> {
+fn expect_size(node: &Node) -> Result<u64> {
     node.as_str().and_then(parse_size).ok_or_else(|| {
         invalid_error(node, "a size needs a whole number and a unit, such as `512M` or `20G`")
     })
 }
 
-fn address(node: &Node) -> Result<Ipv4Addr> {
-    string(node, "private_ip")?
+fn expect_address(node: &Node) -> Result<Ipv4Addr> {
+    expect_string(node, "private_ip")?
         .parse()
         .map_err(|_| invalid_error(node, "`private_ip` must be an IPv4 address"))
 }

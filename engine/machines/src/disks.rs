@@ -1,6 +1,6 @@
 //! A machine's disks: a copy-on-write overlay on its image, and empty extra disks.
 
-use crate::error::{cannot, output_of};
+use crate::error::{io_error, output_of};
 use language::diagnostic::{Diagnostic, Result};
 use std::fs::{self, File};
 use std::io::Read;
@@ -22,7 +22,7 @@ impl Header {
         let mut bytes = Vec::new();
         File::open(path)
             .and_then(|file| file.take(80).read_to_end(&mut bytes))
-            .map_err(cannot("read", path))?;
+            .map_err(io_error("read", path))?;
         Ok(Header(bytes))
     }
 
@@ -31,7 +31,7 @@ impl Header {
     }
 
     /// Returns the big-endian number in a range of bytes.
-    fn number(&self, offset: usize, length: usize) -> u64 {
+    fn read_be(&self, offset: usize, length: usize) -> u64 {
         self.0
             .iter()
             .skip(offset)
@@ -43,8 +43,8 @@ impl Header {
     /// file would let the guest read that file on the controller.
     pub(crate) fn check(&self, name: &str) -> Result<()> {
         let has_external_data =
-            self.number(4, 4) >= 3 && self.number(72, 8) & QCOW2_EXTERNAL_DATA != 0;
-        let why = if self.is_qcow2() && (self.number(8, 8) != 0 || has_external_data) {
+            self.read_be(4, 4) >= 3 && self.read_be(72, 8) & QCOW2_EXTERNAL_DATA != 0;
+        let why = if self.is_qcow2() && (self.read_be(8, 8) != 0 || has_external_data) {
             "refers to another file"
         } else if ARCHIVE_MAGICS.iter().any(|magic| self.0.starts_with(magic)) {
             "is a compressed archive"
@@ -67,7 +67,7 @@ pub(crate) fn create_root(directory: &Path, image: &Path) -> Result<()> {
     let base = directory.join(BASE_FILE);
     if let Err(error) = fs::hard_link(image, &base) {
         tracing::debug!(%error, "cannot link the image; copying it");
-        fs::copy(image, &base).map_err(cannot("create", &base))?;
+        fs::copy(image, &base).map_err(io_error("create", &base))?;
     }
     let format = if Header::read(&base)?.is_qcow2() { "qcow2" } else { "raw" };
     qemu_img(directory, "create", &["-b", BASE_FILE, "-F", format, &file_name(0)])
@@ -80,7 +80,7 @@ pub(crate) fn grow(directory: &Path, sizes: &[u64]) -> Result<()> {
         let path = directory.join(&file);
         if index > 0 && !path.exists() {
             qemu_img(directory, "create", &[&file, &bytes.to_string()])?;
-        } else if Header::read(&path)?.number(24, 8) < *bytes {
+        } else if Header::read(&path)?.read_be(24, 8) < *bytes {
             qemu_img(directory, "resize", &[&file, &bytes.to_string()])?;
         }
     }

@@ -4,7 +4,7 @@ use crate::error::system_error;
 use crate::progress::Progress;
 use crate::spec::MIB;
 use crate::{interrupt, resources};
-use host::clients::http::{self, Connections, Request, Response, without_password};
+use host::clients::http::{self, ConnectionPool, Request, Response, without_credentials};
 use language::diagnostic::{Diagnostic, Result};
 use std::io::Write;
 use std::path::Path;
@@ -25,7 +25,7 @@ fn request(url: &str) -> Request {
 }
 
 fn download_error(url: &str, why: impl Into<String>) -> Box<Diagnostic> {
-    Box::new(system_error(format!("cannot download {}", without_password(url))).note(why))
+    Box::new(system_error(format!("cannot download {}", without_credentials(url))).note(why))
 }
 
 fn unexpected_status_error(url: &str, response: &Response) -> Box<Diagnostic> {
@@ -35,7 +35,7 @@ fn unexpected_status_error(url: &str, response: &Response) -> Box<Diagnostic> {
 
 /// Downloads a small text file, such as a list of checksums.
 pub(crate) fn text(url: &str) -> Result<String> {
-    let response = http::ask(&Request { limit: MAX_TEXT_BYTES, ..request(url) })
+    let response = http::send_request(&Request { limit: MAX_TEXT_BYTES, ..request(url) })
         .map_err(|error| download_error(url, error.to_string()))?;
     if response.status != Some(200) {
         return Err(unexpected_status_error(url, &response));
@@ -55,7 +55,7 @@ pub(crate) fn image(
         timeout: IMAGE_TIMEOUT,
         patience: IDLE_TIMEOUT,
         decompress: false,
-        connections: Some(Connections::default()),
+        connections: Some(ConnectionPool::default()),
         ..request(url)
     };
     let mut received = 0;
@@ -83,7 +83,11 @@ pub(crate) fn image(
         if received >= total {
             return Ok(());
         }
-        progress.status(&format!("downloading {name}: {} of {} MiB", received / MIB, total / MIB));
+        progress.set_status(&format!(
+            "downloading {name}: {} of {} MiB",
+            received / MIB,
+            total / MIB
+        ));
     }
 }
 
@@ -91,7 +95,7 @@ fn send_with_retries(request: &Request) -> Result<Response> {
     let mut attempt = 1;
     loop {
         interrupt::check()?;
-        match http::ask(request) {
+        match http::send_request(request) {
             Ok(response) if attempt == ATTEMPTS || response.status < Some(500) => {
                 return Ok(response);
             }

@@ -10,7 +10,7 @@ pub(crate) fn system_error(summary: impl Into<String>) -> Diagnostic {
 }
 
 /// Returns a `map_err` function that reports "cannot `verb` `path`".
-pub(crate) fn cannot(verb: &str, path: &Path) -> impl FnOnce(std::io::Error) -> Box<Diagnostic> {
+pub(crate) fn io_error(verb: &str, path: &Path) -> impl FnOnce(std::io::Error) -> Box<Diagnostic> {
     move |error| {
         Box::new(
             system_error(format!("cannot {verb} `{}`", path.display())).note(error.to_string()),
@@ -22,7 +22,7 @@ pub(crate) fn cannot(verb: &str, path: &Path) -> impl FnOnce(std::io::Error) -> 
 pub(crate) fn output_of(command: &mut Command) -> Result<String> {
     let program = Path::new(command.get_program()).to_owned();
     tracing::debug!(?program, "running");
-    let output = command.stdin(Stdio::null()).output().map_err(cannot("run", &program))?;
+    let output = command.stdin(Stdio::null()).output().map_err(io_error("run", &program))?;
     if !output.status.success() {
         let error = system_error(format!("`{}` failed ({})", program.display(), output.status));
         return Err(Box::new(error.note(String::from_utf8_lossy(&output.stderr).trim())));

@@ -1,11 +1,11 @@
 //! The image cache. A file is named after its digest, and gets that name only once it is verified.
 
 use crate::disks::Header;
-use crate::error::{cannot, system_error};
+use crate::error::{io_error, system_error};
 use crate::progress::Progress;
 use crate::state::{create_private_directory, write_private};
 use crate::{download, interrupt, resources};
-use host::clients::http::without_password;
+use host::clients::http::without_credentials;
 use host::formats::digest;
 use language::diagnostic::{Diagnostic, Result};
 use std::fs::{self, File, Permissions, TryLockError};
@@ -43,7 +43,7 @@ impl std::fmt::Display for Location {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Location::Url(url) => {
-                f.write_str(without_password(url).split(['?', '#']).next().unwrap_or_default())
+                f.write_str(without_credentials(url).split(['?', '#']).next().unwrap_or_default())
             }
             Location::Path(path) => write!(f, "{}", path.display()),
         }
@@ -98,7 +98,7 @@ impl Cache {
             Checksum::Digest(digest) => return self.get_by_digest(image, digest, progress),
             Checksum::File(url) => url,
         };
-        let id = digest::content(format!("{} {url}", image.location).as_bytes());
+        let id = digest::content_hash(format!("{} {url}", image.location).as_bytes());
         let last_digest_file = self.directory.join(format!("latest-{}", &id[..16]));
         let list = match download::text(url) {
             Ok(list) => list,
@@ -113,7 +113,7 @@ impl Cache {
         };
         let name = image.location.file_name();
         let digest = listed_digest(&list, image.algorithm, &name).ok_or_else(|| {
-            let url = without_password(url);
+            let url = without_credentials(url);
             Box::new(Diagnostic::input(format!(
                 "{url} has no {} checksum for `{name}`",
                 image.algorithm
@@ -143,7 +143,7 @@ impl Cache {
         let stored = self.fetch(image, digest, &partial, progress).and_then(|()| {
             fs::rename(&partial, &path)
                 .and_then(|()| fs::set_permissions(&path, Permissions::from_mode(0o400)))
-                .map_err(cannot("create", &path))
+                .map_err(io_error("create", &path))
         });
         if stored.is_err()
             && let Err(error) = fs::remove_file(&partial)
@@ -155,17 +155,17 @@ impl Cache {
 
     /// Waits until no other process is adding an image.
     fn lock(&self, progress: &Progress) -> Result<File> {
-        let file = File::open(&self.directory).map_err(cannot("open", &self.directory))?;
+        let file = File::open(&self.directory).map_err(io_error("open", &self.directory))?;
         let mut is_announced = false;
         loop {
             match file.try_lock() {
                 Ok(()) => return Ok(file),
                 Err(TryLockError::Error(error)) => {
-                    return Err(cannot("lock", &self.directory)(error));
+                    return Err(io_error("lock", &self.directory)(error));
                 }
                 Err(TryLockError::WouldBlock) if is_announced => {}
                 Err(TryLockError::WouldBlock) => {
-                    progress.line("Waiting for another process that is downloading an image");
+                    progress.println("Waiting for another process that is downloading an image");
                     is_announced = true;
                 }
             }
@@ -183,26 +183,26 @@ impl Cache {
         progress: &Progress,
     ) -> Result<()> {
         let (name, algorithm) = (image.location.file_name(), image.algorithm);
-        let mut file = File::create(partial).map_err(cannot("create", partial))?;
+        let mut file = File::create(partial).map_err(io_error("create", partial))?;
         match &image.location {
             Location::Url(url) => {
-                progress.line(&format!("Downloading {}", image.location));
-                progress.status(&format!("downloading {name}"));
+                progress.println(&format!("Downloading {}", image.location));
+                progress.set_status(&format!("downloading {name}"));
                 download::image(url, &name, &mut file, &self.directory, progress)?;
             }
             Location::Path(path) => {
-                let mut source = File::open(path).map_err(cannot("read the image", path))?;
-                let bytes = source.metadata().map_err(cannot("read the image", path))?.len();
+                let mut source = File::open(path).map_err(io_error("read the image", path))?;
+                let bytes = source.metadata().map_err(io_error("read the image", path))?.len();
                 resources::check_disk(&self.directory, bytes)?;
-                progress.status(&format!("copying {name}"));
-                std::io::copy(&mut source, &mut file).map_err(cannot("copy the image", path))?;
+                progress.set_status(&format!("copying {name}"));
+                std::io::copy(&mut source, &mut file).map_err(io_error("copy the image", path))?;
             }
         }
-        file.sync_all().map_err(cannot("write", partial))?;
-        progress.status(&format!("verifying {name}"));
+        file.sync_all().map_err(io_error("write", partial))?;
+        progress.set_status(&format!("verifying {name}"));
         let actual = File::open(partial)
-            .and_then(|file| digest::of(file, &[algorithm]))
-            .map_err(cannot("read", partial))?
+            .and_then(|file| digest::compute(file, &[algorithm]))
+            .map_err(io_error("read", partial))?
             .concat();
         if actual != expected {
             let error =

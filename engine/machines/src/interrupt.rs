@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 static RECEIVED: AtomicBool = AtomicBool::new(false);
 
-extern "C" fn record(_signal: libc::c_int) {
+extern "C" fn record_signal(_signal: libc::c_int) {
     RECEIVED.store(true, Ordering::Relaxed);
 }
 
@@ -30,7 +30,7 @@ impl Interrupts {
                     continue;
                 }
                 let mut action: libc::sigaction = std::mem::zeroed();
-                action.sa_sigaction = record as *const () as libc::sighandler_t;
+                action.sa_sigaction = record_signal as *const () as libc::sighandler_t;
                 // A closing terminal can send SIGHUP twice.
                 let reset_flag = if signal == libc::SIGHUP { 0 } else { libc::SA_RESETHAND };
                 action.sa_flags = libc::SA_RESTART | reset_flag;

@@ -46,7 +46,7 @@ impl Plan<'_> {
     pub fn apply(&self) -> Result<Outcome, Vec<Diagnostic>> {
         let _interrupts = Interrupts::defer();
         let lock = self.store.lock()?;
-        if self.compare()? != self.changes {
+        if self.compute_changes()? != self.changes {
             let error = system_error("the machines have changed since the plan was shown");
             return Err(vec![error.note("nothing was changed").hint("run the command again")]);
         }
@@ -117,7 +117,7 @@ impl<'a> Run<'a> {
     fn check_resources(&self, to_boot: &[(Action, &Machine)]) -> Result<()> {
         let (mut freed_bytes, mut freed_ports) = (0, Vec::new());
         for instance in self.plan.store.instances()? {
-            if self.action(&instance).is_some() && instance.is_running()? {
+            if self.planned_action(&instance).is_some() && instance.is_running()? {
                 freed_bytes += instance.record.spec.memory_bytes;
                 freed_ports.extend(instance.record.port);
             }
@@ -126,7 +126,7 @@ impl<'a> Run<'a> {
         resources::check_memory(memory_bytes.saturating_sub(freed_bytes))?;
         for (_, machine) in to_boot {
             if let Some(port) = machine.spec.ssh_port.filter(|port| !freed_ports.contains(port)) {
-                resources::ssh_port(&machine.name, Some(port), None)?;
+                resources::choose_ssh_port(&machine.name, Some(port), None)?;
             }
         }
         let new_count =
@@ -167,7 +167,7 @@ impl<'a> Run<'a> {
     }
 
     /// Returns the planned action for an existing machine, if there is one.
-    fn action(&self, instance: &Instance) -> Option<Action> {
+    fn planned_action(&self, instance: &Instance) -> Option<Action> {
         let change = self.plan.changes.iter().find(|change| change.name == instance.name());
         change.map(|change| change.action)
     }
@@ -184,7 +184,7 @@ impl<'a> Run<'a> {
     fn take_down(&self) -> Result<()> {
         let mut to_restart = Vec::new();
         for instance in self.plan.store.instances()? {
-            match self.action(&instance) {
+            match self.planned_action(&instance) {
                 Some(action) if action.deletes_disks() => self.remove(&instance)?,
                 Some(Action::Restart) => to_restart.push(instance),
                 _ => {}
@@ -196,14 +196,14 @@ impl<'a> Run<'a> {
     fn remove(&self, instance: &Instance) -> Result<()> {
         process::quit(&instance.directory)?;
         self.lock.delete(instance)?;
-        self.progress.line(&format!("{}: removed", instance.name()));
+        self.progress.println(&format!("{}: removed", instance.name()));
         Ok(())
     }
 
     /// Creates and boots a machine as `action` requires, and connects it to the private network.
     /// Does not wait for the boot to finish.
     fn start(&mut self, action: Action, machine: &'a Machine, cluster: &Cluster) -> Result<()> {
-        self.progress.status(&format!("starting {}", machine.name));
+        self.progress.set_status(&format!("starting {}", machine.name));
         let mut instance = if action.creates_disks() {
             let image = self.image(&machine.image)?;
             create(&self.lock, machine, &cluster.inventory, &image)?
@@ -218,7 +218,7 @@ impl<'a> Run<'a> {
         if action != Action::Reconnect {
             instance.record.spec = machine.spec.clone();
             boot::start(&mut instance, emulator, &self.progress)?;
-            self.progress.line(&format!("{}: booting", machine.name));
+            self.progress.println(&format!("{}: booting", machine.name));
         }
         network::connect_all(self.plan.store, &emulator.program)
     }
@@ -241,7 +241,7 @@ impl<'a> Run<'a> {
             loop {
                 let names: Vec<&str> =
                     pending.iter().map(|machine| machine.name.as_str()).collect();
-                run.progress.status(&format!("waiting for {} to boot", names.join(", ")));
+                run.progress.set_status(&format!("waiting for {} to boot", names.join(", ")));
                 let (machine, result) = match receiver.recv_timeout(STATUS_INTERVAL) {
                     Ok(finished) => finished,
                     Err(RecvTimeoutError::Timeout) => continue,
@@ -251,7 +251,8 @@ impl<'a> Run<'a> {
                 match result {
                     Ok(()) => {
                         let seconds = started_at.elapsed().as_secs_f64();
-                        run.progress.line(&format!("{}: ready after {seconds:.1}s", machine.name));
+                        run.progress
+                            .println(&format!("{}: ready after {seconds:.1}s", machine.name));
                         ready.push(machine.name.clone());
                     }
                     Err(error) => errors.push(*error),
@@ -284,7 +285,7 @@ impl<'a> Run<'a> {
                     return self.remove(&instance);
                 }
                 process::quit(&instance.directory)?;
-                self.progress.line(&format!("{}: stopped", machine.name));
+                self.progress.println(&format!("{}: stopped", machine.name));
                 Ok(())
             }));
         }
@@ -348,10 +349,10 @@ fn shut_down(mut running: Vec<Instance>, progress: &Progress) -> Result<()> {
                 process::quit(&instance.directory)?;
             }
             if !instance.is_running()? {
-                progress.line(&format!("{name}: stopped"));
+                progress.println(&format!("{name}: stopped"));
                 continue;
             }
-            progress.status(&format!("waiting for {name} to shut down"));
+            progress.set_status(&format!("waiting for {name} to shut down"));
             if should_press
                 && let Err(error) =
                     process::execute(&instance.directory, "system_powerdown", &json!({}))

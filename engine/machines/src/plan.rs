@@ -112,7 +112,7 @@ impl<'a> Plan<'a> {
 
     fn new(store: &'a Store, goal: Goal<'a>, selection: &Selection) -> Result<Plan<'a>> {
         let mut plan = Plan { store, changes: Vec::new(), goal, selection: selection.clone() };
-        plan.changes = plan.compare()?;
+        plan.changes = plan.compute_changes()?;
         Ok(plan)
     }
 
@@ -130,14 +130,14 @@ impl<'a> Plan<'a> {
     }
 
     /// Returns the changes that the machines' current state calls for.
-    pub(crate) fn compare(&self) -> Result<Vec<Change>> {
+    pub(crate) fn compute_changes(&self) -> Result<Vec<Change>> {
         let instances = self.store.instances()?;
         let declared =
             self.cluster().map(|cluster| cluster.machines.as_slice()).unwrap_or_default();
         let mut changes = Vec::new();
         for machine in declared.iter().filter(|machine| self.selection.contains(&machine.name)) {
             let instance = instances.iter().find(|instance| instance.name() == machine.name);
-            changes.extend(self.action(machine, instance)?.map(|action| Change {
+            changes.extend(self.required_action(machine, instance)?.map(|action| Change {
                 action,
                 name: machine.name.clone(),
                 before: instance.map(|instance| instance.record.spec.clone()),
@@ -162,7 +162,11 @@ impl<'a> Plan<'a> {
 
     /// Returns the action that makes a machine run as declared, or `None` if it already does.
     /// `instance` is the existing machine, if there is one.
-    fn action(&self, machine: &Machine, instance: Option<&Instance>) -> Result<Option<Action>> {
+    fn required_action(
+        &self,
+        machine: &Machine,
+        instance: Option<&Instance>,
+    ) -> Result<Option<Action>> {
         let Some(instance) = instance else { return Ok(Some(Action::Create)) };
         let record = &instance.record;
         Ok(if matches!(self.goal, Goal::Reset(_)) || record.spec.needs_replacement(&machine.spec) {

@@ -3,7 +3,7 @@
 //! Each process has its own working directory. It inherits a lock on a file there, so the lock
 //! shows whether it is running, even after a reboot. No process ID is stored or signalled.
 
-use crate::error::{cannot, log_tail, system_error};
+use crate::error::{io_error, log_tail, system_error};
 use language::diagnostic::Result;
 use serde_json::{Value, json};
 use std::fs::{File, TryLockError};
@@ -29,13 +29,13 @@ pub(crate) fn is_running(directory: &Path) -> Result<bool> {
     let path = directory.join(LOCK_FILE);
     let file = match File::open(&path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),
-        file => file.map_err(cannot("open", &path))?,
+        file => file.map_err(io_error("open", &path))?,
     };
     match file.try_lock_shared() {
         // Unlock explicitly, because a child that another thread is starting may share the file.
-        Ok(()) => file.unlock().map(|()| false).map_err(cannot("unlock", &path)),
+        Ok(()) => file.unlock().map(|()| false).map_err(io_error("unlock", &path)),
         Err(TryLockError::WouldBlock) => Ok(true),
-        Err(TryLockError::Error(error)) => Err(cannot("lock", &path)(error)),
+        Err(TryLockError::Error(error)) => Err(io_error("lock", &path)(error)),
     }
 }
 
@@ -48,9 +48,9 @@ pub(crate) fn launch(program: &Path, arguments: &[String], directory: &Path) -> 
         .append(true)
         .create(true)
         .open(&lock_path)
-        .map_err(cannot("create", &lock_path))?;
-    lock.lock().map_err(cannot("lock", &lock_path))?;
-    let log = File::create(&log_path).map_err(cannot("create", &log_path))?;
+        .map_err(io_error("create", &lock_path))?;
+    lock.lock().map_err(io_error("lock", &lock_path))?;
+    let log = File::create(&log_path).map_err(io_error("create", &log_path))?;
     let mut command = Command::new(program);
     command
         .args(["-nodefaults", "-no-user-config", "-display", "none", "-qmp"])
@@ -58,22 +58,22 @@ pub(crate) fn launch(program: &Path, arguments: &[String], directory: &Path) -> 
         .args(arguments)
         .current_dir(directory);
     tracing::debug!(program = ?command.get_program(), "starting QEMU");
-    command.stdin(lock).stdout(log.try_clone().map_err(cannot("open", &log_path))?).stderr(log);
+    command.stdin(lock).stdout(log.try_clone().map_err(io_error("open", &log_path))?).stderr(log);
     // A new session detaches QEMU from the terminal. Its own `-daemonize` forks, which is not safe
     // with macOS's frameworks.
     // SAFETY: `setsid` is async-signal-safe, and the closure does not allocate.
     unsafe {
         command.pre_exec(|| rustix::process::setsid().map(drop).map_err(io::Error::from));
     }
-    let mut child = command.spawn().map_err(cannot("run", program))?;
+    let mut child = command.spawn().map_err(io_error("run", program))?;
     // From here on, only QEMU holds the lock.
     drop(command);
     let deadline = Instant::now() + LAUNCH_TIMEOUT;
     while request(directory, "query-status", &json!({})).is_err() {
         if Instant::now() > deadline {
-            child.kill().map_err(cannot("stop", program))?;
+            child.kill().map_err(io_error("stop", program))?;
         }
-        if let Some(status) = child.try_wait().map_err(cannot("wait for", program))? {
+        if let Some(status) = child.try_wait().map_err(io_error("wait for", program))? {
             let error = system_error(format!("QEMU failed to start ({status})"));
             return Err(Box::new(error.note(log_tail(&log_path, 10))));
         }

@@ -7,10 +7,10 @@ use language::locks::lock;
 use std::io::IsTerminal;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
-use terminal::legible;
+use terminal::escape;
 use terminal::output::eprint;
 use terminal::paint::Paint;
-use terminal::prompt::Screen;
+use terminal::prompt::ProgressTarget;
 
 /// CI systems kill jobs that are silent for too long.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
@@ -27,7 +27,7 @@ impl Progress {
             let last_logged = Some(Mutex::new(Instant::now()));
             return Progress { bar: ProgressBar::hidden(), last_logged };
         }
-        let target = ProgressDrawTarget::term_like_with_hz(Box::new(Screen::default()), 20);
+        let target = ProgressDrawTarget::term_like_with_hz(Box::new(ProgressTarget::default()), 20);
         let bar = ProgressBar::with_draw_target(None, target);
         if let Ok(style) = ProgressStyle::with_template("{spinner} {elapsed} {wide_msg}") {
             bar.set_style(style);
@@ -37,17 +37,17 @@ impl Progress {
     }
 
     /// Updates the status line. Without a terminal, prints it at most once per `LOG_INTERVAL`.
-    pub(crate) fn status(&self, text: &str) {
-        let text = legible::line(text).into_owned();
+    pub(crate) fn set_status(&self, text: &str) {
+        let text = escape::escape_single_line(text).into_owned();
         let Some(last_logged) = &self.last_logged else { return self.bar.set_message(text) };
         let mut last_logged = lock(last_logged);
         if last_logged.elapsed() >= LOG_INTERVAL {
             *last_logged = Instant::now();
-            self.line(&text);
+            self.println(&text);
         }
     }
 
-    pub(crate) fn line(&self, text: &str) {
+    pub(crate) fn println(&self, text: &str) {
         self.bar.suspend(|| eprint(&format!("{text}\n")));
     }
 

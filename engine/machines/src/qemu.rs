@@ -47,10 +47,10 @@ pub(crate) struct Qemu {
 impl Qemu {
     /// Finds QEMU and the other programs that machines need.
     pub(crate) fn find(arch: Arch) -> Result<Qemu> {
-        let program = require(&format!("qemu-system-{}", arch.name()), INSTALL_HINT)?;
-        require("qemu-img", INSTALL_HINT)?;
+        let program = require_program(&format!("qemu-system-{}", arch.name()), INSTALL_HINT)?;
+        require_program("qemu-img", INSTALL_HINT)?;
         for name in ["ssh", "ssh-keygen"] {
-            require(name, "install the OpenSSH client")?;
+            require_program(name, "install the OpenSSH client")?;
         }
         let version = parse_version(&output_of(Command::new(&program).arg("--version"))?);
         if let Some((major, minor)) = version.filter(|version| *version < MIN_VERSION) {
@@ -134,7 +134,7 @@ fn escape(value: &str) -> String {
 }
 
 /// Returns the absolute path of a program in `PATH`.
-fn require(name: &str, hint: &str) -> Result<PathBuf> {
+fn require_program(name: &str, hint: &str) -> Result<PathBuf> {
     let is_executable = |path: &PathBuf| {
         path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
     };

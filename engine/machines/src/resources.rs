@@ -1,6 +1,6 @@
 //! Checks the controller's memory, disk space and ports before machines start.
 
-use crate::error::{cannot, output_of, system_error};
+use crate::error::{io_error, output_of, system_error};
 use crate::spec::format_size;
 use language::diagnostic::Result;
 use std::net::{Ipv4Addr, TcpListener};
@@ -36,7 +36,7 @@ fn available_memory_bytes() -> Option<u64> {
 pub(crate) fn check_disk(directory: &Path, needed_bytes: u64) -> Result<()> {
     let stats = rustix::fs::statvfs(directory)
         .map_err(std::io::Error::from)
-        .map_err(cannot("inspect", directory))?;
+        .map_err(io_error("inspect", directory))?;
     let available = stats.f_bavail.saturating_mul(stats.f_frsize);
     if available >= needed_bytes {
         return Ok(());
@@ -57,7 +57,11 @@ pub(crate) fn check_disk(directory: &Path, needed_bytes: u64) -> Result<()> {
 
 /// Returns a free loopback port for a machine's SSH: the `declared` one if there is one, and
 /// otherwise preferably the `previous` one.
-pub(crate) fn ssh_port(name: &str, declared: Option<u16>, previous: Option<u16>) -> Result<u16> {
+pub(crate) fn choose_ssh_port(
+    name: &str,
+    declared: Option<u16>,
+    previous: Option<u16>,
+) -> Result<u16> {
     let probe = |port: u16| -> std::io::Result<u16> {
         Ok(TcpListener::bind((Ipv4Addr::LOCALHOST, port))?.local_addr()?.port())
     };

@@ -21,7 +21,7 @@ pub(crate) fn private_mac(address: Ipv4Addr) -> String {
 
 /// Writes the seed for cloud-init's NoCloud data source into a machine's directory.
 pub(crate) fn write(machine: &Path, name: &str, address: Ipv4Addr, keys: &Keys) -> Result<()> {
-    let id = digest::content(keys.host_public.as_bytes());
+    let id = digest::content_hash(keys.host_public.as_bytes());
     let meta_data = json!({"instance-id": format!("{name}-{}", &id[..12]), "local-hostname": name});
     let user_data = json!({
         "users": [{

@@ -3,7 +3,7 @@
 //! The port is only in the machine's own `ssh_config`, so a host's variables are the same before and
 //! after it boots. If the machine does not exist, that file is missing and `ssh` connects nowhere.
 
-use crate::error::{cannot, output_of};
+use crate::error::{io_error, output_of};
 use crate::state::{Instance, Store, write_private};
 use language::diagnostic::Result;
 use std::path::{Path, PathBuf};
@@ -31,7 +31,7 @@ pub(crate) fn generate_keys(directory: &Path, name: &str) -> Result<Keys> {
     }
     let read = |file: &str| {
         let path = directory.join(file);
-        std::fs::read_to_string(&path).map_err(cannot("read", &path))
+        std::fs::read_to_string(&path).map_err(io_error("read", &path))
     };
     let keys = Keys {
         login_public: read(&format!("{LOGIN_KEY_FILE}.pub"))?.trim().to_owned(),

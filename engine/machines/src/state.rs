@@ -1,6 +1,6 @@
 //! The machines that exist: one directory per inventory file, with one subdirectory per machine.
 
-use crate::error::{cannot, system_error};
+use crate::error::{io_error, system_error};
 use crate::process;
 use crate::spec::Spec;
 use host::formats::digest;
@@ -74,13 +74,13 @@ impl Instance {
         let path = self.directory.join(RECORD_FILE);
         serde_json::to_vec_pretty(&self.record)
             .map_err(std::io::Error::from)
-            .and_then(|json| language::files::write::private(&path, &json))
-            .map_err(cannot("write", &path))
+            .and_then(|json| language::files::write::write_private(&path, &json))
+            .map_err(io_error("write", &path))
     }
 
     fn load(directory: PathBuf) -> Result<Instance> {
         let path = directory.join(RECORD_FILE);
-        let json = fs::read(&path).map_err(cannot("read", &path))?;
+        let json = fs::read(&path).map_err(io_error("read", &path))?;
         let unreadable_error = |why: String| {
             let error = system_error(format!("cannot read `{}`", path.display())).note(why);
             Box::new(
@@ -108,7 +108,7 @@ pub struct Store {
 impl Store {
     /// Returns the store for an inventory file's canonical path.
     pub(crate) fn of_inventory(inventory: &Path) -> Result<Store> {
-        let id = digest::content(inventory.as_os_str().as_encoded_bytes());
+        let id = digest::content_hash(inventory.as_os_str().as_encoded_bytes());
         Ok(Store { directory: root()?.join(&id[..16]) })
     }
 
@@ -135,7 +135,7 @@ impl Store {
     /// Locks the store against other processes, and deletes what a killed process left behind.
     pub(crate) fn lock(&self) -> Result<Lock> {
         create_private_directory(&self.directory)?;
-        let file = File::open(&self.directory).map_err(cannot("open", &self.directory))?;
+        let file = File::open(&self.directory).map_err(io_error("open", &self.directory))?;
         let busy_error = || {
             let error = system_error("another `engine` process is changing these machines");
             Box::new(error.hint("try again when it has finished"))
@@ -143,10 +143,12 @@ impl Store {
         match file.try_lock() {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => return Err(busy_error()),
-            Err(TryLockError::Error(error)) => return Err(cannot("lock", &self.directory)(error)),
+            Err(TryLockError::Error(error)) => {
+                return Err(io_error("lock", &self.directory)(error));
+            }
         }
         // The previous holder may have deleted the directory after it was opened here.
-        let locked = file.metadata().map_err(cannot("lock", &self.directory))?;
+        let locked = file.metadata().map_err(io_error("lock", &self.directory))?;
         if !fs::metadata(&self.directory).is_ok_and(|current| current.ino() == locked.ino()) {
             return Err(busy_error());
         }
@@ -176,14 +178,15 @@ impl Lock {
             remove_directory(&partial.directory)?;
             return Err(error);
         }
-        fs::rename(&partial.directory, &directory).map_err(cannot("create", &directory))?;
+        fs::rename(&partial.directory, &directory).map_err(io_error("create", &directory))?;
         Ok(Instance { directory, ..partial })
     }
 
     /// Deletes a machine that is not running.
     pub(crate) fn delete(&self, instance: &Instance) -> Result<()> {
         let partial = self.directory.join(PARTIAL_DIRECTORY);
-        fs::rename(&instance.directory, &partial).map_err(cannot("remove", &instance.directory))?;
+        fs::rename(&instance.directory, &partial)
+            .map_err(io_error("remove", &instance.directory))?;
         remove_directory(&partial)
     }
 }
@@ -222,11 +225,11 @@ fn root() -> Result<PathBuf> {
 fn subdirectories(directory: &Path) -> Result<Vec<PathBuf>> {
     let entries = match fs::read_dir(directory) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
-        entries => entries.map_err(cannot("read", directory))?,
+        entries => entries.map_err(io_error("read", directory))?,
     };
     let mut found = Vec::new();
     for entry in entries {
-        let entry = entry.map_err(cannot("read", directory))?;
+        let entry = entry.map_err(io_error("read", directory))?;
         if !entry.file_name().as_encoded_bytes().starts_with(b".") && entry.path().is_dir() {
             found.push(entry.path());
         }
@@ -236,17 +239,17 @@ fn subdirectories(directory: &Path) -> Result<Vec<PathBuf>> {
 }
 
 pub(crate) fn create_private_directory(path: &Path) -> Result<()> {
-    DirBuilder::new().recursive(true).mode(0o700).create(path).map_err(cannot("create", path))
+    DirBuilder::new().recursive(true).mode(0o700).create(path).map_err(io_error("create", path))
 }
 
 /// Deletes a directory with its content, if it exists.
 pub(crate) fn remove_directory(path: &Path) -> Result<()> {
     match fs::remove_dir_all(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
-        removed => removed.map_err(cannot("remove", path)),
+        removed => removed.map_err(io_error("remove", path)),
     }
 }
 
 pub(crate) fn write_private(path: &Path, text: &str) -> Result<()> {
-    language::files::write::private(path, text.as_bytes()).map_err(cannot("write", path))
+    language::files::write::write_private(path, text.as_bytes()).map_err(io_error("write", path))
 }

@@ -48,7 +48,7 @@ impl Project {
         records.map(|record| lock.create(record, |_| Ok(())).unwrap()).collect()
     }
 
-    fn actions(&self, machines: &str) -> Vec<Action> {
+    fn planned_actions(&self, machines: &str) -> Vec<Action> {
         let cluster = self.read(machines).unwrap();
         let plan = Plan::up(&cluster, &Selection::all()).unwrap();
         plan.changes.iter().map(|change| change.action).collect()
@@ -114,14 +114,14 @@ fn existing_machines_keep_their_addresses() {
 fn only_changes_that_lose_data_replace_a_machine() {
     let project = Project::new();
     let declared = "[{name: a, extra_disks: [2G]}]";
-    assert_eq!(project.actions(declared), [Action::Create]);
+    assert_eq!(project.planned_actions(declared), [Action::Create]);
     assert!(!project.store().directory.exists());
     let instances = project.create(declared);
-    assert_eq!(project.actions(declared), [Action::Start]);
+    assert_eq!(project.planned_actions(declared), [Action::Start]);
     let _machine = pretend_to_run(&instances[0].directory);
-    assert_eq!(project.actions(declared), [Action::Reconnect]);
+    assert_eq!(project.planned_actions(declared), [Action::Reconnect]);
     let _hub = pretend_to_run(&project.store().network_directory());
-    assert!(project.actions(declared).is_empty());
+    assert!(project.planned_actions(declared).is_empty());
     for (settings, expected) in [
         ("extra_disks: [2G], memory: 2G, cpus: 2", Action::Restart),
         ("extra_disks: [3G, 1G], disk: 30G", Action::Restart),
@@ -131,12 +131,12 @@ fn only_changes_that_lose_data_replace_a_machine() {
         ("extra_disks: [2G], private_ip: 192.168.56.2", Action::Replace),
     ] {
         assert_eq!(
-            project.actions(&format!("[{{name: a, {settings}}}]")),
+            project.planned_actions(&format!("[{{name: a, {settings}}}]")),
             [expected],
             "{settings}"
         );
     }
-    assert_eq!(project.actions("[{name: b}]"), [Action::Create, Action::Remove]);
+    assert_eq!(project.planned_actions("[{name: b}]"), [Action::Create, Action::Remove]);
     let cluster = project.read("[{name: b}]").unwrap();
     assert!(!Plan::up(&cluster, &Selection::named(vec!["b".into()])).unwrap().is_destructive());
 }
@@ -267,8 +267,8 @@ fn missing_resources_are_reported() {
     );
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let taken = listener.local_addr().unwrap().port();
-    assert!(resources::ssh_port("a", Some(taken), None).is_err());
-    assert_ne!(resources::ssh_port("a", None, Some(taken)).unwrap(), taken);
+    assert!(resources::choose_ssh_port("a", Some(taken), None).is_err());
+    assert_ne!(resources::choose_ssh_port("a", None, Some(taken)).unwrap(), taken);
 }
 
 #[test]

@@ -11,28 +11,28 @@ use std::error::Error;
 use std::io::Write;
 
 fn main() -> Result<(), Box<dyn Error>> {
-    let words: Vec<String> = std::env::args().skip(1).collect();
-    let [machine, agent, zstd, xz] = &words[..] else {
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    let [machine, agent, zstd, xz] = &args[..] else {
         return Err("usage: engine-packer MACHINE AGENT ZSTD XZ".into());
     };
     let bytes = std::fs::read(agent)?;
-    std::fs::write(zstd, with_zstd(&bytes)?)?;
-    std::fs::write(xz, with_xz(machine, &bytes)?)?;
+    std::fs::write(zstd, compress_zstd(&bytes)?)?;
+    std::fs::write(xz, compress_xz(machine, &bytes)?)?;
     Ok(())
 }
 
 /// Compresses with zstd, which decompresses ten times as fast as xz on hosts that have it.
-fn with_zstd(bytes: &[u8]) -> Result<Vec<u8>, Box<dyn Error>> {
-    let mut packing = zstd::bulk::Compressor::new(22)?;
-    packing.include_checksum(true)?;
-    Ok(packing.compress(bytes)?)
+fn compress_zstd(bytes: &[u8]) -> Result<Vec<u8>, Box<dyn Error>> {
+    let mut compressor = zstd::bulk::Compressor::new(22)?;
+    compressor.include_checksum(true)?;
+    Ok(compressor.compress(bytes)?)
 }
 
 /// Compresses with xz and the branch filter for this architecture, which gives the smallest result.
-fn with_xz(machine: &str, bytes: &[u8]) -> Result<Vec<u8>, Box<dyn Error>> {
+fn compress_xz(arch: &str, bytes: &[u8]) -> Result<Vec<u8>, Box<dyn Error>> {
     let mut filters = Filters::new();
     // The branch filter makes calls to the same function byte-identical.
-    match machine {
+    match arch {
         "x86_64" | "i686" => filters.x86(),
         "armv7" => filters.arm(),
         _ => &mut filters,
@@ -42,10 +42,10 @@ fn with_xz(machine: &str, bytes: &[u8]) -> Result<Vec<u8>, Box<dyn Error>> {
     // decompress.
     options.dict_size(u32::try_from(bytes.len())?.next_power_of_two());
     filters.lzma2(&options);
-    let packing = Stream::new_stream_encoder(&filters, Check::Crc32)?;
-    let mut packing = XzEncoder::new_stream(Vec::new(), packing);
-    packing.write_all(bytes)?;
-    Ok(packing.finish()?)
+    let stream = Stream::new_stream_encoder(&filters, Check::Crc32)?;
+    let mut encoder = XzEncoder::new_stream(Vec::new(), stream);
+    encoder.write_all(bytes)?;
+    Ok(encoder.finish()?)
 }
 
 #[cfg(test)]
@@ -58,7 +58,8 @@ mod tests {
         let agent: Vec<u8> =
             (0..50_000_u32).flat_map(|number| (number / 7).to_le_bytes()).collect();
         for machine in ["x86_64", "armv7", "aarch64"] {
-            let (zstd, xz) = (with_zstd(&agent).unwrap(), with_xz(machine, &agent).unwrap());
+            let (zstd, xz) =
+                (compress_zstd(&agent).unwrap(), compress_xz(machine, &agent).unwrap());
             assert!(zstd.len() < agent.len() / 2 && xz.len() < agent.len() / 2);
             assert_eq!(zstd::decode_all(&zstd[..]).unwrap(), agent);
             let mut unpacked = Vec::new();

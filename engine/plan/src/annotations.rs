@@ -1,7 +1,7 @@
 //! What a reviewer needs to know about a plan besides its changes: the groups of its hosts, what it
 //! was compared with, and the verdicts of rules.
 
-use crate::Row;
+use crate::PlannedResult;
 use crate::rules::{ChangeClass, Verdict};
 use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Kind, Result};
@@ -51,7 +51,8 @@ pub struct UndoSummary {
     /// `--remove-packages`.
     pub removes_packages: bool,
     /// Descriptions of what is not undone. Each starts with its hosts.
-    pub remains: Vec<String>,
+    #[serde(rename = "remains")]
+    pub unrestored: Vec<String>,
     /// The resources whose restoration may grant access again. Each starts with its hosts.
     pub access_warnings: Vec<String>,
 }
@@ -62,7 +63,7 @@ impl UndoSummary {
         let access = self.access_warnings.iter();
         let access = access.map(|text| format!("may restore access that was revoked on {text}"));
         access
-            .chain(self.remains.iter().map(|text| format!("cannot be undone on {text}")))
+            .chain(self.unrestored.iter().map(|text| format!("cannot be undone on {text}")))
             .collect()
     }
 }
@@ -89,15 +90,16 @@ impl Base {
 #[non_exhaustive]
 pub struct Snapshot {
     /// The time of recording, in RFC 3339.
-    pub made: String,
+    #[serde(rename = "made")]
+    pub recorded_at: String,
     /// The snapshot's age when the diff was made.
     pub age_seconds: u64,
 }
 
 impl Snapshot {
     /// Describes a snapshot by its time of recording and its age.
-    pub fn new(made: String, age_seconds: u64) -> Snapshot {
-        Snapshot { made, age_seconds }
+    pub fn new(recorded_at: String, age_seconds: u64) -> Snapshot {
+        Snapshot { recorded_at, age_seconds }
     }
 }
 
@@ -117,7 +119,7 @@ impl Annotations {
     /// # Errors
     /// If the file cannot be read, or with kind `Stale` if it is damaged.
     pub fn read(path: &Path) -> Result<Annotations> {
-        let bytes = std::fs::read(path).map_err(|e| language::files::unreadable(path, &e))?;
+        let bytes = std::fs::read(path).map_err(|e| language::files::file_read_error(path, &e))?;
         let corrupt_plan_error =
             || Diagnostic::new(Kind::Stale, format!("the plan `{}` is damaged", path.display()));
         serde_json::from_slice(&bytes)
@@ -149,12 +151,12 @@ impl Annotations {
 
     /// Returns the part of a task's result on a host that is drift, or with `wants_drift` false,
     /// the rest. Returns `None` if there is no such part.
-    pub fn select<'r>(
+    pub fn filter_by_drift<'r>(
         &self,
         (play, task, host): (usize, usize, &str),
-        row: &'r Row,
+        row: &'r PlannedResult,
         wants_drift: bool,
-    ) -> Option<Cow<'r, Row>> {
+    ) -> Option<Cow<'r, PlannedResult>> {
         let is_selected = |change| self.is_drift(play, task, host, change) == wants_drift;
         // A failure is reported once, whatever its task changed before it failed.
         if row.changes.is_empty() || row.failed {
@@ -167,6 +169,6 @@ impl Annotations {
         }
         let changes: Vec<_> =
             selected_indices.into_iter().map(|index| row.changes[index].clone()).collect();
-        (!changes.is_empty()).then(|| Cow::Owned(Row { changes, ..row.clone() }))
+        (!changes.is_empty()).then(|| Cow::Owned(PlannedResult { changes, ..row.clone() }))
     }
 }

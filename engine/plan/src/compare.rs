@@ -4,7 +4,7 @@ mod change;
 mod guard;
 mod task_review;
 
-use super::{Plan, PlannedChange, PlannedPlay, PlannedTask, Row};
+use super::{Plan, PlannedChange, PlannedPlay, PlannedResult, PlannedTask};
 pub(crate) use change::is_file_count;
 use change::{
     creates_planned_parent, describe_change, field_differences, has_unknown_before_state,
@@ -36,11 +36,11 @@ pub struct Deviation {
 
 /// Identifies a task across runs of the same input.
 #[derive(Debug, PartialEq, Eq, Hash)]
-enum Key<'p> {
+enum TaskKey<'p> {
     /// The task's path.
     Path(&'p str),
     /// For plans without paths: the play name and the task's source location.
-    Place(&'p str, &'p str),
+    Location(&'p str, &'p str),
 }
 
 /// Returns true if a plan's tasks have paths. Only plans from version 0.1.0 do not.
@@ -48,7 +48,7 @@ fn has_paths(plan: &Plan) -> bool {
     plan.plays.iter().flat_map(|play| &play.tasks).any(|task| !task.path.is_empty())
 }
 
-type SavedRow<'p> = (&'p PlannedTask, &'p Row);
+type SavedRow<'p> = (&'p PlannedTask, &'p PlannedResult);
 
 /// Returns a host's results by task. Several tasks may share a key, for example the handlers of a
 /// role that is used twice.
@@ -56,19 +56,17 @@ fn rows_by_task<'p>(
     plan: &'p Plan,
     host: &str,
     by_path: bool,
-) -> IndexMap<Key<'p>, Vec<SavedRow<'p>>> {
-    let mut rows: IndexMap<Key<'p>, Vec<SavedRow<'p>>> = IndexMap::new();
+) -> IndexMap<TaskKey<'p>, Vec<SavedRow<'p>>> {
+    let mut rows: IndexMap<TaskKey<'p>, Vec<SavedRow<'p>>> = IndexMap::new();
     for play in &plan.plays {
         for task in &play.tasks {
-            if let Some(row) = task
-                .hosts
-                .get(host)
-                .filter(|row| row.is_worth_showing() || row.is_tolerated_failure())
+            if let Some(row) =
+                task.hosts.get(host).filter(|row| row.is_reportable() || row.is_tolerated_failure())
             {
                 let key = if by_path {
-                    Key::Path(&task.path)
+                    TaskKey::Path(&task.path)
                 } else {
-                    Key::Place(&play.name, &task.place)
+                    TaskKey::Location(&play.name, &task.place)
                 };
                 rows.entry(key).or_default().push((task, row));
             }
@@ -80,10 +78,10 @@ fn rows_by_task<'p>(
 /// Returns the index of the planned result that matches `found`, preferring one with the same
 /// resources. The bool is true if that result covers only the known items of a partly unknown loop.
 fn find_matching_row<'p>(
-    mut planned: impl Iterator<Item = &'p Row> + Clone,
-    found: &Row,
+    mut planned: impl Iterator<Item = &'p PlannedResult> + Clone,
+    found: &PlannedResult,
 ) -> Option<(usize, bool)> {
-    let names = |row: &Row| {
+    let names = |row: &PlannedResult| {
         row.changes
             .iter()
             .map(|change| (change.kind.clone(), change.name.clone()))
@@ -93,7 +91,7 @@ fn find_matching_row<'p>(
     if let Some(matching_index) = planned.clone().position(|row| names(row) == found_names) {
         return Some((matching_index, false));
     }
-    let unknown_index = planned.clone().position(Row::is_unknown);
+    let unknown_index = planned.clone().position(PlannedResult::is_unknown);
     let find_known_index =
         || planned.clone().position(|row| !row.is_unknown() && !row.changes.is_empty());
     let partial_index =
@@ -192,7 +190,7 @@ fn compare_host(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Devia
                 |(what, expected, found)| deviation(host, task, what.into(), expected, found),
             ));
         }
-        let unchanged_row = Row::unchanged_result();
+        let unchanged_row = PlannedResult::unchanged_result();
         let found = found.map_or(&unchanged_row, |(_, row)| row);
         let expected = expected.map(|(_, row)| row);
         if is_unexpected_handled_failure(expected, found) {
@@ -211,7 +209,7 @@ fn compare_host(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Devia
         } else if rules.checks_displayed_text
             && expected.is_some_and(|row| row.failed)
             && !found.failed
-            && found.is_worth_showing()
+            && found.is_reportable()
         {
             // For a failure, the plan shows only the reason.
             deviations.push(deviation(
@@ -287,14 +285,14 @@ fn deviation(
 
 /// Returns true for an include whose result was unknown at plan time, so its tasks are not in the
 /// plan.
-fn is_unknown_include(task: &PlannedTask, row: &Row) -> bool {
+fn is_unknown_include(task: &PlannedTask, row: &PlannedResult) -> bool {
     row.is_unknown() && playbook::short_name(&task.module).starts_with("include")
 }
 
 /// Returns true if a task unexpectedly failed and was rescued or ignored, so tasks that are not in
 /// the plan may follow.
-fn is_unexpected_handled_failure(expected: Option<&Row>, found: &Row) -> bool {
-    found.is_tolerated_failure() && !expected.is_some_and(Row::is_tolerated_failure)
+fn is_unexpected_handled_failure(expected: Option<&PlannedResult>, found: &PlannedResult) -> bool {
+    found.is_tolerated_failure() && !expected.is_some_and(PlannedResult::is_tolerated_failure)
 }
 
 /// Returns (what, planned, current) if a task's module or name differs from the plan. Names are
@@ -316,8 +314,8 @@ fn header_difference(
 /// found). The changes in `unapplied_changes`, planned for tasks that failed, may be made by this
 /// one.
 fn differences(
-    expected: Option<&Row>,
-    found: &Row,
+    expected: Option<&PlannedResult>,
+    found: &PlannedResult,
     rules: Rules,
     unapplied_changes: &[&PlannedChange],
 ) -> Vec<(String, String, String)> {
@@ -433,11 +431,11 @@ fn no_planned_changes() -> Vec<PlannedChange> {
     Vec::new()
 }
 
-impl Row {
+impl PlannedResult {
     /// Returns a successful result without changes.
-    fn unchanged_result() -> Row {
+    fn unchanged_result() -> PlannedResult {
         use crate::event::{Changed, Status};
-        Row {
+        PlannedResult {
             status: Status::Ok,
             changed: Changed::No,
             failed: false,

@@ -5,9 +5,22 @@
 
 mod methods;
 
-pub use crate::UndeclaredResources as Left;
-pub use crate::fingerprint as seal;
+pub use crate::{
+    PlannedResult as Row, SerialBatch as Wave, UndeclaredResources as Left, field_diff as differs,
+    fingerprint as seal,
+};
 
 pub(crate) mod fingerprint {
     pub use crate::fingerprint::{Fingerprint as Seal, Fingerprinter as Sealer};
+}
+
+pub(crate) mod event {
+    pub use crate::event::{SerialBatch as Wave, TaskInfo as TaskName};
+}
+
+pub(crate) mod saved {
+    pub use crate::saved::{
+        ExtraVarsSource as Extra, PlanOptions as Command, SavedPlan as Saved,
+        is_saved_plan as is_saved,
+    };
 }

@@ -1,7 +1,7 @@
 //! Finds tasks that undo each other: one writes a file and a later one edits it, so both change it
 //! on every apply.
 
-use crate::event::{TaskName, TaskResult};
+use crate::event::{TaskInfo, TaskResult};
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::Diagnostic;
 use protocol::change::{Action, Change};
@@ -15,14 +15,14 @@ pub(super) struct FileEdits(IndexMap<(String, String), Vec<FileEdit>>);
 
 /// One task's change to a file, with hashes of the old and new content.
 struct FileEdit {
-    task: Arc<TaskName>,
+    task: Arc<TaskInfo>,
     before: u64,
     after: u64,
 }
 
 impl FileEdits {
     /// Records a task's changes on a host.
-    pub(super) fn record(&mut self, task: &Arc<TaskName>, host: &str, result: &TaskResult) {
+    pub(super) fn record(&mut self, task: &Arc<TaskInfo>, host: &str, result: &TaskResult) {
         for change in result.changes.iter().filter(|change| change.action == Action::Update) {
             if let Some((before, after)) = content_hashes(change) {
                 self.0.entry((host.to_owned(), change.name.clone())).or_default().push(FileEdit {
@@ -43,7 +43,7 @@ impl FileEdits {
                 && first.before == last.after
                 && first.task.id != last.task.id
             {
-                let task_label = |task: &TaskName| format!("`{}` ({})", task.name, task.place);
+                let task_label = |task: &TaskInfo| format!("`{}` ({})", task.name, task.place);
                 conflicts.insert((path, task_label(&first.task), task_label(&last.task)));
             }
         }

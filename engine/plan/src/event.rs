@@ -1,7 +1,7 @@
 //! The events of a run. Reports and saved plans are built from them alone.
 
 use language::diagnostic::Diagnostic;
-use language::source::Place;
+use language::source::SourceLocation;
 use playbook::Task;
 use protocol::change::Change;
 use protocol::value::Value;
@@ -9,11 +9,14 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
 
+#[doc(hidden)]
+pub use crate::compat::event::*;
+
 /// The version of the JSON Lines event format.
 pub const VERSION: u32 = 1;
 
 /// The message for a failure caused only by `failed_when`.
-pub const FAILED_WHEN: &str = "A 'failed_when' expression evaluated to 'True'.";
+pub const FAILED_WHEN_MESSAGE: &str = "A 'failed_when' expression evaluated to 'True'.";
 
 /// An event in a run.
 #[derive(Debug, Clone, Serialize)]
@@ -30,7 +33,7 @@ pub enum Event {
         /// True if the play's tasks run in check mode unless they override it.
         checks: bool,
         /// The batch's position, if the play has several batches.
-        wave: Option<Wave>,
+        wave: Option<SerialBatch>,
     },
     /// The removal of undeclared resources starts. It is shown like a play.
     PruneStarted {
@@ -47,14 +50,14 @@ pub enum Event {
     /// A task starts on a host.
     TaskStarted {
         /// The task.
-        task: Arc<TaskName>,
+        task: Arc<TaskInfo>,
         /// The host.
         host: String,
     },
     /// A loop item has finished.
     ItemDone {
         /// The task.
-        task: Arc<TaskName>,
+        task: Arc<TaskInfo>,
         /// The host.
         host: String,
         /// The result of the item, with its `item` set.
@@ -63,7 +66,7 @@ pub enum Event {
     /// An attempt of a task with `until` failed and will be retried.
     Retry {
         /// The task.
-        task: Arc<TaskName>,
+        task: Arc<TaskInfo>,
         /// The host.
         host: String,
         /// The number of attempts left.
@@ -72,7 +75,7 @@ pub enum Event {
     /// A task has finished on a host.
     TaskDone {
         /// The task.
-        task: Arc<TaskName>,
+        task: Arc<TaskInfo>,
         /// The host.
         host: String,
         /// The result.
@@ -81,7 +84,7 @@ pub enum Event {
     /// A `meta` task has finished. It is not counted as a task.
     Meta {
         /// The task.
-        task: Arc<TaskName>,
+        task: Arc<TaskInfo>,
         /// The host.
         host: String,
         /// The message, in Ansible's wording.
@@ -106,7 +109,7 @@ pub enum Event {
 
 /// A task's name and source location.
 #[derive(Debug, Clone, Serialize)]
-pub struct TaskName {
+pub struct TaskInfo {
     /// The step ID.
     pub id: u32,
     /// The rendered name, prefixed with the role: `role : name`.
@@ -120,7 +123,7 @@ pub struct TaskName {
     pub path: Arc<str>,
     /// The same location, for source excerpts.
     #[serde(skip)]
-    pub at: Option<Place>,
+    pub at: Option<SourceLocation>,
     /// True for a handler.
     pub handler: bool,
     /// True if the task runs in check mode.
@@ -134,7 +137,7 @@ pub struct TaskName {
     pub task: Option<Arc<Task>>,
 }
 
-impl TaskName {
+impl TaskInfo {
     /// Returns the task's unrendered arguments with secrets redacted: `path=/etc/motd, mode=0644`.
     pub fn arguments(&self) -> String {
         let Some(action) = self.task.as_ref().map(|task| &task.action) else {
@@ -144,7 +147,7 @@ impl TaskName {
         let named_args = action.args.iter().map(|(name, node)| (name.as_str(), node));
         named_args
             .chain(free_form_args)
-            .map(|(name, node)| format!("{name}={}", node.raw().redacted()))
+            .map(|(name, node)| format!("{name}={}", node.raw_value().redacted()))
             .collect::<Vec<_>>()
             .join(", ")
     }
@@ -218,7 +221,7 @@ pub enum Status {
 
 impl TaskResult {
     /// A result without changes.
-    pub fn plain(status: Status, message: Option<String>) -> TaskResult {
+    pub fn without_changes(status: Status, message: Option<String>) -> TaskResult {
         TaskResult {
             status,
             changed: Changed::No,
@@ -271,7 +274,7 @@ pub enum Changed {
 
 /// A batch of a play's hosts (`serial`).
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Wave {
+pub struct SerialBatch {
     /// The batch number, starting at 1.
     pub number: usize,
     /// The total number of batches.
@@ -356,7 +359,7 @@ pub enum Notice {
     /// A polled background job is still running or has finished.
     Background {
         /// The task.
-        task: Arc<TaskName>,
+        task: Arc<TaskInfo>,
         /// The host.
         host: String,
         /// The job ID.
@@ -370,7 +373,7 @@ pub enum Notice {
     /// because of `changed_when: false`.
     Unreported {
         /// The task.
-        task: Arc<TaskName>,
+        task: Arc<TaskInfo>,
         /// The host.
         host: String,
         /// The action, with secrets redacted.

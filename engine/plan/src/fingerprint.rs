@@ -7,7 +7,7 @@
 pub use crate::event::Fingerprint;
 use host::review::{FINGERPRINT_BYTES, fingerprint};
 use language::files::checkout;
-use protocol::change::{Change, Field, OR_NEWER};
+use protocol::change::{Change, Field, OR_NEWER_SUFFIX};
 use protocol::value::Value;
 use ring::pbkdf2::{self, PBKDF2_HMAC_SHA256};
 use std::collections::HashMap;
@@ -33,7 +33,7 @@ impl Fingerprint {
 pub(super) fn is_minimum_version(kind: &str, field: &str, after: &Value) -> bool {
     kind == "package"
         && field == "version"
-        && after.as_str().is_some_and(|version| version.ends_with(OR_NEWER))
+        && after.as_str().is_some_and(|version| version.ends_with(OR_NEWER_SUFFIX))
 }
 
 /// Computes fingerprints with one plan's key.
@@ -74,21 +74,24 @@ impl Fingerprinter {
     /// Sets the root directory of the repository clone, so that values that contain it also get a
     /// fingerprint that is valid in other clones.
     #[must_use]
-    pub fn in_clone(self, root: Option<String>) -> Fingerprinter {
+    pub fn with_clone_root(self, root: Option<String>) -> Fingerprinter {
         Fingerprinter { root, ..self }
     }
 
     /// Returns the fingerprints of the attributes of each change. With `hidden`, all values are
     /// hashed as secrets.
-    pub fn seals(&self, changes: &[Change], hidden: bool) -> Vec<Vec<Fingerprint>> {
+    pub fn fingerprint_changes(&self, changes: &[Change], hidden: bool) -> Vec<Vec<Fingerprint>> {
         let fingerprint_if_known = |value: &Value| {
             value.first_unknown().is_none().then(|| self.fingerprint_value(value, hidden))
         };
         // A string that contains this clone's directory would differ in another clone.
         let portable_fingerprint = |value: &Value| {
-            let (root, text) = (self.root.as_deref()?, value.revealed());
-            let portable_text =
-                checkout::moved(text.as_str()?, root, checkout::CHECKOUT_PLACEHOLDER);
+            let (root, text) = (self.root.as_deref()?, value.reveal_deep());
+            let portable_text = checkout::replace_directory_path(
+                text.as_str()?,
+                root,
+                checkout::CHECKOUT_PLACEHOLDER,
+            );
             (Some(&*portable_text) != text.as_str()).then(|| {
                 self.fingerprint_value(
                     &if value.has_secret() {
@@ -122,7 +125,7 @@ impl Fingerprinter {
     /// secret, else the HMAC.
     fn fingerprint_value(&self, value: &Value, hidden: bool) -> String {
         if self.is_stored && (hidden || value.has_secret()) {
-            self.secret(value.revealed().to_json().to_string().into_bytes())
+            self.fingerprint_secret(value.reveal_deep().to_json().to_string().into_bytes())
         } else {
             fingerprint(&self.key, value)
         }
@@ -130,7 +133,7 @@ impl Fingerprinter {
 
     /// Returns the fingerprint of a secret in hex. Uses PBKDF2, which is deliberately slow, so the
     /// result is cached.
-    pub fn secret(&self, bytes: Vec<u8>) -> String {
+    pub fn fingerprint_secret(&self, bytes: Vec<u8>) -> String {
         // Hosts with different secrets do not wait for each other.
         let cache_entry =
             language::locks::lock(&self.secret_cache).entry(bytes.clone()).or_default().clone();
@@ -165,7 +168,7 @@ mod tests {
             [Change::new(Action::Update, "file", "/x").field("content", "old", after)]
         };
         let seals = |sealer: &Fingerprinter, after: Value, hidden| {
-            sealer.seals(&change(after), hidden)[0][0].clone()
+            sealer.fingerprint_changes(&change(after), hidden)[0][0].clone()
         };
         let plain = seals(&sealer, "new".into(), false);
         assert_eq!(plain, seals(&sealer, "new".into(), false));

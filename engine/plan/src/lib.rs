@@ -12,7 +12,7 @@ mod compat;
 mod conflicts;
 pub mod event;
 pub mod fingerprint;
-mod part;
+mod partial_match;
 mod record;
 pub mod rules;
 pub mod saved;
@@ -23,13 +23,13 @@ pub mod unreported;
 #[doc(hidden)]
 pub use crate::compat::*;
 
-pub use crate::event::Wave;
+pub use crate::event::SerialBatch;
 use crate::event::{Changed, Status};
 use fingerprint::Fingerprint;
 use indexmap::IndexMap;
-use protocol::change::{Action, Partial};
+use protocol::change::{Action, PartialContent};
 use protocol::value::Value;
-pub use record::{Recorder, differs};
+pub use record::{Recorder, field_diff};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
@@ -69,7 +69,7 @@ pub struct PlannedPlay {
     pub undeclared: bool,
     /// The batch, if there are several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub wave: Option<Wave>,
+    pub wave: Option<SerialBatch>,
     /// The play's hosts.
     pub hosts: Vec<String>,
     /// The play's tasks, in the order in which they started.
@@ -96,12 +96,12 @@ pub struct PlannedTask {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub register: Option<String>,
     /// The result on each host.
-    pub hosts: IndexMap<String, Row>,
+    pub hosts: IndexMap<String, PlannedResult>,
 }
 
 /// The result of a task on a host.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Row {
+pub struct PlannedResult {
     /// The final status.
     pub status: Status,
     /// Whether the task changes anything.
@@ -133,7 +133,7 @@ pub struct HostResult<'a> {
     /// The host.
     pub host: &'a str,
     /// The result.
-    pub row: &'a Row,
+    pub row: &'a PlannedResult,
 }
 
 /// A change to one resource on a host.
@@ -175,7 +175,7 @@ pub struct PlannedField {
     /// Which part of the content is known before apply: the `lines` that the task ensures, or
     /// everything except the `gaps` marked `(known after apply)`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub partial: Option<Partial>,
+    pub partial: Option<PartialContent>,
     /// The fingerprint of both values, in a saved plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seal: Option<Fingerprint>,
@@ -198,7 +198,7 @@ mod json {
 impl PlannedChange {
     /// Returns the note "may come from …" for a change that an earlier one, such as installing a
     /// package, may already have made.
-    pub fn mark(&self) -> Option<String> {
+    pub fn origin_note(&self) -> Option<String> {
         self.brought_by.as_ref().map(|package| format!("may come from {package}"))
     }
 
@@ -206,7 +206,7 @@ impl PlannedChange {
     /// lines that the task ensures.
     pub fn uncertainty_note(&self) -> Option<&'static str> {
         let is_word_diff = |field: &PlannedField| {
-            field.partial == Some(Partial::Lines)
+            field.partial == Some(PartialContent::Lines)
                 && field.diff.is_none()
                 && matches!(field.after, Value::Str(_))
         };
@@ -258,7 +258,7 @@ pub struct Totals {
 
 impl Totals {
     /// Adds the result of one task on one host.
-    pub fn count(&mut self, row: &Row) {
+    pub fn add_result(&mut self, row: &PlannedResult) {
         match row.status {
             Status::Unreachable => self.unreachable += usize::from(row.failed),
             _ => self.failed += usize::from(row.failed),
@@ -286,7 +286,7 @@ impl Totals {
     }
 
     /// Returns true if there is anything to do.
-    pub fn any(&self) -> bool {
+    pub fn has_work(&self) -> bool {
         self.create + self.update + self.delete + self.run + self.unknown > 0
     }
 }
@@ -300,20 +300,20 @@ impl Plan {
     }
 
     /// Returns each task with its result on one host, in order.
-    pub fn of_host<'a>(
+    pub fn host_results<'a>(
         &'a self,
         host: &'a str,
-    ) -> impl Iterator<Item = (&'a PlannedTask, &'a Row)> {
+    ) -> impl Iterator<Item = (&'a PlannedTask, &'a PlannedResult)> {
         let tasks = self.plays.iter().flat_map(|play| &play.tasks);
         tasks.filter_map(move |task| task.hosts.get(host).map(|row| (task, row)))
     }
 
     /// Returns a host's tasks and results play by play. The bool is true for the pseudo-play that
     /// prunes resources that are no longer declared.
-    pub fn plays_of<'a>(
+    pub fn host_results_by_play<'a>(
         &'a self,
         host: &'a str,
-    ) -> impl Iterator<Item = (bool, Vec<(&'a PlannedTask, &'a Row)>)> {
+    ) -> impl Iterator<Item = (bool, Vec<(&'a PlannedTask, &'a PlannedResult)>)> {
         let rows = move |play: &'a PlannedPlay| {
             play.tasks
                 .iter()
@@ -331,7 +331,7 @@ impl Plan {
         for (play_index, play) in self.plays.iter().enumerate() {
             for (task_index, task) in play.tasks.iter().enumerate() {
                 let first = results.len();
-                let rows = task.hosts.iter().filter(|(_, row)| row.is_worth_showing());
+                let rows = task.hosts.iter().filter(|(_, row)| row.is_reportable());
                 results.extend(rows.map(|(host, row)| HostResult {
                     play_index,
                     task_index,
@@ -349,13 +349,13 @@ impl Plan {
     pub fn totals(&self) -> Totals {
         let mut totals = Totals::default();
         for row in self.plays.iter().flat_map(|p| &p.tasks).flat_map(|t| t.hosts.values()) {
-            totals.count(row);
+            totals.add_result(row);
         }
         totals
     }
 }
 
-impl Row {
+impl PlannedResult {
     /// Returns true if a plan shows this result as "known after apply". Read-only tasks are not
     /// shown.
     pub fn is_unknown(&self) -> bool {
@@ -370,7 +370,7 @@ impl Row {
 
     /// Returns true if a plan shows this result: it failed, is known only after apply, or has
     /// changes.
-    pub fn is_worth_showing(&self) -> bool {
+    pub fn is_reportable(&self) -> bool {
         self.failed || self.is_unknown() || !self.changes.is_empty()
     }
 }

@@ -2,18 +2,18 @@
 
 use super::conflicts::FileEdits;
 use super::unreported::{Unreported, UnreportedLog};
-use super::{Plan, PlannedChange, PlannedField, PlannedPlay, PlannedTask, Row};
-use crate::event::{Changed, Event, Notice, Observer, Status, TaskName, TaskResult};
+use super::{Plan, PlannedChange, PlannedField, PlannedPlay, PlannedResult, PlannedTask};
+use crate::event::{Changed, Event, Notice, Observer, Status, TaskInfo, TaskResult};
 use indexmap::IndexMap;
 use language::diagnostic::Diagnostic;
 use language::locks::lock;
-use protocol::change::{Change, Field, Partial};
+use protocol::change::{Change, Field, PartialContent};
 use protocol::hash_map::HashMap;
 use protocol::value::Value;
 use std::sync::Mutex;
 
 /// The name of the pseudo-play for resources that are no longer declared.
-pub(super) const UNDECLARED: &str = "no longer declared";
+pub(super) const UNDECLARED_PLAY_NAME: &str = "no longer declared";
 
 /// An observer that builds a plan from the events of a run.
 #[derive(Default)]
@@ -42,7 +42,7 @@ struct Item {
 
 impl Recording {
     /// Starts a new play.
-    fn start(&mut self, play: PlannedPlay) {
+    fn start_play(&mut self, play: PlannedPlay) {
         self.tasks.clear();
         self.unknown_loop_entries.clear();
         self.items.clear();
@@ -51,7 +51,7 @@ impl Recording {
 
     /// Adds an entry for a task unless another host has started it already. Each run of a handler
     /// gets its own entry.
-    fn start_task(&mut self, task: &TaskName, host: &str) {
+    fn start_task(&mut self, task: &TaskInfo, host: &str) {
         let Some(play) = self.plan.plays.last_mut() else { return };
         let is_earlier_run = |index: usize| {
             play.tasks[index].hosts.contains_key(host)
@@ -66,7 +66,7 @@ impl Recording {
 
     /// Records a task's result on a host. If only some loop items are known, the unknown ones
     /// become a separate task after it.
-    fn add(&mut self, task: &TaskName, host: &str, result: &TaskResult) {
+    fn record_result(&mut self, task: &TaskInfo, host: &str, result: &TaskResult) {
         let items =
             if result.looped { self.items.remove(&(task.id, host.to_owned())) } else { None };
         let Some((play, task_index)) =
@@ -74,7 +74,7 @@ impl Recording {
         else {
             return;
         };
-        let mut row = Row::of(result);
+        let mut row = PlannedResult::of(result);
         if let Some(known_row) = items.and_then(|items| take_known_changes(&mut row, &items)) {
             let unknown_index =
                 self.unknown_loop_entries.get(&task.id).copied().unwrap_or_else(|| {
@@ -97,7 +97,7 @@ impl Recording {
 
 /// Removes and returns the changes of the known items from the result of a partly unknown loop.
 /// Returns `None` if there are none.
-fn take_known_changes(row: &mut Row, items: &[Item]) -> Option<Row> {
+fn take_known_changes(row: &mut PlannedResult, items: &[Item]) -> Option<PlannedResult> {
     let change_count: usize = items.iter().map(|item| item.changes).sum();
     if !row.is_unknown()
         || change_count != row.changes.len()
@@ -112,7 +112,7 @@ fn take_known_changes(row: &mut Row, items: &[Item]) -> Option<Row> {
         part.extend(changes.by_ref().take(item.changes));
     }
     row.changes = unknown;
-    Some(Row {
+    Some(PlannedResult {
         status: Status::Ok,
         changed: Changed::Yes,
         failed: false,
@@ -161,7 +161,7 @@ impl Observer for Recorder {
         let recording = &mut *lock(&self.0);
         match event {
             Event::PlayStarted { play, hosts, wave, .. } => {
-                recording.start(PlannedPlay {
+                recording.start_play(PlannedPlay {
                     name: play.clone(),
                     hosts: hosts.clone(),
                     wave: wave.clone(),
@@ -169,8 +169,8 @@ impl Observer for Recorder {
                 });
             }
             Event::PruneStarted { hosts } => {
-                recording.start(PlannedPlay {
-                    name: UNDECLARED.into(),
+                recording.start_play(PlannedPlay {
+                    name: UNDECLARED_PLAY_NAME.into(),
                     undeclared: true,
                     hosts: hosts.clone(),
                     ..PlannedPlay::default()
@@ -185,7 +185,7 @@ impl Observer for Recorder {
             }
             Event::TaskDone { task, host, result } => {
                 recording.file_edits.record(task, host, result);
-                recording.add(task, host, result);
+                recording.record_result(task, host, result);
             }
             Event::Warning { text, .. } if !recording.plan.warnings.contains(text) => {
                 recording.plan.warnings.push(text.clone())
@@ -197,8 +197,8 @@ impl Observer for Recorder {
 
 impl PlannedTask {
     /// Creates the plan entry for a task, without any host results.
-    pub(crate) fn of(task: &TaskName) -> PlannedTask {
-        let TaskName { name, module, place, path, handler, register, .. } = task;
+    pub(crate) fn of(task: &TaskInfo) -> PlannedTask {
+        let TaskInfo { name, module, place, path, handler, register, .. } = task;
         let (name, module, place, path, register) =
             (name.clone(), module.clone(), place.clone(), path.clone(), register.clone());
         PlannedTask {
@@ -213,11 +213,11 @@ impl PlannedTask {
     }
 }
 
-impl Row {
+impl PlannedResult {
     /// Converts a task's result to the form stored in a plan.
-    pub fn of(result: &TaskResult) -> Row {
+    pub fn of(result: &TaskResult) -> PlannedResult {
         let reason = result.reason();
-        let mut row = Row {
+        let mut row = PlannedResult {
             status: result.status,
             changed: result.changed,
             failed: result.is_failure(),
@@ -258,7 +258,7 @@ impl PlannedField {
     /// Converts a changed attribute for a plan, with secrets redacted. A multi-line value is stored
     /// only as a diff.
     fn of(field: &Field) -> PlannedField {
-        let diff = differs(field);
+        let diff = field_diff(field);
         let stored_value = |value: &Value| match value {
             _ if diff.is_some() => Value::Null,
             Value::Float(seconds) if matches!(field.name.as_str(), "accessed" | "modified") => {
@@ -282,11 +282,11 @@ impl PlannedField {
 
 /// Returns the unified diff of an attribute. Returns `None` if the values are not strings, are
 /// single lines or are equal, or if the new value is unknown.
-pub fn differs(field: &Field) -> Option<String> {
+pub fn field_diff(field: &Field) -> Option<String> {
     let text = |v: &Value| match v {
         Value::Null | Value::Unknown(_) => Some(String::new()),
         Value::Str(s) => Some(s.to_string()),
-        Value::Secret(hidden) => hidden.shown().map(ToString::to_string),
+        Value::Secret(hidden) => hidden.redacted_form().map(ToString::to_string),
         _ => None,
     };
     if matches!(field.after, Value::Unknown(_)) {
@@ -298,7 +298,7 @@ pub fn differs(field: &Field) -> Option<String> {
         return None;
     }
     // The position of the lines in the file is unknown.
-    if field.partial == Some(Partial::Lines) {
+    if field.partial == Some(PartialContent::Lines) {
         return Some(after.split_inclusive('\n').map(|line| format!("+{line}")).collect());
     }
     Some(super::unified_diff::unified(&before, &after))

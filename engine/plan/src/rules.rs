@@ -1,9 +1,9 @@
 //! Checks a plan against `--fail-on` and against the protected resources of its hosts.
 
 use crate::unreported::Unreported;
-use crate::{HostResult, Plan, PlannedChange, Row};
+use crate::{HostResult, Plan, PlannedChange, PlannedResult};
 use indexmap::{IndexMap, IndexSet};
-use language::printable::brief;
+use language::printable::truncated_value;
 use protocol::change::Action;
 use protocol::protection::{Destruction, Protection};
 use protocol::value::Value;
@@ -58,7 +58,7 @@ impl ChangeClass {
 
     /// Returns true if a change may belong to this class. `change` is `None` for a result that is
     /// known only after apply and names no resource.
-    fn includes(self, row: &Row, change: Option<&PlannedChange>) -> bool {
+    fn includes(self, row: &PlannedResult, change: Option<&PlannedChange>) -> bool {
         let destroys =
             |destruction| change.and_then(PlannedChange::destruction) == Some(destruction);
         let may_have_action = |action| {
@@ -190,7 +190,7 @@ pub fn check_protection<E>(
 }
 
 /// Describes a change as `remove file /etc/motd`.
-fn describe(row: &Row, change: &PlannedChange) -> String {
+fn describe(row: &PlannedResult, change: &PlannedChange) -> String {
     let verb = match (change.destruction(), change.action) {
         (Some(destruction), _) => destruction.verb(),
         (None, Action::Create) => "create",
@@ -202,5 +202,5 @@ fn describe(row: &Row, change: &PlannedChange) -> String {
 }
 
 fn shorten_name(name: &str) -> String {
-    brief(&Value::str(name), MAX_NAME_CHARS)
+    truncated_value(&Value::str(name), MAX_NAME_CHARS)
 }

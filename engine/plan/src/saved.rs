@@ -7,12 +7,15 @@ use host::ledger::Commit;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::checkout;
 use language::files::inputs::Inputs;
-use language::files::write::private;
+use language::files::write::write_private;
 use protocol::value::Value;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
+
+#[doc(hidden)]
+pub use crate::compat::saved::*;
 
 /// The value of the `format` field.
 pub const FORMAT: &str = "engine-plan";
@@ -21,7 +24,7 @@ pub const VERSION: u32 = 1;
 
 /// A saved plan.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Saved {
+pub struct SavedPlan {
     /// [`FORMAT`].
     pub format: String,
     /// [`VERSION`].
@@ -39,7 +42,7 @@ pub struct Saved {
     /// The key for the plan's fingerprints.
     pub key: String,
     /// The options that the plan was created with.
-    pub command: Command,
+    pub command: PlanOptions,
     /// Every file that was read, with its SHA-256.
     pub inputs: Inputs,
     /// The summary counts.
@@ -56,9 +59,9 @@ pub struct Saved {
 
 /// The on-disk form of a plan.
 #[derive(Serialize)]
-struct File<'a> {
+struct PlanFile<'a> {
     #[serde(flatten)]
-    saved: &'a Saved,
+    saved: &'a SavedPlan,
     digest: String,
     #[serde(flatten)]
     extras: &'a Extras,
@@ -75,7 +78,8 @@ pub struct Extras {
     pub unreported: Option<Vec<Unreported>>,
     /// True if the plan was applied in full on all its hosts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub whole: bool,
+    #[serde(rename = "whole")]
+    pub is_fully_applied: bool,
     /// The git commits that the plan compares.
     #[serde(flatten)]
     pub commits: Commits,
@@ -95,7 +99,7 @@ pub struct Commits {
 impl Commits {
     /// Returns a sentence that names the commits, or `None` outside a git repository. The text is
     /// not escaped.
-    pub fn sentence(&self) -> Option<String> {
+    pub fn describe(&self) -> Option<String> {
         const MAX_NAMED: usize = 3;
         let mut applied: Vec<String> =
             self.last_applied.iter().take(MAX_NAMED).map(ToString::to_string).collect();
@@ -112,7 +116,7 @@ impl Commits {
 impl Extras {
     /// Reads these fields from a plan file.
     pub fn read(path: &Path) -> Result<Extras> {
-        let bytes = std::fs::read(path).map_err(|e| language::files::unreadable(path, &e))?;
+        let bytes = std::fs::read(path).map_err(|e| language::files::file_read_error(path, &e))?;
         let corrupt_plan_error =
             || Diagnostic::new(Kind::Stale, format!("the plan `{}` is damaged", path.display()));
         serde_json::from_slice(&bytes)
@@ -123,7 +127,7 @@ impl Extras {
 /// The options that a plan was created with, excluding passwords.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Command {
+pub struct PlanOptions {
     /// `-i`.
     pub inventory: Vec<String>,
     /// `-l`.
@@ -151,7 +155,7 @@ pub struct Command {
     pub sensitive: Vec<String>,
     /// Each `-e` value.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub extra_vars: Vec<Extra>,
+    pub extra_vars: Vec<ExtraVarsSource>,
     /// `--project`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub project: Option<String>,
@@ -192,7 +196,7 @@ pub struct Command {
 /// they may be secret.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
-pub enum Extra {
+pub enum ExtraVarsSource {
     /// `@FILE`.
     File {
         /// The option as given.
@@ -222,7 +226,7 @@ pub(super) fn format_timestamp(since_epoch: std::time::Duration) -> String {
 }
 
 /// Returns true if a file is a saved plan rather than a playbook, which is a list.
-pub fn is_saved(path: &Path) -> bool {
+pub fn is_saved_plan(path: &Path) -> bool {
     #[derive(Deserialize)]
     struct Head {
         format: String,
@@ -242,7 +246,7 @@ fn has_saved_plan_header(bytes: &[u8]) -> bool {
 
 /// Writes a serialized plan to a file that only its owner can read.
 fn write_private_file(path: &Path, text: &str) -> Result<()> {
-    private(path, text.as_bytes()).map_err(|e| {
+    write_private(path, text.as_bytes()).map_err(|e| {
         Box::new(
             Diagnostic::new(Kind::System, format!("cannot write the plan `{}`", path.display()))
                 .note(e.to_string()),
@@ -260,24 +264,24 @@ fn changes(plan: &Plan) -> impl Iterator<Item = &PlannedChange> {
 
 /// Returns the name and the new content that a change shows.
 fn displayed_texts(change: &PlannedChange) -> impl Iterator<Item = &str> {
-    fn of(field: &PlannedField) -> impl Iterator<Item = &str> {
+    fn field_texts(field: &PlannedField) -> impl Iterator<Item = &str> {
         field
             .after
             .as_str()
             .into_iter()
             .chain(field.diff.iter().flat_map(|diff| diff.split_inclusive('\n')))
     }
-    std::iter::once(change.name.as_str()).chain(change.fields.iter().flat_map(of))
+    std::iter::once(change.name.as_str()).chain(change.fields.iter().flat_map(field_texts))
 }
 
-impl Saved {
+impl SavedPlan {
     /// Reads a saved plan.
     ///
     /// # Errors
     /// If the file is not a plan, or with kind `Stale` if it is damaged or from another version.
-    pub fn read(path: &Path) -> Result<Saved> {
+    pub fn read(path: &Path) -> Result<SavedPlan> {
         let display_path = path.display();
-        let bytes = std::fs::read(path).map_err(|e| language::files::unreadable(path, &e))?;
+        let bytes = std::fs::read(path).map_err(|e| language::files::file_read_error(path, &e))?;
         let parse_error = |e: serde_json::Error| {
             let hint = "`engine plan --out FILE` saves one";
             Box::new(match has_saved_plan_header(&bytes) {
@@ -313,17 +317,17 @@ impl Saved {
     }
 
     /// Serialises the plan as the JSON of its file, with its digest.
-    pub fn text(&self) -> String {
-        self.text_with(&Extras::default())
+    pub fn to_json(&self) -> String {
+        self.to_json_with(&Extras::default())
     }
 
     /// Serialises the plan as the JSON of its file, with its digest and `extras`.
-    pub fn text_with(&self, extras: &Extras) -> String {
-        self.annotated_text(extras, &Annotations::default())
+    pub fn to_json_with(&self, extras: &Extras) -> String {
+        self.to_annotated_json(extras, &Annotations::default())
     }
 
     /// Serialises the plan as the JSON of its file, with its digest, `extras` and `annotations`.
-    pub fn annotated_text(&self, extras: &Extras, annotations: &Annotations) -> String {
+    pub fn to_annotated_json(&self, extras: &Extras, annotations: &Annotations) -> String {
         // This cannot fail, because the plan is plain data with string keys. An edited plan keeps
         // its mismatched digest.
         let digest = self
@@ -331,9 +335,10 @@ impl Saved {
             .clone()
             .filter(|_| self.is_edited())
             .unwrap_or_else(|| self.compute_digest());
-        let text = serde_json::to_string_pretty(&File { saved: self, digest, extras, annotations })
-            .unwrap_or_default();
-        format!("{}\n", language::printable::json(&text))
+        let text =
+            serde_json::to_string_pretty(&PlanFile { saved: self, digest, extras, annotations })
+                .unwrap_or_default();
+        format!("{}\n", language::printable::escape_json(&text))
     }
 
     /// Returns true if the plan was edited after it was written.
@@ -358,20 +363,20 @@ impl Saved {
     /// # Errors
     /// If the file cannot be written (kind `System`).
     pub fn write(&self, path: &Path) -> Result<()> {
-        write_private_file(path, &self.text())
+        write_private_file(path, &self.to_json())
     }
 
     /// Like `write`, but marks the plan as applied in full on all its hosts.
     ///
     /// # Errors
     /// As for [`SavedPlan::write`].
-    pub fn write_done(&self, path: &Path) -> Result<()> {
-        self.write_with(path, &Extras { whole: true, ..Extras::default() })
+    pub fn write_fully_applied(&self, path: &Path) -> Result<()> {
+        self.write_with(path, &Extras { is_fully_applied: true, ..Extras::default() })
     }
 
     /// Writes the plan as `write` does, together with `extras`.
     pub fn write_with(&self, path: &Path, extras: &Extras) -> Result<()> {
-        write_private_file(path, &self.text_with(extras))
+        write_private_file(path, &self.to_json_with(extras))
     }
 
     /// Writes the plan as `write` does, together with `extras` and `annotations`.
@@ -381,12 +386,12 @@ impl Saved {
         extras: &Extras,
         annotations: &Annotations,
     ) -> Result<()> {
-        write_private_file(path, &self.annotated_text(extras, annotations))
+        write_private_file(path, &self.to_annotated_json(extras, annotations))
     }
 
     /// Returns true if the plan file at `path` is marked as applied in full.
-    pub fn is_done(path: &Path) -> bool {
-        Extras::read(path).is_ok_and(|extras| extras.whole)
+    pub fn is_fully_applied(path: &Path) -> bool {
+        Extras::read(path).is_ok_and(|extras| extras.is_fully_applied)
     }
 
     /// Returns the saved plan with paths in the original clone rewritten for this clone. `current`
@@ -405,7 +410,7 @@ impl Saved {
             if current_texts.contains(text) {
                 text.to_owned()
             } else {
-                checkout::moved(text, from, &to).into_owned()
+                checkout::replace_directory_path(text, from, &to).into_owned()
             }
         };
         // Resources that are no longer declared stay where they were created.
@@ -431,7 +436,7 @@ impl Saved {
     }
 
     /// Returns the unreported actions with paths in the original clone rewritten for this clone.
-    pub fn unreported_here(&self, unreported: &[Unreported]) -> Vec<Unreported> {
+    pub fn relocate_unreported(&self, unreported: &[Unreported]) -> Vec<Unreported> {
         let (Some(from), to) = (&self.command.root, checkout::root().display().to_string()) else {
             return unreported.to_vec();
         };
@@ -439,7 +444,7 @@ impl Saved {
         for entry in unreported {
             // The path may be a host path that only happens to share the clone's prefix, so keep
             // both forms.
-            let name = checkout::moved(&entry.action.name, from, &to);
+            let name = checkout::replace_directory_path(&entry.action.name, from, &to);
             if name != entry.action.name {
                 let mut relocated = entry.clone();
                 relocated.action.name = name.into_owned();
@@ -456,8 +461,10 @@ impl Saved {
         for (path, digest) in &self.inputs {
             let display_path = path.display();
             match std::fs::read(path) {
-                Ok(bytes) if host::formats::digest::content(&bytes) == *digest => {}
-                Ok(_) => messages.push(format!("`{display_path}` has changed since the plan was saved")),
+                Ok(bytes) if host::formats::digest::content_hash(&bytes) == *digest => {}
+                Ok(_) => {
+                    messages.push(format!("`{display_path}` has changed since the plan was saved"))
+                }
                 Err(e) => messages.push(format!("`{display_path}` cannot be read any more: {e}")),
             }
         }
@@ -466,11 +473,11 @@ impl Saved {
 
     /// Returns a message for each input file in `current` that the saved plan did not read.
     pub fn new_inputs(&self, current: &Inputs) -> Vec<String> {
-        let known: std::collections::BTreeSet<PathBuf> =
-            self.inputs.keys().map(|path| checkout::short(path)).collect();
+        let saved_paths: std::collections::BTreeSet<PathBuf> =
+            self.inputs.keys().map(|path| checkout::relative_path(path)).collect();
         current
             .keys()
-            .filter(|path| !known.contains(*path))
+            .filter(|path| !saved_paths.contains(*path))
             .map(|path| format!("`{}` was not an input of the saved plan", path.display()))
             .collect()
     }

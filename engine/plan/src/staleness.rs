@@ -1,7 +1,7 @@
 //! Explains what has changed since a plan was created: which lines of a file, and why a host
 //! differs.
 
-use super::{Plan, PlannedField, Row};
+use super::{Plan, PlannedField, PlannedResult};
 use crate::event::Status;
 use similar::{ChangeTag, TextDiff};
 use std::collections::BTreeMap;
@@ -81,7 +81,7 @@ impl<'d> IndexedDiff<'d> {
 
 /// Returns the `+` and `-` lines between two texts, given the diff of each against the same
 /// `common_side` text.
-fn lines_since(planned: &str, current: &str, common_side: CommonSide) -> Vec<String> {
+fn changed_lines(planned: &str, current: &str, common_side: CommonSide) -> Vec<String> {
     let (planned, current) =
         (IndexedDiff::of(planned, common_side), IndexedDiff::of(current, common_side));
     let numbers = [&planned, &current]
@@ -112,7 +112,7 @@ pub(super) fn describe_changed_lines(
     current: &PlannedField,
     common_side: CommonSide,
 ) -> Option<String> {
-    let mut lines = lines_since(planned.diff.as_deref()?, current.diff.as_deref()?, common_side);
+    let mut lines = changed_lines(planned.diff.as_deref()?, current.diff.as_deref()?, common_side);
     let omitted_count = lines.len().saturating_sub(MAX_SHOWN_LINES);
     lines.truncate(MAX_SHOWN_LINES);
     if omitted_count > 0 {
@@ -123,24 +123,29 @@ pub(super) fn describe_changed_lines(
 
 /// Returns true if a plan could not reach the host.
 pub fn is_unreachable(plan: &Plan, host: &str) -> bool {
-    plan.of_host(host).any(|(_, row)| row.failed && row.status == Status::Unreachable)
+    plan.host_results(host).any(|(_, row)| row.failed && row.status == Status::Unreachable)
 }
 
 /// Returns why a host as a whole differs from the saved plan, if it joined or left the plays or its
 /// reachability changed. `is_listed` is true if the inventory has it.
-pub fn reason(saved: &Plan, new: &Plan, host: &str, is_listed: bool) -> Option<String> {
+pub fn host_mismatch_reason(
+    saved: &Plan,
+    new: &Plan,
+    host: &str,
+    is_listed: bool,
+) -> Option<String> {
     let includes_host = |plan: &Plan| {
         plan.plays.iter().any(|play| play.hosts.iter().any(|play_host| play_host == host))
     };
     let has_reportable_rows =
-        |plan: &Plan| plan.of_host(host).any(|(_, row)| row.is_worth_showing());
+        |plan: &Plan| plan.host_results(host).any(|(_, row)| row.is_reportable());
     let unreachable_row = |plan: &Plan| {
-        plan.of_host(host)
+        plan.host_results(host)
             .map(|(_, row)| row)
             .find(|row| row.failed && row.status == Status::Unreachable)
             .cloned()
     };
-    let reason_suffix = |row: Row| {
+    let reason_suffix = |row: PlannedResult| {
         row.reason
             .map(|reason| format!(": {}", reason.lines().next().unwrap_or_default()))
             .unwrap_or_default()
@@ -186,11 +191,11 @@ mod tests {
         ] {
             let (then, now, goal) = (text(&then), text(&now), text(&goal));
             assert_eq!(
-                lines_since(&unified(&then, &goal), &unified(&now, &goal), CommonSide::After),
+                changed_lines(&unified(&then, &goal), &unified(&now, &goal), CommonSide::After),
                 expected
             );
             assert_eq!(
-                lines_since(&unified(&goal, &then), &unified(&goal, &now), CommonSide::Before),
+                changed_lines(&unified(&goal, &then), &unified(&goal, &now), CommonSide::Before),
                 expected
             );
         }

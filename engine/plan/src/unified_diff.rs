@@ -4,12 +4,12 @@ use similar::{ChangeTag, TextDiff};
 use std::fmt::Write;
 
 /// Lines of context around a change.
-pub const CONTEXT: usize = 3;
+pub const CONTEXT_LINES: usize = 3;
 
 /// Returns the unified diff of two texts, which is empty if they are equal. Only `\n` ends a line.
 /// Text after a carriage return is part of the same line, as it is for programs that read the file.
 pub fn unified(before: &str, after: &str) -> String {
-    unified_with_context(before, after, CONTEXT)
+    unified_with_context(before, after, CONTEXT_LINES)
 }
 
 /// Like [`unified`], with `context_lines` unchanged lines around each change.

@@ -2,7 +2,7 @@
 //! `changed_when: false`. They are not pending changes, so a plan does not count them. They do run,
 //! so a reviewer sees them, and the apply may not run any others.
 
-use crate::event::TaskName;
+use crate::event::TaskInfo;
 use indexmap::IndexMap;
 use protocol::change::Change;
 use serde::{Deserialize, Serialize};
@@ -42,7 +42,7 @@ pub(super) struct UnreportedLog(IndexMap<UnreportedAction, Vec<String>>);
 impl UnreportedLog {
     /// Records that a task performs `change` on a host without reporting it. `unknown` is true if
     /// that is known only after apply.
-    pub(super) fn add(&mut self, task: &TaskName, host: &str, change: &Change, unknown: bool) {
+    pub(super) fn add(&mut self, task: &TaskInfo, host: &str, change: &Change, unknown: bool) {
         let action = UnreportedAction {
             task: task.name.clone(),
             place: task.place.clone(),

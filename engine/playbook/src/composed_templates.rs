@@ -8,9 +8,9 @@ pub const EMPTY_IS_NULL: &str =
 /// The hint for [`EMPTY_IS_NULL`].
 pub const EMPTY_IS_NULL_HINT: &str = "to get an empty string, add `{{ '' }}` to the template";
 /// Explains why a rendered string is not converted to a list or dictionary.
-pub const STRING_STAYS: &str = "since ansible-core 2.19, a string that looks like a list or dictionary is not converted to one";
+pub const STRING_NOT_CONVERTED: &str = "since ansible-core 2.19, a string that looks like a list or dictionary is not converted to one";
 /// The hint for [`STRING_NOT_CONVERTED`].
-pub const STRING_STAYS_HINT: &str =
+pub const STRING_NOT_CONVERTED_HINT: &str =
     "build the value in one expression, or convert the string with `| from_yaml`";
 /// Explains why a registered result has no `diff`.
 pub const DIFF_ON_REQUEST: &str =
@@ -34,7 +34,7 @@ pub fn lone_variable(template: &str) -> Option<&str> {
 }
 
 /// Returns the variables whose key `diff` a template or expression reads without a fallback.
-pub fn diff_readers(text: &str) -> impl Iterator<Item = &str> {
+pub fn variables_with_diff_read(text: &str) -> impl Iterator<Item = &str> {
     let is_word = |c: char| c.is_alphanumeric() || c == '_';
     let is_guarded = text.contains("defined") || text.contains("default") || text.contains("| d(");
     let reads = [".diff", "['diff']", "[\"diff\"]"]

@@ -1,11 +1,11 @@
 //! A cache of the files that a run reads, with their digests and warnings. Each file is read once.
 
-use super::keywords::kind;
+use super::keywords::describe_type;
 use super::role::Role;
 use super::{Vars, library};
 use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Result};
-use language::files::unreadable;
+use language::files::file_read_error;
 use language::source::Source;
 use language::vault::Vault;
 use language::yaml::{self, Node};
@@ -18,13 +18,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 #[derive(Default)]
 pub(super) struct Files {
     vault: Arc<Vault>,
-    duplicates: Duplicates,
+    duplicates: DuplicateKeyPolicy,
     state: Mutex<State>,
 }
 
 /// How to handle duplicate dictionary keys (`duplicate_dict_key`).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Duplicates {
+pub enum DuplicateKeyPolicy {
     /// Warn and use the last value.
     #[default]
     Warn,
@@ -52,7 +52,7 @@ impl fmt::Debug for Files {
 
 impl Files {
     /// Creates an empty file cache that decrypts encrypted files with `vault`.
-    pub(super) fn new(vault: Arc<Vault>, duplicates: Duplicates) -> Files {
+    pub(super) fn new(vault: Arc<Vault>, duplicates: DuplicateKeyPolicy) -> Files {
         Files { vault, duplicates, ..Files::default() }
     }
 
@@ -67,8 +67,8 @@ impl Files {
         if let Some((_, document)) = self.state().documents.get(path).filter(|_| !is_planned) {
             return document.clone();
         }
-        let bytes = language::files::inputs::read(path).map_err(|e| unreadable(path, &e))?;
-        let digest = host::formats::digest::content(&bytes);
+        let bytes = language::files::inputs::read(path).map_err(|e| file_read_error(path, &e))?;
+        let digest = host::formats::digest::content_hash(&bytes);
         let document = self.parse_document(path, bytes);
         self.state().documents.insert(path.to_path_buf(), (digest, document.clone()));
         document
@@ -87,13 +87,13 @@ impl Files {
         // A role or include may be given by absolute path. Show paths relative to the working
         // directory in messages.
         let current_dir = std::env::current_dir().unwrap_or_default();
-        let source = Source::decoded(path.strip_prefix(current_dir).unwrap_or(path), bytes)?;
-        let documents = yaml::parse(&self.vault.plain(source)?)?;
+        let source = Source::decode(path.strip_prefix(current_dir).unwrap_or(path), bytes)?;
+        let documents = yaml::parse(&self.vault.decrypt_source(source)?)?;
         for warning in documents.warnings {
             match self.duplicates {
-                Duplicates::Warn => self.warn(warning),
-                Duplicates::Refuse => return Err(Box::new(warning)),
-                Duplicates::Ignore => {}
+                DuplicateKeyPolicy::Warn => self.warn(warning),
+                DuplicateKeyPolicy::Refuse => return Err(Box::new(warning)),
+                DuplicateKeyPolicy::Ignore => {}
             }
         }
         match documents.nodes.get(1) {
@@ -107,7 +107,7 @@ impl Files {
     /// Returns true if a string value in any file read so far equals `text`.
     pub(super) fn any_file_contains(&self, text: &str) -> bool {
         self.state().documents.values().any(|(_, document)| {
-            document.as_ref().is_ok_and(|node| node.iter().any(|node| node.holds(text)))
+            document.as_ref().is_ok_and(|node| node.iter().any(|node| node.contains_string(text)))
         })
     }
 
@@ -117,7 +117,7 @@ impl Files {
         let Some(pairs) = node.as_map() else {
             let error = Diagnostic::input(format!(
                 "a variables file must be a dictionary, not {}",
-                kind(&node)
+                describe_type(&node)
             ));
             return Err(Box::new(error.at(node.place())));
         };
@@ -161,7 +161,7 @@ impl Files {
     /// is expanded.
     pub(super) fn may_have_external_module(&self, name: &str, task_file: &Path) -> bool {
         let collections = self.state().collections.clone();
-        library::has_among(name, task_file, &collections)
+        library::module_exists_among(name, task_file, &collections)
     }
 
     /// Records a warning, unless it is a duplicate.
@@ -188,8 +188,8 @@ impl Files {
     }
 
     /// Returns the cached role for this directory, if any.
-    pub(super) fn cached_role(&self, folder: &Path) -> Option<Arc<Role>> {
-        self.state().roles.get(folder).cloned()
+    pub(super) fn cached_role(&self, directory: &Path) -> Option<Arc<Role>> {
+        self.state().roles.get(directory).cloned()
     }
 
     /// Caches a role by its directory.
@@ -199,8 +199,8 @@ impl Files {
 }
 
 /// Returns the sorted names in a directory, or an empty list if it cannot be read.
-pub(super) fn sorted_entry_names(folder: &Path) -> Vec<String> {
-    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+pub(super) fn sorted_entry_names(directory: &Path) -> Vec<String> {
+    let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
     let mut names: Vec<String> =
         entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
     names.sort();

@@ -1,7 +1,7 @@
 //! Parses lists of tasks and blocks.
 
-use super::actions::{controller_action, known_module, known_names};
-use super::keywords::{self, Owner, is_template, is_variable_name, kind, non_null_value};
+use super::actions::{builtin_module_names, controller_action, is_builtin_module};
+use super::keywords::{self, Owner, describe_type, is_template, is_variable_name, non_null_value};
 use super::reader::Reader;
 use super::{Action, Block, Item, Loop, Task, Vars};
 use language::diagnostic::Diagnostic;
@@ -45,7 +45,7 @@ fn reads_own_results(node: &Node) -> bool {
     RESULT_READING_KEYWORDS
         .iter()
         .filter_map(|key| node.get(key))
-        .any(|value| value.raw().to_string().contains("_task"))
+        .any(|value| value.raw_value().to_string().contains("_task"))
 }
 
 /// Returns true for `loop` and every `with_…`.
@@ -61,7 +61,7 @@ fn can_be_module_arguments(value: &Node) -> bool {
 impl Reader<'_> {
     /// Parses a list of tasks and blocks. Null yields an empty list. `owner` is `Task` or
     /// `Handler`.
-    pub(super) fn items(&mut self, list: Option<&Node>, owner: Owner) -> Vec<Item> {
+    pub(super) fn parse_items(&mut self, list: Option<&Node>, owner: Owner) -> Vec<Item> {
         let list = list.and_then(Node::as_list).unwrap_or_default();
         list.iter()
             .filter(|node| !node.is_null())
@@ -73,10 +73,12 @@ impl Reader<'_> {
     /// is neither.
     fn parse_item(&mut self, node: &Node, owner: Owner) -> Option<Item> {
         if node.as_map().is_none() {
-            let mut error =
-                Diagnostic::input(format!("a task must be a dictionary, not {}", kind(node)))
-                    .at(node.place());
-            if let Some(name) = node.as_str().filter(|name| known_module(name)) {
+            let mut error = Diagnostic::input(format!(
+                "a task must be a dictionary, not {}",
+                describe_type(node)
+            ))
+            .at(node.place());
+            if let Some(name) = node.as_str().filter(|name| is_builtin_module(name)) {
                 error = error.hint(format!("write `{name}:` to call the module"));
             }
             self.error(error);
@@ -97,18 +99,18 @@ impl Reader<'_> {
         Block {
             place: node.place().clone(),
             name: non_null_value(node, "name"),
-            keywords: Arc::new(self.keywords(node)),
+            keywords: Arc::new(self.parse_keywords(node)),
             notify: non_null_value(node, "notify"),
-            body: self.items(node.get("block"), owner),
-            rescue: self.items(node.get("rescue"), owner),
-            always: self.items(node.get("always"), owner),
+            body: self.parse_items(node.get("block"), owner),
+            rescue: self.parse_items(node.get("rescue"), owner),
+            always: self.parse_items(node.get("always"), owner),
         }
     }
 
     fn parse_task(&mut self, node: &Node, owner: Owner) -> Option<Task> {
         self.files.record_collections(node);
         let (key, value) = self.find_module_call(node, owner)?;
-        let action = self.action(&key, &value, node.get("args"))?;
+        let action = self.parse_action(&key, &value, node.get("args"))?;
         match controller_action(&action.module) {
             Some("include_tasks" | "include_role") => self.check_include(node, &action.module),
             Some("include") => self.warn_removed_include(&key, "include_tasks` or `import_tasks"),
@@ -133,7 +135,7 @@ impl Reader<'_> {
             place: node.place().clone(),
             path: self.path.to_path_buf(),
             name: non_null_value(node, "name").or_else(written_module_name),
-            keywords: Arc::new(self.keywords(node)),
+            keywords: Arc::new(self.parse_keywords(node)),
             action,
             looped: self.parse_loop(node),
             loop_control: self.parse_loop_control(node),
@@ -169,11 +171,11 @@ impl Reader<'_> {
                 Some(name)
                     if keywords::has_deferred_boolean(name, &entry.1)
                         && FAILURE_SUPPRESSING_KEYWORDS.iter().any(|k| node.get(k).is_some()) => {}
-                Some(name) if keywords::find(name, owner).is_some() => {
+                Some(name) if keywords::expected_type(name, owner).is_some() => {
                     self.check_value_type(name, &entry.1, owner)
                 }
                 Some(name) if name.starts_with("with_") => {}
-                Some(name) if known_module(name) => calls.push(entry),
+                Some(name) if is_builtin_module(name) => calls.push(entry),
                 Some(name) if self.files.may_have_external_module(name, self.path) => {
                     calls.push(entry)
                 }
@@ -219,13 +221,13 @@ impl Reader<'_> {
             Diagnostic::input(format!("a task has no keyword `{name}`")).at(key.place());
         error = match [Owner::Handler, Owner::Block, Owner::Play]
             .into_iter()
-            .find(|other| keywords::find(name, *other).is_some())
+            .find(|other| keywords::expected_type(name, *other).is_some())
         {
             Some(other) => error.hint(format!("`{name}` is a keyword of {}", other.noun())),
             None if name.starts_with("sudo") => {
                 error.hint(format!("write `{}` instead", name.replacen("sudo", "become", 1)))
             }
-            None => error.nearest(name, keywords::names(owner)),
+            None => error.suggest_similar(name, keywords::names(owner)),
         };
         if error.hints.is_empty() {
             error = error
@@ -260,15 +262,15 @@ impl Reader<'_> {
         for (key, value) in unknown_entries {
             let name = key.as_str().unwrap_or_default();
             // Prefer a keyword over an equally close module name, because there are fewer keywords.
-            let suggestion = protocol::arguments::nearest(
+            let suggestion = protocol::arguments::closest_match(
                 name,
-                keywords::names(Owner::Task).chain(known_names()),
+                keywords::names(Owner::Task).chain(builtin_module_names()),
             );
             // A key with arguments must be a module.
             let has_arguments =
                 value.as_map().is_some() || value.as_str().is_some_and(|text| text.contains('='));
             match suggestion.filter(|suggestion| {
-                !has_arguments && keywords::find(suggestion, Owner::Task).is_some()
+                !has_arguments && keywords::expected_type(suggestion, Owner::Task).is_some()
             }) {
                 Some(keyword) => {
                     let error =
@@ -276,7 +278,7 @@ impl Reader<'_> {
                             .at(key.place());
                     self.error(error.hint(format!("did you mean `{keyword}`?")));
                 }
-                None => self.unknown_module(
+                None => self.report_unknown_module(
                     name,
                     key.place(),
                     unknown_entries.len() == 1 && can_be_module_arguments(value),
@@ -290,7 +292,9 @@ impl Reader<'_> {
     fn check_include(&mut self, node: &Node, module: &str) {
         for (key, _) in node.as_map().unwrap_or_default() {
             let Some(name) = key.as_str() else { continue };
-            if keywords::find(name, Owner::Task).is_some() && !INCLUDE_KEYWORDS.contains(&name) {
+            if keywords::expected_type(name, Owner::Task).is_some()
+                && !INCLUDE_KEYWORDS.contains(&name)
+            {
                 let error =
                     Diagnostic::input(format!("`{module}` does not take the keyword `{name}`"))
                         .at(key.place());
@@ -337,10 +341,10 @@ impl Reader<'_> {
             if value.as_list().is_some() || value.as_map().is_some() {
                 let error = Diagnostic::input(format!(
                     "`{name}` must be a single file name, not {}",
-                    kind(value)
+                    describe_type(value)
                 ))
                 .at(value.place());
-                let found = value.raw().python_type();
+                let found = value.raw_value().python_type();
                 self.error(error.with_ansible_message(format!(
                     "Expected a string for {name} but got <class '{found}'> instead"
                 )));
@@ -388,7 +392,7 @@ impl Reader<'_> {
         }
         let error = Diagnostic::input(format!(
             "`loop` must be a list or a template that evaluates to one, not {}",
-            kind(value)
+            describe_type(value)
         ));
         let error = error.at(value.place());
         self.error(match value.data() {
@@ -409,7 +413,7 @@ impl Reader<'_> {
             if !LOOP_CONTROL.contains(&name) {
                 let error = Diagnostic::input(format!("`loop_control` has no key `{name}`"))
                     .at(key.place());
-                self.error(error.nearest(name, LOOP_CONTROL.iter().copied()));
+                self.error(error.suggest_similar(name, LOOP_CONTROL.iter().copied()));
             }
         }
         Some(control)
@@ -454,7 +458,7 @@ impl Reader<'_> {
         if name.as_str().is_some_and(is_variable_name) {
             return;
         }
-        let raw_name = name.raw();
+        let raw_name = name.raw_value();
         let error = Diagnostic::input(format!(
             "`{keyword}` must name a variable, and `{raw_name}` is not a valid name"
         ))

@@ -39,7 +39,7 @@ impl Owner {
 pub(super) enum ValueType {
     Any,
     Text,
-    Flag,
+    Boolean,
     Number,
     Dict,
     /// A dictionary or a list of dictionaries.
@@ -82,28 +82,28 @@ const ROLES: u8 = 2 + BLOCKS;
 
 /// Every keyword, with its name, its type, and the owners that accept it (a bit mask of [`Owner`]).
 const KEYWORDS: &[(&str, ValueType, u8)] = &[
-    ("any_errors_fatal", ValueType::Flag, ALL_OWNERS),
-    ("become", ValueType::Flag, ALL_OWNERS),
+    ("any_errors_fatal", ValueType::Boolean, ALL_OWNERS),
+    ("become", ValueType::Boolean, ALL_OWNERS),
     ("become_exe", ValueType::Text, ALL_OWNERS),
     ("become_flags", ValueType::Text, ALL_OWNERS),
     ("become_method", ValueType::Text, ALL_OWNERS),
     ("become_user", ValueType::Text, ALL_OWNERS),
-    ("check_mode", ValueType::Flag, ALL_OWNERS),
+    ("check_mode", ValueType::Boolean, ALL_OWNERS),
     ("collections", ValueType::TextOrList, ALL_OWNERS),
     ("connection", ValueType::Text, ALL_OWNERS),
     ("debugger", ValueType::Text, ALL_OWNERS),
-    ("diff", ValueType::Flag, ALL_OWNERS),
+    ("diff", ValueType::Boolean, ALL_OWNERS),
     ("environment", ValueType::DictOrList, ALL_OWNERS),
-    ("ignore_errors", ValueType::Flag, ALL_OWNERS),
-    ("ignore_unreachable", ValueType::Flag, ALL_OWNERS),
+    ("ignore_errors", ValueType::Boolean, ALL_OWNERS),
+    ("ignore_unreachable", ValueType::Boolean, ALL_OWNERS),
     ("module_defaults", ValueType::DictOrList, ALL_OWNERS),
-    ("no_log", ValueType::Flag, ALL_OWNERS),
+    ("no_log", ValueType::Boolean, ALL_OWNERS),
     ("port", ValueType::Number, ALL_OWNERS),
     ("remote_user", ValueType::Text, ALL_OWNERS),
-    ("run_once", ValueType::Flag, ALL_OWNERS),
+    ("run_once", ValueType::Boolean, ALL_OWNERS),
     ("throttle", ValueType::Number, ALL_OWNERS),
     ("timeout", ValueType::Number, ALL_OWNERS),
-    ("delegate_facts", ValueType::Flag, ROLES),
+    ("delegate_facts", ValueType::Boolean, ROLES),
     ("delegate_to", ValueType::Text, ROLES),
     // Not an Ansible keyword.
     ("revert_after", ValueType::Text, BLOCKS),
@@ -118,8 +118,8 @@ const KEYWORDS: &[(&str, ValueType, u8)] = &[
     ("ansible.builtin.import_playbook", ValueType::Text, Owner::Import as u8),
     ("ansible.legacy.import_playbook", ValueType::Text, Owner::Import as u8),
     ("fact_path", ValueType::Text, Owner::Play as u8),
-    ("force_handlers", ValueType::Flag, Owner::Play as u8),
-    ("gather_facts", ValueType::Flag, Owner::Play as u8),
+    ("force_handlers", ValueType::Boolean, Owner::Play as u8),
+    ("gather_facts", ValueType::Boolean, Owner::Play as u8),
     ("gather_subset", ValueType::TextOrList, Owner::Play as u8),
     ("gather_timeout", ValueType::Number, Owner::Play as u8),
     ("handlers", ValueType::List, Owner::Play as u8),
@@ -160,7 +160,7 @@ const KEYWORDS: &[(&str, ValueType, u8)] = &[
 const SHARED_KEYWORD_COUNT: usize = 24;
 
 /// Returns the expected type of the keyword `name`, or `None` if `owner` does not accept it.
-pub(super) fn find(name: &str, owner: Owner) -> Option<ValueType> {
+pub(super) fn expected_type(name: &str, owner: Owner) -> Option<ValueType> {
     KEYWORDS
         .iter()
         .find(|(n, _, owners)| *n == name && owners & owner as u8 != 0)
@@ -185,18 +185,18 @@ pub(super) fn names(owner: Owner) -> impl Iterator<Item = &'static str> {
 
 /// Returns true if tasks have a keyword of this name.
 pub fn is_task_keyword(name: &str) -> bool {
-    find(name, Owner::Task).is_some()
+    expected_type(name, Owner::Task).is_some()
 }
 
 /// Returns true if a boolean task keyword has a string value. An invalid string fails the task only
 /// at runtime.
 pub(super) fn has_deferred_boolean(name: &str, value: &Node) -> bool {
-    find(name, Owner::Task) == Some(ValueType::Flag) && value.as_str().is_some()
+    expected_type(name, Owner::Task) == Some(ValueType::Boolean) && value.as_str().is_some()
 }
 
 /// Returns true if `name` is a boolean task keyword and `text` is neither a boolean nor a template.
-pub fn is_no_flag(name: &str, text: &str) -> bool {
-    find(name, Owner::Task) == Some(ValueType::Flag)
+pub fn is_invalid_boolean(name: &str, text: &str) -> bool {
+    expected_type(name, Owner::Task) == Some(ValueType::Boolean)
         && !is_template(text)
         && !is_boolean_literal(text)
 }
@@ -223,14 +223,14 @@ fn describe_type_mismatch(value_type: ValueType, node: &Node) -> Option<&'static
     let is_valid = match (value_type, data) {
         (_, Data::Null)
         | (ValueType::Any, _)
-        | (ValueType::Flag | ValueType::Number, Data::Vault(_)) => true,
+        | (ValueType::Boolean | ValueType::Number, Data::Vault(_)) => true,
         (ValueType::Text | ValueType::TextOrList, Data::List(_)) => {
             value_type == ValueType::TextOrList
         }
         (ValueType::Text | ValueType::TextOrList, data) => !matches!(data, Data::Map(_)),
         (ValueType::TextOrDict, data) => !matches!(data, Data::List(_)),
-        (ValueType::Flag, Data::Str(s)) => is_template(s) || is_boolean_literal(s),
-        (ValueType::Flag, data) => matches!(data, Data::Bool(_) | Data::Int(0 | 1)),
+        (ValueType::Boolean, Data::Str(s)) => is_template(s) || is_boolean_literal(s),
+        (ValueType::Boolean, data) => matches!(data, Data::Bool(_) | Data::Int(0 | 1)),
         (ValueType::Number, Data::Str(s)) => {
             is_template(s) || s.trim().trim_end_matches('%').parse::<f64>().is_ok()
         }
@@ -243,7 +243,7 @@ fn describe_type_mismatch(value_type: ValueType, node: &Node) -> Option<&'static
     let expected = match value_type {
         ValueType::Any => "set",
         ValueType::Text => "text",
-        ValueType::Flag => "a boolean",
+        ValueType::Boolean => "a boolean",
         ValueType::Number => "a number",
         ValueType::Dict | ValueType::DictOrList => "a dictionary",
         ValueType::List => "a list",
@@ -261,7 +261,7 @@ fn is_boolean_literal(text: &str) -> bool {
 }
 
 /// Returns a value's type with its article, for messages.
-pub(super) fn kind(node: &Node) -> String {
+pub(super) fn describe_type(node: &Node) -> String {
     let name = node.type_name();
     let article = if name.starts_with('i') { "an" } else { "a" };
     format!("{article} {name}")
@@ -292,7 +292,7 @@ impl Reader<'_> {
                     Diagnostic::input(format!("a key of {} must be a string", owner.noun()))
                         .at(key.place()),
                 ),
-                Some(name) if find(name, owner).is_some() => {
+                Some(name) if expected_type(name, owner).is_some() => {
                     self.check_value_type(name, value, owner)
                 }
                 Some(name) => self.report_unknown_keyword(name, key, owner),
@@ -305,21 +305,21 @@ impl Reader<'_> {
         if name == "debugger" {
             return self.check_debugger(value);
         }
-        let Some(expected) =
-            find(name, owner).and_then(|value_type| describe_type_mismatch(value_type, value))
+        let Some(expected) = expected_type(name, owner)
+            .and_then(|value_type| describe_type_mismatch(value_type, value))
         else {
             return;
         };
         let found = match value.as_str() {
             Some(text) if text.len() <= 40 && expected != "text" => format!("`{text}`"),
-            _ => kind(value),
+            _ => describe_type(value),
         };
         let error = Diagnostic::input(format!("`{name}` must be {expected}, not {found}"))
             .at(value.place());
         self.error(match (owner, name) {
             (Owner::Play, "roles") => error.with_ansible_message("A malformed role declaration was encountered."),
             (Owner::Play, "tasks" | "pre_tasks" | "post_tasks" | "handlers") => {
-                let ansible_message = format!("A malformed block was encountered while loading {name}: {} should be a list or None", value.raw());
+                let ansible_message = format!("A malformed block was encountered while loading {name}: {} should be a list or None", value.raw_value());
                 error.with_ansible_message(format!("{ansible_message} but is {}", found.trim_start_matches("a ").trim_start_matches("an ")))
             }
             _ => error,
@@ -345,7 +345,7 @@ impl Reader<'_> {
             Diagnostic::input(format!("{} has no keyword `{name}`", owner.noun())).at(key.place());
         let valid_owner = [Owner::Play, Owner::Block, Owner::Task, Owner::Handler]
             .into_iter()
-            .find(|o| find(name, *o).is_some());
+            .find(|o| expected_type(name, *o).is_some());
         error = match valid_owner {
             _ if owner == Owner::Play && name == "include" => {
                 error.hint("write `import_playbook` instead")
@@ -357,7 +357,7 @@ impl Reader<'_> {
             None if is_module(name) || name.starts_with("with_") => {
                 error.hint(format!("`{name}` belongs in a task, under `tasks`"))
             }
-            None => error.nearest(name, names(owner)),
+            None => error.suggest_similar(name, names(owner)),
         };
         let kind = match owner {
             Owner::Play => "Play",
@@ -373,7 +373,7 @@ impl Reader<'_> {
     }
 
     /// Reads the keywords that tasks inherit.
-    pub(super) fn keywords(&mut self, map: &Node) -> Keywords {
+    pub(super) fn parse_keywords(&mut self, map: &Node) -> Keywords {
         let mut others = Vars::new();
         for (key, value) in
             map.as_map().unwrap_or_default().iter().filter(|(_, value)| !value.is_null())

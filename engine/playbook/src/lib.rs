@@ -29,39 +29,39 @@ use task_action::{action, key_value};
 
 #[doc(hidden)]
 pub use crate::compat::*;
-pub use action::{key_values, unknown_module};
-pub use actions::takes_text;
-pub use actions::{known_module, short_name};
-pub use files::Duplicates;
+pub use action::{parse_key_values, unknown_module_error};
+pub use actions::accepts_free_form;
+pub use actions::{is_builtin_module, short_name};
+pub use files::DuplicateKeyPolicy;
 pub use keywords::FUNCTIONS;
-pub use keywords::is_no_flag;
+pub use keywords::is_invalid_boolean;
 pub use keywords::is_task_keyword;
 pub use language::collections::runtime::playbook_file;
 pub use library::search;
 pub use loader::Loader;
 pub use role::{ROLES_PATH, Role};
-pub use table::Table;
+pub use table::VarTable;
 
-use language::source::Place;
+use language::source::SourceLocation;
 use language::yaml::Node;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 /// Returns true if the `module_defaults` entry `group/NAME` applies to a module.
-pub fn in_group(module: &str, group: &str, search_from: &std::path::Path) -> bool {
-    in_group_among(module, group, search_from, &library::searched_collections(None))
+pub fn in_action_group(module: &str, group: &str, search_from: &std::path::Path) -> bool {
+    in_action_group_among(module, group, search_from, &library::searched_collections(None))
 }
 
 /// Like [`in_action_group`], but looks up unqualified names in `collections`.
-pub fn in_group_among(
+pub fn in_action_group_among(
     module: &str,
     group: &str,
     search_from: &std::path::Path,
     collections: &[String],
 ) -> bool {
-    use language::collections::runtime::{in_group_with, is_named_after};
+    use language::collections::runtime::{in_action_group_with, is_named_after};
     let native = modules::registry::find(module);
-    in_group_with(module, group, search_from, collections, |collection, name| {
+    in_action_group_with(module, group, search_from, collections, |collection, name| {
         native.is_some_and(|native| {
             native.collection == collection && is_named_after(native.name, name)
         })
@@ -93,7 +93,7 @@ pub enum PlayItem {
 #[derive(Debug, Clone)]
 pub struct PlaybookImport {
     /// The source location.
-    pub place: Place,
+    pub place: SourceLocation,
     /// The file, possibly a template.
     pub file: Node,
     /// The `when`, `tags` and `vars` that apply to the imported plays.
@@ -104,7 +104,7 @@ pub struct PlaybookImport {
 #[derive(Debug, Clone)]
 pub struct Play {
     /// The source location.
-    pub place: Place,
+    pub place: SourceLocation,
     /// The file that contains the play.
     pub path: PathBuf,
     /// `name`.
@@ -153,7 +153,7 @@ pub struct Play {
 #[derive(Debug, Clone)]
 pub struct RoleUse {
     /// The source location.
-    pub place: Place,
+    pub place: SourceLocation,
     /// Its name or path, possibly a template.
     pub name: Node,
     /// The role's keywords (`when`, `tags`, `become`, …). Every other key is a parameter and is
@@ -176,7 +176,7 @@ pub enum Item {
 #[derive(Debug, Clone)]
 pub struct Block {
     /// The source location.
-    pub place: Place,
+    pub place: SourceLocation,
     /// `name`.
     pub name: Option<Node>,
     /// Keywords that its tasks inherit.
@@ -195,7 +195,7 @@ pub struct Block {
 #[derive(Debug, Clone)]
 pub struct Task {
     /// The source location.
-    pub place: Place,
+    pub place: SourceLocation,
     /// The file that contains the task.
     pub path: PathBuf,
     /// `name`.
@@ -248,7 +248,7 @@ impl Task {
 #[derive(Debug, Clone)]
 pub struct Action {
     /// The source location of the module name.
-    pub place: Place,
+    pub place: SourceLocation,
     /// The module name as written, such as `copy` or `ansible.builtin.copy`. It is a template for
     /// `action: "{{ x }} …"`.
     pub module: String,
@@ -294,7 +294,7 @@ pub struct Keywords {
 
 impl Keywords {
     /// Returns a keyword from `others`. If it is repeated, the last value wins.
-    pub fn other(&self, name: &str) -> Option<&Node> {
+    pub fn get(&self, name: &str) -> Option<&Node> {
         self.others.iter().rev().find(|(k, _)| k == name).map(|(_, v)| v)
     }
 }

@@ -8,10 +8,12 @@ pub mod search;
 pub(crate) mod short_names;
 
 use super::Task;
-use super::actions::{controller_action, known_module};
+use super::actions::{controller_action, is_builtin_module};
 use galaxy::requirements::{self, Kind};
-pub use language::collections::installed::{Installed, collection_folders, collections, installed};
-use language::collections::installed::{core_package, home};
+pub use language::collections::installed::{
+    AnsibleInstallation, all_collection_roots, ansible_installation, collection_directories,
+};
+use language::collections::installed::{ansible_core_dir, home_dir};
 use language::collections::redirects;
 use language::plugins::{self, Plugin};
 use language::yaml::{Data, Node};
@@ -46,20 +48,27 @@ pub fn find_among(
         return None;
     }
     if let Some(short_name) = name.strip_prefix(LIBRARY_OVERRIDE_PREFIX) {
-        return loaded_module_dirs().iter().find_map(|folder| find_module_file(folder, short_name));
+        return loaded_module_dirs()
+            .iter()
+            .find_map(|directory| find_module_file(directory, short_name));
     }
-    if let Some(original) = originals::marked_name(name) {
+    if let Some(original) = originals::strip_prefix(name) {
         return originals::find(original, task_file);
     }
     let builtin =
         name.strip_prefix("ansible.builtin.").or_else(|| name.strip_prefix("ansible.legacy."));
     if builtin.is_none() && name.split('.').count() > 2 {
         return find_via_collection_redirects(name, task_file).or_else(|| {
-            let bundled_file = installed()?.package.parent()?.join("ansible_collections/site.yml");
+            let bundled_file =
+                ansible_installation()?.package.parent()?.join("ansible_collections/site.yml");
             find_in_collection(
-                &redirects::follow(&redirects::MODULES, name, std::slice::from_ref(&bundled_file))
-                    .ok()?
-                    .name,
+                &redirects::follow(
+                    &redirects::MODULE_ROUTING_KEYS,
+                    name,
+                    std::slice::from_ref(&bundled_file),
+                )
+                .ok()?
+                .name,
                 &bundled_file,
             )
         });
@@ -72,30 +81,38 @@ pub fn find_among(
     };
     module_dirs(priority_dirs, task_file)
         .iter()
-        .find_map(|folder| find_module_file(folder, name))
+        .find_map(|directory| find_module_file(directory, name))
         .or_else(find_in_searched_collections)
         .or_else(|| {
-            let installed = core_package(task_file)?.join("modules").join(format!("{name}.py"));
+            let installed = ansible_core_dir(task_file)?.join("modules").join(format!("{name}.py"));
             if installed.is_file() {
                 Some(installed)
             } else {
-                find_among(redirects::moved(name)?, priority_dirs, task_file, collections)
+                find_among(
+                    redirects::moved_module_name(name)?,
+                    priority_dirs,
+                    task_file,
+                    collections,
+                )
             }
         })
 }
 
 /// Returns installation instructions for the collection of a module or role
 /// (`namespace.collection.name`), if that collection is missing.
-pub(super) fn how_to_install_collection(name: &str, search_from: &Path) -> Option<String> {
+pub(super) fn collection_install_hint(name: &str, search_from: &Path) -> Option<String> {
     let (end, _) = name.match_indices('.').nth(1)?;
     let collection = &name[..end];
-    let is_installed = collection.starts_with("ansible.builtin")
-        || collection.starts_with("ansible.legacy")
-        || { collection_folders(collection, search_from).iter().any(|folder| folder.is_dir()) };
+    let is_installed =
+        collection.starts_with("ansible.builtin") || collection.starts_with("ansible.legacy") || {
+            collection_directories(collection, search_from)
+                .iter()
+                .any(|directory| directory.is_dir())
+        };
     if is_installed {
         None
     } else {
-        requirements::how_to_install(Kind::Collection, collection, search_from)
+        requirements::install_hint(Kind::Collection, collection, search_from)
     }
 }
 
@@ -125,7 +142,7 @@ pub fn resolve_task_among(task: &Arc<Task>, collections: &[String]) -> Arc<Task>
     let module = &task.action.module;
     let find_redirect = || {
         let qualified_name = find_redirected_name(module, &task.path, collections)
-            .filter(|_| !known_module(module) && find(module, &[], &task.path).is_none())?;
+            .filter(|_| !is_builtin_module(module) && find(module, &[], &task.path).is_none())?;
         Some(routes::resolve_name(&qualified_name, &task.path).ok()?.module.name)
     };
     let resolved = override_name(module, collections)
@@ -149,25 +166,25 @@ fn override_name(name: &str, collections: &[String]) -> Option<String> {
     let short_name = name.strip_prefix("ansible.legacy.").unwrap_or(name);
     if !short_name.contains('.')
         && !NON_OVERRIDABLE_ACTIONS.contains(&short_name)
-        && known_module(name)
-        && action_among(short_name, collections).is_some()
+        && is_builtin_module(name)
+        && find_action_plugin_among(short_name, collections).is_some()
     {
         return Some(format!("{ACTION_OVERRIDE_PREFIX}{short_name}"));
     }
     if short_name.contains('.')
         || modules::registry::traits(short_name).runs_partly_on_controller
         || controller_action(name).is_some()
-        || !known_module(name)
+        || !is_builtin_module(name)
     {
         return None;
     }
-    let key = plugins::bases().len();
+    let key = plugins::base_dirs().len();
     let cached =
         MODULE_FILE_NAMES.lock().unwrap_or_else(PoisonError::into_inner).get(&key).cloned();
     let names = cached.unwrap_or_else(|| {
         let files = loaded_module_dirs()
             .into_iter()
-            .flat_map(|folder| std::fs::read_dir(folder).into_iter().flatten().flatten());
+            .flat_map(|directory| std::fs::read_dir(directory).into_iter().flatten().flatten());
         let stems =
             files.filter_map(|file| Some(file.path().file_stem()?.to_string_lossy().into_owned()));
         let names = Arc::new(stems.collect::<BTreeSet<_>>());
@@ -175,15 +192,17 @@ fn override_name(name: &str, collections: &[String]) -> Option<String> {
         names
     });
     (names.contains(short_name)
-        && loaded_module_dirs().iter().any(|folder| find_module_file(folder, short_name).is_some()))
+        && loaded_module_dirs()
+            .iter()
+            .any(|directory| find_module_file(directory, short_name).is_some()))
     .then(|| format!("{LIBRARY_OVERRIDE_PREFIX}{short_name}"))
 }
 
 /// Returns a module's name without the prefix that marks an override or a fallback.
-pub fn plain_name(name: &str) -> &str {
+pub fn unprefixed_name(name: &str) -> &str {
     name.strip_prefix(LIBRARY_OVERRIDE_PREFIX)
         .or_else(|| name.strip_prefix(ACTION_OVERRIDE_PREFIX))
-        .unwrap_or_else(|| originals::unmarked_name(name))
+        .unwrap_or_else(|| originals::without_prefix(name))
 }
 
 /// Collections that every play in the process searches.
@@ -196,12 +215,12 @@ fn global_collections() -> Vec<String> {
 
 /// Lets every play in the process call these collections' modules by short name, as if it listed
 /// them in `collections`.
-pub fn use_collections(names: Option<&Node>) {
-    valid_collection_names(names).into_iter().for_each(use_collection);
+pub fn add_global_collections(names: Option<&Node>) {
+    valid_collection_names(names).into_iter().for_each(add_global_collection);
 }
 
 /// Adds a collection to those that every play in the process searches.
-fn use_collection(name: String) {
+fn add_global_collection(name: String) {
     let mut global_names = GLOBAL_COLLECTIONS.lock().unwrap_or_else(PoisonError::into_inner);
     if !global_names.contains(&name) {
         global_names.push(name);
@@ -210,11 +229,11 @@ fn use_collection(name: String) {
 
 /// Makes every play search the collection that contains a playbook, if any, so that the playbook
 /// and its roles can call that collection's modules by short name.
-pub fn use_collection_around(playbook: &Path) {
+pub fn add_enclosing_collection(playbook: &Path) {
     if let Some((namespace, name)) =
         std::path::absolute(playbook).ok().and_then(|path| collection_of(&path))
     {
-        use_collection(format!("{namespace}.{name}"));
+        add_global_collection(format!("{namespace}.{name}"));
     }
 }
 
@@ -260,44 +279,44 @@ fn valid_collection_names(keyword: Option<&Node>) -> Vec<String> {
 static EXTRA_MODULE_DIRS: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
 
 /// Adds directories to the process-wide module search path.
-pub fn also(folders: impl IntoIterator<Item = PathBuf>) {
-    EXTRA_MODULE_DIRS.lock().unwrap_or_else(PoisonError::into_inner).extend(folders);
+pub fn add_module_dirs(directories: impl IntoIterator<Item = PathBuf>) {
+    EXTRA_MODULE_DIRS.lock().unwrap_or_else(PoisonError::into_inner).extend(directories);
 }
 
 /// Returns the module directories visible from a task file, nearest first.
 fn module_dirs(priority_dirs: &[PathBuf], task_file: &Path) -> Vec<PathBuf> {
     let task_file = std::path::absolute(task_file).unwrap_or_else(|_| task_file.to_path_buf());
-    let mut folders = priority_dirs.to_vec();
+    let mut directories = priority_dirs.to_vec();
     for ancestor in task_file.ancestors().skip(1).take(MAX_ANCESTOR_DIRS) {
-        folders.push(ancestor.join("library"));
+        directories.push(ancestor.join("library"));
         // A collection's roles call its modules by short name.
         if ancestor.join("roles").is_dir() {
-            folders.push(ancestor.join("plugins/modules"));
+            directories.push(ancestor.join("plugins/modules"));
         }
         // The modules of a role that the play uses are available to the play.
         let roles = std::fs::read_dir(ancestor.join("roles")).into_iter().flatten().flatten();
-        folders.extend(roles.map(|role| role.path().join("library")));
+        directories.extend(roles.map(|role| role.path().join("library")));
     }
-    folders.extend(loaded_module_dirs());
-    folders
+    directories.extend(loaded_module_dirs());
+    directories
 }
 
 /// Returns the module directories of the loaded playbooks and roles in load order, followed by the
 /// configured ones.
 fn loaded_module_dirs() -> Vec<PathBuf> {
-    let mut folders: Vec<PathBuf> =
-        plugins::bases().into_iter().map(|base| base.join("library")).collect();
-    folders
+    let mut directories: Vec<PathBuf> =
+        plugins::base_dirs().into_iter().map(|base| base.join("library")).collect();
+    directories
         .extend(EXTRA_MODULE_DIRS.lock().unwrap_or_else(PoisonError::into_inner).iter().cloned());
-    folders.extend(home().map(|home| home.join(".ansible/plugins/modules")));
-    folders.push("/usr/share/ansible/plugins/modules".into());
-    folders
+    directories.extend(home_dir().map(|home| home.join(".ansible/plugins/modules")));
+    directories.push("/usr/share/ansible/plugins/modules".into());
+    directories
 }
 
 /// Finds the file of a module by its fully qualified name, following the redirects of collections.
 fn find_via_collection_redirects(name: &str, task_file: &Path) -> Option<PathBuf> {
     let search_from = [task_file.to_path_buf()];
-    [&["modules"][..], &redirects::MODULES].iter().find_map(|keys| {
+    [&["modules"][..], &redirects::MODULE_ROUTING_KEYS].iter().find_map(|keys| {
         find_in_collection(&redirects::follow(keys, name, &search_from).ok()?.name, task_file)
     })
 }
@@ -310,59 +329,64 @@ fn find_in_collection(name: &str, task_file: &Path) -> Option<PathBuf> {
     let relative_path: PathBuf = ["plugins", "modules"].iter().chain(&parts[2..]).collect();
     let collection = parts[..2].join(".");
     let find = |directory: PathBuf| find_module_file(&directory.join(&relative_path), module);
-    let found = collection_folders(&collection, task_file).into_iter().find_map(find);
+    let found = collection_directories(&collection, task_file).into_iter().find_map(find);
     found.or_else(|| find(short_names::bundled_collection_dir(&collection)?))
 }
 
 /// Finds the Python action plugin for a task's module name, in an `action_plugins` directory or a
 /// collection.
-pub fn action(name: &str) -> Option<Plugin> {
-    action_among(name, &global_collections())
+pub fn find_action_plugin(name: &str) -> Option<Plugin> {
+    find_action_plugin_among(name, &global_collections())
 }
 
 /// Finds the Python action plugin for a task's module name as `find_action_plugin` does, also
 /// searching `collections` for a short name.
-pub fn action_among(name: &str, collections: &[String]) -> Option<Plugin> {
-    if originals::marked_name(name).is_some() {
+pub fn find_action_plugin_among(name: &str, collections: &[String]) -> Option<Plugin> {
+    if originals::strip_prefix(name).is_some() {
         return None;
     }
     let name = name.strip_prefix(ACTION_OVERRIDE_PREFIX).unwrap_or(name);
     // An installed Ansible never overrides a built-in action.
-    let is_built_in = known_module(name);
+    let is_built_in = is_builtin_module(name);
     let is_qualified = |name: &str| name.split('.').count() > 2;
     let find = |name: &str| match !is_built_in && is_qualified(name) {
-        true => routes::action(name),
+        true => routes::find_action_plugin(name),
         false => plugins::find(plugins::Kind::Action, name, is_built_in).ok().flatten(),
     };
     let find_in_searched_collections =
         || collections.iter().find_map(|collection| find(&format!("{collection}.{name}")));
     // The table of moved modules is slow to load, and has only short names.
-    let find_moved =
-        || if is_built_in || is_qualified(name) { None } else { find(redirects::moved(name)?) };
+    let find_moved = || {
+        if is_built_in || is_qualified(name) {
+            None
+        } else {
+            find(redirects::moved_module_name(name)?)
+        }
+    };
     find(name).or_else(find_in_searched_collections).or_else(find_moved)
 }
 
 /// Returns true if `name` resolves to a Python action plugin that declares `supports_raw_params`.
-pub fn takes_free_text(name: &str, collections: &[String]) -> bool {
+pub fn supports_raw_params(name: &str, collections: &[String]) -> bool {
     let declares_raw_params = |text: String| {
         text.lines().any(|line| line.trim().replace(' ', "") == "supports_raw_params=True")
     };
-    action_among(name, collections)
+    find_action_plugin_among(name, collections)
         .is_some_and(|plugin| std::fs::read_to_string(plugin.path).is_ok_and(declares_raw_params))
 }
 
 /// Returns true if a task may call this name: a module or action file exists for it, or a
 /// collection redirects it.
-pub fn has(name: &str, task_file: &Path) -> bool {
-    has_among(name, task_file, &global_collections())
+pub fn module_exists(name: &str, task_file: &Path) -> bool {
+    module_exists_among(name, task_file, &global_collections())
 }
 
 /// Returns true if an external module, an action plugin or a redirect exists for this name, also
 /// searching `collections` for a short name.
-pub fn has_among(name: &str, task_file: &Path, collections: &[String]) -> bool {
+pub fn module_exists_among(name: &str, task_file: &Path, collections: &[String]) -> bool {
     find_among(name, &[], task_file, collections).is_some()
-        || action_among(name, collections).is_some()
-        || redirects::is_routed(&redirects::MODULES, name, &[task_file.to_path_buf()])
+        || find_action_plugin_among(name, collections).is_some()
+        || redirects::is_routed(&redirects::MODULE_ROUTING_KEYS, name, &[task_file.to_path_buf()])
         || find_redirected_name(name, task_file, collections).is_some()
 }
 
@@ -374,7 +398,11 @@ fn find_redirected_name(name: &str, task_file: &Path, collections: &[String]) ->
         .filter(|_| !name.contains('.'))
         .map(|collection| format!("{collection}.{name}"));
     qualified_names.into_iter().find(|qualified_name| {
-        redirects::is_routed(&redirects::MODULES, qualified_name, &[task_file.to_path_buf()])
+        redirects::is_routed(
+            &redirects::MODULE_ROUTING_KEYS,
+            qualified_name,
+            &[task_file.to_path_buf()],
+        )
     })
 }
 

@@ -1,13 +1,13 @@
 //! The loader, through which the rest of the engine reads playbooks, task files, variables and
 //! roles.
 
-use super::files::{Duplicates, Files};
+use super::files::{DuplicateKeyPolicy, Files};
 use super::keywords::Owner;
 use super::reader::Reader;
 use super::role::{self, Role};
 use super::{Item, PlayItem, Playbook, Vars};
 use language::diagnostic::{Diagnostic, Result};
-use language::source::{Place, Source};
+use language::source::{Source, SourceLocation};
 use language::vault::Vault;
 use language::yaml::Node;
 use std::path::{Path, PathBuf};
@@ -29,24 +29,24 @@ impl Loader {
 
     /// Returns a loader that decrypts files with the passwords of `vault`.
     #[must_use]
-    pub fn decrypting(self, vault: Arc<Vault>) -> Loader {
-        self.reading(vault, Duplicates::default())
+    pub fn with_vault(self, vault: Arc<Vault>) -> Loader {
+        self.with_read_options(vault, DuplicateKeyPolicy::default())
     }
 
     /// Returns a loader that decrypts files with `vault` and handles duplicate dictionary keys
     /// according to `duplicates`.
     #[must_use]
-    pub fn reading(self, vault: Arc<Vault>, duplicates: Duplicates) -> Loader {
+    pub fn with_read_options(self, vault: Arc<Vault>, duplicates: DuplicateKeyPolicy) -> Loader {
         Loader { files: Arc::new(Files::new(vault, duplicates)), ..self }
     }
 
     /// Makes the plugins next to a playbook available to templates, and warns about unsupported
     /// plugin types.
     fn register_plugins(&self, playbook: &Path) {
-        let folder = playbook.parent().unwrap_or(Path::new(""));
-        language::plugins::near(folder);
+        let directory = playbook.parent().unwrap_or(Path::new(""));
+        language::plugins::add_base_dir(directory);
         for (kind, description) in UNSUPPORTED_PLUGINS {
-            let files = std::fs::read_dir(folder.join(kind))
+            let files = std::fs::read_dir(directory.join(kind))
                 .into_iter()
                 .flatten()
                 .flatten()
@@ -67,15 +67,16 @@ impl Loader {
     ///
     /// # Errors
     /// Returns all errors in the file.
-    pub fn playbook(&self, path: &Path) -> Result<Playbook, Vec<Diagnostic>> {
+    pub fn load_playbook(&self, path: &Path) -> Result<Playbook, Vec<Diagnostic>> {
         self.register_plugins(path);
         let document = self.files.document(path).map_err(|error| vec![*error])?;
         let Some(document) = document else {
-            let place = Place { source: Source::new(path, ""), line: 0, column: 0, length: 0 };
+            let place =
+                SourceLocation { source: Source::new(path, ""), line: 0, column: 0, length: 0 };
             return Err(vec![Diagnostic::input("the playbook is empty").at(&place)]);
         };
         let mut reader = Reader::new(path, &self.files);
-        let plays = reader.plays(&document);
+        let plays = reader.parse_plays(&document);
         reader.finish(Playbook { path: path.to_path_buf(), plays })
     }
 
@@ -83,8 +84,8 @@ impl Loader {
     ///
     /// # Errors
     /// Returns the first error in the file, with the others attached as notes.
-    pub fn tasks(&self, path: &Path) -> Result<Vec<Item>> {
-        role::task_file(&self.files, path, Owner::Handler)
+    pub fn load_tasks(&self, path: &Path) -> Result<Vec<Item>> {
+        role::read_task_file(&self.files, path, Owner::Handler)
     }
 
     /// Returns a file's YAML document, or `None` if the file is empty.
@@ -104,7 +105,7 @@ impl Loader {
         };
         let Some(document) = document else { return (Vec::new(), Vec::new()) };
         let mut reader = Reader::new(path, &self.files);
-        (reader.plays(&document), reader.errors())
+        (reader.parse_plays(&document), reader.into_errors())
     }
 
     /// Parses as much of a task file as possible, and returns it with all its errors.
@@ -112,10 +113,12 @@ impl Loader {
         match self.files.document(path) {
             Ok(Some(document)) if document.as_list().is_some() => {
                 let mut reader = Reader::new(path, &self.files);
-                (reader.items(Some(&document), Owner::Handler), reader.errors())
+                (reader.parse_items(Some(&document), Owner::Handler), reader.into_errors())
             }
             // Not a list. The normal parser reports why.
-            _ => (Vec::new(), self.tasks(path).err().map(|error| *error).into_iter().collect()),
+            _ => {
+                (Vec::new(), self.load_tasks(path).err().map(|error| *error).into_iter().collect())
+            }
         }
     }
 
@@ -123,7 +126,7 @@ impl Loader {
     ///
     /// # Errors
     /// If the file cannot be read or is not a dictionary.
-    pub fn variables(&self, path: &Path) -> Result<Vars> {
+    pub fn load_variables(&self, path: &Path) -> Result<Vars> {
         self.files.variables(path)
     }
 
@@ -133,7 +136,7 @@ impl Loader {
     ///
     /// # Errors
     /// If the role is not found, listing the directories searched, or if its files have errors.
-    pub fn role(
+    pub fn load_role(
         &self,
         name: &str,
         playbook_dir: &Path,
@@ -147,7 +150,7 @@ impl Loader {
     ///
     /// # Errors
     /// If the role is not found, or if its files have errors.
-    pub fn role_among(
+    pub fn load_role_among(
         &self,
         name: &str,
         playbook_dir: &Path,
@@ -155,16 +158,16 @@ impl Loader {
         collections: &[String],
     ) -> Result<Arc<Role>> {
         let qualified = role::qualified_name(name, playbook_dir, calling_role_parent, collections);
-        self.role(qualified.as_deref().unwrap_or(name), playbook_dir, calling_role_parent)
+        self.load_role(qualified.as_deref().unwrap_or(name), playbook_dir, calling_role_parent)
     }
 
     /// Returns true if a string value in any file read so far equals `text`.
-    pub fn has_read(&self, text: &str) -> bool {
+    pub fn any_file_contains(&self, text: &str) -> bool {
         self.files.any_file_contains(text)
     }
 
     /// Warns about a variable that shadows a keyword or function.
-    pub fn warn_if_reserved(&self, name: &str, place: &Place) {
+    pub fn warn_if_reserved(&self, name: &str, place: &SourceLocation) {
         if super::keywords::is_reserved(name) {
             self.files.warn(
                 Diagnostic::input(format!("Found variable using reserved name '{name}'")).at(place),
@@ -181,17 +184,17 @@ impl Loader {
     ///
     /// # Errors
     /// If `text` is not valid YAML.
-    pub fn provide(&self, path: &Path, text: &str) -> Result<()> {
+    pub fn add_virtual_file(&self, path: &Path, text: &str) -> Result<()> {
         self.files.insert_text(path, text)
     }
 
     /// Returns the warnings since the last call. Each is returned only once.
-    pub fn warnings(&self) -> Vec<Diagnostic> {
+    pub fn take_warnings(&self) -> Vec<Diagnostic> {
         self.files.take_warnings()
     }
 
     /// Every file read so far, with its SHA-256 in hexadecimal, sorted by path.
-    pub fn files(&self) -> Vec<(PathBuf, String)> {
+    pub fn file_digests(&self) -> Vec<(PathBuf, String)> {
         self.files.digests()
     }
 }

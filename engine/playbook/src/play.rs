@@ -1,7 +1,7 @@
 //! Parses playbooks and plays.
 
-use super::actions::known_module;
-use super::keywords::{Owner, as_items, is_template, kind, non_null_value};
+use super::actions::is_builtin_module;
+use super::keywords::{Owner, as_items, describe_type, is_template, non_null_value};
 use super::reader::Reader;
 use super::{Keywords, Play, PlayItem, PlaybookImport, RoleUse};
 use language::diagnostic::Diagnostic;
@@ -16,9 +16,10 @@ const VARS_PROMPT_KEYS: &[&str] =
 
 impl Reader<'_> {
     /// Parses the plays of a playbook.
-    pub(super) fn plays(&mut self, document: &Node) -> Vec<PlayItem> {
+    pub(super) fn parse_plays(&mut self, document: &Node) -> Vec<PlayItem> {
         let Some(list) = document.as_list() else {
-            let summary = format!("a playbook must be a list of plays, not {}", kind(document));
+            let summary =
+                format!("a playbook must be a list of plays, not {}", describe_type(document));
             let mut error = Diagnostic::input(summary).at(document.place());
             if document.get("hosts").is_some() {
                 error = error.hint("start the play with `- `");
@@ -38,8 +39,11 @@ impl Reader<'_> {
     fn parse_playbook_entry(&mut self, node: &Node) -> Option<PlayItem> {
         if node.as_map().is_none() {
             self.error(
-                Diagnostic::input(format!("a play must be a dictionary, not {}", kind(node)))
-                    .at(node.place()),
+                Diagnostic::input(format!(
+                    "a play must be a dictionary, not {}",
+                    describe_type(node)
+                ))
+                .at(node.place()),
             );
             return None;
         }
@@ -61,7 +65,7 @@ impl Reader<'_> {
                     Diagnostic::input("`import_playbook` needs a file name").at(file.place()),
                 );
             }
-            let keywords = Arc::new(self.keywords(node));
+            let keywords = Arc::new(self.parse_keywords(node));
             return Some(PlayItem::Import(PlaybookImport {
                 place: node.place().clone(),
                 file: file.clone(),
@@ -87,7 +91,7 @@ impl Reader<'_> {
         }
         let hosts = self.parse_hosts(node);
         let roles = non_null_value(node, "roles");
-        let mut keywords = self.keywords(node);
+        let mut keywords = self.parse_keywords(node);
         // `user` is the old name of `remote_user`. In a task it is a module name.
         keywords
             .others
@@ -110,10 +114,10 @@ impl Reader<'_> {
             force_handlers: non_null_value(node, "force_handlers"),
             validate_argspec: non_null_value(node, "validate_argspec"),
             roles: self.parse_role_uses(roles.as_ref()),
-            pre_tasks: self.items(node.get("pre_tasks"), Owner::Task),
-            tasks: self.items(node.get("tasks"), Owner::Task),
-            post_tasks: self.items(node.get("post_tasks"), Owner::Task),
-            handlers: self.items(node.get("handlers"), Owner::Handler),
+            pre_tasks: self.parse_items(node.get("pre_tasks"), Owner::Task),
+            tasks: self.parse_items(node.get("tasks"), Owner::Task),
+            post_tasks: self.parse_items(node.get("post_tasks"), Owner::Task),
+            handlers: self.parse_items(node.get("handlers"), Owner::Handler),
             hosts: hosts?,
         })
     }
@@ -127,7 +131,7 @@ impl Reader<'_> {
                 .as_map()?
                 .iter()
                 .filter_map(|(key, _)| key.as_str())
-                .find(|key| known_module(key));
+                .find(|key| is_builtin_module(key));
             error = match module {
                 Some(module) => {
                     error.hint(format!("a task with `{module}` belongs under a play's `tasks`"))
@@ -173,7 +177,7 @@ impl Reader<'_> {
                 HOST_ORDERS.join(", ")
             ))
             .at(order.place());
-            self.error(error.nearest(text, HOST_ORDERS.iter().copied()));
+            self.error(error.suggest_similar(text, HOST_ORDERS.iter().copied()));
         }
     }
 
@@ -196,7 +200,7 @@ impl Reader<'_> {
                         "Invalid vars_prompt data structure, found unsupported key '{name}'"
                     ))
                     .at(key.place());
-                    self.error(error.nearest(name, VARS_PROMPT_KEYS.iter().copied()));
+                    self.error(error.suggest_similar(name, VARS_PROMPT_KEYS.iter().copied()));
                 }
             }
         }
@@ -234,7 +238,7 @@ impl Reader<'_> {
             self.error(
                 Diagnostic::input(format!(
                     "a role must be a name or a dictionary, not {}",
-                    kind(node)
+                    describe_type(node)
                 ))
                 .at(&place),
             );
@@ -250,7 +254,7 @@ impl Reader<'_> {
         let mut params = Vec::new();
         for (key, value) in pairs {
             match key.as_str() {
-                Some(keyword) if super::keywords::find(keyword, Owner::Role).is_some() => {
+                Some(keyword) if super::keywords::expected_type(keyword, Owner::Role).is_some() => {
                     self.check_value_type(keyword, value, Owner::Role)
                 }
                 Some(param) => params.push((param.to_string(), value.clone())),
@@ -259,6 +263,6 @@ impl Reader<'_> {
                 }
             }
         }
-        Some(RoleUse { place, name, keywords: Arc::new(self.keywords(node)), params })
+        Some(RoleUse { place, name, keywords: Arc::new(self.parse_keywords(node)), params })
     }
 }

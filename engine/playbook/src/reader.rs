@@ -39,7 +39,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns all errors in source order.
-    pub(super) fn errors(self) -> Vec<Diagnostic> {
+    pub(super) fn into_errors(self) -> Vec<Diagnostic> {
         self.finish(()).err().unwrap_or_default()
     }
 

@@ -1,11 +1,11 @@
 //! Finds roles and reads their directories.
 
 use super::files::{Files, sorted_entry_names};
-use super::keywords::{Owner, kind};
+use super::keywords::{Owner, describe_type};
 use super::library::short_names::{bundled_collection_dir, listed_collection_dirs};
 use super::reader::Reader;
-use super::{Item, RoleUse, Table, Vars, library};
-use galaxy::requirements::{Kind, how_to_install};
+use super::{Item, RoleUse, VarTable, Vars, library};
+use galaxy::requirements::{Kind, install_hint};
 use language::diagnostic::{Diagnostic, Result};
 use language::yaml::{Data, Node};
 use std::path::{Path, PathBuf};
@@ -30,9 +30,9 @@ pub struct Role {
     /// The role's directory.
     pub path: PathBuf,
     /// `defaults/main`, which is a file or a directory of files.
-    pub defaults: Table,
+    pub defaults: VarTable,
     /// `vars/main`.
-    pub vars: Table,
+    pub vars: VarTable,
     /// `meta/main`: dependencies.
     pub dependencies: Vec<RoleUse>,
     /// `meta/main`: `allow_duplicates`.
@@ -88,8 +88,8 @@ impl Role {
     /// Parses the task file `from` in the role's `kind` directory. Returns an empty list if `main`
     /// does not exist.
     fn items(&self, kind: &str, from: &str, owner: Owner) -> Result<Vec<Item>> {
-        match self.file(kind, from)? {
-            Some(path) => task_file(&self.files, &path, owner),
+        match self.find_file(kind, from)? {
+            Some(path) => read_task_file(&self.files, &path, owner),
             None => Ok(Vec::new()),
         }
     }
@@ -99,7 +99,7 @@ impl Role {
     ///
     /// # Errors
     /// If the file does not exist or is outside the role.
-    pub fn file(&self, kind: &str, from: &str) -> Result<Option<PathBuf>> {
+    pub fn find_file(&self, kind: &str, from: &str) -> Result<Option<PathBuf>> {
         match existing_paths(&self.path.join(kind), from).into_iter().find(|path| path.is_file()) {
             None if from != "main" => Err(self.missing_file_error(kind, from)),
             Some(path)
@@ -112,9 +112,11 @@ impl Role {
                     "role `{}` has no `{kind}/{from}`: the path is outside the role",
                     self.name
                 ));
-                let folder = self.path.join(kind);
-                let reason =
-                    format!("as it is not inside the expected role path: '{}'", folder.display());
+                let directory = self.path.join(kind);
+                let reason = format!(
+                    "as it is not inside the expected role path: '{}'",
+                    directory.display()
+                );
                 Err(Box::new(error.with_ansible_message(format!(
                     "Failed to find '{from}' for role '{}' {reason}",
                     self.name
@@ -130,28 +132,30 @@ impl Role {
         match existing_paths(&self.path.join(kind), from).into_iter().next() {
             None if from != "main" => Err(self.missing_file_error(kind, from)),
             None => Ok(Vec::new()),
-            Some(folder) if folder.is_dir() => Ok(variable_files_under(&folder)),
+            Some(directory) if directory.is_dir() => Ok(variable_files_under(&directory)),
             Some(file) => Ok(vec![file]),
         }
     }
 
     /// Returns the error for a file `kind/from` that the role lacks, suggesting the closest name.
     fn missing_file_error(&self, kind: &str, from: &str) -> Box<Diagnostic> {
-        let folder = self.path.join(kind);
-        let names = sorted_entry_names(&folder);
+        let directory = self.path.join(kind);
+        let names = sorted_entry_names(&directory);
         let stems = names.iter().map(|name| name.split('.').next().unwrap_or(name));
         let error = Diagnostic::input(format!("role `{}` has no `{kind}/{from}.yml`", self.name));
-        Box::new(error.note(format!("searched in {}", folder.display())).nearest(from, stems))
+        Box::new(
+            error.note(format!("searched in {}", directory.display())).suggest_similar(from, stems),
+        )
     }
 
     /// Reads a role's directory.
     fn read(name: String, path: PathBuf, files: &Arc<Files>) -> Result<Role> {
-        language::plugins::near(&path);
+        language::plugins::add_base_dir(&path);
         let mut role = Role {
             name,
             path,
-            defaults: Table::default(),
-            vars: Table::default(),
+            defaults: VarTable::default(),
+            vars: VarTable::default(),
             dependencies: Vec::new(),
             allow_duplicates: false,
             collections: None,
@@ -165,12 +169,12 @@ impl Role {
     }
 
     fn read_meta(&mut self) -> Result<()> {
-        if let Some(path) = self.file("meta", "main")?
+        if let Some(path) = self.find_file("meta", "main")?
             && let Some(meta) = self.files.document(&path)?
         {
             let mut reader = Reader::new(&path, &self.files);
-            self.allow_duplicates = reader.allow_duplicates(&meta);
-            self.dependencies = reader.dependencies(&meta);
+            self.allow_duplicates = reader.parse_allow_duplicates(&meta);
+            self.dependencies = reader.parse_dependencies(&meta);
             self.files.record_collections(&meta);
             self.collections = meta.get("collections").cloned();
             self.argument_specs = meta.get("argument_specs").cloned();
@@ -191,12 +195,12 @@ impl Role {
 
 impl Reader<'_> {
     /// Parses the `dependencies` of a role's `meta/main`, and warns of unknown keys in that file.
-    fn dependencies(&mut self, meta: &Node) -> Vec<RoleUse> {
+    fn parse_dependencies(&mut self, meta: &Node) -> Vec<RoleUse> {
         let Some(pairs) = meta.as_map() else {
             self.error(
                 Diagnostic::input(format!(
                     "a role's `meta/main` must be a dictionary, not {}",
-                    kind(meta)
+                    describe_type(meta)
                 ))
                 .at(meta.place()),
             );
@@ -208,20 +212,23 @@ impl Reader<'_> {
                 let warning =
                     Diagnostic::input(format!("a role's `meta/main` has no key `{name}`"))
                         .at(key.place());
-                self.files.warn(warning.nearest(name, META_KEYS.iter().copied()));
+                self.files.warn(warning.suggest_similar(name, META_KEYS.iter().copied()));
             }
         }
         let list = meta.get("dependencies").filter(|list| !list.is_null());
         if let Some(other) = list.filter(|list| list.as_list().is_none()) {
             self.error(
-                Diagnostic::input(format!("`dependencies` must be a list, not {}", kind(other)))
-                    .at(other.place()),
+                Diagnostic::input(format!(
+                    "`dependencies` must be a list, not {}",
+                    describe_type(other)
+                ))
+                .at(other.place()),
             );
         }
         self.parse_role_uses(list)
     }
 
-    fn allow_duplicates(&mut self, meta: &Node) -> bool {
+    fn parse_allow_duplicates(&mut self, meta: &Node) -> bool {
         let Some(flag) = meta.get("allow_duplicates").filter(|flag| !flag.is_null()) else {
             return false;
         };
@@ -243,10 +250,10 @@ impl Reader<'_> {
 }
 
 /// Reads a task file. An empty file has no tasks.
-pub(super) fn task_file(files: &Files, path: &Path, owner: Owner) -> Result<Vec<Item>> {
+pub(super) fn read_task_file(files: &Files, path: &Path, owner: Owner) -> Result<Vec<Item>> {
     let Some(document) = files.document(path)? else { return Ok(Vec::new()) };
     if document.as_list().is_none() {
-        let summary = format!("a task file must be a list, not {}", kind(&document));
+        let summary = format!("a task file must be a list, not {}", describe_type(&document));
         let error = Diagnostic::input(summary).at(document.place());
         return Err(Box::new(if document.as_map().is_some() {
             error.hint("start each task with `- `")
@@ -255,7 +262,7 @@ pub(super) fn task_file(files: &Files, path: &Path, owner: Owner) -> Result<Vec<
         }));
     }
     let mut reader = Reader::new(path, files);
-    let items = reader.items(Some(&document), owner);
+    let items = reader.parse_items(Some(&document), owner);
     reader.finish_with_first(items)
 }
 
@@ -272,22 +279,22 @@ fn canonical_or_original(path: &Path) -> PathBuf {
 
 /// Returns the existing paths for `name` with each extension, in order. If `name` already has an
 /// extension, it comes first.
-fn existing_paths(folder: &Path, name: &str) -> Vec<PathBuf> {
+fn existing_paths(directory: &Path, name: &str) -> Vec<PathBuf> {
     let has_extension = EXTENSIONS[..3].iter().any(|extension| name.ends_with(extension));
-    let first = has_extension.then(|| folder.join(name));
-    let rest = EXTENSIONS.iter().map(|extension| folder.join(format!("{name}{extension}")));
+    let first = has_extension.then(|| directory.join(name));
+    let rest = EXTENSIONS.iter().map(|extension| directory.join(format!("{name}{extension}")));
     first.into_iter().chain(rest).filter(|path| path.exists()).collect()
 }
 
 /// Returns the variable files under a directory, sorted by path. Hidden files and backups are
 /// skipped.
-fn variable_files_under(folder: &Path) -> Vec<PathBuf> {
+fn variable_files_under(directory: &Path) -> Vec<PathBuf> {
     let mut files = Vec::new();
-    for name in sorted_entry_names(folder)
+    for name in sorted_entry_names(directory)
         .into_iter()
         .filter(|name| !name.starts_with('.') && !name.ends_with('~'))
     {
-        let path = folder.join(&name);
+        let path = directory.join(&name);
         if path.is_dir() {
             files.extend(variable_files_under(&path));
         } else if !name.contains('.')
@@ -311,8 +318,8 @@ pub(super) fn qualified_name(
     }
     let has_role = |collection: &&String| {
         let bases = search_from.into_iter().chain([playbook_dir]);
-        let mut folders = bases.flat_map(|base| listed_collection_dirs(collection, base));
-        folders.any(|folder| folder.join("roles").join(short_name).is_dir())
+        let mut directories = bases.flat_map(|base| listed_collection_dirs(collection, base));
+        directories.any(|directory| directory.join("roles").join(short_name).is_dir())
     };
     collections.iter().find(has_role).map(|collection| format!("{collection}.{short_name}"))
 }
@@ -325,27 +332,27 @@ pub(super) fn find(
     playbook_dir: &Path,
     search_from: Option<&Path>,
 ) -> Result<Arc<Role>> {
-    let folders = role_search_dirs(roles_path, playbook_dir, search_from);
+    let directories = role_search_dirs(roles_path, playbook_dir, search_from);
     let in_collection = collection_role_paths(name, playbook_dir, search_from);
-    let on_search_path = folders.iter().map(|folder| folder.join(expand_home(name)));
+    let on_search_path = directories.iter().map(|directory| directory.join(expand_home(name)));
     let candidates = in_collection.iter().cloned().chain(on_search_path).chain([expand_home(name)]);
     let local_path = candidates.into_iter().find(|path| path.is_dir());
     let is_bundled = local_path.is_none();
     let Some(path) = local_path.or_else(|| bundled_role_path(name)) else {
-        let error = role_not_found_error(name, &folders);
+        let error = role_not_found_error(name, &directories);
         let playbook = playbook_dir.join("playbook");
-        let install_hint = library::how_to_install_collection(name, &playbook)
-            .or_else(|| how_to_install(Kind::Role, name, &playbook));
+        let install_hint = library::collection_install_hint(name, &playbook)
+            .or_else(|| install_hint(Kind::Role, name, &playbook));
         return Err(Box::new(install_hint.into_iter().fold(error, Diagnostic::hint)));
     };
     if let Some(role) = files.cached_role(&path) {
         return Ok(role);
     }
-    let folder_name = path.file_name().map(|name| name.to_string_lossy().into_owned());
+    let directory_name = path.file_name().map(|name| name.to_string_lossy().into_owned());
     let role_name = if is_bundled || in_collection.contains(&path) {
         name.to_string()
     } else {
-        folder_name.unwrap_or_else(|| name.to_string())
+        directory_name.unwrap_or_else(|| name.to_string())
     };
     let role = Arc::new(Role::read(role_name, path, files)?);
     files.cache_role(Arc::clone(&role));
@@ -358,21 +365,21 @@ fn role_search_dirs(
     playbook_dir: &Path,
     search_from: Option<&Path>,
 ) -> Vec<PathBuf> {
-    let mut folders = vec![playbook_dir.join("roles")];
+    let mut directories = vec![playbook_dir.join("roles")];
     if roles_path.is_empty() {
-        folders.extend(ROLES_PATH.iter().map(|path| expand_home(path)));
+        directories.extend(ROLES_PATH.iter().map(|path| expand_home(path)));
     } else {
-        folders.extend(roles_path.iter().cloned());
+        directories.extend(roles_path.iter().cloned());
     }
-    folders.extend(search_from.map(Path::to_path_buf));
-    folders.push(playbook_dir.to_path_buf());
+    directories.extend(search_from.map(Path::to_path_buf));
+    directories.push(playbook_dir.to_path_buf());
     // A collection's playbooks use its roles by short name.
     let absolute_dir = std::env::current_dir().unwrap_or_default().join(playbook_dir);
     let collection_dir = absolute_dir
         .ancestors()
-        .find(|folder| folder.ends_with("playbooks"))
+        .find(|directory| directory.ends_with("playbooks"))
         .and_then(Path::parent);
-    folders.extend(
+    directories.extend(
         collection_dir
             .filter(|collection_dir| {
                 ["galaxy.yml", "MANIFEST.json"].iter().any(|f| collection_dir.join(f).is_file())
@@ -380,9 +387,9 @@ fn role_search_dirs(
             .map(|a| a.join("roles")),
     );
     let mut unique = Vec::new();
-    for folder in folders {
-        if !unique.contains(&folder) {
-            unique.push(folder);
+    for directory in directories {
+        if !unique.contains(&directory) {
+            unique.push(directory);
         }
     }
     unique
@@ -406,13 +413,13 @@ fn collection_role_paths(
 ) -> Vec<PathBuf> {
     let Some((collection, role)) = split_role_name(name) else { return Vec::new() };
     let collection_dirs =
-        |search_from: &Path| library::collection_folders(&collection, search_from);
-    let folders = search_from
+        |search_from: &Path| library::collection_directories(&collection, search_from);
+    let directories = search_from
         .map(collection_dirs)
         .unwrap_or_default()
         .into_iter()
         .chain(collection_dirs(playbook_dir));
-    folders.map(|folder| folder.join(&role)).collect()
+    directories.map(|directory| directory.join(&role)).collect()
 }
 
 /// Returns the directory of a role in a collection that is installed with the `ansible` package.
@@ -429,21 +436,26 @@ fn expand_home(path: &str) -> PathBuf {
     }
 }
 
-fn role_not_found_error(name: &str, folders: &[PathBuf]) -> Diagnostic {
-    let candidates: Vec<String> =
-        folders.iter().rev().skip(1).rev().flat_map(|folder| sorted_entry_names(folder)).collect();
+fn role_not_found_error(name: &str, directories: &[PathBuf]) -> Diagnostic {
+    let candidates: Vec<String> = directories
+        .iter()
+        .rev()
+        .skip(1)
+        .rev()
+        .flat_map(|directory| sorted_entry_names(directory))
+        .collect();
     // The directory is empty if the playbook was given as a bare file name.
     let current_dir = std::env::current_dir().unwrap_or_default();
-    let display_absolute = |folder: &PathBuf| {
-        current_dir.join(folder).display().to_string().trim_end_matches('/').to_owned()
+    let display_absolute = |directory: &PathBuf| {
+        current_dir.join(directory).display().to_string().trim_end_matches('/').to_owned()
     };
-    let searched: Vec<String> = folders.iter().map(display_absolute).collect();
+    let searched: Vec<String> = directories.iter().map(display_absolute).collect();
     let error = Diagnostic::input(format!("role `{name}` was not found"));
     let error = error.with_ansible_message(format!(
         "The role '{name}' was not found in: {}",
         searched.join(":")
     ));
     error
-        .note(format!("searched in: {}", language::files::listed(folders)))
-        .nearest(name, candidates.iter().map(String::as_str))
+        .note(format!("searched in: {}", language::files::format_path_list(directories)))
+        .suggest_similar(name, candidates.iter().map(String::as_str))
 }

@@ -1,7 +1,7 @@
 //! JSON Schemas for playbooks, task files and inventories, generated from the engine's own keyword
 //! and module definitions.
 
-use super::controller_actions::{FREE, documented};
+use super::controller_actions::{RAW_PARAMS, standalone_actions};
 use super::keywords::{Owner, ValueType, keyword_types};
 use modules::registry::MODULES;
 use protocol::arguments::Argument;
@@ -91,9 +91,9 @@ fn shared_definitions() -> Map<String, Value> {
 }
 
 /// Returns the JSON Schema of a keyword's value.
-fn keyword_value_schema(name: &str, schema: ValueType) -> Value {
+fn keyword_value_schema(name: &str, value_type: ValueType) -> Value {
     let reference = |name: &str| json!({"$ref": format!("#/$defs/{name}")});
-    match (name, schema) {
+    match (name, value_type) {
         ("tasks" | "pre_tasks" | "post_tasks" | "handlers" | "block" | "rescue" | "always", _) => {
             reference("items")
         }
@@ -103,7 +103,7 @@ fn keyword_value_schema(name: &str, schema: ValueType) -> Value {
         }
         (_, ValueType::Any) => json!(true),
         (_, ValueType::Text) => reference("text"),
-        (_, ValueType::Flag) => reference("flag"),
+        (_, ValueType::Boolean) => reference("flag"),
         (_, ValueType::Number) => reference("number"),
         (_, ValueType::Dict) => reference("table"),
         (_, ValueType::DictOrList) => reference("tables"),
@@ -158,11 +158,11 @@ fn task_entry_schema() -> Value {
             );
         }
     }
-    for action in documented() {
+    for action in standalone_actions() {
         let properties: Map<String, Value> = action
             .arguments
             .iter()
-            .filter(|name| **name != FREE)
+            .filter(|name| **name != RAW_PARAMS)
             .map(|name| (name.to_string(), json!(true)))
             .collect();
         let object = json!({"type": "object", "properties": properties, "additionalProperties": properties.is_empty()});

@@ -18,7 +18,7 @@ fn with_files(files: &[(&str, &str)]) -> (tempfile::TempDir, Loader) {
     (dir, loader)
 }
 
-fn show(node: &Node) -> String {
+fn format_node(node: &Node) -> String {
     match node.data() {
         Data::Str(s) | Data::Exact(s) => format!("{s:?}"),
         Data::Null => "null".into(),
@@ -26,28 +26,28 @@ fn show(node: &Node) -> String {
         Data::Int(i) => i.to_string(),
         Data::Float(f) => f.to_string(),
         Data::Vault(_) => "vault".into(),
-        Data::Unsafe(n) => format!("unsafe {}", show(n)),
-        Data::List(l) => format!("[{}]", l.iter().map(show).collect::<Vec<_>>().join(", ")),
+        Data::Unsafe(n) => format!("unsafe {}", format_node(n)),
+        Data::List(l) => format!("[{}]", l.iter().map(format_node).collect::<Vec<_>>().join(", ")),
         Data::Map(m) => format!(
             "{{{}}}",
             m.iter()
-                .map(|(k, v)| format!("{}: {}", show(k), show(v)))
+                .map(|(k, v)| format!("{}: {}", format_node(k), format_node(v)))
                 .collect::<Vec<_>>()
                 .join(", ")
         ),
     }
 }
 
-fn show_action(action: &Action) -> String {
+fn format_action(action: &Action) -> String {
     let mut parts = vec![action.module.clone()];
-    parts.extend(action.args.iter().map(|(name, value)| format!("{name}={}", show(value))));
-    parts.extend(action.free_form.iter().map(|n| format!("free {}", show(n))));
-    parts.extend(action.templates.iter().map(|n| format!("template {}", show(n))));
+    parts.extend(action.args.iter().map(|(name, value)| format!("{name}={}", format_node(value))));
+    parts.extend(action.free_form.iter().map(|n| format!("free {}", format_node(n))));
+    parts.extend(action.templates.iter().map(|n| format!("template {}", format_node(n))));
     parts.extend(action.local.then(|| "local".to_string()));
     parts.join(" ")
 }
 
-fn show_error(error: &Diagnostic) -> String {
+fn format_error(error: &Diagnostic) -> String {
     let place =
         error.place.as_ref().map(|p| format!("{}:{} ", p.line, p.column)).unwrap_or_default();
     let extra: Vec<String> =
@@ -56,17 +56,17 @@ fn show_error(error: &Diagnostic) -> String {
 }
 
 /// The tasks of a file, or its error.
-fn tasks(text: &str) -> Result<Vec<Item>, String> {
+fn parse_tasks(text: &str) -> Result<Vec<Item>, String> {
     let (dir, loader) = with_files(&[("t.yml", text)]);
     loader
-        .tasks(&dir.path().join("t.yml"))
-        .map_err(|e| show_error(&e).replace(&format!("{}/", dir.path().display()), ""))
+        .load_tasks(&dir.path().join("t.yml"))
+        .map_err(|e| format_error(&e).replace(&format!("{}/", dir.path().display()), ""))
 }
 
-fn action(text: &str) -> String {
-    match tasks(text) {
+fn describe_first_action(text: &str) -> String {
+    match parse_tasks(text) {
         Ok(items) => match &items[0] {
-            Item::Task(task) => show_action(&task.action),
+            Item::Task(task) => format_action(&task.action),
             Item::Block(_) => "block".into(),
         },
         Err(error) => error,
@@ -74,14 +74,14 @@ fn action(text: &str) -> String {
 }
 
 /// The errors of a playbook.
-fn errors(text: &str) -> Vec<String> {
+fn playbook_errors_of(text: &str) -> Vec<String> {
     let (dir, loader) = with_files(&[("site.yml", text)]);
     loader
-        .playbook(&dir.path().join("site.yml"))
+        .load_playbook(&dir.path().join("site.yml"))
         .err()
         .unwrap_or_default()
         .iter()
-        .map(show_error)
+        .map(format_error)
         .collect()
 }
 
@@ -127,7 +127,7 @@ fn arguments_in_every_form() {
         ("- meta: flush_handlers", "meta free \"flush_handlers\""),
         ("- import_role: name=r tasks_from=t", "import_role name=\"r\" tasks_from=\"t\""),
     ] {
-        assert_eq!(action(text), expected, "{text}");
+        assert_eq!(describe_first_action(text), expected, "{text}");
     }
 }
 
@@ -203,12 +203,17 @@ fn words_split_as_in_ansible() {
             "| x='{{ y | d(\\\"}} \\\") }}' z=1",
         ),
     ] {
-        assert_eq!(parsed(text, |_| true), named, "{text:?}");
-        assert_eq!(parsed(text, actions::is_command_option), command, "{text:?} as a command");
+        assert_eq!(describe_split(text, |_| true), named, "{text:?}");
+        assert_eq!(
+            describe_split(text, actions::is_command_option),
+            command,
+            "{text:?} as a command"
+        );
     }
 }
 
-fn parsed(text: &str, is_option: impl Fn(&str) -> bool) -> String {
+/// Splits an argument string, and formats it as `named options| free-form text`.
+fn describe_split(text: &str, is_option: impl Fn(&str) -> bool) -> String {
     let (lead, words) = key_value::split(text).unwrap();
     let option = |word: &key_value::Word<'_>| {
         key_value::key_value(word.text).filter(|(key, _)| is_option(key))
@@ -238,15 +243,16 @@ fn unclosed_delimiters_are_reported() {
 #[test]
 fn options_are_words_too() {
     let read = |text: &str| {
-        key_values(text, &language::source::Source::new("-e", text)).map_err(|e| show_error(&e))
+        parse_key_values(text, &language::source::Source::new("-e", text))
+            .map_err(|e| format_error(&e))
     };
-    let shown = |vars: Vars| {
+    let format_vars = |vars: Vars| {
         vars.iter()
-            .map(|(name, value)| format!("{name}={}@{}", show(value), value.place().column))
+            .map(|(name, value)| format!("{name}={}@{}", format_node(value), value.place().column))
             .collect::<Vec<_>>()
     };
     assert_eq!(
-        read("a=1 b='x y' a=2").map(shown),
+        read("a=1 b='x y' a=2").map(format_vars),
         Ok(vec!["a=\"2\"@13".into(), "b=\"x y\"@5".into()])
     );
     assert_eq!(read("a=1 b").map(|_| ()), Err("1:5 `b` is not `name=value`".into()));
@@ -254,7 +260,7 @@ fn options_are_words_too() {
 
 #[test]
 fn words_have_locations() {
-    let items = tasks("- debug: msg=hi\n    verbosity=2\n- raw: >\n    ls /x\n    chdir=/tmp\n- debug: \"msg=a verbosity=3\"\n").unwrap();
+    let items = parse_tasks("- debug: msg=hi\n    verbosity=2\n- raw: >\n    ls /x\n    chdir=/tmp\n- debug: \"msg=a verbosity=3\"\n").unwrap();
     let places: Vec<String> = items
         .iter()
         .filter_map(|item| match item {
@@ -275,7 +281,7 @@ fn words_have_locations() {
 fn lookalike_modules_are_allowed_in_tasks_that_never_run() {
     for module in ["snap", "pkgng", "zypper_repository", "at", "dnf5"] {
         assert_eq!(
-            tasks(&format!("- {module}: {{name: x}}")).map(|items| items.len()),
+            parse_tasks(&format!("- {module}: {{name: x}}")).map(|items| items.len()),
             Ok(1),
             "{module}"
         );
@@ -368,10 +374,10 @@ fn task_errors() {
              are looked up in `library` next to the playbook or role, in collections, and in a locally installed ansible-core)",
         ),
     ] {
-        assert_eq!(tasks(text).map(|items| items.len()), Err(expected.to_string()), "{text}");
+        assert_eq!(parse_tasks(text).map(|items| items.len()), Err(expected.to_string()), "{text}");
     }
     assert_eq!(
-        tasks("- debug: msg=a\n  debugger: never").map(|items| items.len()),
+        parse_tasks("- debug: msg=a\n  debugger: never").map(|items| items.len()),
         Ok(1),
         "nobody asks for one"
     );
@@ -438,11 +444,11 @@ fn playbook_errors() {
             ],
         ),
     ] {
-        assert_eq!(errors(text), expected, "{text}");
+        assert_eq!(playbook_errors_of(text), expected, "{text}");
     }
-    assert_eq!(errors(""), ["0:0 the playbook is empty"]);
+    assert_eq!(playbook_errors_of(""), ["0:0 the playbook is empty"]);
     assert_eq!(
-        errors("$ANSIBLE_VAULT;1.1;AES256\n6162\n")[0].split(" | ").next(),
+        playbook_errors_of("$ANSIBLE_VAULT;1.1;AES256\n6162\n")[0].split(" | ").next(),
         Some("1:1 this is encrypted, and no vault password was given")
     );
 }
@@ -455,33 +461,40 @@ fn a_whole_playbook() {
          roles:\n  - plain\n  - {role: r, tags: [t], port_number: 5, vars: {y: 2}}\n  tasks:\n  -\n  - block:\n    - debug:\n      with_dict: '{{ d }}'\n      when: [a, b]\n      \
          when: c\n    rescue: []\n    notify: h\n  handlers:\n  - debug:\n    listen: [h]\n    register: r\n    async: 5\n",
     )]);
-    let playbook = loader.playbook(&dir.path().join("site.yml")).unwrap();
+    let playbook = loader.load_playbook(&dir.path().join("site.yml")).unwrap();
     let [PlayItem::Import(import), PlayItem::Play(play)] = &playbook.plays[..] else {
         panic!("{playbook:?}")
     };
-    assert_eq!((show(&import.file), import.keywords.when.len()), ("\"other.yml\"".into(), 1));
-    assert_eq!(show(play.keywords.other("remote_user").unwrap()), "\"root\"");
-    assert_eq!(play.keywords.tags.iter().map(show).collect::<Vec<_>>(), ["\"a\"", "\"b\""]);
+    assert_eq!(
+        (format_node(&import.file), import.keywords.when.len()),
+        ("\"other.yml\"".into(), 1)
+    );
+    assert_eq!(format_node(play.keywords.get("remote_user").unwrap()), "\"root\"");
+    assert_eq!(play.keywords.tags.iter().map(format_node).collect::<Vec<_>>(), ["\"a\"", "\"b\""]);
     assert_eq!((play.vars_files.len(), play.tasks.len(), play.roles.len()), (1, 1, 2));
     assert_eq!(
-        (show(&play.roles[1].name), play.roles[1].params[0].0.as_str(), play.roles[1].params.len()),
+        (
+            format_node(&play.roles[1].name),
+            play.roles[1].params[0].0.as_str(),
+            play.roles[1].params.len()
+        ),
         ("\"r\"".into(), "port_number", 1)
     );
-    let Ok(items) = tasks("- user: {name: x}\n") else { panic!("a task") };
+    let Ok(items) = parse_tasks("- user: {name: x}\n") else { panic!("a task") };
     let Item::Task(task) = &items[0] else { panic!("a task") };
-    assert!(task.keywords.other("remote_user").is_none(), "in a task it is the module");
+    assert!(task.keywords.get("remote_user").is_none(), "in a task it is the module");
     let Item::Block(block) = &play.tasks[0] else { panic!("a block") };
     let Item::Task(task) = &block.body[0] else { panic!("a task") };
     assert_eq!(task.looped.as_ref().unwrap().lookup.as_deref(), Some("dict"));
-    assert_eq!(task.keywords.when.iter().map(show).collect::<Vec<_>>(), ["\"c\""]);
-    assert_eq!(loader.warnings().len(), 1, "the duplicate `when`");
-    assert_eq!(loader.warnings().len(), 0, "each warning is given once");
+    assert_eq!(task.keywords.when.iter().map(format_node).collect::<Vec<_>>(), ["\"c\""]);
+    assert_eq!(loader.take_warnings().len(), 1, "the duplicate `when`");
+    assert_eq!(loader.take_warnings().len(), 0, "each warning is given once");
     let Item::Task(handler) = &play.handlers[0] else { panic!("a handler") };
     assert_eq!(
         (handler.register.as_deref(), handler.background.is_some(), handler.listen.is_some()),
         (Some("r"), true, true)
     );
-    let files = loader.files();
+    let files = loader.file_digests();
     assert_eq!((files.len(), files[0].1.len()), (1, 64));
 }
 
@@ -506,15 +519,15 @@ fn roles_are_found_and_read() {
         ("elsewhere/r2/tasks/main.yml", "- debug:\n"),
         ("bare/tasks/main.yml", "- debug:\n"),
     ]);
-    let role = |name: &str, near: Option<&Path>| loader.role(name, dir.path(), near);
+    let role = |name: &str, near: Option<&Path>| loader.load_role(name, dir.path(), near);
     let a = role("a", None).unwrap();
-    let shown = |vars: &Vars| {
+    let format_vars = |vars: &Vars| {
         vars.iter()
-            .map(|(name, value)| format!("{name}={}", show(value)))
+            .map(|(name, value)| format!("{name}={}", format_node(value)))
             .collect::<Vec<_>>()
             .join(" ")
     };
-    assert_eq!((shown(&a.defaults), shown(&a.vars)), ("x=1 y=2".into(), "z=1".into()));
+    assert_eq!((format_vars(&a.defaults), format_vars(&a.vars)), ("x=1 y=2".into(), "z=1".into()));
     assert_eq!(
         (a.dependencies.len(), a.allow_duplicates, a.argument_specs.is_some()),
         (2, true, true)
@@ -528,7 +541,7 @@ fn roles_are_found_and_read() {
         (1, 2, 2)
     );
     assert_eq!(
-        (a.handlers("main").unwrap().len(), shown(&a.variables("vars", "debian").unwrap())),
+        (a.handlers("main").unwrap().len(), format_vars(&a.variables("vars", "debian").unwrap())),
         (0, "z=2".into())
     );
     assert_eq!(a.tasks("mian").unwrap_err().summary, "role `a` has no `tasks/mian.yml`");
@@ -554,9 +567,9 @@ fn roles_are_found_and_read() {
     );
     let error = role("aa", None).unwrap_err();
     assert_eq!(error.summary, "role `aa` was not found");
-    let folders = ["roles", "none", ""]
+    let directories = ["roles", "none", ""]
         .map(|f| dir.path().join(f).display().to_string().trim_end_matches('/').to_string());
-    assert_eq!(error.notes, [format!("searched in: {}", folders.join(", "))]);
+    assert_eq!(error.notes, [format!("searched in: {}", directories.join(", "))]);
     assert_eq!(error.hints, ["did you mean `a`?"]);
 }
 
@@ -573,17 +586,17 @@ fn files_that_cannot_be_read() {
     };
     let path = |name: &str| dir.path().join(name);
     assert_eq!(
-        summary(loader.tasks(&path("task.yml")).unwrap_err()),
+        summary(loader.load_tasks(&path("task.yml")).unwrap_err()),
         "`task.yml` does not exist [\"did you mean `tasks.yml`?\"]"
     );
     assert_eq!(
-        summary(loader.variables(&path("vars.yml")).unwrap_err()),
+        summary(loader.load_variables(&path("vars.yml")).unwrap_err()),
         "a variables file must be a dictionary, not a list []"
     );
     assert_eq!(
-        summary(loader.variables(&path("two.yml")).unwrap_err()),
+        summary(loader.load_variables(&path("two.yml")).unwrap_err()),
         "the file has more than one YAML document []"
     );
     std::fs::write(path("latin.yml"), b"a: 1\nb: \xe9\n").unwrap();
-    assert_eq!(loader.variables(&path("latin.yml")).unwrap_err().place.unwrap().line, 2);
+    assert_eq!(loader.load_variables(&path("latin.yml")).unwrap_err().place.unwrap().line, 2);
 }

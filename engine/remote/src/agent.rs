@@ -3,14 +3,14 @@
 
 pub(crate) mod approvals;
 pub(super) mod later_packages;
-pub(super) mod planners;
+pub(super) mod overlay_holders;
 mod reader;
 pub(super) mod undeclared;
 
-use super::bootstrap::Started;
+use super::bootstrap::AgentProcess;
 use super::compression::{Compression, Link};
-use super::contents::Contents;
-use super::frames::{frame, write};
+use super::contents::ContentStore;
+use super::frames::{read_frame, write_frames};
 use super::package_files::PackageLists;
 use approvals::Approvals;
 use host::RollbackState;
@@ -21,8 +21,8 @@ use protocol::change::Change;
 use protocol::hash_map::HashMap;
 use protocol::ledger::{Ledger, Run};
 use protocol::messages::{
-    self, FromAgent, LockAnswer, PackageFiles, PendingHandler, PlanUse, Request, Response,
-    RunIdentity, Step, ToAgent,
+    self, AppliedPlanRecord, FromAgent, JournalStep, LockResponse, PackageFiles, PendingHandler,
+    Request, Response, RunIdentity, ToAgent,
 };
 use reader::{Reader, exit_error};
 use std::collections::VecDeque;
@@ -66,21 +66,21 @@ pub(crate) struct Callbacks {
 pub(crate) struct Agent {
     host: String,
     /// Identifies the agent's file system, to distinguish it from those of other machines.
-    pub(crate) tree: String,
+    pub(crate) file_system_id: String,
     /// The user that the agent runs as.
     pub(crate) user: String,
     /// The handlers that were pending on the host when the agent started.
     pub(crate) pending_handlers: Vec<PendingHandler>,
     /// The result of the lock request that the agent was started with.
-    pub(crate) lock_answer: Option<LockAnswer>,
+    pub(crate) lock_result: Option<LockResponse>,
     /// Messages for the user about the state stored on the host.
     pub(crate) notices: Vec<String>,
     link: Arc<Link>,
     frames: mpsc::Sender<Vec<u8>>,
     pending: Arc<Mutex<PendingRequests>>,
-    ended: watch::Receiver<bool>,
+    exited: watch::Receiver<bool>,
     /// The prefetched names in the agent's ledger, until they are taken.
-    names: Mutex<Option<Reply>>,
+    ledger_names: Mutex<Option<Reply>>,
 }
 
 /// The pending reply to a query.
@@ -104,14 +104,14 @@ struct PendingRequest {
 /// The requests that are awaiting a response.
 #[derive(Default)]
 struct PendingRequests {
-    runs: HashMap<u64, PendingRequest>,
+    requests: HashMap<u64, PendingRequest>,
     /// Queries that the agent answers in order.
     queries: VecDeque<oneshot::Sender<Result<FromAgent>>>,
     /// Queries that the agent answers immediately, even while it is busy.
     immediate_queries: VecDeque<oneshot::Sender<Result<FromAgent>>>,
-    last: u64,
+    last_request_number: u64,
     /// Why no more responses will arrive.
-    end: Option<Box<Diagnostic>>,
+    exit_error: Option<Box<Diagnostic>>,
 }
 
 impl Agent {
@@ -120,14 +120,15 @@ impl Agent {
     /// of its lock request.
     pub(crate) async fn wait_until_ready(
         host: &str,
-        started: Started,
-        contents: Arc<Contents>,
+        started: AgentProcess,
+        contents: Arc<ContentStore>,
         packages: Arc<PackageLists>,
         callbacks: Callbacks,
     ) -> Result<Agent> {
-        let Started { stdin, stdout, stderr_tail, ending, full } = started;
+        let AgentProcess { stdin, stdout, stderr_tail, exit_code: ending, full_agent: full } =
+            started;
         let mut stdout = BufReader::with_capacity(READ_BUFFER_BYTES, stdout);
-        let hello = tokio::time::timeout(START_TIMEOUT, frame(&mut stdout)).await;
+        let hello = tokio::time::timeout(START_TIMEOUT, read_frame(&mut stdout)).await;
         let (user, pending_handlers, tree, claimed, notices) = match hello {
             Ok(Ok(Some(FromAgent::Hello {
                 version,
@@ -176,7 +177,7 @@ impl Agent {
         let pending = Arc::new(Mutex::new(PendingRequests::default()));
         let (exited_sender, ended) = watch::channel(false);
         let link = Arc::new(Link::new(is_local(&tree)));
-        tokio::spawn(write(stdin, outgoing, link.clone()));
+        tokio::spawn(write_frames(stdin, outgoing, link.clone()));
         let (weak_frames, host) = (frames.downgrade(), host.to_owned());
         let reader = Reader {
             host: host.clone(),
@@ -186,7 +187,7 @@ impl Agent {
             contents,
             packages,
             callbacks,
-            full,
+            full_agent: full,
         };
         tokio::spawn(async move {
             reader.read(stdout, stderr_tail, ending).await;
@@ -195,15 +196,15 @@ impl Agent {
         Ok(Agent {
             host,
             user,
-            tree,
+            file_system_id: tree,
             pending_handlers,
-            lock_answer: claimed,
+            lock_result: claimed,
             notices,
             link,
             frames,
             pending,
-            ended,
-            names: Mutex::default(),
+            exited: ended,
+            ledger_names: Mutex::default(),
         })
     }
 
@@ -214,24 +215,24 @@ impl Agent {
     }
 
     /// Returns true if the agent is still running.
-    pub(crate) fn alive(&self) -> bool {
-        !*self.ended.borrow() && lock(&self.pending).end.is_none()
+    pub(crate) fn is_alive(&self) -> bool {
+        !*self.exited.borrow() && lock(&self.pending).exit_error.is_none()
     }
 
     /// Sends a request. The response arrives on the returned channel.
-    pub(crate) async fn ask(
+    pub(crate) async fn send_request(
         &self,
         mut request: Box<Request>,
     ) -> Result<oneshot::Receiver<Result<Response>>> {
         let (reply, receiver) = oneshot::channel();
         {
             let mut pending = lock(&self.pending);
-            if let Some(end) = &pending.end {
+            if let Some(end) = &pending.exit_error {
                 return Err(end.clone());
             }
-            pending.last += 1;
-            let number = pending.last;
-            pending.runs.insert(
+            pending.last_request_number += 1;
+            let number = pending.last_request_number;
+            pending.requests.insert(
                 number,
                 PendingRequest {
                     id: std::mem::replace(&mut request.id, number),
@@ -253,11 +254,11 @@ impl Agent {
         );
         match messages::encode(&ToAgent::Run(request)) {
             // If this fails, the reader is about to report the cause to all pending requests.
-            Ok(frame) => {
-                drop(self.frames.send(Compression::new(self.link.clone()).frame(frame)).await)
-            }
+            Ok(frame) => drop(
+                self.frames.send(Compression::new(self.link.clone()).maybe_compress(frame)).await,
+            ),
             Err(e) => {
-                lock(&self.pending).runs.remove(&number);
+                lock(&self.pending).requests.remove(&number);
                 let error = Diagnostic::new(
                     Kind::Failed,
                     format!("the arguments of `{module}` cannot be sent"),
@@ -280,7 +281,7 @@ impl Agent {
 
     /// Records the end of a run in the agent's ledger; `succeeded` means that it succeeded on all
     /// hosts. Returns an error message if it could not be recorded.
-    pub(crate) async fn close(&self, run: Run, succeeded: bool) -> Result<Option<String>> {
+    pub(crate) async fn record_run_end(&self, run: Run, succeeded: bool) -> Result<Option<String>> {
         match self.query_agent(&ToAgent::Close { run, well: succeeded }).await? {
             FromAgent::Closed(close_error) => Ok(close_error),
             _ => Err(agent_exited_error()),
@@ -297,7 +298,7 @@ impl Agent {
 
     /// Records on the host that a run applies a saved plan. If another run has applied it already,
     /// returns when and by whom.
-    pub(crate) async fn use_plan(
+    pub(crate) async fn record_plan_use(
         &self,
         plan: String,
         run: String,
@@ -315,7 +316,7 @@ impl Agent {
     }
 
     /// Returns the host's record of applying a saved plan; `None` if it was not applied there.
-    pub(crate) async fn find_plan(&self, plan: String) -> Result<Option<PlanUse>> {
+    pub(crate) async fn find_plan_use(&self, plan: String) -> Result<Option<AppliedPlanRecord>> {
         match self.query_agent(&ToAgent::FindPlan(plan)).await? {
             FromAgent::PlanFound(found) => {
                 found.map_err(|why| Box::new(Diagnostic::new(Kind::Failed, why)))
@@ -337,7 +338,7 @@ impl Agent {
     /// firewall if it opened one.
     pub(crate) async fn open_ssh_port(&self, run: &str) -> Result<Option<String>> {
         match self.query_agent(&ToAgent::LetIn(run.to_owned())).await? {
-            FromAgent::LetIn(open) => Ok(open),
+            FromAgent::LetIn(opened_port) => Ok(opened_port),
             _ => Err(agent_exited_error()),
         }
     }
@@ -365,7 +366,7 @@ impl Agent {
     }
 
     /// Marks a failed step's result as final, so that a resumed run does not repeat the step.
-    pub(crate) async fn mark_failure_final(&self, step: Box<Step>) {
+    pub(crate) async fn mark_failure_final(&self, step: Box<JournalStep>) {
         // If this message is lost, a resumed run repeats the step.
         let _ = self.send(&ToAgent::Stand(step)).await;
     }
@@ -391,7 +392,9 @@ impl Agent {
     /// ledger that this user cannot read.
     pub(crate) async fn ledger(&self, host: &str) -> Result<HostLedger> {
         match self.query_agent(&ToAgent::ReadLedger).await? {
-            FromAgent::Ledger { damaged: Some(why), .. } => Err(unreadable_ledger(host, &why)),
+            FromAgent::Ledger { damaged: Some(why), .. } => {
+                Err(unreadable_ledger_error(host, &why))
+            }
             FromAgent::Ledger { ledger, roots, .. } => {
                 Ok(HostLedger { user: self.user.clone(), ledger, roots })
             }
@@ -400,9 +403,9 @@ impl Agent {
     }
 
     /// Locks the host against other runs.
-    pub(crate) async fn lock(&self, claim: RunIdentity) -> Result<LockAnswer> {
-        match self.query_agent(&ToAgent::Lock(claim)).await? {
-            FromAgent::Locked(claimed) => Ok(claimed),
+    pub(crate) async fn lock(&self, run_identity: RunIdentity) -> Result<LockResponse> {
+        match self.query_agent(&ToAgent::Lock(run_identity)).await? {
+            FromAgent::Locked(lock_result) => Ok(lock_result),
             _ => Err(agent_exited_error()),
         }
     }
@@ -447,7 +450,7 @@ impl Agent {
         let permit = self.frames.reserve().await.map_err(|_| agent_exited_error())?;
         {
             let mut pending = lock(&self.pending);
-            if let Some(end) = &pending.end {
+            if let Some(end) = &pending.exit_error {
                 return Err(end.clone());
             }
             let is_immediate = matches!(message, ToAgent::FindPackageFiles(_));
@@ -472,7 +475,7 @@ impl Agent {
 
     /// Removes these pending handlers from the agent's record, because they have run.
     pub(crate) async fn clear_pending_handlers(&self, finished_handlers: Vec<PendingHandler>) {
-        if self.alive() {
+        if self.is_alive() {
             // If this message is lost, the handlers run again, which is safer than not at all.
             let _ = self.send(&ToAgent::Settle(finished_handlers)).await;
         }
@@ -494,7 +497,7 @@ impl Agent {
     /// Stops the agent at the end of the run. Waits only briefly for an idle remote agent, which
     /// saves a round trip.
     pub(crate) async fn stop_at_end_of_run(&self) {
-        let is_idle = lock(&self.pending).runs.is_empty();
+        let is_idle = lock(&self.pending).requests.is_empty();
         self.stop_with_timeout(if is_idle && !self.is_local() {
             SSH_FLUSH_TIMEOUT
         } else {
@@ -506,17 +509,17 @@ impl Agent {
     /// Sends `Stop`, or closes the agent's stdin if requests are still running, and waits up to
     /// `timeout` for its exit.
     async fn stop_with_timeout(&self, timeout: Duration) {
-        let is_idle = lock(&self.pending).runs.is_empty();
+        let is_idle = lock(&self.pending).requests.is_empty();
         let final_frame =
             if is_idle { messages::encode(&ToAgent::Stop).unwrap_or_default() } else { CLOSE };
         let _ = self.frames.send(final_frame).await;
-        let mut ended = self.ended.clone();
+        let mut ended = self.exited.clone();
         let _ = tokio::time::timeout(timeout, ended.wait_for(|ended| *ended)).await;
     }
 }
 
 /// Returns the error for a ledger that exists but cannot be read.
-pub fn unreadable_ledger(host: &str, why: &str) -> Box<Diagnostic> {
+pub fn unreadable_ledger_error(host: &str, why: &str) -> Box<Diagnostic> {
     let error = Diagnostic::new(
         Kind::Failed,
         format!("cannot determine what was applied to {host}: {why}"),
@@ -534,7 +537,7 @@ pub(crate) async fn await_response(
 /// Returns true if an agent sees the same file system as this process. In debug builds, tests can
 /// override this with `ENGINE_ASSUME_FAR`.
 fn is_local(file_system_id: &str) -> bool {
-    file_system_id == host::tree()
+    file_system_id == host::root_filesystem_id()
         && !(cfg!(debug_assertions) && std::env::var_os("ENGINE_ASSUME_FAR").is_some())
 }
 

@@ -3,4 +3,7 @@
 
 mod methods;
 
-pub use crate::{HostLedger as Kept, LockingRun as Claimant, PendingResponse as Asked};
+pub use crate::{
+    ConnectPhase as Step, ContentStore as Contents, HostLedger as Kept, LockingRun as Claimant,
+    PendingResponse as Asked,
+};

@@ -1,8 +1,8 @@
 //! Reads and writes the frames between the controller and an agent, and sends content in chunks.
 
 use super::compression::{Compression, Link};
-use super::contents::Contents;
-use super::startup::executable::{Executable, Form};
+use super::contents::ContentStore;
+use super::startup::executable::{Executable, UploadFormat};
 use protocol::messages::{
     self, FRAME_LIMIT, FULL_AGENT, FromAgent, MAX_CONTENT_CHUNK_BYTES, ToAgent,
 };
@@ -17,7 +17,7 @@ use tokio::sync::mpsc;
 const MAX_COALESCED_BYTES: usize = 64 << 10;
 
 /// Writes frames until all senders are dropped or an empty frame closes stdin.
-pub(super) async fn write(
+pub(super) async fn write_frames(
     mut stdin: Box<dyn AsyncWrite + Send + Unpin>,
     mut frames: mpsc::Receiver<Vec<u8>>,
     link: Arc<Link>,
@@ -39,7 +39,7 @@ pub(super) async fn write(
         if stdin.write_all(&frame).await.is_err() || stdin.flush().await.is_err() {
             return;
         }
-        link.sent(frame.len(), started_at.elapsed());
+        link.record_send(frame.len(), started_at.elapsed());
         if is_closing {
             break;
         }
@@ -48,7 +48,9 @@ pub(super) async fn write(
 }
 
 /// Reads one frame; `None` at the end of the stream.
-pub(super) async fn frame(reader: &mut (impl AsyncRead + Unpin)) -> io::Result<Option<FromAgent>> {
+pub(super) async fn read_frame(
+    reader: &mut (impl AsyncRead + Unpin),
+) -> io::Result<Option<FromAgent>> {
     let mut length = [0; 4];
     match reader.read_exact(&mut length).await {
         Err(e) if e.kind() == io::ErrorKind::UnexpectedEof => return Ok(None),
@@ -68,7 +70,7 @@ pub(super) async fn frame(reader: &mut (impl AsyncRead + Unpin)) -> io::Result<O
 
 /// Streams content in chunks. If it exceeds `max_bytes` bytes, only its size is sent.
 pub(super) fn send_content(
-    contents: &Contents,
+    contents: &ContentStore,
     hash: String,
     max_bytes: u64,
     frames: &mpsc::Sender<Vec<u8>>,
@@ -95,7 +97,7 @@ pub(super) fn send_content(
                 &ToAgent::Blob { hash: hash.clone(), data, last },
                 length,
             );
-            if !send(frame.map(|frame| compression.frame(frame))) || last {
+            if !send(frame.map(|frame| compression.maybe_compress(frame))) || last {
                 return Ok(());
             }
             // Read only one chunk ahead: a full queue of chunks per host would exhaust memory.
@@ -119,13 +121,14 @@ pub(super) async fn send_full_agent(agent: &Executable, frames: &mpsc::Sender<Ve
             let _ = frames.send(frame).await;
         }
     };
-    let (identity, packed) = match tokio::try_join!(agent.identity(), agent.compressed(Form::Zstd))
-    {
-        Ok(pair) => pair,
-        Err(error) => {
-            return send(ToAgent::NoBlob { hash: FULL_AGENT.to_owned(), why: error.summary }).await;
-        }
-    };
+    let (identity, packed) =
+        match tokio::try_join!(agent.identity(), agent.compressed(UploadFormat::Zstd)) {
+            Ok(pair) => pair,
+            Err(error) => {
+                return send(ToAgent::NoBlob { hash: FULL_AGENT.to_owned(), why: error.summary })
+                    .await;
+            }
+        };
     let (name, mut chunks) =
         (format!("{FULL_AGENT}{}", identity.hash), packed.chunks(MAX_CONTENT_CHUNK_BYTES));
     while let Some(chunk) = chunks.next() {

@@ -2,10 +2,10 @@
 
 mod planned_users;
 
-use super::agent::planners::Planners;
+use super::agent::overlay_holders::OverlayHolders;
 use super::agent::{Agent, HostLedger, await_response};
 use super::shared_once::SharedOnce;
-use super::timings::Step;
+use super::timings::ConnectPhase;
 use super::{Shared, bootstrap, raw};
 use futures::future::BoxFuture;
 use host::{Output, RollbackState};
@@ -13,12 +13,16 @@ use language::diagnostic::{Diagnostic, Kind, Result};
 use protocol::hash_map::HashMap;
 use protocol::ledger;
 use protocol::messages::{
-    self, PackageFiles, PlanUse, Request, Response, RunIdentity, ToAgent, Undeclared,
+    self, AppliedPlanRecord, PackageFiles, Request, Response, RunIdentity, ToAgent,
+    UndeclaredResources,
 };
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use tokio::sync::oneshot;
-use transport::{Become, Connection, ConnectionKind, REFUSED, StartError, Transport, lost};
+use transport::{
+    Become, Connection, ConnectionKind, LOGIN_REFUSED_MESSAGE, StartError, Transport,
+    connection_lost_error,
+};
 
 type Agents = HashMap<Option<Become>, Arc<SharedOnce<Arc<Agent>>>>;
 
@@ -28,28 +32,28 @@ pub(crate) struct Host {
     transport: SharedOnce<Transport>,
     agents: Mutex<Agents>,
     /// The agents that hold the plan's overlay.
-    planners: Arc<Planners>,
+    overlay_holders: Arc<OverlayHolders>,
     /// True once a plan has found that this connection cannot log in until the plan is applied.
-    awaits_login: AtomicBool,
+    login_needs_apply: AtomicBool,
 }
 
 impl Host {
     /// Creates a host that is not connected yet. `same_host` is the same host over another
     /// connection, with which it shares the plan's overlay.
     pub(crate) fn new(connection: Connection, same_host: Option<&Host>) -> Host {
-        let planners = same_host.map(|host| host.planners.clone()).unwrap_or_default();
+        let planners = same_host.map(|host| host.overlay_holders.clone()).unwrap_or_default();
         Host {
             connection,
             transport: SharedOnce::default(),
             agents: Mutex::default(),
-            planners,
-            awaits_login: AtomicBool::new(false),
+            overlay_holders: planners,
+            login_needs_apply: AtomicBool::new(false),
         }
     }
 
     /// Sends a module request to the agent of the `become` user, starting it if needed. In a plan,
     /// uses another agent if the plan has yet to create that user or login.
-    pub(crate) async fn ask(
+    pub(crate) async fn send_request(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
         user: Option<&Become>,
@@ -60,11 +64,11 @@ impl Host {
         }
         // Retry the login only once the apply has begun, as it may have created the user. Repeated
         // failed logins would look like an attack.
-        self.awaits_login.fetch_and(!request.live, Ordering::Relaxed);
-        let agent = if self.awaits_login.load(Ordering::Relaxed) {
+        self.login_needs_apply.fetch_and(!request.live, Ordering::Relaxed);
+        let agent = if self.login_needs_apply.load(Ordering::Relaxed) {
             Err(Box::new(Diagnostic::new(
                 Kind::Unreachable,
-                format!("{}{REFUSED}", self.connection.host),
+                format!("{}{LOGIN_REFUSED_MESSAGE}", self.connection.host),
             )))
         } else {
             self.agent(shared, self.become_user(user)).await
@@ -90,26 +94,26 @@ impl Host {
         // `owes` lists the handlers that become pending if the request changes something.
         shared.pending_handlers.record(&agent, &request.owes, false);
         let answer = if request.live {
-            agent.ask(request).await?
+            agent.send_request(request).await?
         } else {
-            self.plan(&agent, request).await?
+            self.send_plan_request(&agent, request).await?
         };
-        Ok(PendingResponse { answer, here: agent.is_local() })
+        Ok(PendingResponse { receiver: answer, here: agent.is_local() })
     }
 
     /// Sends a request to every agent that still responds.
-    pub(crate) async fn ask_running_agents(&self, request: &Request) -> Vec<PendingResponse> {
+    pub(crate) async fn send_to_running_agents(&self, request: &Request) -> Vec<PendingResponse> {
         let mut pending = Vec::new();
         for agent in self.live_agents() {
             let request = Box::new(request.clone());
             let sent = if request.live {
-                agent.ask(request).await
+                agent.send_request(request).await
             } else {
-                self.plan(&agent, request).await
+                self.send_plan_request(&agent, request).await
             };
             pending.push(sent.map_or_else(
                 |error| PendingResponse::ready_response(Err(error)),
-                |answer| PendingResponse { answer, here: agent.is_local() },
+                |answer| PendingResponse { receiver: answer, here: agent.is_local() },
             ));
         }
         pending
@@ -131,10 +135,10 @@ impl Host {
 
     /// Records the end of a run on all live agents; `succeeded` means that it succeeded on all
     /// hosts. Returns an error message for each agent that could not record it.
-    pub(crate) async fn close(&self, run: ledger::Run, succeeded: bool) -> Vec<String> {
+    pub(crate) async fn record_run_end(&self, run: ledger::Run, succeeded: bool) -> Vec<String> {
         let agents = self.live_agents();
         let results = futures::future::join_all(
-            agents.iter().map(|agent| agent.close(run.clone(), succeeded)),
+            agents.iter().map(|agent| agent.record_run_end(run.clone(), succeeded)),
         )
         .await;
         let close_error = results
@@ -152,7 +156,7 @@ impl Host {
 
     /// Returns true if every agent that was started is still running.
     pub(crate) fn all_agents_alive(&self) -> bool {
-        self.agents().values().filter_map(|slot| slot.get()).all(|agent| agent.alive())
+        self.agents().values().filter_map(|slot| slot.get()).all(|agent| agent.is_alive())
     }
 
     /// Returns the host's inventory name.
@@ -166,15 +170,15 @@ impl Host {
     }
 
     /// Returns the resources in a user's ledger that would be left undeclared if the run ended now.
-    pub(crate) async fn undeclared(
+    pub(crate) async fn find_undeclared(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
         user: Option<&Become>,
         run: ledger::Run,
-    ) -> Result<Undeclared> {
+    ) -> Result<UndeclaredResources> {
         self.agent(shared, self.become_user(user))
             .await?
-            .undeclared(&self.connection.host, run)
+            .find_undeclared(&self.connection.host, run)
             .await
     }
 
@@ -195,7 +199,7 @@ impl Host {
         // Package file lists are world-readable, so any agent will do.
         let slots: Vec<_> = self.agents().values().cloned().collect();
         for slot in slots {
-            if let Some(agent) = slot.wait().await.filter(|agent| agent.alive()) {
+            if let Some(agent) = slot.wait().await.filter(|agent| agent.is_alive()) {
                 return agent.package_files(names.to_vec()).await.unwrap_or_default();
             }
         }
@@ -204,7 +208,7 @@ impl Host {
 
     /// Records on the host that a run applies a saved plan. If another run has applied it already,
     /// returns when and by whom.
-    pub(crate) async fn use_plan(
+    pub(crate) async fn record_plan_use(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
         plan: &str,
@@ -212,21 +216,21 @@ impl Host {
     ) -> Result<Option<String>> {
         self.agent(shared, None)
             .await?
-            .use_plan(plan.into(), run.run.clone(), run.since.clone(), run.by.clone())
+            .record_plan_use(plan.into(), run.run.clone(), run.since.clone(), run.by.clone())
             .await
     }
 
     /// Returns the host's record of applying a saved plan; `None` if it was not applied there.
-    pub(crate) async fn find_plan(
+    pub(crate) async fn find_plan_use(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
         plan: &str,
-    ) -> Result<Option<PlanUse>> {
-        self.agent(shared, None).await?.find_plan(plan.into()).await
+    ) -> Result<Option<AppliedPlanRecord>> {
+        self.agent(shared, None).await?.find_plan_use(plan.into()).await
     }
 
     /// Records on the host that a saved plan was applied in full on all its hosts.
-    pub(crate) async fn finish_plan(
+    pub(crate) async fn mark_plan_applied(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
         plan: &str,
@@ -281,10 +285,10 @@ impl Host {
     pub(crate) async fn mark_failure_final(
         &self,
         user: Option<&Become>,
-        step: Box<messages::Step>,
+        step: Box<messages::JournalStep>,
     ) {
         let agent = self.agents().get(&self.become_user(user).cloned()).and_then(|slot| slot.get());
-        if let Some(agent) = agent.filter(|agent| agent.alive()) {
+        if let Some(agent) = agent.filter(|agent| agent.is_alive()) {
             agent.mark_failure_final(step).await;
         }
     }
@@ -293,7 +297,7 @@ impl Host {
     pub(crate) fn users(&self) -> Vec<Option<Become>> {
         self.agents()
             .iter()
-            .filter(|(_, slot)| slot.get().is_some_and(|agent| agent.alive()))
+            .filter(|(_, slot)| slot.get().is_some_and(|agent| agent.is_alive()))
             .map(|(user, _)| user.clone())
             .collect()
     }
@@ -323,17 +327,17 @@ impl Host {
     }
 
     /// Runs a command line without an agent.
-    pub(crate) async fn raw(
+    pub(crate) async fn run_raw(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
         user: Option<&Become>,
-        line: &str,
+        command_line: &str,
     ) -> Result<Output> {
         let transport = {
             let _permit = shared.connecting.acquire().await.map_err(semaphore_closed_error)?;
             self.transport(shared).await?
         };
-        raw::run(&self.connection.host, &transport, self.become_user(user), line).await
+        raw::run(&self.connection.host, &transport, self.become_user(user), command_line).await
     }
 
     /// Prevents all agents from starting requests that were pipelined ahead of their turn.
@@ -359,7 +363,7 @@ impl Host {
     async fn take_agents(&self) -> Vec<Arc<Agent>> {
         let removed_agents: Vec<Arc<Agent>> =
             self.agents().drain().filter_map(|(_, slot)| slot.get()).collect();
-        self.planners.forget(&removed_agents).await;
+        self.overlay_holders.forget(&removed_agents).await;
         removed_agents
     }
 
@@ -371,7 +375,7 @@ impl Host {
     /// Returns the running agents, without duplicates.
     pub(super) fn live_agents(&self) -> Vec<Arc<Agent>> {
         let mut agents: Vec<Arc<Agent>> =
-            self.started_agents().into_iter().filter(|agent| agent.alive()).collect();
+            self.started_agents().into_iter().filter(|agent| agent.is_alive()).collect();
         // Different `become` settings for the same user share an agent.
         agents.sort_by(|a, b| (&a.user, Arc::as_ptr(a)).cmp(&(&b.user, Arc::as_ptr(b))));
         agents.dedup_by(|a, b| Arc::ptr_eq(a, b));
@@ -388,30 +392,31 @@ impl Host {
 
     /// Sends a plan request to `agent` after moving the plan's overlay to it. The returned channel
     /// gives the response.
-    async fn plan(
+    async fn send_plan_request(
         &self,
         agent: &Arc<Agent>,
         request: Box<Request>,
     ) -> Result<oneshot::Receiver<Result<Response>>> {
-        let _planner_lock = self.planners.make_planner(agent).await?;
-        agent.ask(request).await
+        let _overlay_lock = self.overlay_holders.move_overlay_to(agent).await?;
+        agent.send_request(request).await
     }
 
     /// Sends a message about the plan, such as that a path is unknown, to the agent of `user` after
     /// moving the plan's overlay to it.
-    pub(crate) async fn send_to_planner(
+    pub(crate) async fn send_to_overlay_holder(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
         user: Option<&Become>,
         message: ToAgent,
     ) -> Result<()> {
-        if let Some(live_alternative) =
-            self.live_alternative(shared).filter(|_| self.awaits_login.load(Ordering::Relaxed))
+        if let Some(other_connection) = self
+            .other_live_connection(shared)
+            .filter(|_| self.login_needs_apply.load(Ordering::Relaxed))
         {
-            return Box::pin(live_alternative.send_to_planner(shared, user, message)).await;
+            return Box::pin(other_connection.send_to_overlay_holder(shared, user, message)).await;
         }
         let agent = self.agent(shared, self.become_user(user)).await?;
-        let _planner_lock = self.planners.make_planner(&agent).await?;
+        let _overlay_lock = self.overlay_holders.move_overlay_to(&agent).await?;
         agent.send(&message).await
     }
 
@@ -432,7 +437,7 @@ impl Host {
     async fn transport(self: &Arc<Self>, shared: &Arc<Shared>) -> Result<Transport> {
         let open = || self.clone().boxed_open(shared.clone());
         let transport = self.transport.get_or_create(|_| true, open).await?;
-        if transport.alive().await {
+        if transport.is_alive().await {
             return Ok(transport);
         }
         tracing::debug!(host = self.name(), "the connection is dead; reconnecting");
@@ -444,8 +449,8 @@ impl Host {
     /// is boxed.
     fn boxed_open(self: Arc<Self>, shared: Arc<Shared>) -> BoxFuture<'static, Result<Transport>> {
         Box::pin(async move {
-            let connect = shared.open(&self.connection);
-            shared.timings.measure(&self.connection.host, Step::Connection, connect).await
+            let connect = shared.open_transport(&self.connection);
+            shared.timings.measure(&self.connection.host, ConnectPhase::Connection, connect).await
         })
     }
 
@@ -458,7 +463,7 @@ impl Host {
     ) -> Result<Arc<Agent>> {
         let slot = self.agents().entry(user.cloned()).or_default().clone();
         let start = || self.clone().boxed_start(shared.clone(), user.cloned());
-        slot.get_or_create(|agent| agent.alive(), start).await
+        slot.get_or_create(|agent| agent.is_alive(), start).await
     }
 
     /// Boxes `start`, so that it is compiled only in this crate.
@@ -506,7 +511,7 @@ impl Host {
                 }
                 self.start_via(&transport, shared, user).await?
             }
-            Err(_) if self.has_no_agents() && !transport.alive().await => {
+            Err(_) if self.has_no_agents() && !transport.is_alive().await => {
                 self.disconnect().await;
                 let transport = self.transport(shared).await?;
                 self.start_via(&transport, shared, user).await?
@@ -517,7 +522,7 @@ impl Host {
             .agents()
             .values()
             .filter_map(|slot| slot.get())
-            .find(|agent| agent.user == started.user && agent.alive());
+            .find(|agent| agent.user == started.user && agent.is_alive());
         if let Some(existing) = existing {
             // Anything the new agent reported has already been handled.
             return Ok(existing);
@@ -545,7 +550,7 @@ impl Host {
 
     /// Returns the login user's agent, if it is running.
     fn login_agent(&self) -> Option<Arc<Agent>> {
-        self.agents().get(&None).and_then(|slot| slot.get()).filter(|agent| agent.alive())
+        self.agents().get(&None).and_then(|slot| slot.get()).filter(|agent| agent.is_alive())
     }
 
     /// Starts an agent over a dedicated connection, because the host allows no more sessions on the
@@ -564,7 +569,8 @@ impl Host {
                 host = self.name(),
                 "no session is left on the connection; opening another"
             );
-            let transport = shared.open(&self.connection.with_numbered_master(number + 1)).await?;
+            let transport =
+                shared.open_transport(&self.connection.with_numbered_master(number + 1)).await?;
             match self.start_via(&transport, shared, user).await {
                 Err(StartError::NoChannel(error)) => last_error = error,
                 other => return Ok(other?),
@@ -587,15 +593,15 @@ impl Host {
             let started = bootstrap::start(host, transport, &shared.program, user, claim).await?;
             tokio::select! {
                 greeted = Agent::wait_until_ready(host, started, shared.contents.clone(), shared.packages.clone(), shared.callbacks.clone()) => Ok(greeted?),
-                () = transport.silence() => Err(StartError::Other(Box::new(lost(host).note("the host stopped responding")))),
+                () = transport.wait_until_unresponsive() => Err(StartError::Other(Box::new(connection_lost_error(host).note("the host stopped responding")))),
             }
         };
-        shared.timings.measure(host, Step::Agent, start_agent).await
+        shared.timings.measure(host, ConnectPhase::Agent, start_agent).await
     }
 
     /// Returns true if no agent runs.
     fn has_no_agents(&self) -> bool {
-        !self.agents().values().filter_map(|slot| slot.get()).any(|agent| agent.alive())
+        !self.agents().values().filter_map(|slot| slot.get()).any(|agent| agent.is_alive())
     }
 
     fn agents(&self) -> MutexGuard<'_, Agents> {
@@ -605,7 +611,7 @@ impl Host {
 
 /// The pending response to a module request.
 pub struct PendingResponse {
-    answer: oneshot::Receiver<Result<Response>>,
+    receiver: oneshot::Receiver<Result<Response>>,
     /// True if the host is the controller.
     pub here: bool,
 }
@@ -616,21 +622,21 @@ impl PendingResponse {
         let (reply, answer) = oneshot::channel();
         // The receiver is still in scope, so this cannot fail.
         let _ = reply.send(response);
-        PendingResponse { answer, here: true }
+        PendingResponse { receiver: answer, here: true }
     }
 
     /// Waits for the module's response.
     ///
     /// # Errors
     /// Kind `Unreachable` when the connection died.
-    pub async fn answer(self) -> Result<Response> {
-        await_response(self.answer).await
+    pub async fn wait(self) -> Result<Response> {
+        await_response(self.receiver).await
     }
 }
 
 /// Returns true if a request removes a user account. That stops the user's agents, so it must not
 /// be sent before they are done.
-pub fn ends_agents(request: &Request) -> bool {
+pub fn removes_user(request: &Request) -> bool {
     removed_user(request).is_some()
 }
 

@@ -24,12 +24,12 @@ pub use startup::escalation;
 use startup::{bootstrap, program};
 
 pub use agent::HostLedger;
-pub use agent::unreadable_ledger;
-pub use contents::Contents;
+pub use agent::unreadable_ledger_error;
+pub use contents::ContentStore;
 pub use run_lock::LockingRun;
 pub use run_lock::ResumedRun;
 pub use run_lock::user_at_machine;
-pub use timings::{Step, Timing};
+pub use timings::{ConnectPhase, Timing};
 
 #[doc(hidden)]
 pub use crate::compat::*;
@@ -41,7 +41,7 @@ use agent::{Agent, Callbacks};
 use host::Host;
 pub use host::PendingResponse;
 pub(crate) use host::current_user_name;
-pub use host::ends_agents;
+pub use host::removes_user;
 use hosts::Hosts;
 use language::diagnostic::{Diagnostic, Result};
 use package_files::PackageLists;
@@ -50,7 +50,7 @@ pub use program::AGENT_BUILD_ID;
 use program::Program;
 use protocol::hash_map::HashMap;
 use protocol::ledger::{self, HostRun};
-use protocol::messages::{self, PendingHandler, Request, Response, ToAgent, Undeclared};
+use protocol::messages::{self, PendingHandler, Request, Response, ToAgent, UndeclaredResources};
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use timings::Timings;
@@ -71,7 +71,7 @@ pub struct Remotes {
 
 /// State shared by all connections.
 pub(crate) struct Shared {
-    contents: Arc<Contents>,
+    contents: Arc<ContentStore>,
     program: Program,
     connecting: Semaphore,
     pending_handlers: PendingHandlers,
@@ -81,7 +81,7 @@ pub(crate) struct Shared {
     /// The run that this one resumes, if any.
     resumed: Mutex<Option<Arc<ResumedRun>>>,
     /// Receives warnings about hosts.
-    listener: Mutex<Option<Listener>>,
+    warning_listener: Mutex<Option<Listener>>,
     hosts: Mutex<Hosts>,
     /// The message bus, if hosts are not reached directly.
     bus: OnceLock<Arc<Bus>>,
@@ -95,16 +95,16 @@ type Listener = Arc<dyn Fn(Diagnostic) + Send + Sync>;
 impl Shared {
     /// Passes a warning to the listener, if one is set.
     fn emit_warning(&self, text: String) {
-        let listener = self.listener.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let listener = self.warning_listener.lock().unwrap_or_else(PoisonError::into_inner).clone();
         listener.iter().for_each(|listener| listener(Diagnostic::input(text.clone())));
     }
     /// Opens the transport to a host, over the bus if that carries this connection, or reuses an
     /// open one.
-    async fn open(&self, connection: &Connection) -> Result<Transport> {
-        match self.bus.get().filter(|_| Bus::carries(connection)) {
+    async fn open_transport(&self, connection: &Connection) -> Result<Transport> {
+        match self.bus.get().filter(|_| Bus::supports_connection(connection)) {
             Some(bus) => {
                 let transport = bus.open(connection).await?;
-                if matches!(&transport, Transport::Bus(route) if route.is_untested()) {
+                if matches!(&transport, Transport::Bus(route) if route.is_reconnect_untested()) {
                     self.emit_warning(format!(
                         "{} may be unable to reconnect to the bus: its agent is too old to test that; run `engine enroll` again",
                         connection.host
@@ -130,15 +130,15 @@ impl Shared {
 impl Remotes {
     /// Creates an empty pool of connections that serves files from `contents` and uses this program
     /// as the agent.
-    pub fn new(contents: Arc<Contents>) -> Remotes {
+    pub fn new(contents: Arc<ContentStore>) -> Remotes {
         Remotes::build(contents, Program::current())
     }
     /// Creates a pool of connections as `new` does, with the `engine` executable `program` as the
     /// agent.
-    pub fn with_program(contents: Arc<Contents>, program: &Path) -> Remotes {
+    pub fn with_program(contents: Arc<ContentStore>, program: &Path) -> Remotes {
         Remotes::build(contents, Program::at(program))
     }
-    fn build(contents: Arc<Contents>, program: Program) -> Remotes {
+    fn build(contents: Arc<ContentStore>, program: Program) -> Remotes {
         Remotes {
             shared: Arc::new_cyclic(|shared| Shared {
                 contents,
@@ -148,7 +148,7 @@ impl Remotes {
                 timings: Timings::default(),
                 locking_run: Mutex::default(),
                 resumed: Mutex::default(),
-                listener: Mutex::default(),
+                warning_listener: Mutex::default(),
                 hosts: Mutex::default(),
                 bus: OnceLock::new(),
                 packages: Arc::new(PackageLists::new(shared.clone())),
@@ -157,31 +157,31 @@ impl Remotes {
         }
     }
     /// Sets the directory in which a host stores its agent if the user's home cannot hold it.
-    pub fn keep_agent_in(&self, host: &str, directory: &str) {
+    pub fn set_agent_fallback_dir(&self, host: &str, directory: &str) {
         self.shared.program.set_fallback_dir(host, directory);
     }
     /// Sets the run for which agents started from now on lock their hosts against other runs; with
     /// `None` they take no lock. Also forgets pending handlers and the resumed run.
-    pub fn claim(&self, locking_run: Option<LockingRun>) {
+    pub fn set_locking_run(&self, locking_run: Option<LockingRun>) {
         // Handlers that were pending during the plan may have run since.
-        self.shared.pending_handlers.forget();
+        self.shared.pending_handlers.clear();
         *self.shared.resumed.lock().unwrap_or_else(PoisonError::into_inner) = None;
         *self.shared.locking_run.lock().unwrap_or_else(PoisonError::into_inner) =
             locking_run.map(Arc::new);
     }
     /// Sets the run that is being resumed, so that agents started from now on check that it is
     /// still unfinished.
-    pub fn resume(&self, resumed: ResumedRun) {
+    pub fn set_resumed_run(&self, resumed: ResumedRun) {
         *self.shared.resumed.lock().unwrap_or_else(PoisonError::into_inner) =
             Some(Arc::new(resumed));
     }
     /// Sets the callback that receives warnings about hosts.
     pub fn on_warning(&self, listener: impl Fn(Diagnostic) + Send + Sync + 'static) {
-        *self.shared.listener.lock().unwrap_or_else(PoisonError::into_inner) =
+        *self.shared.warning_listener.lock().unwrap_or_else(PoisonError::into_inner) =
             Some(Arc::new(listener));
     }
     /// Reaches hosts over this bus from now on. Only the first call has an effect.
-    pub fn join(&self, bus: Bus) {
+    pub fn use_bus(&self, bus: Bus) {
         if self.shared.bus.set(Arc::new(bus)).is_ok() {
             // The workers perform the logins, so more can run concurrently.
             self.shared.connecting.add_permits(EXTRA_CONNECTS_OVER_BUS);
@@ -197,11 +197,11 @@ impl Remotes {
     }
 
     /// Makes the caller the approver for the changes of request `id`.
-    pub fn approver(&self, id: u64) -> Approver {
+    pub fn register_approver(&self, id: u64) -> Approver {
         self.shared.callbacks.approvals.register(id)
     }
     /// The content store.
-    pub fn contents(&self) -> &Arc<Contents> {
+    pub fn contents(&self) -> &Arc<ContentStore> {
         &self.shared.contents
     }
     /// Runs a module on a host as a user. On first use, connects, uploads the agent and starts it.
@@ -216,31 +216,31 @@ impl Remotes {
         user: Option<&Become>,
         request: Request,
     ) -> Result<Response> {
-        self.ask(connection, user, Box::new(request)).await?.answer().await
+        self.send_request(connection, user, Box::new(request)).await?.wait().await
     }
     /// Sends a module request as `run` does, but returns without waiting for the response.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
-    pub async fn ask(
+    pub async fn send_request(
         &self,
         connection: &Connection,
         user: Option<&Become>,
         request: Box<Request>,
     ) -> Result<PendingResponse> {
-        self.host(connection).ask(&self.shared, user, request).await
+        self.host(connection).send_request(&self.shared, user, request).await
     }
     /// Runs a command line over the bare transport, without an agent: for `raw`.
     ///
     /// # Errors
     /// Kind `Unreachable`, as for [`Remotes::run`].
-    pub async fn raw(
+    pub async fn run_raw(
         &self,
         connection: &Connection,
         user: Option<&Become>,
-        line: &str,
+        command_line: &str,
     ) -> Result<::host::Output> {
-        self.host(connection).raw(&self.shared, user, line).await
+        self.host(connection).run_raw(&self.shared, user, command_line).await
     }
     /// Drops the agents of a host, for `meta: reset_connection` and after a reboot.
     pub async fn reset(&self, connection: &Connection) {
@@ -263,11 +263,11 @@ impl Remotes {
         play: &str,
         except_run: Option<&str>,
     ) -> Vec<PendingHandler> {
-        self.shared.pending_handlers.take(host, play, except_run)
+        self.shared.pending_handlers.take_leftovers(host, play, except_run)
     }
     /// Clears on a host the pending handlers of a play that this run notified or took over, and
     /// those of the run `resumed`, except those named in `remaining`.
-    pub async fn settle(
+    pub async fn clear_finished_handlers(
         &self,
         host: &str,
         play: &str,
@@ -275,20 +275,24 @@ impl Remotes {
         resumed: Option<&str>,
     ) {
         for (agent, finished_handlers) in
-            self.shared.pending_handlers.settle(host, play, remaining, resumed)
+            self.shared.pending_handlers.remove_finished(host, play, remaining, resumed)
         {
             agent.clear_pending_handlers(finished_handlers).await;
         }
     }
     /// Clears on a host the pending handlers with these names that this run has recorded.
-    pub async fn withdraw(&self, host: &str, play: &str, names: &[String]) {
-        for (agent, finished_handlers) in self.shared.pending_handlers.withdraw(host, play, names) {
+    pub async fn cancel_notifications(&self, host: &str, play: &str, names: &[String]) {
+        for (agent, finished_handlers) in
+            self.shared.pending_handlers.cancel_notifications(host, play, names)
+        {
             agent.clear_pending_handlers(finished_handlers).await;
         }
     }
     /// Records on a host that the handlers of these names have run, whichever run notified them.
-    pub async fn handled(&self, host: &str, play: &str, names: &[String]) {
-        for (agent, finished_handlers) in self.shared.pending_handlers.handled(host, play, names) {
+    pub async fn mark_handlers_run(&self, host: &str, play: &str, names: &[String]) {
+        for (agent, finished_handlers) in
+            self.shared.pending_handlers.remove_named(host, play, names)
+        {
             agent.clear_pending_handlers(finished_handlers).await;
         }
     }
@@ -306,7 +310,7 @@ impl Remotes {
                 host.clone(),
                 with_hosts(run, runs_by_host.get(host.name()).cloned().unwrap_or_default()),
             );
-            async move { host.close(run, succeeded).await }
+            async move { host.record_run_end(run, succeeded).await }
         };
         let results = futures::future::join_all(hosts.iter().map(close)).await;
         let close_errors: Vec<String> = results.into_iter().flatten().collect();
@@ -321,7 +325,7 @@ impl Remotes {
     ///
     /// # Errors
     /// As for [`Remotes::run`].
-    pub async fn broken(
+    pub async fn interrupted_runs(
         &self,
         connection: &Connection,
         user: Option<&Become>,
@@ -334,31 +338,31 @@ impl Remotes {
     ///
     /// # Errors
     /// As for [`Remotes::run`], and kind `Failed` if earlier use cannot be determined.
-    pub async fn use_plan(
+    pub async fn record_plan_use(
         &self,
         connection: &Connection,
         plan: &str,
         run: &messages::RunIdentity,
     ) -> Result<Option<String>> {
-        self.host(connection).use_plan(&self.shared, plan, run).await
+        self.host(connection).record_plan_use(&self.shared, plan, run).await
     }
     /// Returns a host's record of applying a saved plan, if any.
     ///
     /// # Errors
     /// As for [`Remotes::run`], and kind `Failed` if the record cannot be read.
-    pub async fn find_plan(
+    pub async fn find_plan_use(
         &self,
         connection: &Connection,
         plan: &str,
-    ) -> Result<Option<messages::PlanUse>> {
-        self.host(connection).find_plan(&self.shared, plan).await
+    ) -> Result<Option<messages::AppliedPlanRecord>> {
+        self.host(connection).find_plan_use(&self.shared, plan).await
     }
     /// Records on a host that a saved plan was fully applied on all its hosts.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
-    pub async fn finish_plan(&self, connection: &Connection, plan: &str) -> Result<()> {
-        self.host(connection).finish_plan(&self.shared, plan).await
+    pub async fn mark_plan_applied(&self, connection: &Connection, plan: &str) -> Result<()> {
+        self.host(connection).mark_plan_applied(&self.shared, plan).await
     }
     /// Marks the content of `path` as unknown for the rest of a host's plan. Without a path,
     /// anything that is missing becomes unknown. `why` names the cause.
@@ -373,7 +377,7 @@ impl Remotes {
         why: String,
     ) -> Result<()> {
         self.host(connection)
-            .send_to_planner(&self.shared, user, ToAgent::LeaveOpen { path, why })
+            .send_to_overlay_holder(&self.shared, user, ToAgent::LeaveOpen { path, why })
             .await
     }
     /// Records in a host's plan that a task may or may not run, so anything it would create may
@@ -381,7 +385,7 @@ impl Remotes {
     ///
     /// # Errors
     /// As for [`Remotes::run`].
-    pub async fn may_run(
+    pub async fn record_uncertain_task(
         &self,
         connection: &Connection,
         user: Option<&Become>,
@@ -389,7 +393,11 @@ impl Remotes {
         description: String,
     ) -> Result<()> {
         self.host(connection)
-            .send_to_planner(&self.shared, user, ToAgent::MayRun { request, what: description })
+            .send_to_overlay_holder(
+                &self.shared,
+                user,
+                ToAgent::MayRun { request, what: description },
+            )
             .await
     }
     /// Returns the state of the timed rollback `id` on a host. `disarm` cancels it, so that the
@@ -449,7 +457,7 @@ impl Remotes {
         &self,
         connection: &Connection,
         user: Option<&Become>,
-        step: Box<messages::Step>,
+        step: Box<messages::JournalStep>,
     ) {
         self.host(connection).mark_failure_final(user, step).await;
     }
@@ -467,28 +475,32 @@ impl Remotes {
     ///
     /// # Errors
     /// As for [`Remotes::run`].
-    pub async fn undeclared(
+    pub async fn find_undeclared(
         &self,
         connection: &Connection,
         user: Option<&Become>,
         run: &ledger::Run,
-    ) -> Result<Undeclared> {
+    ) -> Result<UndeclaredResources> {
         let host_runs =
             run.hosts.iter().filter(|host| host.host == connection.host).cloned().collect();
-        self.host(connection).undeclared(&self.shared, user, with_hosts(run, host_runs)).await
+        self.host(connection).find_undeclared(&self.shared, user, with_hosts(run, host_runs)).await
     }
     /// Sends a request to every live agent of a host, and returns without waiting for the
     /// responses.
-    pub async fn ask_running_agents(&self, host: &str, request: &Request) -> Vec<PendingResponse> {
+    pub async fn send_to_running_agents(
+        &self,
+        host: &str,
+        request: &Request,
+    ) -> Vec<PendingResponse> {
         let (hosts, mut pending) = (self.hosts().named(host).to_vec(), Vec::new());
         for host in hosts {
-            pending.extend(host.ask_running_agents(request).await);
+            pending.extend(host.send_to_running_agents(request).await);
         }
         pending
     }
     /// Takes the project and host names under which the ledgers of a host's live agents have tasks.
     /// Agents report them after locking the host, so they are unavailable in a plan.
-    pub async fn take_ledger_names(&self, host: &str) -> Option<Vec<ledger::Name>> {
+    pub async fn take_ledger_names(&self, host: &str) -> Option<Vec<ledger::TaskOwner>> {
         let mut names = Vec::new();
         for agent in self.live_agents(host) {
             names.extend(agent.take_ledger_names().await?);
@@ -522,7 +534,7 @@ impl Remotes {
     }
     /// Prevents the agents of all hosts from starting requests that were pipelined ahead of their
     /// turn.
-    pub async fn hold(&self) {
+    pub async fn hold_pipelined_requests(&self) {
         let hosts = self.hosts().all();
         futures::future::join_all(hosts.iter().map(|host| host.hold_pipelined_requests())).await;
     }
@@ -531,7 +543,7 @@ impl Remotes {
         let hosts = std::mem::take(&mut *self.hosts()).all();
         futures::future::join_all(hosts.iter().map(|host| host.stop_at_end_of_run())).await;
         if let Some(bus) = self.bus() {
-            bus.leave().await;
+            bus.disconnect().await;
         }
     }
     fn live_agents(&self, host: &str) -> Vec<Arc<Agent>> {

@@ -30,7 +30,7 @@ struct Entry {
 
 impl PendingHandlers {
     /// Clears all pending handlers; agents report theirs again when they start.
-    pub(crate) fn forget(&self) {
+    pub(crate) fn clear(&self) {
         *self.lock() = State::default();
     }
 
@@ -64,7 +64,12 @@ impl PendingHandlers {
 
     /// Returns the handlers that earlier runs left for a play on a host, each only once. Those of
     /// the run `except` stay.
-    pub(crate) fn take(&self, host: &str, play: &str, except: Option<&str>) -> Vec<PendingHandler> {
+    pub(crate) fn take_leftovers(
+        &self,
+        host: &str,
+        play: &str,
+        except: Option<&str>,
+    ) -> Vec<PendingHandler> {
         let mut state = self.lock();
         let entries = state
             .plays
@@ -83,7 +88,7 @@ impl PendingHandlers {
 
     /// Removes a play's handlers on a host that this run notified or took over, and those of the
     /// run `resumed`, except those named in `remaining`.
-    pub(crate) fn settle(
+    pub(crate) fn remove_finished(
         &self,
         host: &str,
         play: &str,
@@ -104,12 +109,12 @@ impl PendingHandlers {
     }
 
     /// Removes a play's handlers with these names on a host, unless an earlier run left them.
-    pub(crate) fn withdraw(&self, host: &str, play: &str, names: &[String]) -> ByAgent {
+    pub(crate) fn cancel_notifications(&self, host: &str, play: &str, names: &[String]) -> ByAgent {
         self.remove(host, play, names, |entry| !entry.is_leftover)
     }
 
     /// Removes a play's handlers with these names on a host, whichever run notified them.
-    pub(crate) fn handled(&self, host: &str, play: &str, names: &[String]) -> ByAgent {
+    pub(crate) fn remove_named(&self, host: &str, play: &str, names: &[String]) -> ByAgent {
         self.remove(host, play, names, |_| true)
     }
 

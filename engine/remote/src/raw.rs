@@ -8,23 +8,24 @@ use host::Output;
 use language::diagnostic::{Diagnostic, Result};
 use std::pin::pin;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use transport::{Become, Channel, Tail, Transport, last_lines, lost};
+use transport::{Become, Channel, Tail, Transport, connection_lost_error, last_lines};
 
 /// Runs a command line with `sh` as a user and waits for it to exit.
 pub(crate) fn run<'a>(
     host: &'a str,
     transport: &'a Transport,
     user: Option<&'a Become>,
-    line: &'a str,
+    command_line: &'a str,
 ) -> BoxFuture<'a, Result<Output>> {
     Box::pin(async move {
         let mut escalation = user.map(|user| Escalation::new(host, user)).transpose()?;
         // The marker separates the command's output and exit code from those of sudo.
         let script = escalation.as_ref().map_or_else(
-            || line.to_owned(),
-            |escalation| escalation.wrap(&format!("echo {MARK}; {line}")),
+            || command_line.to_owned(),
+            |escalation| escalation.wrap(&format!("echo {MARK}; {command_line}")),
         );
-        let Channel { stdin, mut stdout, stderr, ending } = transport.start(host, &script).await?;
+        let Channel { stdin, mut stdout, stderr, exit_code: ending } =
+            transport.start(host, &script).await?;
         let stderr_tail = Tail::follow(stderr, usize::MAX);
         // The command gets no input; stdin stays open only for a password.
         let mut stdin = escalation.as_ref().is_some_and(Escalation::has_password).then_some(stdin);
@@ -46,10 +47,13 @@ pub(crate) fn run<'a>(
         }
         drop(stdin);
         let code = ending.await;
-        stderr_tail.end().await;
-        if code == 255 && !transport.alive().await {
+        stderr_tail.wait_for_eof().await;
+        if code == 255 && !transport.is_alive().await {
             return Err(Box::new(
-                stderr_tail.last_lines().into_iter().fold(lost(host), Diagnostic::note),
+                stderr_tail
+                    .last_lines()
+                    .into_iter()
+                    .fold(connection_lost_error(host), Diagnostic::note),
             ));
         }
         let Some(escalation) = escalation else {
@@ -121,7 +125,10 @@ exit 1
             }
         };
         let out = raw(Some("open sesame")).await.unwrap();
-        assert_eq!((out.code, out.text().as_str(), out.errors().as_str()), (4, "done\n", "odd\n"));
+        assert_eq!(
+            (out.code, out.stdout_text().as_str(), out.stderr_text().as_str()),
+            (4, "done\n", "odd\n")
+        );
         let refused = raw(Some("guess")).await.unwrap_err();
         assert_eq!(
             (refused.summary.as_str(), refused.ansible_message()),

@@ -2,7 +2,7 @@
 
 use super::agent::Agent;
 use language::diagnostic::{Diagnostic, Kind, Result};
-use protocol::messages::{LockAnswer, PendingHandler, RunIdentity};
+use protocol::messages::{LockResponse, PendingHandler, RunIdentity};
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -80,9 +80,9 @@ impl LockingRun {
         agent: &Agent,
     ) -> Result<Vec<PendingHandler>> {
         let started_at = Instant::now();
-        let (mut last_reported, mut initial_answer) = (None, agent.lock_answer.clone());
+        let (mut last_reported, mut initial_answer) = (None, agent.lock_result.clone());
         loop {
-            let LockAnswer {
+            let LockResponse {
                 holder,
                 trouble: lock_error,
                 doing: running_program,

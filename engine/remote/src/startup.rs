@@ -5,5 +5,5 @@ pub(super) mod bootstrap;
 mod digest_cache;
 pub mod escalation;
 pub(super) mod executable;
-mod machine;
+mod platform;
 pub(super) mod program;

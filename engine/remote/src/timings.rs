@@ -9,7 +9,7 @@ pub struct Timing {
     /// The host.
     pub host: String,
     /// The step that was timed.
-    pub step: Step,
+    pub step: ConnectPhase,
     /// When the step started.
     pub began: Instant,
     /// When the step finished or failed.
@@ -18,19 +18,19 @@ pub struct Timing {
 
 /// A step in connecting to a host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Step {
+pub enum ConnectPhase {
     /// Opening the connection, or reusing one from an earlier run.
     Connection,
     /// Starting the agent, including its upload if the host lacks it.
     Agent,
 }
 
-impl Step {
+impl ConnectPhase {
     /// Returns the step's label.
-    pub fn word(self) -> &'static str {
+    pub fn label(self) -> &'static str {
         match self {
-            Step::Connection => "connect",
-            Step::Agent => "start the agent",
+            ConnectPhase::Connection => "connect",
+            ConnectPhase::Agent => "start the agent",
         }
     }
 }
@@ -44,7 +44,7 @@ impl Timings {
     pub(crate) async fn measure<T>(
         &self,
         host: &str,
-        step: Step,
+        step: ConnectPhase,
         work: impl Future<Output = T>,
     ) -> T {
         let started_at = Instant::now();

@@ -9,7 +9,7 @@ mod job_files;
 mod locations;
 mod notices;
 
-use super::minimal::Minimal;
+use super::minimal::MinimalOutput;
 pub use console::Console;
 pub use details::ResultLayout;
 pub(super) use details::to_indented_json;
@@ -19,20 +19,20 @@ use indexmap::IndexMap;
 pub use job_events::{JobEvent, JobEvents, Listener};
 use language::diagnostic::Diagnostic;
 use language::locks::lock;
-use language::source::Place;
+use language::source::SourceLocation;
 pub use locations::error_block;
 use locations::{source_excerpt, task_path_line};
 use notices::format_notice;
 use plan::event::{
-    Changed, Counts, Event, FAILED_WHEN, Notice, Observer, Status, TaskName, TaskResult,
+    Changed, Counts, Event, FAILED_WHEN_MESSAGE, Notice, Observer, Status, TaskInfo, TaskResult,
 };
 use playbook::short_name;
 use protocol::value::{Map, Value};
 use std::collections::{HashMap, HashSet};
 use std::fmt::Write;
 use std::sync::Mutex;
-use terminal::legible;
-use terminal::legible::{line, lines};
+use terminal::escape;
+use terminal::escape::{escape_multiline, escape_single_line};
 use terminal::paint::Paint;
 
 #[doc(hidden)]
@@ -95,7 +95,7 @@ pub struct AnsibleOutput {
     /// Job events for the calling program, if it reads them.
     events: Option<JobEvents>,
     /// Set for `minimal` and `oneline`, which print only results.
-    results_only: Option<Minimal>,
+    results_only: Option<MinimalOutput>,
     state: Mutex<State>,
 }
 
@@ -105,7 +105,7 @@ struct State {
     last_heading_id: Option<u32>,
     /// True under the `free` strategy, where a heading is printed whenever results switch to
     /// another task.
-    free: bool,
+    is_free_strategy: bool,
     included: IncludedFiles,
     /// Errors and warnings already printed, so that each appears once.
     printed_messages: HashSet<String>,
@@ -138,7 +138,7 @@ impl AnsibleOutput {
     }
 
     /// Makes the output print only results, through `results`, without headings and recap.
-    pub fn with_results_alone(self, results: Minimal) -> AnsibleOutput {
+    pub fn with_results_only(self, results: MinimalOutput) -> AnsibleOutput {
         AnsibleOutput { results_only: Some(results), ..self }
     }
 
@@ -165,20 +165,24 @@ impl AnsibleOutput {
     }
 
     /// Prints the recap: one line per host, sorted by name.
-    pub fn recap(&self, counts: &[(String, Counts)]) {
-        self.recap_with(counts, &IndexMap::new());
+    pub fn print_recap(&self, counts: &[(String, Counts)]) {
+        self.print_recap_with_stats(counts, &IndexMap::new());
     }
 
     /// Prints the `PLAY RECAP`, and emits the final job event with the run-wide data of
     /// `set_stats`.
-    pub fn recap_with(&self, counts: &[(String, Counts)], stats: &IndexMap<Option<String>, Map>) {
+    pub fn print_recap_with_stats(
+        &self,
+        counts: &[(String, Counts)],
+        stats: &IndexMap<Option<String>, Map>,
+    ) {
         self.print_pending_includes();
         let mut out = format!("\n{}\n", banner("PLAY RECAP"));
         let all_counts = counts;
         let mut counts: Vec<_> = counts.iter().filter(|(_, c)| *c != Counts::default()).collect();
         counts.sort_by(|a, b| a.0.cmp(&b.0));
         for (host, c) in counts {
-            let host = format!("{:<26}", line(host));
+            let host = format!("{:<26}", escape_single_line(host));
             let host = match (c.failed + c.unreachable, c.changed) {
                 (0, 0) => self.paint.green(&host),
                 (0, _) => self.paint.yellow(&host),
@@ -202,17 +206,17 @@ impl AnsibleOutput {
     }
 
     /// Prints the `CUSTOM STATS` section with the data of `set_stats`, if there is any.
-    pub fn statistics(&self, stats: &IndexMap<Option<String>, Map>) {
+    pub fn print_custom_stats(&self, stats: &IndexMap<Option<String>, Map>) {
         if stats.is_empty() {
             return;
         }
         let mut out = format!("\n{}\n\n", banner("CUSTOM STATS:"));
         for (host, data) in stats {
-            let name = line(host.as_deref().unwrap_or("RUN"));
+            let name = escape_single_line(host.as_deref().unwrap_or("RUN"));
             let _ = writeln!(
                 out,
                 "\t{name}: {}",
-                legible::json(&details::to_stats_json(
+                escape::escape_json(&details::to_stats_json(
                     &Value::from(data.clone()).redacted().to_json()
                 ))
             );
@@ -221,7 +225,7 @@ impl AnsibleOutput {
     }
 
     /// Prints the closing `DRY RUN` banner if check mode markers apply.
-    pub fn end(&self) {
+    pub fn finish(&self) {
         self.print_dry_run_banner();
     }
 
@@ -233,7 +237,7 @@ impl AnsibleOutput {
     }
 
     /// Prints the `TASK` or `RUNNING HANDLER` banner of a task, unless it was the last one printed.
-    fn print_heading(&self, task: &TaskName) {
+    fn print_heading(&self, task: &TaskInfo) {
         if lock(&self.state).last_heading_id == Some(task.id) {
             return;
         }
@@ -241,7 +245,7 @@ impl AnsibleOutput {
         lock(&self.state).last_heading_id = Some(task.id);
         let kind = if task.handler { "RUNNING HANDLER" } else { "TASK" };
         let arguments = if self.style.arguments { task.arguments() } else { String::new() };
-        let title = format!("{} {}", task.name, line(&arguments));
+        let title = format!("{} {}", task.name, escape_single_line(&arguments));
         let print_output =
             || {
                 self.print_unless_results_only(&self.banner_with_check_marker(
@@ -260,7 +264,7 @@ impl AnsibleOutput {
 
     /// Returns true if headings are deferred until a result is shown.
     fn defers_headings(&self) -> bool {
-        !self.style.ok || !self.style.skipped || lock(&self.state).free
+        !self.style.ok || !self.style.skipped || lock(&self.state).is_free_strategy
     }
 
     /// Prints the `included:` lines that were collected since the last heading.
@@ -279,7 +283,7 @@ impl AnsibleOutput {
         }
     }
 
-    fn print_task_result(&self, task: &TaskName, host: &str, result: &TaskResult) {
+    fn print_task_result(&self, task: &TaskInfo, host: &str, result: &TaskResult) {
         if has_included_files(task, result) {
             return self.print_heading(task);
         }
@@ -315,7 +319,7 @@ impl AnsibleOutput {
     }
 
     /// Prints a result's line, such as `ok: [host]`, after its diffs, warnings and error block.
-    fn print_status_line(&self, task: &TaskName, host: &str, result: &TaskResult) {
+    fn print_status_line(&self, task: &TaskInfo, host: &str, result: &TaskResult) {
         if !self.should_show(result) {
             return;
         }
@@ -331,7 +335,7 @@ impl AnsibleOutput {
                 .for_each(|diff| self.console.print_line(diff));
         }
         for warning in &result.warnings {
-            let text = format!("[WARNING]: {}", lines(warning));
+            let text = format!("[WARNING]: {}", escape_multiline(warning));
             if lock(&self.state).printed_messages.insert(text.clone()) {
                 self.console.print_error("WARNING", &p.yellow(&text));
             }
@@ -378,7 +382,7 @@ impl AnsibleOutput {
 
     /// Prints Ansible's `[ERROR]` block for a failed task, with cause and source excerpt. Identical
     /// failures on several hosts are printed once.
-    fn print_error_block(&self, task: &TaskName, result: &TaskResult) {
+    fn print_error_block(&self, task: &TaskInfo, result: &TaskResult) {
         if let Some(problem) =
             result.problem.as_ref().filter(|_| result.value.get("reason").is_some())
         {
@@ -398,14 +402,16 @@ impl AnsibleOutput {
                 .any(is_error_text);
         let error_text = match result.hidden {
             false if matches!(result.value.get("failed_when_result"), Some(Value::Bool(true))) => {
-                FAILED_WHEN.to_owned()
+                FAILED_WHEN_MESSAGE.to_owned()
             }
             // A condition could not be evaluated, so the module's own message is unrelated.
             false if has_condition_error => result.message.clone().unwrap_or_default(),
             true => "the message is hidden because `no_log` is set".to_owned(),
             false => {
-                let message =
-                    result.value.get("msg").map(|message| lines(&message.to_string()).into_owned());
+                let message = result
+                    .value
+                    .get("msg")
+                    .map(|message| escape_multiline(&message.to_string()).into_owned());
                 message.or_else(|| result.message.clone()).unwrap_or_default()
             }
         };
@@ -414,7 +420,7 @@ impl AnsibleOutput {
             return;
         }
         // With `failed_when`, the module itself succeeded and only the condition failed the task.
-        let failed_by_condition = error_text == FAILED_WHEN
+        let failed_by_condition = error_text == FAILED_WHEN_MESSAGE
             && result.value.get("failed_when_suppressed_exception").is_none();
         let is_action = playbook::controller_actions::find(short_name(&task.module)).is_some();
         let kind = if is_action || failed_by_condition { "Action" } else { "Module" };
@@ -425,7 +431,7 @@ impl AnsibleOutput {
         // The source line may contain the value that `no_log` hides.
         text.extend(task.at.as_ref().map(|place| source_excerpt(place, !result.hidden)));
         // The cause may be on a later line of the task, or in another file such as a template.
-        let is_elsewhere = |place: &&Place| {
+        let is_elsewhere = |place: &&SourceLocation| {
             task.at
                 .as_ref()
                 .is_some_and(|at| at.line != place.line || at.source.path() != place.source.path())
@@ -437,7 +443,7 @@ impl AnsibleOutput {
             let _ = write!(
                 text,
                 "\n<<< caused by >>>\n\n{}\n{}",
-                lines(problem.ansible_message()),
+                escape_multiline(problem.ansible_message()),
                 source_excerpt(place, true)
             );
         }
@@ -450,12 +456,12 @@ impl AnsibleOutput {
 
 /// Formats JSON as Ansible does: sorted keys, indented by four spaces.
 pub fn ansible_json(value: &serde_json::Value) -> String {
-    format!("{}\n", legible::json(&to_indented_json(&details::sort_keys(value))))
+    format!("{}\n", escape::escape_json(&to_indented_json(&details::sort_keys(value))))
 }
 
 /// Returns the output width in characters.
 pub fn columns() -> usize {
-    terminal::paint::columns().map_or(79, |columns| columns.saturating_sub(1))
+    terminal::paint::terminal_width().map_or(79, |columns| columns.saturating_sub(1))
 }
 
 /// Pads a heading with asterisks to the terminal width.
@@ -495,7 +501,7 @@ impl Observer for AnsibleOutput {
             let print_output =
                 || format_notice(notice).iter().for_each(|text| self.console.print_line(text));
             match &self.events {
-                Some(events) => events.notice(notice, print_output),
+                Some(events) => events.emit_notice(notice, print_output),
                 None => print_output(),
             }
         }
@@ -505,7 +511,7 @@ impl Observer for AnsibleOutput {
 impl AnsibleOutput {
     /// Prints the task's heading if this event calls for one: its result is shown, or headings are
     /// not deferred.
-    fn print_heading_if_due(&self, task: &TaskName, event: &Event) {
+    fn print_heading_if_due(&self, task: &TaskInfo, event: &Event) {
         let is_due = match event {
             Event::ItemDone { result, .. } | Event::TaskDone { result, .. } => {
                 self.should_show(result)
@@ -533,7 +539,7 @@ impl AnsibleOutput {
         match event {
             Event::PlayStarted { play, free, checks, .. } => {
                 self.print_pending_includes();
-                lock(&self.state).free = *free;
+                lock(&self.state).is_free_strategy = *free;
                 self.console
                     .print_line(&self.banner_with_check_marker(&format!("PLAY [{play}]"), *checks));
             }
@@ -577,13 +583,13 @@ impl AnsibleOutput {
                     .as_ref()
                     .and_then(|p| p.place.as_ref())
                     .map_or_else(String::new, |place| {
-                        format!(".\nOrigin: {}\n", line(&place.to_string()))
+                        format!(".\nOrigin: {}\n", escape_single_line(&place.to_string()))
                     });
                 // Prefer Ansible's wording (`said`), if the diagnostic has one.
-                let text = problem
-                    .as_ref()
-                    .and_then(|p| p.said.as_ref())
-                    .map_or_else(|| text.clone(), |error_text| lines(error_text).into_owned());
+                let text = problem.as_ref().and_then(|p| p.said.as_ref()).map_or_else(
+                    || text.clone(),
+                    |error_text| escape_multiline(error_text).into_owned(),
+                );
                 let text = if place.is_empty() {
                     text
                 } else {

@@ -7,9 +7,26 @@ mod methods;
 
 pub use crate::plan::{html, junit, markdown, text as plan_text};
 pub use crate::{ansible as familiar, resume_hint as undone};
-pub use terminal::{legible, paint};
+pub use terminal::{escape as legible, paint};
 
 pub(crate) mod ansible {
-    pub use crate::ansible::AnsibleOutput as Familiar;
-    pub use crate::ansible::error_block as complaint;
+    pub use crate::ansible::{AnsibleOutput as Familiar, error_block as complaint};
+}
+
+pub(crate) mod live {
+    pub use crate::live::ProgressDisplay as Live;
+}
+
+pub(crate) mod minimal {
+    pub use crate::minimal::MinimalOutput as Minimal;
+}
+
+pub(crate) mod plan_html {
+    pub use crate::plan::html::TaskTimings as Timed;
+}
+
+pub(crate) mod text {
+    pub use crate::plan::text::{
+        format_hosts as names, render_changes_only as changes, render_with_style as styled,
+    };
 }

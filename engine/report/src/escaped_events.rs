@@ -1,9 +1,9 @@
 //! Escapes the text in events for live reports.
 
-use plan::event::{Event, TaskName, TaskResult};
+use plan::event::{Event, TaskInfo, TaskResult};
 use std::borrow::Cow;
 use std::sync::Arc;
-use terminal::legible::{line, lines};
+use terminal::escape::{escape_multiline, escape_single_line};
 
 /// Returns a copy of the event with control characters escaped in its names and messages. Return
 /// values are unchanged, since each format escapes them itself. So are diagnostics, which are
@@ -12,21 +12,21 @@ pub(crate) fn escape_event(event: &Event) -> Event {
     let mut event = event.clone();
     match &mut event {
         Event::PlayStarted { play, hosts, .. } => {
-            escape_in_place(play, line);
-            hosts.iter_mut().for_each(|host| escape_in_place(host, line));
+            escape_in_place(play, escape_single_line);
+            hosts.iter_mut().for_each(|host| escape_in_place(host, escape_single_line));
         }
         Event::PruneStarted { hosts } => {
-            hosts.iter_mut().for_each(|host| escape_in_place(host, line))
+            hosts.iter_mut().for_each(|host| escape_in_place(host, escape_single_line))
         }
         Event::PlayEmpty { play, pattern } => {
-            [play, pattern].into_iter().for_each(|text| escape_in_place(text, line))
+            [play, pattern].into_iter().for_each(|text| escape_in_place(text, escape_single_line))
         }
         Event::TaskStarted { task, host } | Event::Retry { task, host, .. } => {
             escape_task(task, host)
         }
         Event::Meta { task, host, text } => {
             escape_task(task, host);
-            escape_in_place(text, lines);
+            escape_in_place(text, escape_multiline);
         }
         Event::ItemDone { task, host, result } | Event::TaskDone { task, host, result } => {
             escape_task(task, host);
@@ -34,10 +34,10 @@ pub(crate) fn escape_event(event: &Event) -> Event {
                 escape_result(Arc::make_mut(result));
             }
         }
-        Event::Warning { text, .. } => escape_in_place(text, lines),
+        Event::Warning { text, .. } => escape_in_place(text, escape_multiline),
         Event::Message { host, text } => {
-            escape_in_place(host, line);
-            escape_in_place(text, lines);
+            escape_in_place(host, escape_single_line);
+            escape_in_place(text, escape_multiline);
         }
     }
     event
@@ -53,14 +53,16 @@ fn escape_in_place(text: &mut String, escape: fn(&str) -> Cow<'_, str>) {
 }
 
 /// Escapes control characters in the host's name and in the task's name, module and location.
-fn escape_task(task: &mut Arc<TaskName>, host: &mut String) {
-    escape_in_place(host, line);
+fn escape_task(task: &mut Arc<TaskInfo>, host: &mut String) {
+    escape_in_place(host, escape_single_line);
     if [&task.name, &task.module, &task.place]
         .into_iter()
-        .any(|text| matches!(line(text), Cow::Owned(_)))
+        .any(|text| matches!(escape_single_line(text), Cow::Owned(_)))
     {
-        let TaskName { name, module, place, .. } = Arc::make_mut(task);
-        [name, module, place].into_iter().for_each(|text| escape_in_place(text, line));
+        let TaskInfo { name, module, place, .. } = Arc::make_mut(task);
+        [name, module, place]
+            .into_iter()
+            .for_each(|text| escape_in_place(text, escape_single_line));
     }
 }
 
@@ -73,8 +75,10 @@ fn needs_no_escaping(result: &TaskResult) -> bool {
         .iter()
         .chain(&result.item)
         .chain(result.changes.iter().flat_map(|change| [&change.kind, &change.name]));
-    multiline_texts.into_iter().all(|text| matches!(lines(text), Cow::Borrowed(_)))
-        && single_line_texts.into_iter().all(|text| matches!(line(text), Cow::Borrowed(_)))
+    multiline_texts.into_iter().all(|text| matches!(escape_multiline(text), Cow::Borrowed(_)))
+        && single_line_texts
+            .into_iter()
+            .all(|text| matches!(escape_single_line(text), Cow::Borrowed(_)))
 }
 
 /// Escapes control characters in a result's messages, warnings, delegate, item label and names of
@@ -85,11 +89,15 @@ fn escape_result(result: &mut TaskResult) {
         .iter_mut()
         .chain(&mut result.hint)
         .chain(&mut result.warnings)
-        .for_each(|text| escape_in_place(text, lines));
-    result.delegate.iter_mut().chain(&mut result.item).for_each(|text| escape_in_place(text, line));
+        .for_each(|text| escape_in_place(text, escape_multiline));
+    result
+        .delegate
+        .iter_mut()
+        .chain(&mut result.item)
+        .for_each(|text| escape_in_place(text, escape_single_line));
     result
         .changes
         .iter_mut()
         .flat_map(|change| [&mut change.kind, &mut change.name])
-        .for_each(|text| escape_in_place(text, line));
+        .for_each(|text| escape_in_place(text, escape_single_line));
 }

@@ -19,8 +19,8 @@ pub use log_plays::LogPlays;
 pub use mail::Mail;
 pub use mail::MailDelivery;
 pub use mail::MailEnvelope;
-pub use notices::Notices;
-pub use notices::When;
+pub use notices::Notifier;
+pub use notices::NotifyWhen;
 pub use profile_tasks::ProfileTasks;
 pub use python::Callback;
 pub use python::PythonCallbacks;
@@ -54,7 +54,7 @@ fn qualified_task_name(data: &Map<String, Json>) -> String {
 
 /// Warns on stderr that a callback or notification failed. Such failures never fail the run.
 fn warn_failure(summary: &str, reason: &str) {
-    eprint(&format!("[WARNING]: {summary}: {}\n", terminal::legible::line(reason)));
+    eprint(&format!("[WARNING]: {summary}: {}\n", terminal::escape::escape_single_line(reason)));
 }
 
 /// Posts JSON to a URL, with `agent` as the user agent.
@@ -72,7 +72,7 @@ fn post_json(url: &str, body: &Json, agent: &str, validate_certs: bool) -> Resul
         limit: 1 << 20,
         ..Request::get(url)
     };
-    match http::ask(&request) {
+    match http::send_request(&request) {
         Ok(response) if response.status.is_some_and(|status| (200..300).contains(&status)) => {
             Ok(())
         }
@@ -98,7 +98,7 @@ impl JobEventEmitter {
     }
 
     /// Emits the final `playbook_on_stats` event with the counts per host.
-    pub fn end(&self, counts: &[(String, plan::event::Counts)]) {
+    pub fn finish(&self, counts: &[(String, plan::event::Counts)]) {
         self.events.emit_stats(counts, &Json::Object(Map::new()), || {});
     }
 }
@@ -109,7 +109,7 @@ impl Observer for JobEventEmitter {
         if matches!(event, Event::PlayStarted { .. }) {
             language::locks::lock(&self.started_tasks).clear();
         }
-        let print_heading = |task: &plan::event::TaskName| {
+        let print_heading = |task: &plan::event::TaskInfo| {
             if language::locks::lock(&self.started_tasks).insert(task.id) {
                 self.events.begin_task(task, || {});
             }
@@ -118,6 +118,6 @@ impl Observer for JobEventEmitter {
     }
 
     fn notice(&self, notice: &Notice) {
-        self.events.notice(notice, || {});
+        self.events.emit_notice(notice, || {});
     }
 }

@@ -3,27 +3,30 @@
 
 mod final_report;
 mod progress;
-mod tally;
+mod result_grouper;
 
 use indicatif::MultiProgress;
 use language::locks::lock;
-use plan::event::{Changed, Counts, Event, Observer, Status, TaskName, TaskResult};
+use plan::event::{Changed, Counts, Event, Observer, Status, TaskInfo, TaskResult};
 use progress::Progress;
 use protocol::change::{Action, Change};
 use protocol::value::Value;
+use result_grouper::{ResultGrouper, ResultLine};
 use std::collections::HashSet;
 use std::fmt::Write;
 use std::io::IsTerminal;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
-use tally::{ResultLine, Tally};
-use terminal::legible::{self, json, lines};
-use terminal::output::{eprint, eprint_painted};
+use terminal::escape::{self, escape_json, escape_multiline};
+use terminal::output::{eprint, eprint_with_colours};
 use terminal::paint::Paint;
 use terminal::wrap;
 
+#[doc(hidden)]
+pub use crate::compat::live::*;
+
 /// Shows a run on standard error.
-pub struct Live {
+pub struct ProgressDisplay {
     paint: Paint,
     verbosity: u8,
     quiet: bool,
@@ -36,7 +39,7 @@ pub struct Live {
 
 struct State {
     progress: Progress,
-    tally: Tally,
+    grouper: ResultGrouper,
     failures: Vec<final_report::Failure>,
     warnings: Vec<String>,
     /// True while undeclared resources are being pruned; each one is then listed.
@@ -47,16 +50,16 @@ struct State {
     already_shown_warnings: HashSet<String>,
 }
 
-impl Live {
+impl ProgressDisplay {
     /// Creates the output. `quiet` shows only progress and failures, for plans, whose changes are
     /// printed together afterwards.
-    pub fn new(verbosity: u8, quiet: bool) -> Live {
+    pub fn new(verbosity: u8, quiet: bool) -> ProgressDisplay {
         let terminal = std::io::stderr().is_terminal();
         let progress = Progress::new(terminal);
         let bars = terminal.then(|| progress.bars());
         let state = State {
             progress,
-            tally: Tally::default(),
+            grouper: ResultGrouper::default(),
             failures: Vec::new(),
             warnings: Vec::new(),
             is_pruning: false,
@@ -71,7 +74,7 @@ impl Live {
             std::thread::spawn(move || {
                 while let Some(state) = state.upgrade() {
                     let waiting_line = {
-                        let State { progress, tally, .. } = &mut *lock(&state);
+                        let State { progress, grouper: tally, .. } = &mut *lock(&state);
                         progress.waiting_line(tally, paint)
                     };
                     drop(state);
@@ -80,12 +83,20 @@ impl Live {
                 }
             });
         }
-        Live { paint, verbosity, quiet, is_plan: quiet, started: Instant::now(), bars, state }
+        ProgressDisplay {
+            paint,
+            verbosity,
+            quiet,
+            is_plan: quiet,
+            started: Instant::now(),
+            bars,
+            state,
+        }
     }
 
     /// Creates the output for an apply that shows only progress and failures.
-    pub fn for_quiet_apply(verbosity: u8) -> Live {
-        Live { is_plan: false, ..Live::new(verbosity, true) }
+    pub fn for_quiet_apply(verbosity: u8) -> ProgressDisplay {
+        ProgressDisplay { is_plan: false, ..ProgressDisplay::new(verbosity, true) }
     }
 
     /// Lists each task's changes below its result, as `-v` does.
@@ -105,7 +116,7 @@ impl Live {
     }
 
     fn print_verbatim(&self, text: &str) {
-        let print = || eprint_painted(&format!("{text}\n"), self.paint.colour);
+        let print = || eprint_with_colours(&format!("{text}\n"), self.paint.colour);
         match &self.bars {
             // Clear the bars, print the line, and redraw them below it.
             Some(bars) => bars.suspend(print),
@@ -124,27 +135,27 @@ impl Live {
     /// play.
     fn begin_play(&self, hosts: &[String]) {
         let mut state = lock(&self.state);
-        let pending_lines = state.tally.begin(hosts);
+        let pending_lines = state.grouper.begin_play(hosts);
         state.progress.set_host_count(hosts.len());
         drop(state);
         self.print_lines(pending_lines);
     }
 
     /// Shows in the progress display that a host has started a task.
-    fn on_task_started(&self, host: &str, task: &TaskName) {
-        let State { progress, tally, .. } = &mut *lock(&self.state);
-        progress.begin(host, &task.name, tally);
+    fn on_task_started(&self, host: &str, task: &TaskInfo) {
+        let State { progress, grouper: tally, .. } = &mut *lock(&self.state);
+        progress.start_task(host, &task.name, tally);
     }
 
     /// Records a task's result on a host, and prints its warnings and any result lines that are
     /// complete.
-    fn on_task_done(&self, task: &Arc<TaskName>, host: &str, result: &Arc<TaskResult>) {
+    fn on_task_done(&self, task: &Arc<TaskInfo>, host: &str, result: &Arc<TaskResult>) {
         for warning in &result.warnings {
             self.warn(&format!("{host}: {warning}"));
         }
         let result_line = self.result_line(task, result);
         let mut state = lock(&self.state);
-        let State { progress, tally, failures, .. } = &mut *state;
+        let State { progress, grouper: tally, failures, .. } = &mut *state;
         if result.is_failure() {
             failures.push((host.to_string(), task.clone(), result.clone()));
         }
@@ -153,14 +164,14 @@ impl Live {
             if self.verbosity > 0 { (result_line, None) } else { (None, result_line) };
         let mut lines =
             tally.record_task_done(host, task.id, &task.name, grouped_line, result.is_failure());
-        lines.extend(host_line.map(|result_line| result_line.line(host)));
-        progress.end(host, tally);
+        lines.extend(host_line.map(|result_line| result_line.render(host)));
+        progress.finish_task(host, tally);
         drop(state);
         self.print_lines(lines);
     }
 
     /// Prints the line of one loop item, with `-v` or for `debug`. Skipped items are not printed.
-    fn on_item_done(&self, task: &TaskName, host: &str, result: &TaskResult) {
+    fn on_item_done(&self, task: &TaskInfo, host: &str, result: &TaskResult) {
         let prints_debug_message = is_debug(task, result) && !self.quiet;
         if self.verbosity == 0 && !prints_debug_message || result.status == Status::Skipped {
             return;
@@ -178,7 +189,7 @@ impl Live {
 
     /// Builds the result line of a task on a host, or `None` if the verbosity or quiet mode hides
     /// it.
-    fn result_line(&self, task: &TaskName, result: &TaskResult) -> Option<ResultLine> {
+    fn result_line(&self, task: &TaskInfo, result: &TaskResult) -> Option<ResultLine> {
         let p = self.paint;
         let failed = matches!(result.status, Status::Failed | Status::Unreachable);
         // A loop's messages were already printed per item.
@@ -218,7 +229,11 @@ impl Live {
             let _ = write!(
                 line,
                 "\n{}",
-                indent_lines(&if result.problem.is_some() { lines(reason) } else { reason.into() })
+                indent_lines(&if result.problem.is_some() {
+                    escape_multiline(reason)
+                } else {
+                    reason.into()
+                })
             );
         }
         // A task that failed partway may have left changes behind.
@@ -254,7 +269,7 @@ impl Live {
         }
         if self.verbosity > 1 {
             let text = serde_json::to_string_pretty(&result.value.to_json()).unwrap_or_default();
-            let _ = write!(line, "\n{}", indent_lines(&json(&text)));
+            let _ = write!(line, "\n{}", indent_lines(&escape_json(&text)));
         }
     }
 
@@ -292,7 +307,7 @@ impl Live {
     /// line.
     pub fn flush_pending_lines(&self) {
         let mut state = lock(&self.state);
-        let pending_lines = state.tally.end();
+        let pending_lines = state.grouper.flush();
         state.progress.finish();
         drop(state);
         self.print_lines(pending_lines);
@@ -300,24 +315,24 @@ impl Live {
 
     /// Prints pending result lines, then returns the report of all failures with their causes and
     /// last output. Hosts that failed alike are grouped.
-    pub fn failures(&self) -> String {
+    pub fn failure_report(&self) -> String {
         self.flush_pending_lines();
         let failures = lock(&self.state).failures.clone();
-        final_report::failures(failures, self.paint)
+        final_report::format_failures(failures, self.paint)
     }
 
     /// Returns the final report: the failures, then the totals.
     pub fn finish(&self, counts: &[(String, Counts)]) -> String {
         format!(
             "{}\n{}\n",
-            self.failures(),
-            final_report::totals(counts, self.started.elapsed(), self.paint)
+            self.failure_report(),
+            final_report::format_totals(counts, self.started.elapsed(), self.paint)
         )
     }
 }
 
 /// Returns true if this is a successful result of the `debug` module.
-fn is_debug(task: &TaskName, result: &TaskResult) -> bool {
+fn is_debug(task: &TaskInfo, result: &TaskResult) -> bool {
     playbook::short_name(&task.module) == "debug" && result.status == Status::Ok
 }
 
@@ -337,30 +352,30 @@ fn debug_message(value: &Value) -> String {
     ];
     omitted_keys.extend(["ansible_loop_var", "ansible_index_var", "ansible_loop"]);
     omitted_keys.extend(variables.iter().map(String::as_str));
-    let shown: Vec<String> = map
+    let entries: Vec<String> = map
         .iter()
         .filter(|(k, _)| !omitted_keys.contains(&k.as_str().unwrap_or_default()))
         .map(|(k, v)| {
             let text = match v {
-                Value::Str(s) => lines(s).into_owned(),
-                v => json(&serde_json::to_string_pretty(&v.to_json()).unwrap_or_default())
+                Value::Str(s) => escape_multiline(s).into_owned(),
+                v => escape_json(&serde_json::to_string_pretty(&v.to_json()).unwrap_or_default())
                     .into_owned(),
             };
             if k.as_str() == Some("msg") {
                 text
             } else {
-                format!("{}: {text}", legible::line(&k.to_string()))
+                format!("{}: {text}", escape::escape_single_line(&k.to_string()))
             }
         })
         .collect();
-    indent_lines(&shown.join("\n"))
+    indent_lines(&entries.join("\n"))
 }
 
 fn indent_lines(text: &str) -> String {
     text.split_terminator('\n').map(|l| format!("    {l}")).collect::<Vec<_>>().join("\n")
 }
 
-impl Observer for Live {
+impl Observer for ProgressDisplay {
     /// Returns true if the return values of tasks are needed, which is only with `-v`.
     fn is_curious(&self) -> bool {
         self.verbosity > 0

@@ -1,15 +1,18 @@
 //! Output in the style of ad hoc `ansible` commands: one line or one JSON result per host.
 
 use super::ansible::{diff, to_indented_json};
-use plan::event::{Changed, Event, Observer, Status, TaskName, TaskResult};
+use plan::event::{Changed, Event, Observer, Status, TaskInfo, TaskResult};
 use playbook::short_name;
 use protocol::value::{Map, Value};
-use terminal::legible::{json, lines};
+use terminal::escape::{escape_json, escape_multiline};
 use terminal::output::{eprint, print};
 use terminal::paint::Paint;
 
+#[doc(hidden)]
+pub use crate::compat::minimal::*;
+
 /// Writes to standard output.
-pub struct Minimal {
+pub struct MinimalOutput {
     paint: Paint,
     /// If true, each host's result is printed on one line.
     one_line: bool,
@@ -17,24 +20,24 @@ pub struct Minimal {
     diff_context: usize,
 }
 
-impl Minimal {
+impl MinimalOutput {
     /// Creates the output of ad hoc commands. `one_line` is `-o`, and `diff` is `--diff`.
-    pub fn new(one_line: bool, diff: bool) -> Minimal {
-        Minimal {
+    pub fn new(one_line: bool, diff: bool) -> MinimalOutput {
+        MinimalOutput {
             paint: Paint::stdout(),
             one_line,
             diff,
-            diff_context: plan::unified_diff::CONTEXT,
+            diff_context: plan::unified_diff::CONTEXT_LINES,
         }
     }
 
     /// Sets the number of unchanged lines around each change in a diff.
-    pub fn with_diff_context(self, diff_context: usize) -> Minimal {
-        Minimal { diff_context, ..self }
+    pub fn with_diff_context(self, diff_context: usize) -> MinimalOutput {
+        MinimalOutput { diff_context, ..self }
     }
 
     /// Prints a host's result in the ad hoc format, after its diff if `--diff` is on.
-    fn print_result(&self, task: &TaskName, host: &str, result: &TaskResult) {
+    fn print_result(&self, task: &TaskInfo, host: &str, result: &TaskResult) {
         let p = self.paint;
         if self.diff && !result.hidden {
             diff::render_result_diffs(result, p, self.diff_context)
@@ -91,7 +94,9 @@ impl Minimal {
         map: &Map,
     ) -> String {
         let text = |name: &str| {
-            map.get(name).map(|value| lines(&value.to_string()).into_owned()).unwrap_or_default()
+            map.get(name)
+                .map(|value| escape_multiline(&value.to_string()).into_owned())
+                .unwrap_or_default()
         };
         if self.one_line {
             let line = |name: &str| text(name).replace('\n', "\\n");
@@ -134,7 +139,7 @@ impl Minimal {
             true => to_oneline_json(&result),
             false => to_indented_json(&result),
         };
-        format!("{host} | {status_label}{mark} => {}", json(&text))
+        format!("{host} | {status_label}{mark} => {}", escape_json(&text))
     }
 }
 
@@ -161,7 +166,7 @@ fn to_oneline_json(json: &serde_json::Value) -> String {
     }
 }
 
-impl Observer for Minimal {
+impl Observer for MinimalOutput {
     fn observe(&self, event: &Event) {
         match &crate::escaped_events::escape_event(event) {
             Event::TaskDone { task, host, result } if short_name(&task.module) != "meta" => {
@@ -180,8 +185,8 @@ impl Observer for Minimal {
 mod tests {
     use super::*;
 
-    fn minimal(one_line: bool) -> Minimal {
-        Minimal { paint: Paint { colour: false }, one_line, diff: false, diff_context: 3 }
+    fn minimal(one_line: bool) -> MinimalOutput {
+        MinimalOutput { paint: Paint { colour: false }, one_line, diff: false, diff_context: 3 }
     }
 
     fn map(pairs: &[(&str, Value)]) -> Map {

@@ -7,13 +7,13 @@ mod trace;
 
 use indexmap::IndexMap;
 use language::locks::lock;
-use plan::event::{Event, Observer, Status, TaskName, TaskResult};
+use plan::event::{Event, Observer, Status, TaskInfo, TaskResult};
 use remote::Timing;
 use std::collections::HashMap;
 use std::fmt::Write;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
-use terminal::legible::line;
+use terminal::escape::escape_single_line;
 use terminal::paint::Paint;
 
 /// The maximum number of hosts, tasks and critical path steps listed.
@@ -31,7 +31,7 @@ struct State {
     first_play_start: Option<Instant>,
     running: HashMap<(u32, String), Instant>,
     /// The number of finished items of each running loop.
-    items: HashMap<(u32, String), usize>,
+    item_counts: HashMap<(u32, String), usize>,
     spans: Vec<Span>,
 }
 
@@ -41,11 +41,11 @@ struct Span {
     host: String,
     name: String,
     /// The task's `file:line`; `None` for connections.
-    place: Option<String>,
+    location: Option<String>,
     /// The module name as written; empty for connections.
     module: String,
     /// The number of loop items that were not skipped.
-    items: usize,
+    item_count: usize,
     is_skipped: bool,
     began: Duration,
     ended: Duration,
@@ -63,9 +63,13 @@ impl Span {
 
     /// Formats the span's name, followed by its dimmed `file:line` if it has one.
     fn label(&self, paint: Paint) -> String {
-        match &self.place {
-            Some(place) => format!("{}  {}", line(&self.name), paint.dim(&line(place))),
-            None => line(&self.name).into_owned(),
+        match &self.location {
+            Some(place) => format!(
+                "{}  {}",
+                escape_single_line(&self.name),
+                paint.dim(&escape_single_line(place))
+            ),
+            None => escape_single_line(&self.name).into_owned(),
         }
     }
 
@@ -94,10 +98,10 @@ impl Profiler {
         let offset_from_start = |at: Instant| at.saturating_duration_since(self.started);
         let connection = |timing: &Timing| Span {
             host: timing.host.clone(),
-            name: timing.step.word().to_owned(),
-            place: None,
+            name: timing.step.label().to_owned(),
+            location: None,
             module: String::new(),
-            items: 0,
+            item_count: 0,
             is_skipped: false,
             began: offset_from_start(timing.began),
             ended: offset_from_start(timing.ended),
@@ -112,12 +116,12 @@ impl Profiler {
     }
 
     /// Records the time span of a task that has finished on a host.
-    fn on_task_done(&self, task: &Arc<TaskName>, host: &str, result: &TaskResult) {
+    fn on_task_done(&self, task: &Arc<TaskInfo>, host: &str, result: &TaskResult) {
         let ended = self.started.elapsed();
         let mut state = lock(&self.state);
         let key = (task.id, host.to_owned());
         let (began, items) =
-            (state.running.remove(&key), state.items.remove(&key).unwrap_or_default());
+            (state.running.remove(&key), state.item_counts.remove(&key).unwrap_or_default());
         let began = began.map_or_else(
             || ended.saturating_sub(result.elapsed),
             |at| at.saturating_duration_since(self.started),
@@ -127,9 +131,9 @@ impl Profiler {
         let span = Span {
             host: host.to_owned(),
             name,
-            place,
+            location: place,
             module,
-            items,
+            item_count: items,
             is_skipped: result.status == Status::Skipped,
             began,
             ended,
@@ -153,7 +157,7 @@ impl Observer for Profiler {
                 lock(&self.state).running.insert((task.id, host.clone()), Instant::now());
             }
             Event::ItemDone { task, host, result } if result.status != Status::Skipped => {
-                *lock(&self.state).items.entry((task.id, host.clone())).or_default() += 1
+                *lock(&self.state).item_counts.entry((task.id, host.clone())).or_default() += 1
             }
             Event::TaskDone { task, host, result } => self.on_task_done(task, host, result),
             _ => {}
@@ -224,7 +228,7 @@ impl Profile {
         let mut task_times: IndexMap<(&str, Option<&str>), (&Span, Duration, usize)> =
             IndexMap::new();
         for span in &self.tasks {
-            let entry = task_times.entry((&span.name, span.place.as_deref())).or_insert((
+            let entry = task_times.entry((&span.name, span.location.as_deref())).or_insert((
                 span,
                 Duration::ZERO,
                 0,
@@ -240,7 +244,7 @@ impl Profile {
     }
 
     /// Renders the profile as text: times by host and task, the critical path, and advice.
-    pub fn text(&self, paint: Paint) -> String {
+    pub fn render_text(&self, paint: Paint) -> String {
         let mut out = format!(
             "\n{} {} in total, {} before the first play\n",
             paint.bold("profile:"),
@@ -268,7 +272,7 @@ impl Profile {
             let _ = writeln!(
                 out,
                 "  {:width$}  {:>10}  {:>9}  {:>7}",
-                line(host),
+                escape_single_line(host),
                 format_seconds(s.connecting),
                 format_seconds(s.executing),
                 format_seconds(s.waiting)
@@ -314,7 +318,7 @@ impl Profile {
                 out,
                 "  {:>7}  {}  {}",
                 format_seconds(span.duration()),
-                line(&span.host),
+                escape_single_line(&span.host),
                 span.label(paint)
             );
         }
@@ -353,9 +357,9 @@ mod tests {
         Span {
             host: host.into(),
             name: name.into(),
-            place,
+            location: place,
             module: "copy".into(),
-            items: 0,
+            item_count: 0,
             is_skipped: false,
             began: at(began),
             ended: at(ended),
@@ -380,14 +384,14 @@ mod tests {
                 span("b", "connect", 61, 361),
                 span("a", "connect", 563, 600),
             ]
-            .map(|span| Span { place: None, ..span })
+            .map(|span| Span { location: None, ..span })
             .to_vec(),
         }
     }
 
     #[test]
     fn time_is_reported_by_host_and_task() {
-        insta::assert_snapshot!(two_hosts().text(Paint { colour: false }), @r"
+        insta::assert_snapshot!(two_hosts().render_text(Paint { colour: false }), @r"
 
         profile: 1.00s in total, 0.050s before the first play
           hosts             connecting  executing  waiting
@@ -419,7 +423,8 @@ mod tests {
 
     #[test]
     fn a_trace_has_a_row_for_each_host() {
-        let trace: serde_json::Value = serde_json::from_str(&two_hosts().trace()).expect("JSON");
+        let trace: serde_json::Value =
+            serde_json::from_str(&two_hosts().to_trace_json()).expect("JSON");
         let events = trace["traceEvents"].as_array().expect("a list");
         let names: Vec<_> = events
             .iter()
@@ -439,6 +444,6 @@ mod tests {
     fn empty_profile_is_not_an_error() {
         let profile = Profiler::new(Instant::now()).profile(&[]);
         assert!(profile.critical_path().is_empty());
-        assert!(profile.text(Paint { colour: false }).contains("0 steps"));
+        assert!(profile.render_text(Paint { colour: false }).contains("0 steps"));
     }
 }

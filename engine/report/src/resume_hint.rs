@@ -3,7 +3,7 @@
 use indexmap::IndexMap;
 use plan::event::UnfinishedHost;
 use std::fmt::Write;
-use terminal::legible::line;
+use terminal::escape::escape_single_line;
 use terminal::paint::Paint;
 
 /// Renders the `Not done:` section, with one line per group of hosts that have the same tasks and
@@ -23,7 +23,7 @@ pub fn render(unfinished: &[UnfinishedHost], paint: Paint) -> String {
         } else {
             hosts.join(", ")
         };
-        let _ = writeln!(out, "  {}  {}", line(&hosts), line(text));
+        let _ = writeln!(out, "  {}  {}", escape_single_line(&hosts), escape_single_line(text));
     }
     out
 }

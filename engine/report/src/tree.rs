@@ -13,24 +13,24 @@ use terminal::output::eprint;
 /// Writes results to a directory.
 #[derive(Debug)]
 pub struct Tree {
-    folder: PathBuf,
+    directory: PathBuf,
 }
 
 impl Tree {
-    /// Creates a writer for the directory `folder`, creating the directory if necessary.
+    /// Creates a writer for the directory `directory`, creating the directory if necessary.
     ///
     /// # Errors
     /// The directory cannot be created.
-    pub fn of(folder: &Path) -> Result<Tree> {
+    pub fn of(directory: &Path) -> Result<Tree> {
         let failed = |e: std::io::Error| {
             let error = Diagnostic::new(
                 Kind::System,
-                format!("cannot create the directory `{}`", folder.display()),
+                format!("cannot create the directory `{}`", directory.display()),
             );
             Box::new(error.note(e.to_string()))
         };
-        std::fs::create_dir_all(folder).map_err(failed)?;
-        Ok(Tree { folder: folder.to_owned() })
+        std::fs::create_dir_all(directory).map_err(failed)?;
+        Ok(Tree { directory: directory.to_owned() })
     }
 
     /// Writes a result as JSON to the file named after the host, and only warns if that fails.
@@ -40,7 +40,7 @@ impl Tree {
         if host.contains('/') || host.starts_with('.') {
             return;
         }
-        let path = self.folder.join(host);
+        let path = self.directory.join(host);
         if let Err(error) = std::fs::write(&path, ansible_json(result).trim_end()) {
             eprint(&format!("[WARNING]: Unable to write to {}'s file: {error}\n", path.display()));
         }

@@ -23,23 +23,23 @@ use playbook::{Keywords, PlayItem, playbook_file};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-pub use maintenance::drift::DriftGaps;
+pub use maintenance::drift::DriftCoverageGaps;
 pub use maintenance::drift::PENDING_HANDLER;
-pub use maintenance::drift::Unchecked;
+pub use maintenance::drift::UncheckedTask;
 pub use maintenance::drift::{UnknownDrift, UnknownDriftReason};
-pub use maintenance::inject_drift::Disturbed;
+pub use maintenance::inject_drift::InjectedDrift;
 pub use maintenance::ledgers::UserLedger;
 pub use plan::event::{Counts, UnfinishedHost};
-pub use run::batch::prompts::{Ask, Prompts};
-pub use run::confirmation::Confirmation;
-pub use run::destroy::Destroy;
+pub use run::batch::prompts::{PromptFn, Prompts};
+pub use run::confirmation::StepConfirmation;
+pub use run::destroy::DestroyScope;
 pub use run::progress::{HostExit, Progress};
-pub use run::records::undo::{Undo, UndoTarget};
+pub use run::records::undo::{UndoScope, UndoTarget};
 pub use run::selection::TargetFilter;
 pub use run::settings::{
-    CommandLine, MoreSettings, OfflineSettings, Prune, ReviewedPlan, Settings, UndoSettings,
+    CommandLine, MoreSettings, OfflineSettings, PruneSettings, ReviewedPlan, Settings, UndoSettings,
 };
-pub use run::{Listing, PlayUse, Run, Setup};
+pub use run::{PlayListing, PlayOccurrence, Run, RunSetup};
 
 #[doc(hidden)]
 pub use crate::compat::apply::*;
@@ -50,22 +50,25 @@ impl Run {
     /// # Errors
     /// Returns errors in the input. The first play with an error does not start. Failures on hosts
     /// are not errors: they are reported as events and counted by [`Progress`].
-    pub fn playbooks<'a>(
+    pub fn run_playbooks<'a>(
         self: &'a Arc<Run>,
         paths: &'a [PathBuf],
     ) -> BoxFuture<'a, Result<(), Vec<Diagnostic>>> {
-        Box::pin(self.run_playbooks(paths))
+        Box::pin(self.run_playbooks_inner(paths))
     }
 
     /// Checks all plays, resumes or takes over an earlier run if requested, then runs each play.
-    async fn run_playbooks(self: &Arc<Run>, paths: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
+    async fn run_playbooks_inner(
+        self: &Arc<Run>,
+        paths: &[PathBuf],
+    ) -> Result<(), Vec<Diagnostic>> {
         // Load everything before running anything, so that all errors are reported at once.
-        let graphs = self.graphs(paths);
+        let graphs = self.build_graphs(paths);
         self.report_file_warnings();
         graphs?;
         // When invoked under an Ansible command name, keep the output the same as Ansible's.
         if !self.settings.forgetful {
-            self.compiler.unknown_tags().into_iter().for_each(|warning| self.warn(warning));
+            self.compiler.unknown_tag_warnings().into_iter().for_each(|warning| self.warn(warning));
         }
         if let Some(run) = &self.more_settings.takes_over {
             self.take_over(run, &self.playbook_hosts(paths)?).await?;
@@ -82,9 +85,9 @@ impl Run {
         let mut number = 0;
         let mut entered_dirs = IndexSet::new();
         for path in paths {
-            for play_use in self.flatten(path, &[], 0)? {
+            for play_use in self.load_plays(path, &[], 0)? {
                 number += 1;
-                let play_use = PlayUse { number, ..play_use };
+                let play_use = PlayOccurrence { number, ..play_use };
                 let dir = play_use.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
                 self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
                 if entered_dirs.insert(dir.clone()) {
@@ -99,7 +102,7 @@ impl Run {
                 if !errors.is_empty() {
                     return Err(errors);
                 }
-                if self.stopped() {
+                if self.is_stopped() {
                     return Ok(());
                 }
             }
@@ -110,9 +113,10 @@ impl Run {
 
     /// Returns an error if `--start-at-task` matched no task and the run was not stopped. Call it
     /// after all plays.
-    pub fn unmatched_start(&self) -> Option<Diagnostic> {
-        let name =
-            language::locks::lock(&self.selection.start_at).clone().filter(|_| !self.stopped())?;
+    pub fn unmatched_start_at_error(&self) -> Option<Diagnostic> {
+        let name = language::locks::lock(&self.selection.start_at)
+            .clone()
+            .filter(|_| !self.is_stopped())?;
         let error = Diagnostic::input(format!("no task is called `{name}`, so nothing was run"));
         let error = error.hint("`--start-at-task` finds tasks by their `name`, also with `*`, but not tasks loaded by `include_…`");
         let message = format!(
@@ -122,16 +126,16 @@ impl Run {
     }
 
     /// Returns the name and graph of each play, without running anything.
-    pub fn graphs(
+    pub fn build_graphs(
         self: &Arc<Run>,
         paths: &[PathBuf],
     ) -> Result<Vec<(String, crate::graph::dag::Dag)>, Vec<Diagnostic>> {
         let (mut graphs, mut problems) = (Vec::new(), Vec::new());
         for path in paths {
-            for play_use in self.flatten(path, &[], 0)? {
+            for play_use in self.load_plays(path, &[], 0)? {
                 let dir = play_use.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
                 self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
-                match play::graph(self, &play_use, &dir) {
+                match play::build_graph(self, &play_use, &dir) {
                     Ok(graph) => graphs.push(graph),
                     Err(errors) => problems.extend(errors),
                 }
@@ -141,9 +145,9 @@ impl Run {
     }
 
     /// The hosts, tags and tasks of each play of a playbook, for `--list-tasks` and the like.
-    pub fn listings(self: &Arc<Run>, path: &Path) -> Result<Vec<Listing>, Vec<Diagnostic>> {
+    pub fn listings(self: &Arc<Run>, path: &Path) -> Result<Vec<PlayListing>, Vec<Diagnostic>> {
         let mut listings = Vec::new();
-        for play_use in self.flatten(path, &[], 0)? {
+        for play_use in self.load_plays(path, &[], 0)? {
             let dir = play_use.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
             self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
             listings.push(play::listing(self, &play_use, &dir)?);
@@ -164,24 +168,24 @@ impl Run {
     }
 
     /// Returns the plays of a playbook, with `import_playbook` expanded.
-    pub fn flatten(
+    pub fn load_plays(
         &self,
         path: &Path,
         imports: &[Arc<Keywords>],
         depth: usize,
-    ) -> Result<Vec<PlayUse>, Vec<Diagnostic>> {
+    ) -> Result<Vec<PlayOccurrence>, Vec<Diagnostic>> {
         if depth > 20 {
             let summary = format!("`{}` imports itself: more than 20 levels deep", path.display());
             return Err(vec![
                 Diagnostic::input(summary).hint("break the cycle of `import_playbook`"),
             ]);
         }
-        let playbook = self.compiler.loader.playbook(path)?;
+        let playbook = self.compiler.loader.load_playbook(path)?;
         let mut plays = Vec::new();
         for item in playbook.plays {
             match item {
                 PlayItem::Play(play) => {
-                    plays.push(PlayUse { play, imports: imports.to_vec(), number: 0 })
+                    plays.push(PlayOccurrence { play, imports: imports.to_vec(), number: 0 })
                 }
                 PlayItem::Import(import) => {
                     let vars = imports
@@ -191,7 +195,10 @@ impl Run {
                         .collect();
                     let scope = HostScope::of_run(&self.fleet)
                         .in_context(Arc::new(Context { vars, ..Context::default() }));
-                    let name = self.templates.value(&import.file, &scope.shared())?.to_string();
+                    let name = self
+                        .templates
+                        .render_value(&import.file, &scope.template_scope())?
+                        .to_string();
                     let file = normalize_path(&playbook_file(
                         &name,
                         path.parent().unwrap_or(Path::new("")),
@@ -212,7 +219,7 @@ impl Run {
                     let mut import_chain = imports.to_vec();
                     import_chain.push(import.keywords.clone());
                     let place = import.file.place();
-                    let imported = self.flatten(&file, &import_chain, depth + 1);
+                    let imported = self.load_plays(&file, &import_chain, depth + 1);
                     plays.extend(imported.map_err(|errors| {
                         errors.into_iter().map(|e| e.at(place)).collect::<Vec<_>>()
                     })?);

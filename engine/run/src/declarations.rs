@@ -17,7 +17,7 @@ pub use compare::{Comparison, compare};
 use language::confinement::{Identity, IdentityBuilder};
 use protocol::change::Action;
 use serde::{Deserialize, Serialize};
-pub(crate) use snapshot::{Observation, asks_for_version};
+pub(crate) use snapshot::{RecordedResult, asks_for_version};
 pub use snapshot::{Snapshot, SnapshotRecorder};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -72,7 +72,8 @@ pub(crate) struct Declaration {
 pub(crate) struct Attribute {
     pub(crate) name: String,
     /// The value, with placeholders for its secret and unknown parts.
-    pub(crate) shown: Arc<str>,
+    #[serde(rename = "shown")]
+    pub(crate) display_value: Arc<str>,
     /// Identifies the value if `shown` does not.
     pub(crate) digest: Option<String>,
     pub(crate) is_unknown: bool,
@@ -81,12 +82,12 @@ pub(crate) struct Attribute {
 impl Attribute {
     fn has_same_value(&self, other: &Attribute) -> bool {
         if self.digest.is_none() && other.digest.is_none() {
-            return self.shown == other.shown;
+            return self.display_value == other.display_value;
         }
         // `no_log` may hide the value in only one revision.
         let digest = |attribute: &Attribute| {
             let text_digest =
-                || Identity::of_input("", attribute.shown.as_bytes()).digest().to_owned();
+                || Identity::of_input("", attribute.display_value.as_bytes()).digest().to_owned();
             attribute.digest.clone().unwrap_or_else(text_digest)
         };
         digest(self) == digest(other)
@@ -147,13 +148,17 @@ impl Declaration {
     /// Returns a digest of everything in the declaration that affects a host.
     pub(crate) fn identity(&self) -> Identity {
         let mut builder = IdentityBuilder::default();
-        builder.text(&self.key);
-        builder.bytes(&[self.category as u8, self.action as u8, u8::from(self.error.is_some())]);
-        builder.text(&self.conditions.concat());
-        for Attribute { name, shown, digest, .. } in &self.attributes {
-            builder.text(name);
-            builder.bytes(&[u8::from(digest.is_some())]);
-            builder.text(digest.as_deref().unwrap_or(shown));
+        builder.add_text(&self.key);
+        builder.add_bytes(&[
+            self.category as u8,
+            self.action as u8,
+            u8::from(self.error.is_some()),
+        ]);
+        builder.add_text(&self.conditions.concat());
+        for Attribute { name, display_value: shown, digest, .. } in &self.attributes {
+            builder.add_text(name);
+            builder.add_bytes(&[u8::from(digest.is_some())]);
+            builder.add_text(digest.as_deref().unwrap_or(shown));
         }
         builder.finish()
     }

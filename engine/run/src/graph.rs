@@ -11,9 +11,9 @@ pub mod tags;
 #[doc(hidden)]
 pub use crate::compat::graph::*;
 
-pub use crate::vars::{Context, Part, Section};
+pub use crate::vars::{Context, Section, SectionKind};
 use language::yaml::Node;
-use plan::event::TaskName;
+use plan::event::TaskInfo;
 use playbook::Task;
 use playbook::controller_actions::{self, Trait};
 use std::sync::{Arc, OnceLock};
@@ -34,31 +34,31 @@ pub struct Step {
     /// The inherited context without the step's own keywords. An include passes this on.
     pub outer: Arc<Context>,
     /// The task name, cached if it is the same for all hosts.
-    pub name: Found<Arc<TaskName>>,
+    pub name: Cached<Arc<TaskInfo>>,
     /// True if nothing in the step itself prevents preparing it before earlier steps have finished.
-    pub plain: Found<bool>,
+    pub plain: Cached<bool>,
 }
 
 /// A value computed once for all hosts. Cloning resets it, because a copy of a step may differ.
 #[derive(Debug)]
-pub struct Found<T>(OnceLock<T>);
+pub struct Cached<T>(OnceLock<T>);
 
-impl<T> Found<T> {
+impl<T> Cached<T> {
     /// Returns the cached value, calling `compute` the first time.
-    pub fn of(&self, find: impl FnOnce() -> T) -> &T {
-        self.0.get_or_init(find)
+    pub fn get_or_init(&self, compute: impl FnOnce() -> T) -> &T {
+        self.0.get_or_init(compute)
     }
 }
 
-impl<T> Default for Found<T> {
-    fn default() -> Found<T> {
-        Found(OnceLock::new())
+impl<T> Default for Cached<T> {
+    fn default() -> Cached<T> {
+        Cached(OnceLock::new())
     }
 }
 
-impl<T> Clone for Found<T> {
-    fn clone(&self) -> Found<T> {
-        Found::default()
+impl<T> Clone for Cached<T> {
+    fn clone(&self) -> Cached<T> {
+        Cached::default()
     }
 }
 
@@ -102,7 +102,7 @@ impl Step {
                 .unwrap_or_default()
         };
         match self.module() {
-            name if controller_actions::has(name, Trait::RunsOncePerPlay) => true,
+            name if controller_actions::has_trait(name, Trait::RunsOncePerPlay) => true,
             "meta" => matches!(
                 meta(),
                 "clear_facts"

@@ -36,16 +36,19 @@ impl HostRules {
         playbook_vars: Option<&PlaybookVars>,
         host: &str,
     ) -> Result<()> {
-        let layers = inventory.variables(host, playbook_vars);
+        let layers = inventory.variable_layers(host, playbook_vars);
         if let Some(var) = layers.iter().rev().find_map(|layer| layer.get(REQUIRE_PLAN)) {
             let invalid = |reason: String| invalid_value(REQUIRE_PLAN, var, host, &reason);
             self.requires_plan |=
-                literal(var).and_then(|v| bool::from_value(&v)).map_err(invalid)?;
+                literal_value(var).and_then(|v| bool::from_value(&v)).map_err(invalid)?;
         }
         // With the usual precedence, a group's list would silently replace the list of `all`.
         for var in layers.iter().filter_map(|layer| layer.get(PROTECT)) {
             let invalid = |reason: String| invalid_value(PROTECT, var, host, &reason);
-            for pattern in literal(var).and_then(|value| patterns(&value)).map_err(invalid)? {
+            for pattern in literal_value(var)
+                .and_then(|value| parse_protect_patterns(&value))
+                .map_err(invalid)?
+            {
                 if !self.protection.patterns.contains(&pattern) {
                     self.protection.patterns.push(pattern);
                 }
@@ -56,7 +59,7 @@ impl HostRules {
 }
 
 /// Returns a variable's value, or the reason why it cannot be used without rendering.
-fn literal(var: &Var) -> Result<Value, String> {
+fn literal_value(var: &Var) -> Result<Value, String> {
     let value = var.raw();
     let text = value.to_string();
     if value.has_secret() || text.contains("{{") || text.contains("{%") {
@@ -66,7 +69,7 @@ fn literal(var: &Var) -> Result<Value, String> {
 }
 
 /// Parses the value of `engine_protect`: a list of patterns, or a single one.
-fn patterns(value: &Value) -> Result<Vec<String>, String> {
+fn parse_protect_patterns(value: &Value) -> Result<Vec<String>, String> {
     let entries: &[Value] = match value {
         Value::Null => &[],
         value => value.as_list().unwrap_or(std::slice::from_ref(value)),
@@ -104,7 +107,7 @@ mod tests {
 
     #[test]
     fn entries_that_would_protect_nothing_are_errors() {
-        let parse = |entry: &str| patterns(&Value::list([Value::str(entry)]));
+        let parse = |entry: &str| parse_protect_patterns(&Value::list([Value::str(entry)]));
         assert_eq!(parse(" user \t postgres "), Ok(vec!["user postgres".to_owned()]));
         for entry in ["file system *", "directory *", "logical volume vg0/data", "* shop"] {
             assert_eq!(parse(entry), Ok(vec![entry.to_owned()]));
@@ -112,6 +115,6 @@ mod tests {
         for entry in ["/srv/data", "postgres", "directory ~/data", "['directory /srv']", ""] {
             assert!(parse(entry).is_err(), "{entry}");
         }
-        assert!(patterns(&Value::map([("directory", Value::str("/srv"))])).is_err());
+        assert!(parse_protect_patterns(&Value::map([("directory", Value::str("/srv"))])).is_err());
     }
 }

@@ -13,7 +13,7 @@ mod task_results;
 mod unknown;
 
 pub use cache::FactCache;
-pub use context::{Context, Part, Section};
+pub use context::{Context, Section, SectionKind};
 use inventory::{Inventory, PlaybookVars, UnreadableVars, Var, merge};
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::{lock, read, write};
@@ -24,11 +24,11 @@ pub(crate) use magic::CROSS_HOST_VARIABLES;
 pub use magic::NAMES as MAGIC;
 pub(crate) use origin::Origin;
 pub use pending::{ExpectedEffects, ExpectedFacts, PendingView};
-pub use play::{PlayInstance, RoleInstance, RoleRun, VisibleHosts};
+pub use play::{PlayHostLists, PlayInstance, RoleInstance, RoleRun};
 use playbook::Loader;
 use protocol::hash_map::{HashMap, IndexMap};
 use protocol::value::{Map, Value};
-pub use scope::{HostScope, Levels};
+pub use scope::{HostScope, VariableSources};
 use std::collections::{BTreeSet, HashSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, RwLock};
@@ -50,7 +50,7 @@ pub struct Fleet {
     pub options: Options,
     /// The default login, used if no variable or keyword sets one.
     pub login: Login,
-    memories: RwLock<HashMap<String, Arc<HostMemory>>>,
+    host_variables: RwLock<HashMap<String, Arc<HostVariables>>>,
     /// Incremented whenever values computed from the inventory become outdated.
     generation: AtomicU64,
     groups: Mutex<Option<Value>>,
@@ -58,13 +58,13 @@ pub struct Fleet {
     /// Cached strings that were found in the user's files.
     user_strings: Mutex<HashSet<String>>,
     /// Counts the changes that may affect any variable.
-    changes: AtomicU64,
+    change_count: AtomicU64,
     /// How often `set_fact` or `register` has assigned each name.
     assignment_counts: Mutex<HashMap<String, u64>>,
     /// If true, templates that read `vars` produce a warning.
     warns_about_vars: AtomicBool,
     /// The variable files next to the current playbook that could not be read.
-    unreadable_beside_playbook: RwLock<UnreadableVars>,
+    unreadable_playbook_vars: RwLock<UnreadableVars>,
     /// False while every variable file is readable, so that tasks can check without taking locks.
     has_unreadable: AtomicBool,
     /// Set in a plan that predicts an apply, as opposed to Ansible's check mode.
@@ -75,7 +75,7 @@ pub struct Fleet {
 }
 
 /// A host's inventory variables, lowest precedence first.
-type Layers = Arc<Vec<Arc<inventory::Vars>>>;
+type InventoryLayers = Arc<Vec<Arc<inventory::Vars>>>;
 
 /// The options that playbooks can read.
 #[derive(Debug, Clone, Default)]
@@ -134,7 +134,7 @@ pub enum Gathering {
 
 /// The variables that a run has collected for a host.
 #[derive(Default)]
-pub struct HostMemory {
+pub struct HostVariables {
     /// The host's inventory name.
     pub name: Arc<str>,
     /// The facts, without the prefix `ansible_`.
@@ -150,10 +150,10 @@ pub struct HostMemory {
     /// The variables that an argument spec has declared `no_log`.
     pub(crate) no_log_variables: RwLock<BTreeSet<String>>,
     /// The host's cached inventory variables, with the generation that they are valid for.
-    layers: RwLock<Option<(u64, Layers)>>,
+    layers: RwLock<Option<(u64, InventoryLayers)>>,
 }
 
-impl HostMemory {
+impl HostVariables {
     /// Stores facts without their `ansible_` prefix, and records which were reported without it.
     fn store_facts(&self, facts: &Map) {
         let (mut stored, mut unprefixed) = (write(&self.facts), write(&self.plain));
@@ -180,8 +180,8 @@ impl HostMemory {
 
     /// Returns the facts under the names that they were reported with.
     fn facts_by_reported_name(&self) -> Map {
-        let plain = read(&self.plain);
-        let name = |bare: &Value| match plain.contains(&bare.to_string()) {
+        let unprefixed = read(&self.plain);
+        let name = |bare: &Value| match unprefixed.contains(&bare.to_string()) {
             true => bare.clone(),
             false => Value::from(format!("ansible_{bare}")),
         };
@@ -191,11 +191,11 @@ impl HostMemory {
     /// Returns the fact that a top-level variable such as `ansible_hostname` refers to. Returns
     /// `None` if there is none or facts may not set that name.
     fn fact(&self, name: &str) -> Option<Value> {
-        let plain = read(&self.plain);
+        let unprefixed = read(&self.plain);
         let key = name
             .strip_prefix("ansible_")
-            .filter(|bare| !plain.contains(*bare))
-            .or_else(|| plain.contains(name).then_some(name))?;
+            .filter(|bare| !unprefixed.contains(*bare))
+            .or_else(|| unprefixed.contains(name).then_some(name))?;
         // Most names are not facts, and that check is cheaper than the one for restricted names.
         read(&self.facts).get(key).filter(|_| facts::becomes_variable(name)).cloned()
     }
@@ -212,16 +212,16 @@ impl Fleet {
         Fleet {
             loader,
             user_strings: Mutex::default(),
-            changes: AtomicU64::new(0),
+            change_count: AtomicU64::new(0),
             assignment_counts: Mutex::default(),
-            has_unreadable: AtomicBool::new(!inventory.unreadable().is_empty()),
-            unreadable_beside_playbook: RwLock::default(),
+            has_unreadable: AtomicBool::new(!inventory.unreadable_vars().is_empty()),
+            unreadable_playbook_vars: RwLock::default(),
             inventory: RwLock::new(inventory),
             playbook_vars: RwLock::default(),
             extra,
             options,
             login: Login::default(),
-            memories: RwLock::default(),
+            host_variables: RwLock::default(),
             generation: AtomicU64::new(0),
             groups: Mutex::default(),
             warns_about_vars: AtomicBool::new(false),
@@ -233,12 +233,12 @@ impl Fleet {
 
     /// Returns how many lookups have run a program or sent a request, which may have changed
     /// anything.
-    pub(crate) fn executed_lookups(&self) -> u64 {
+    pub(crate) fn executed_lookup_count(&self) -> u64 {
         self.executed_lookups.load(Ordering::SeqCst)
     }
 
     /// Enables a warning for templates that read `vars`, which ansible-core is about to remove.
-    pub fn warn_of_vars(&self) {
+    pub fn enable_vars_deprecation_warning(&self) {
         self.warns_about_vars.store(true, Ordering::Relaxed);
     }
 
@@ -253,20 +253,23 @@ impl Fleet {
 
     /// Returns the facts and variables collected for a host. On first use, creates them and loads
     /// the fact cache.
-    pub fn memory(&self, host: &str) -> Arc<HostMemory> {
-        if let Some(memory) = read(&self.memories).get(host) {
-            return memory.clone();
+    pub fn host_variables(&self, host: &str) -> Arc<HostVariables> {
+        if let Some(variables) = read(&self.host_variables).get(host) {
+            return variables.clone();
         }
-        let memory = HostMemory { name: host.into(), ..HostMemory::default() };
+        let variables = HostVariables { name: host.into(), ..HostVariables::default() };
         if let Some(facts) = self.options.cache.as_ref().and_then(|cache| cache.load(host)) {
-            memory.store_facts(&facts);
+            variables.store_facts(&facts);
             self.warn_about_restricted_facts(&facts, host);
         }
-        write(&self.memories).entry(host.to_string()).or_insert_with(|| Arc::new(memory)).clone()
+        write(&self.host_variables)
+            .entry(host.to_string())
+            .or_insert_with(|| Arc::new(variables))
+            .clone()
     }
 
     /// Returns a host's inventory variables, lowest precedence first.
-    pub fn layers(&self, host: &HostMemory) -> Layers {
+    pub fn inventory_layers(&self, host: &HostVariables) -> InventoryLayers {
         // Read this before the inventory, so that a concurrent change results in a new generation.
         let generation = self.generation.load(Ordering::Acquire);
         if let Some((_, cached)) = read(&host.layers)
@@ -276,27 +279,27 @@ impl Fleet {
             return cached.clone();
         }
         let playbook_vars = read(&self.playbook_vars).clone();
-        let layers = Arc::new(read(&self.inventory).variables(&host.name, Some(&playbook_vars)));
+        let layers =
+            Arc::new(read(&self.inventory).variable_layers(&host.name, Some(&playbook_vars)));
         *write(&host.layers) = Some((generation, layers.clone()));
         layers
     }
 
     /// Returns true if the user wrote this string, in a playbook file or a variable. Any other
     /// string may come from a host and is never evaluated.
-    pub fn is_written(&self, text: &str, host: Option<&HostMemory>) -> bool {
+    pub fn is_user_written(&self, text: &str, host: Option<&HostVariables>) -> bool {
         if lock(&self.user_strings).contains(text) {
             return true;
         }
-        let contains_text =
-            |binding: &Binding| matches!(binding, Binding::Source(node) if node.holds(text));
+        let contains_text = |binding: &Binding| matches!(binding, Binding::Source(node) if node.contains_string(text));
         let is_in_host_vars = || {
             host.is_some_and(|host| {
-                self.layers(host)
+                self.inventory_layers(host)
                     .iter()
                     .any(|layer| layer.values().map(Var::binding).any(|b| contains_text(&b)))
             })
         };
-        let found = self.loader.has_read(text)
+        let found = self.loader.any_file_contains(text)
             || self.extra.values().any(contains_text)
             || is_in_host_vars();
         if found {
@@ -306,13 +309,13 @@ impl Fleet {
     }
 
     /// Fails if a host needs a file in `group_vars/` or `host_vars/` that could not be read.
-    pub(crate) fn require_variables(&self, host: &str) -> Result<()> {
+    pub(crate) fn check_variable_files(&self, host: &str) -> Result<()> {
         if !self.has_unreadable.load(Ordering::Acquire) {
             return Ok(());
         }
         let (inventory, beside_playbook) =
-            (read(&self.inventory), read(&self.unreadable_beside_playbook));
-        let error = [inventory.unreadable(), &beside_playbook]
+            (read(&self.inventory), read(&self.unreadable_playbook_vars));
+        let error = [inventory.unreadable_vars(), &beside_playbook]
             .into_iter()
             .find_map(|files| files.error_for(host, &inventory));
         error.map_or(Ok(()), |error| Err(Box::new(error.clone())))
@@ -325,9 +328,9 @@ impl Fleet {
         dir: &std::path::Path,
         vault: &Arc<Vault>,
     ) -> Result<()> {
-        let (vars, unreadable) = PlaybookVars::read_deferring(dir, vault)?;
+        let (vars, unreadable) = PlaybookVars::read_deferring_var_errors(dir, vault)?;
         self.has_unreadable.fetch_or(!unreadable.is_empty(), Ordering::Release);
-        *write(&self.unreadable_beside_playbook) = unreadable;
+        *write(&self.unreadable_playbook_vars) = unreadable;
         self.enter_playbook(vars);
         Ok(())
     }
@@ -354,7 +357,7 @@ impl Fleet {
     pub fn change_inventory<T>(&self, change: impl FnOnce(&mut Inventory) -> T) -> T {
         let mut inventory = write(&self.inventory);
         let result = change(&mut inventory);
-        self.has_unreadable.fetch_or(!inventory.unreadable().is_empty(), Ordering::Release);
+        self.has_unreadable.fetch_or(!inventory.unreadable_vars().is_empty(), Ordering::Release);
         drop(inventory);
         self.invalidate_caches();
         result
@@ -380,18 +383,18 @@ impl Fleet {
 
     /// Returns a version number for cache invalidation that grows whenever a variable of this name
     /// may have changed on any host.
-    pub fn age(&self, name: &str) -> u64 {
-        self.changes.load(Ordering::Acquire)
+    pub fn variable_version(&self, name: &str) -> u64 {
+        self.change_count.load(Ordering::Acquire)
             + lock(&self.assignment_counts).get(name).copied().unwrap_or_default()
     }
 
     /// Records that variables have changed.
-    fn note_change(&self) {
-        self.changes.fetch_add(1, Ordering::Release);
+    fn record_change(&self) {
+        self.change_count.fetch_add(1, Ordering::Release);
     }
 
     fn invalidate_caches(&self) {
-        self.note_change();
+        self.record_change();
         self.generation.fetch_add(1, Ordering::Release);
         lock(&self.groups).take();
     }
@@ -399,10 +402,10 @@ impl Fleet {
     /// Stores facts for a host, named with or without `ansible_`, and updates the fact cache except
     /// in a plan.
     pub fn add_facts(&self, host: &str, facts: &Map) {
-        let memory = self.memory(host);
-        memory.store_facts(facts);
-        self.note_change();
-        self.cache_facts(host, &memory);
+        let variables = self.host_variables(host);
+        variables.store_facts(facts);
+        self.record_change();
+        self.cache_facts(host, &variables);
     }
 
     /// Stores the facts that a host has reported, and warns about those that cannot become
@@ -420,79 +423,79 @@ impl Fleet {
     }
 
     /// Clears a host's facts, including those in the cache.
-    pub fn forget(&self, host: &str) {
-        let memory = self.memory(host);
-        *write(&memory.facts) = Arc::default();
-        write(&memory.plain).clear();
-        self.note_change();
-        self.cache_facts(host, &memory);
+    pub fn clear_facts(&self, host: &str) {
+        let variables = self.host_variables(host);
+        *write(&variables.facts) = Arc::default();
+        write(&variables.plain).clear();
+        self.record_change();
+        self.cache_facts(host, &variables);
     }
 
     /// Writes a host's facts to the fact cache, if there is one and this is not a plan.
-    fn cache_facts(&self, host: &str, memory: &HostMemory) {
+    fn cache_facts(&self, host: &str, variables: &HostVariables) {
         // A plan changes nothing, not even the cache.
         if let Some(cache) =
             self.options.cache.as_ref().filter(|_| !self.options.check && self.prediction.is_none())
         {
-            cache.store(host, &memory.facts_by_reported_name());
+            cache.store(host, &variables.facts_by_reported_name());
         }
     }
 
     /// Stores the variables that `include_vars` read for a host, merging dictionaries if
     /// `hash_behaviour` is `merge`.
-    pub fn include(&self, host: &str, vars: IndexMap<String, Node>) {
-        let memory = self.memory(host);
-        let mut included = write(&memory.included);
+    pub fn add_included_vars(&self, host: &str, vars: IndexMap<String, Node>) {
+        let host_variables = self.host_variables(host);
+        let mut included = write(&host_variables.included);
         for (name, node) in vars {
             let existing = included.get(&name).filter(|_| self.options.merge);
-            let node =
-                existing.map_or_else(|| node.clone(), |existing| merge::nodes(existing, &node));
+            let node = existing
+                .map_or_else(|| node.clone(), |existing| merge::merge_nodes(existing, &node));
             // A plan may have listed the variable as uncertain, but it is now definitely set.
-            write(&memory.open).mark_included(&name);
+            write(&host_variables.open).mark_included(&name);
             included.insert(name, node);
         }
-        self.note_change();
+        self.record_change();
     }
 
     /// In a plan, records variables that a host may have. `origin` describes their origin as a
     /// clause: `which … may set`.
-    pub fn add_uncertain(&self, host: &str, names: UncertainNames, origin: String) {
-        let memory = self.memory(host);
+    pub fn add_uncertain_variables(&self, host: &str, names: UncertainNames, origin: String) {
+        let variables = self.host_variables(host);
         if let UncertainNames::Set(name) = &names
-            && let Some(value) = write(&memory.set).get_mut(name.as_str())
+            && let Some(value) = write(&variables.set).get_mut(name.as_str())
         {
             // The variable exists either way, but its value is uncertain.
             *value = Value::unknown(format!("{name}, {origin}"));
         } else {
-            write(&memory.open).add(names, origin);
+            write(&variables.open).add(names, origin);
         }
-        self.note_change();
+        self.record_change();
     }
 
     /// Stores a variable from `set_fact` or `register`, and removes it from the host's uncertain
     /// variables (`open`).
-    pub fn remember(&self, host: &str, name: &str, value: Value) {
-        let memory = self.memory(host);
-        write(&memory.set).insert(Value::str(name), value);
-        write(&memory.open).mark_set(name);
+    pub fn set_variable(&self, host: &str, name: &str, value: Value) {
+        let variables = self.host_variables(host);
+        write(&variables.set).insert(Value::str(name), value);
+        write(&variables.open).mark_set(name);
         *lock(&self.assignment_counts).entry(name.to_owned()).or_default() += 1;
     }
 }
 
 /// Returns the last definition of `name` in `vars`, which is the one that wins.
-pub(crate) fn last<'a>(vars: &'a playbook::Vars, name: &str) -> Option<&'a Node> {
+pub(crate) fn last_definition<'a>(vars: &'a playbook::Vars, name: &str) -> Option<&'a Node> {
     vars.iter().rev().find(|(k, _)| k == name).map(|(_, v)| v)
 }
 
 /// Parses one `-e` option: `k=v …`, inline YAML or JSON, or `@file`.
-pub fn extra_vars(option: &str, vault: &Vault) -> Result<IndexMap<String, Binding>> {
+pub fn parse_extra_vars(option: &str, vault: &Vault) -> Result<IndexMap<String, Binding>> {
     let source = match option.strip_prefix('@') {
         Some(path) => {
             let source = language::source::Source::read(path);
             let source = source.map_err(|e| {
                 e.note(format!("this variables file was passed with `-e {option}`"))
             })?;
-            vault.plain(source)?
+            vault.decrypt_source(source)?
         }
         None => language::source::Source::new("--extra-vars", option),
     };
@@ -503,7 +506,7 @@ pub fn extra_vars(option: &str, vault: &Vault) -> Result<IndexMap<String, Bindin
         && !trimmed.starts_with('[')
         && option.contains('=')
     {
-        for (name, node) in playbook::key_values(option, &source)? {
+        for (name, node) in playbook::parse_key_values(option, &source)? {
             vars.insert(name, Binding::Source(node));
         }
         return Ok(vars);

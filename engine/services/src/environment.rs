@@ -1,6 +1,6 @@
 //! The environment that service clients run in.
 
-use host::clients::http::Connections;
+use host::clients::http::ConnectionPool;
 use std::collections::HashMap;
 use std::path::PathBuf;
 
@@ -9,7 +9,7 @@ use std::path::PathBuf;
 #[derive(Clone, Default)]
 pub struct Environment {
     variables: HashMap<String, String>,
-    pub(crate) connections: Connections,
+    pub(crate) connections: ConnectionPool,
 }
 
 impl Environment {
@@ -44,7 +44,7 @@ impl Environment {
     }
 
     /// Returns the value of the first of these variables that is set and not blank.
-    pub fn first(&self, names: &[&str]) -> Option<&str> {
+    pub fn first_set(&self, names: &[&str]) -> Option<&str> {
         names.iter().find_map(|name| self.get(name))
     }
 
@@ -56,7 +56,7 @@ impl Environment {
     }
 
     /// Converts a string to a path, expanding a leading `~/` with `HOME`.
-    pub fn path(&self, raw_path: &str) -> PathBuf {
+    pub fn expand_path(&self, raw_path: &str) -> PathBuf {
         match (raw_path.strip_prefix("~/"), self.get("HOME")) {
             (Some(rest), Some(home)) => PathBuf::from(home).join(rest),
             _ => PathBuf::from(raw_path),

@@ -17,10 +17,13 @@ pub mod test_support;
 pub mod vault;
 mod xml;
 
-pub use clouds::aws::encoded;
+pub use clouds::aws::percent_encode;
 pub use clouds::{aws, azure, google, openstack, vsphere};
 pub use environment::Environment;
 pub use failure::{Failure, Result};
-pub use parallel::side_by_side;
-pub use rest::{Api, page_of};
-pub use retry::{ask, json};
+pub use parallel::map_parallel;
+pub use rest::{Api, next_page_path};
+pub use retry::{parse_json_body, send_idempotent};
+
+#[doc(hidden)]
+pub use crate::compat::*;

@@ -12,7 +12,7 @@ const MAX_CONCURRENT_REQUESTS: usize = 16;
 ///
 /// # Errors
 /// The first failure in that order.
-pub fn side_by_side<I: Sync, T: Send>(
+pub fn map_parallel<I: Sync, T: Send>(
     items: &[I],
     send_request: impl Fn(&I) -> Result<T> + Sync,
 ) -> Result<Vec<T>> {
@@ -21,8 +21,8 @@ pub fn side_by_side<I: Sync, T: Send>(
     let failed = std::sync::atomic::AtomicBool::new(false);
     let work = || {
         while !failed.load(Ordering::Relaxed) {
-            let number = next.fetch_add(1, Ordering::Relaxed);
-            let (Some(item), Some(result_slot)) = (items.get(number), results.get(number)) else {
+            let index = next.fetch_add(1, Ordering::Relaxed);
+            let (Some(item), Some(result_slot)) = (items.get(index), results.get(index)) else {
                 return;
             };
             let item_result = send_request(item);
@@ -59,11 +59,11 @@ mod tests {
             std::thread::sleep(std::time::Duration::from_millis(n % 3));
             Ok(n * 2)
         };
-        assert_eq!(side_by_side(&items, ask), Ok(items.iter().map(|n| n * 2).collect()));
-        let refused = side_by_side(&items, |n| {
+        assert_eq!(map_parallel(&items, ask), Ok(items.iter().map(|n| n * 2).collect()));
+        let refused = map_parallel(&items, |n| {
             if *n == 5 { Err(Box::new(Failure::new("five"))) } else { Ok(()) }
         });
         assert_eq!(refused.unwrap_err().summary, "five");
-        assert_eq!(side_by_side(&[], |(): &()| Ok(1)), Ok(Vec::new()));
+        assert_eq!(map_parallel(&[], |(): &()| Ok(1)), Ok(Vec::new()));
     }
 }

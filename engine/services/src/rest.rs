@@ -1,6 +1,6 @@
 //! A generic client for JSON APIs over HTTP.
 
-use crate::xml::Answer;
+use crate::xml::XmlResponse;
 use crate::{Environment, Failure, Result, retry};
 use host::clients::http::{Request, Response};
 use serde_json::Value as Json;
@@ -62,7 +62,7 @@ impl<'a> Api<'a> {
     /// # Errors
     /// The service is unreachable, returns an error, or responds with invalid JSON.
     pub fn get(&self, path: &str) -> Result<Json> {
-        crate::json(&self.ask("GET", path, None)?)
+        crate::parse_json_body(&self.send("GET", path, None)?)
     }
 
     /// Sends a request with retries; `body` is a media type and content. Credentials are sent only
@@ -70,11 +70,11 @@ impl<'a> Api<'a> {
     ///
     /// # Errors
     /// There is no response, or its status is 300 or more.
-    pub fn ask(&self, method: &str, path: &str, body: Option<(&str, String)>) -> Result<Response> {
+    pub fn send(&self, method: &str, path: &str, body: Option<(&str, String)>) -> Result<Response> {
         let root = self.root.trim_end_matches('/');
         let url = if path.starts_with("http") { path.to_owned() } else { format!("{root}{path}") };
         // Never send credentials elsewhere, even if a response links to the next page there.
-        let is_same_service = is_below(root, &url);
+        let is_same_service = is_under_base_url(root, &url);
         let mut headers = if is_same_service { self.headers.clone() } else { Vec::new() };
         headers.extend(
             body.iter()
@@ -125,7 +125,7 @@ impl<'a> Api<'a> {
     /// # Errors
     /// Same as [`Api::get`]. Also fails if `handle_page` does, or if a page links to itself as the
     /// next page.
-    pub fn walk(
+    pub fn for_each_page(
         &self,
         path: &str,
         mut handle_page: impl FnMut(Json) -> Result<Option<String>>,
@@ -150,14 +150,14 @@ impl<'a> Api<'a> {
     ///
     /// # Errors
     /// Same as [`Api::for_each_page`].
-    pub fn pages(
+    pub fn collect_pages(
         &self,
         path: &str,
         key: &str,
         next: impl Fn(&Json) -> Option<String>,
     ) -> Result<Vec<Json>> {
         let mut items = Vec::new();
-        self.walk(path, |mut page| {
+        self.for_each_page(path, |mut page| {
             let next_path = next(&page);
             match page.get_mut(key).map(Json::take) {
                 Some(Json::Array(found)) => items.extend(found),
@@ -176,7 +176,7 @@ impl<'a> Api<'a> {
 
 /// Returns true if `url` is below the base URL `root`. Schemes and host names are case-insensitive,
 /// and a default port may be spelled out, as in Azure's links to the next page.
-fn is_below(root: &str, url: &str) -> bool {
+fn is_under_base_url(root: &str, url: &str) -> bool {
     let normalised = |url: &str| {
         let (scheme, rest) = url.split_once("://").unwrap_or(("", url));
         let (authority, target) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
@@ -199,7 +199,7 @@ fn error_reason(body: &[u8]) -> Option<String> {
 
 /// Returns `path` with the query string of the next-page URL `next`, whose host is ignored: behind
 /// a proxy, services report another one.
-pub fn page_of(path: &str, next: Option<&Json>) -> Option<String> {
+pub fn next_page_path(path: &str, next: Option<&Json>) -> Option<String> {
     let (_, query) = next?.as_str()?.split_once('?')?;
     Some(format!("{}?{query}", path.split('?').next().unwrap_or_default()))
 }
@@ -223,13 +223,13 @@ fn error_message(body: &[u8]) -> String {
         .map(str::to_owned);
     // SOAP services put the message in a fault element.
     let fault = || {
-        let response = Answer::read(body).ok()?;
+        let response = XmlResponse::parse(body).ok()?;
         let detail = || {
             let (name, id) =
-                response.children(response.at(&["Body", "Fault", "detail"])?).next()?;
+                response.children(response.element_at(&["Body", "Fault", "detail"])?).next()?;
             Some(format!("{name} {}", response.all_text(id)).trim().to_owned())
         };
-        response.text(&["Body", "Fault", "faultstring"]).or_else(detail)
+        response.text_at(&["Body", "Fault", "faultstring"]).or_else(detail)
     };
     json_message
         .or_else(fault)
@@ -255,7 +255,7 @@ mod tests {
             ("https://a.example:443@b.example/v1/x", false),
             ("https://a.example/v10", false),
         ] {
-            assert_eq!(is_below("https://a.example/v1", url), expected, "{url}");
+            assert_eq!(is_under_base_url("https://a.example/v1", url), expected, "{url}");
         }
     }
 
@@ -267,9 +267,9 @@ mod tests {
         let fault = b"<e:Envelope xmlns:e='s'><e:Body><e:Fault><faultstring>Login failure</faultstring></e:Fault></e:Body></e:Envelope>";
         assert_eq!(error_message(fault), "Login failure");
         assert_eq!(
-            page_of("/a?b=1", Some(&"http://elsewhere/x/a?b=1&page=2".into())).as_deref(),
+            next_page_path("/a?b=1", Some(&"http://elsewhere/x/a?b=1&page=2".into())).as_deref(),
             Some("/a?b=1&page=2")
         );
-        assert_eq!(page_of("/a", Some(&Json::Null)), None);
+        assert_eq!(next_page_path("/a", Some(&Json::Null)), None);
     }
 }

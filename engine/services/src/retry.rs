@@ -1,7 +1,7 @@
 //! Retries requests with exponential backoff.
 
 use crate::{Environment, Failure, Result};
-use host::clients::http::{self, Request, Response, without_password};
+use host::clients::http::{self, Request, Response, without_credentials};
 use std::time::Duration;
 
 /// The [`Failure::code`] of a request to a host name that has no address.
@@ -16,7 +16,7 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(60);
 ///
 /// # Errors
 /// There is no response, or the retries are used up.
-pub fn ask(
+pub fn send_idempotent(
     request: &Request,
     environment: &Environment,
     is_throttled: impl Fn(&Response) -> bool,
@@ -36,11 +36,11 @@ pub(crate) fn send_with_retries(
         connections: Some(environment.connections.clone()),
         ..request.clone()
     };
-    let display_url = without_password(&request.url);
+    let display_url = without_credentials(&request.url);
     let display_url = display_url.split('?').next().unwrap_or_default();
     let mut attempts = 0;
     loop {
-        let response = http::ask(&request);
+        let response = http::send_request(&request);
         attempts += 1;
         let wait = match response {
             Ok(response) => {
@@ -125,10 +125,10 @@ fn backoff(attempts: u32) -> Duration {
 ///
 /// # Errors
 /// The body is not valid JSON, or is truncated.
-pub fn json(response: &Response) -> Result<serde_json::Value> {
+pub fn parse_json_body(response: &Response) -> Result<serde_json::Value> {
     serde_json::from_slice(&response.body).map_err(|e| {
         let start: String = String::from_utf8_lossy(&response.body).chars().take(200).collect();
-        let display_url = without_password(&response.url);
+        let display_url = without_credentials(&response.url);
         Box::new(
             Failure::new(format!("{display_url} did not return JSON"))
                 .note(e.to_string())

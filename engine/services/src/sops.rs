@@ -12,7 +12,7 @@ use aes_gcm::aead::{Aead, KeyInit, Payload, consts::U32};
 use aes_gcm::{AesGcm, aes::Aes256};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use data_key::data_key;
+use data_key::decrypt_data_key;
 use protocol::byte_text;
 use protocol::value::{Map, Value};
 use ring::digest::{Context, SHA256, SHA512, digest};
@@ -44,11 +44,11 @@ pub fn decrypt_documents(documents: &[Value], environment: &Environment) -> Resu
         .first()
         .and_then(metadata)
         .ok_or_else(|| Box::new(Failure::new("it is not encrypted by SOPS")))?;
-    let key = data_key(sops_metadata, environment)?;
+    let key = decrypt_data_key(sops_metadata, environment)?;
     let text = |name: &str| sops_metadata.get(name).map(ToString::to_string).unwrap_or_default();
-    let rules = Rules::of(sops_metadata)?;
+    let rules = EncryptionRules::of(sops_metadata)?;
     let mut decryptor = Decryptor { key: &key, mac: Context::new(&SHA512), rules };
-    if decryptor.rules.encrypted_only {
+    if decryptor.rules.mac_only_encrypted {
         // Keeps this MAC distinct from a MAC over all values.
         decryptor.mac.update(digest(&SHA256, b"sops").as_ref());
     }
@@ -72,17 +72,17 @@ pub fn decrypt_documents(documents: &[Value], environment: &Environment) -> Resu
 }
 
 /// The rules that select which values must be encrypted.
-struct Rules {
-    encrypted_only: bool,
+struct EncryptionRules {
+    mac_only_encrypted: bool,
     /// `unencrypted_suffix` and `encrypted_suffix`, in that order.
     suffixes: [Option<String>; 2],
     /// `unencrypted_regex` and `encrypted_regex`, in that order.
     patterns: [Option<fancy_regex::Regex>; 2],
 }
 
-impl Rules {
+impl EncryptionRules {
     /// Reads from a file's SOPS metadata the rules for which values are encrypted.
-    fn of(sops_metadata: &Value) -> Result<Rules> {
+    fn of(sops_metadata: &Value) -> Result<EncryptionRules> {
         let text = |name: &str| {
             sops_metadata.get(name).map(ToString::to_string).filter(|text| !text.is_empty())
         };
@@ -95,8 +95,8 @@ impl Rules {
                 )
             })
         };
-        let encrypted_only = sops_metadata.get("mac_only_encrypted").is_some_and(Value::truthy);
-        if encrypted_only
+        let mac_only_encrypted = sops_metadata.get("mac_only_encrypted").is_some_and(Value::truthy);
+        if mac_only_encrypted
             && (text("encrypted_comment_regex").is_some()
                 || text("unencrypted_comment_regex").is_some())
         {
@@ -104,8 +104,8 @@ impl Rules {
                 "it selects the values to encrypt by comments, and its MAC does not cover the unencrypted values",
             ).hint("install `sops`, which can verify such files")));
         }
-        Ok(Rules {
-            encrypted_only,
+        Ok(EncryptionRules {
+            mac_only_encrypted,
             suffixes: [text("unencrypted_suffix"), text("encrypted_suffix")],
             patterns: [pattern("unencrypted_regex")?, pattern("encrypted_regex")?],
         })
@@ -128,7 +128,7 @@ impl Rules {
 struct Decryptor<'a> {
     key: &'a [u8],
     mac: Context,
-    rules: Rules,
+    rules: EncryptionRules,
 }
 
 impl Decryptor<'_> {
@@ -164,7 +164,7 @@ impl Decryptor<'_> {
         let is_encrypted = text.starts_with("ENC[AES256_GCM,");
         // The rules only need checking if the MAC omits plain values. Otherwise the MAC detects any
         // change.
-        if self.rules.encrypted_only
+        if self.rules.mac_only_encrypted
             && !is_encrypted
             && self.rules.requires_encryption(path)
             && !matches!(value.as_str(), Some(""))
@@ -179,13 +179,13 @@ impl Decryptor<'_> {
                 .map_err(|failure| Box::new(failure.note(format!("at `{}`", path.join(".")))))?,
             false => value.clone(),
         };
-        if is_encrypted || !self.rules.encrypted_only {
+        if is_encrypted || !self.rules.mac_only_encrypted {
             self.mac.update(
                 match &decrypted {
                     Value::Bool(true) => b"True".to_vec(),
                     Value::Bool(false) => b"False".to_vec(),
                     Value::Float(number) => format!("{number}").into_bytes(),
-                    other => byte_text::restored(&other.to_string()),
+                    other => byte_text::to_raw_bytes(&other.to_string()),
                 }
                 .as_slice(),
             );
@@ -222,7 +222,7 @@ fn decrypt_value(text: &str, key: &[u8], key_path: &str) -> Result<Value> {
     let plaintext = cipher
         .decrypt(nonce.as_slice().into(), Payload { msg: &data, aad: key_path.as_bytes() })
         .map_err(|_| damaged_error())?;
-    let plaintext = byte_text::lossless(&plaintext);
+    let plaintext = byte_text::decode_lossless(&plaintext);
     Ok(match part("type:")? {
         "int" => plaintext.parse().map_or_else(|_| Value::str(&plaintext), Value::Int),
         // Every number in a JSON file has this type, and SOPS prints whole ones as integers.

@@ -3,7 +3,7 @@
 //! Source: <https://developer.hashicorp.com/vault/api-docs>.
 
 use crate::{Environment, Failure, Result, retry};
-use host::clients::http::{self, Redirects, Request, Response};
+use host::clients::http::{self, RedirectPolicy, Request, Response};
 use serde_json::{Value as Json, json};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -107,7 +107,7 @@ impl Session<'_> {
             ca_path: self.server.ca.clone(),
             client_certificate: self.server.certificate.clone(),
             timeout: self.server.timeout.unwrap_or(Duration::from_secs(30)),
-            redirects: Redirects::None,
+            redirects: RedirectPolicy::None,
             ..Request::get(&endpoint)
         };
         let response = self.follow_redirects(request)?;
@@ -121,7 +121,7 @@ impl Session<'_> {
         let status = response.status.unwrap_or_default();
         if status == 404 {
             // A deleted version still has metadata.
-            return Ok(crate::json(&response)
+            return Ok(crate::parse_json_body(&response)
                 .ok()
                 .filter(|json| json.get("data").is_some_and(|data| !data.is_null())));
         }
@@ -129,10 +129,10 @@ impl Session<'_> {
             return if response.body.is_empty() {
                 Ok(None)
             } else {
-                crate::json(&response).map(Some)
+                crate::parse_json_body(&response).map(Some)
             };
         }
-        let response_json = crate::json(&response).unwrap_or_default();
+        let response_json = crate::parse_json_body(&response).unwrap_or_default();
         let errors: Vec<&str> = response_json
             .get("errors")
             .and_then(Json::as_array)
@@ -178,7 +178,7 @@ fn redirect_target(url: &str, response: &Response) -> Result<Option<String>> {
     else {
         return Ok(None);
     };
-    let target = http::joined(url, &location);
+    let target = http::join_url(url, &location);
     let has_tls = |url: &str| url.to_ascii_lowercase().starts_with("https://");
     if http::may_forward_credentials(url, &target)
         || status == 307 && (has_tls(&target) || !has_tls(url))
@@ -187,7 +187,7 @@ fn redirect_target(url: &str, response: &Response) -> Result<Option<String>> {
     }
     let failure = Failure::new(format!(
         "the vault redirects to {}, where its credentials are not sent",
-        http::without_password(&target)
+        http::without_credentials(&target)
     ));
     Err(Box::new(Failure { status: Some(status), ..failure.hint("set `url` to the active node") }))
 }

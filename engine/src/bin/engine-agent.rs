@@ -7,5 +7,5 @@ fn main() -> ExitCode {
         println!("{}", remote::AGENT_BUILD_ID);
         return ExitCode::SUCCESS;
     }
-    modules::agent::program::full()
+    modules::agent::program::full_agent_main()
 }

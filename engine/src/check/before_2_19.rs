@@ -2,11 +2,11 @@
 //! `conditions`.
 
 use language::diagnostic::Diagnostic;
-use language::source::Place;
+use language::source::SourceLocation;
 use language::yaml::Node;
 use playbook::composed_templates::{
-    DIFF_ON_REQUEST, DIFF_ON_REQUEST_HINT, EMPTY_IS_NULL, EMPTY_IS_NULL_HINT, STRING_STAYS,
-    STRING_STAYS_HINT, diff_readers, is_composed, lone_variable,
+    DIFF_ON_REQUEST, DIFF_ON_REQUEST_HINT, EMPTY_IS_NULL, EMPTY_IS_NULL_HINT, STRING_NOT_CONVERTED,
+    STRING_NOT_CONVERTED_HINT, is_composed, lone_variable, variables_with_diff_read,
 };
 use playbook::{Task, Vars, short_name};
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,7 +19,7 @@ const COLLECTION_FILTERS: &str = "combine dict2items difference first flatten in
 pub(super) struct TemplatingChanges {
     /// Variables whose template renders a string that looks like a list or dictionary, with the
     /// template's location.
-    collection_like_strings: BTreeMap<String, Place>,
+    collection_like_strings: BTreeMap<String, SourceLocation>,
     /// Variables whose template may produce no output.
     may_be_null: BTreeSet<String>,
     /// Results of `file` tasks that do not ask for a diff.
@@ -47,7 +47,7 @@ impl TemplatingChanges {
     pub(super) fn add_task(&mut self, task: &Task) {
         match short_name(&task.action.module) {
             "set_fact" => self.add_variables(&task.action.args),
-            "file" if task.keywords.other("diff").is_none() => {
+            "file" if task.keywords.get("diff").is_none() => {
                 self.results_without_diff.extend(task.register.clone())
             }
             _ => {}
@@ -61,12 +61,12 @@ impl TemplatingChanges {
     }
 
     /// Returns the warnings, given all templates and expressions of the project.
-    pub(super) fn warnings(&self, texts: &[(String, Place)]) -> Vec<Diagnostic> {
-        let string_use_warning = |subject: &str, place: &Place| {
+    pub(super) fn warnings(&self, texts: &[(String, SourceLocation)]) -> Vec<Diagnostic> {
+        let string_use_warning = |subject: &str, place: &SourceLocation| {
             Diagnostic::input(format!("{subject} is a string, but is used as a list or dictionary"))
                 .at(place)
-                .note(STRING_STAYS)
-                .hint(STRING_STAYS_HINT)
+                .note(STRING_NOT_CONVERTED)
+                .hint(STRING_NOT_CONVERTED_HINT)
         };
         let mut warnings = Vec::new();
         for node in &self.loops {
@@ -99,7 +99,8 @@ impl TemplatingChanges {
                         .at(place);
                 warnings.push(warning.note(EMPTY_IS_NULL).hint(EMPTY_IS_NULL_HINT));
             }
-            for name in diff_readers(text).filter(|name| self.results_without_diff.contains(*name))
+            for name in variables_with_diff_read(text)
+                .filter(|name| self.results_without_diff.contains(*name))
             {
                 let warning =
                     Diagnostic::input(format!("the result `{name}` has no `diff`")).at(place);
@@ -111,7 +112,7 @@ impl TemplatingChanges {
 }
 
 /// Returns the parts of a template outside its `{% … %}` statements.
-pub(super) fn between_statements(template: &str) -> impl Iterator<Item = &str> {
+pub(super) fn text_outside_statements(template: &str) -> impl Iterator<Item = &str> {
     template
         .split("{%")
         .map(|piece| piece.split_once("%}").map_or(piece, |(_, after)| after).trim())
@@ -120,7 +121,7 @@ pub(super) fn between_statements(template: &str) -> impl Iterator<Item = &str> {
 
 /// Returns true if a template's output is enclosed in `[…]` or `{…}`, like a list or dictionary.
 fn looks_like_collection(template: &str) -> bool {
-    let output_parts: Vec<&str> = between_statements(template).collect();
+    let output_parts: Vec<&str> = text_outside_statements(template).collect();
     let (Some(first), Some(last)) = (output_parts.first(), output_parts.last()) else {
         return false;
     };

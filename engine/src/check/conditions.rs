@@ -3,7 +3,7 @@
 use super::{Finding, Severity};
 use inventory::Inventory;
 use language::diagnostic::Diagnostic;
-use language::template::{Kind, Templates};
+use language::template::{NonBooleanType, Templates};
 use language::yaml::{Data, Node};
 use playbook::Vars;
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ const BOOLEAN_WORDS: [&str; 8] = ["yes", "no", "true", "false", "on", "off", "y"
 pub(super) struct Conditions {
     conditions: Vec<Node>,
     /// `None` for a variable that is defined as a boolean anywhere, or has several types.
-    kinds: BTreeMap<String, Option<Kind>>,
+    kinds: BTreeMap<String, Option<NonBooleanType>>,
 }
 
 fn is_boolean_word(text: &str) -> bool {
@@ -24,22 +24,22 @@ fn is_boolean_word(text: &str) -> bool {
 }
 
 /// Returns the type of a value, or `None` if it is a boolean or only known at run time.
-/// `Kind::Word` is a string that stands for a boolean, such as `"yes"`.
-fn kind_of(value: &Node) -> Option<Kind> {
+/// `NonBooleanType::Word` is a string that stands for a boolean, such as `"yes"`.
+fn literal_type(value: &Node) -> Option<NonBooleanType> {
     match value.data() {
-        Data::Int(_) | Data::Float(_) => Some(Kind::Number),
-        Data::List(_) => Some(Kind::List),
-        Data::Map(_) => Some(Kind::Dictionary),
+        Data::Int(_) | Data::Float(_) => Some(NonBooleanType::Number),
+        Data::List(_) => Some(NonBooleanType::List),
+        Data::Map(_) => Some(NonBooleanType::Dictionary),
         // `{% if … %}True{% else %}False{% endif %}`
         Data::Str(text)
             if text.contains("{% else")
-                && super::before_2_19::between_statements(text).all(is_boolean_word) =>
+                && super::before_2_19::text_outside_statements(text).all(is_boolean_word) =>
         {
-            Some(Kind::Word)
+            Some(NonBooleanType::Word)
         }
         Data::Str(text) if text.contains("{{") || text.contains("{%") => None,
-        Data::Str(text) if is_boolean_word(text) => Some(Kind::Word),
-        Data::Str(_) | Data::Exact(_) => Some(Kind::Text),
+        Data::Str(text) if is_boolean_word(text) => Some(NonBooleanType::Word),
+        Data::Str(_) | Data::Exact(_) => Some(NonBooleanType::Text),
         Data::Null | Data::Bool(_) | Data::Vault(_) | Data::Unsafe(_) => None,
     }
 }
@@ -55,7 +55,7 @@ impl Conditions {
         // A null default does not indicate the type of the eventual value.
         vars.iter()
             .filter(|(_, value)| !value.is_null())
-            .for_each(|(name, value)| self.record_type(name, kind_of(value)));
+            .for_each(|(name, value)| self.record_type(name, literal_type(value)));
     }
 
     /// Marks a variable's type as unknown because its value is set at run time.
@@ -64,9 +64,9 @@ impl Conditions {
     }
 
     /// Records a variable's type. It becomes unknown (`None`) if two definitions disagree.
-    fn record_type(&mut self, name: &str, kind: Option<Kind>) {
-        let known = self.kinds.entry(name.to_owned()).or_insert(kind);
-        *known = known.filter(|known| Some(*known) == kind);
+    fn record_type(&mut self, name: &str, kind: Option<NonBooleanType>) {
+        let recorded = self.kinds.entry(name.to_owned()).or_insert(kind);
+        *recorded = recorded.filter(|known| Some(*known) == kind);
     }
 
     /// Records the types of host and group variables.
@@ -78,7 +78,7 @@ impl Conditions {
         for (name, var) in hosts.chain(groups) {
             self.record_type(
                 name,
-                if let inventory::Var::Source(node) = var { kind_of(node) } else { None },
+                if let inventory::Var::Source(node) = var { literal_type(node) } else { None },
             );
         }
     }

@@ -2,7 +2,7 @@
 //! first does not write. Both then change the file on every apply.
 
 use super::tasks::argument;
-use super::walk::{PlayScope, TaskScope, Walk, search_directories};
+use super::walk::{Checker, PlayScope, TaskScope, search_directories};
 use language::diagnostic::Diagnostic;
 use language::source::Source;
 use language::yaml::Node;
@@ -16,7 +16,7 @@ pub(super) struct WrittenFile {
     task: String,
 }
 
-impl Walk<'_> {
+impl Checker<'_> {
     /// Records the file that a task writes, and warns if a later task adds to it. Conditional tasks
     /// are skipped because they may target different hosts.
     pub(super) fn check_write_conflicts(
@@ -28,12 +28,12 @@ impl Walk<'_> {
         let string_argument = |name: &str| argument(task, name).and_then(Node::as_str);
         let bool_argument = |name: &str, default: bool| {
             argument(task, name)
-                .map_or(default, |node| bool::from_value(&node.raw()).unwrap_or(default))
+                .map_or(default, |node| bool::from_value(&node.raw_value()).unwrap_or(default))
         };
         let module = short_name(&task.action.module);
         if task_scope.conditional
             || task.looped.is_some()
-            || task.keywords.other("delegate_to").is_some()
+            || task.keywords.get("delegate_to").is_some()
         {
             return;
         }
@@ -91,7 +91,7 @@ fn written_content(
     let kind = if module == "copy" { "files" } else { "templates" };
     let path = search_directories(task_scope, play_scope, kind)
         .into_iter()
-        .map(|folder| folder.join(name))
+        .map(|directory| directory.join(name))
         .find(|path| path.is_file())?;
     Source::read(&path).ok().map(|source| source.text().to_owned())
 }

@@ -1,9 +1,9 @@
 //! Finds missing controller files that are referenced through lookups, loops and variables. A
 //! finding is an error only if the task is certain to fail.
 
-use super::known_values::{absolute, loop_variable, strings};
+use super::known_values::{absolute, loop_variable, string_nodes};
 use super::tasks::argument;
-use super::walk::{PlayScope, TaskScope, Walk, missing_file_error, search_directories};
+use super::walk::{Checker, PlayScope, TaskScope, missing_file_error, search_directories};
 use language::diagnostic::Diagnostic;
 use language::yaml::{Data, Node};
 use playbook::{Keywords, Task, short_name};
@@ -21,13 +21,13 @@ pub(super) struct FileUse<'a> {
     /// The noun used for the file in messages.
     pub(super) noun: &'a str,
     /// The directory in which such files are searched: `files`, `templates`, `vars` or `tasks`.
-    pub(super) kind: &'a str,
+    pub(super) search_subdir: &'a str,
     /// The file name as written, possibly a template.
-    pub(super) written: &'a Node,
+    pub(super) name_node: &'a Node,
     pub(super) task: Option<&'a Task>,
 }
 
-impl Walk<'_> {
+impl Checker<'_> {
     /// Resolves a file name and reports the files that are missing. Returns the existing files if
     /// every possible value of the name is known.
     pub(super) fn find_files(
@@ -36,7 +36,8 @@ impl Walk<'_> {
         task_scope: &TaskScope,
         play_scope: &PlayScope,
     ) -> Option<Vec<PathBuf>> {
-        let resolved = self.resolve(file_use.written, file_use.task, task_scope, play_scope);
+        let resolved =
+            self.resolve_names(file_use.name_node, file_use.task, task_scope, play_scope);
         let found = resolved
             .names
             .iter()
@@ -57,16 +58,16 @@ impl Walk<'_> {
         if name.is_empty() || name.contains("://") {
             return None;
         }
-        let dirs = search_directories(task_scope, play_scope, file_use.kind);
+        let dirs = search_directories(task_scope, play_scope, file_use.search_subdir);
         let found = dirs.iter().map(|dir| dir.join(name)).find(|path| path.exists());
         if found.is_none()
             && is_in_project(name, task_scope, play_scope)
             && !self.may_be_created(name, play_scope)
         {
-            let name_node = Node::new(file_use.written.place().clone(), Data::Str(name.into()));
+            let name_node = Node::new(file_use.name_node.place().clone(), Data::Str(name.into()));
             self.report_missing(
                 missing_file_error(file_use.noun, &name_node, &dirs),
-                file_use.written,
+                file_use.name_node,
                 file_use.task,
                 task_scope,
                 play_scope,
@@ -88,7 +89,7 @@ impl Walk<'_> {
         name_variables
             .extend(self.definitions_used_by(name_node, task_scope, play_scope).into_keys());
         let is_condition_on_name = |condition: &Node| {
-            let tests_file = strings(condition)
+            let tests_file = string_nodes(condition)
                 .iter()
                 .filter_map(|text| text.as_str())
                 .any(|text| text.contains("exists") || text.contains("is file"));
@@ -125,11 +126,11 @@ impl Walk<'_> {
         if let Some(task_loop) = &task.looped
             && let Some(kind) = task_loop.lookup.as_deref().and_then(lookup_directory)
         {
-            for written in
+            for name_node in
                 task_loop.items.as_list().unwrap_or(std::slice::from_ref(&task_loop.items))
             {
                 self.find_files(
-                    &FileUse { noun: "file", kind, written, task: None },
+                    &FileUse { noun: "file", search_subdir: kind, name_node, task: None },
                     task_scope,
                     play_scope,
                 );
@@ -145,7 +146,7 @@ impl Walk<'_> {
         let mut next = 0;
         while let Some(node) = nodes.get(next).cloned() {
             next += 1;
-            for text in strings(&node)
+            for text in string_nodes(&node)
                 .into_iter()
                 .filter(|text| text.as_str().is_some_and(is_unconditional))
             {
@@ -154,18 +155,23 @@ impl Walk<'_> {
                     self.variables_read(text, false).iter().filter_map(|name| definitions.get(name))
                 {
                     if definition.as_str().is_some()
-                        && !nodes.iter().any(|seen| seen.is(definition))
+                        && !nodes.iter().any(|seen| seen.ptr_eq(definition))
                     {
                         nodes.push(definition.clone());
                     }
                 }
                 for (kind, term) in file_lookups(text.as_str().unwrap_or_default()) {
-                    let written = Node::new(
+                    let name_node = Node::new(
                         text.place().clone(),
                         Data::Str(format!("{{{{ {term} }}}}").into()),
                     );
                     self.find_files(
-                        &FileUse { noun: "file", kind, written: &written, task: Some(task) },
+                        &FileUse {
+                            noun: "file",
+                            search_subdir: kind,
+                            name_node: &name_node,
+                            task: Some(task),
+                        },
                         task_scope,
                         play_scope,
                     );
@@ -187,7 +193,7 @@ impl Walk<'_> {
         }
         self.has_unknown_effects |= traits.writes_unnamed_files;
         for node in OUTPUT_ARGUMENTS.iter().filter_map(|name| argument(task, name)) {
-            let resolved = self.resolve(node, Some(task), task_scope, play_scope);
+            let resolved = self.resolve_names(node, Some(task), task_scope, play_scope);
             self.has_unknown_effects |= !resolved.is_complete;
             self.controller_outputs.extend(resolved.names);
         }
@@ -207,11 +213,11 @@ impl Walk<'_> {
 /// Returns true if these keywords, or the `hosts` of a play, may make tasks run on the controller.
 pub(super) fn runs_on_controller(keywords: &Keywords, hosts: Option<&Node>) -> bool {
     let is_local = |node: &Node| {
-        ["local", "127.0.0.1"].iter().any(|name| node.raw().to_string().contains(name))
+        ["local", "127.0.0.1"].iter().any(|name| node.raw_value().to_string().contains(name))
     };
     ["delegate_to", "connection"]
         .iter()
-        .filter_map(|name| keywords.other(name))
+        .filter_map(|name| keywords.get(name))
         .chain(hosts)
         .any(is_local)
 }

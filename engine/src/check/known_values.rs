@@ -1,7 +1,7 @@
 //! Resolves variables whose values are determined by the playbook alone. Anything that the
 //! inventory, facts or earlier tasks can change is unknown.
 
-use super::walk::{PlayScope, TaskScope, Walk};
+use super::walk::{Checker, PlayScope, TaskScope};
 use language::template::{Binding, Scope};
 use language::yaml::{Data, Node};
 use playbook::Task;
@@ -19,7 +19,7 @@ const LOOKUP_FUNCTIONS: [&str; 3] = ["lookup", "query", "q"];
 
 /// The maximum number of loop items to check. Each costs one render and one search per file name in
 /// its task.
-const MAX_ITEMS: usize = 1000;
+const MAX_LOOP_ITEMS: usize = 1000;
 
 /// The variables needed to render a template without a host.
 #[derive(Clone, Default)]
@@ -50,38 +50,38 @@ impl Scope for KnownValues {
 
 /// The strings that a template renders to.
 #[derive(Default)]
-pub(super) struct Resolved {
+pub(super) struct ResolvedNames {
     pub(super) names: Vec<String>,
     /// True if `names` contains every possible value.
     pub(super) is_complete: bool,
 }
 
-impl Walk<'_> {
+impl Checker<'_> {
     /// Renders a file or role name, once for each item if `task` has a loop.
-    pub(super) fn resolve(
+    pub(super) fn resolve_names(
         &self,
         node: &Node,
         task: Option<&Task>,
         task_scope: &TaskScope,
         play_scope: &PlayScope,
-    ) -> Resolved {
+    ) -> ResolvedNames {
         if !has_template(node) {
-            return Resolved {
+            return ResolvedNames {
                 names: node.as_str().map(str::to_owned).into_iter().collect(),
                 is_complete: true,
             };
         }
         if !self.is_pure(node) {
-            return Resolved::default();
+            return ResolvedNames::default();
         }
-        let known = self.known_values(node, task_scope, play_scope);
+        let variables = self.known_values(node, task_scope, play_scope);
         let items = task.and_then(|task| {
             Some((loop_variable(task), self.loop_items(task, task_scope, play_scope)?))
         });
         let scopes = match items {
-            None => vec![known],
+            None => vec![variables],
             Some((variable, items)) => {
-                items.into_iter().map(|item| known.clone().with(variable, item)).collect()
+                items.into_iter().map(|item| variables.clone().with(variable, item)).collect()
             }
         };
         let values: Vec<Option<String>> = scopes
@@ -89,7 +89,7 @@ impl Walk<'_> {
             .map(|scope| self.render(node, scope)?.as_str().map(str::to_owned))
             .collect();
         let is_complete = values.iter().all(Option::is_some);
-        Resolved {
+        ResolvedNames {
             names: values
                 .into_iter()
                 .flatten()
@@ -127,14 +127,14 @@ impl Walk<'_> {
                 .collect(),
             Some(_) => return None,
         };
-        (items.len() <= MAX_ITEMS).then_some(items)
+        (items.len() <= MAX_LOOP_ITEMS).then_some(items)
     }
 
     /// Renders a node without a host. Returns `None` for secrets, which findings must not quote,
     /// and for errors, which other checks or the run report.
-    fn render(&self, node: &Node, known: KnownValues) -> Option<Value> {
-        let scope: Arc<dyn Scope> = Arc::new(known);
-        self.templates.value(node, &scope).ok().filter(|value| !value.has_secret())
+    fn render(&self, node: &Node, variables: KnownValues) -> Option<Value> {
+        let scope: Arc<dyn Scope> = Arc::new(variables);
+        self.templates.render_value(node, &scope).ok().filter(|value| !value.has_secret())
     }
 
     /// Returns the variables needed to render `node`. Those that the playbook alone does not
@@ -150,24 +150,24 @@ impl Walk<'_> {
         // them.
         let read =
             definitions.values().chain([node]).flat_map(|node| self.variables_read(node, false));
-        let mut known = KnownValues(
+        let mut variables = KnownValues(
             read.map(|name| (name.clone(), Binding::Value(Value::unknown(name)))).collect(),
         );
-        known.0.extend(
+        variables.0.extend(
             definitions
                 .into_iter()
                 .filter(|(_, node)| self.is_pure(node))
                 .map(|(name, node)| (name, Binding::Source(node))),
         );
         if !play_scope.is_standalone_role {
-            known =
-                known.with("playbook_dir", absolute(&play_scope.dir).display().to_string().into());
+            variables = variables
+                .with("playbook_dir", absolute(&play_scope.dir).display().to_string().into());
         }
         match &task_scope.role {
             Some(role) => {
-                known.with("role_path", absolute(&role.path).display().to_string().into())
+                variables.with("role_path", absolute(&role.path).display().to_string().into())
             }
-            None => known,
+            None => variables,
         }
     }
 
@@ -182,7 +182,7 @@ impl Walk<'_> {
         while let Some(node) = pending.pop() {
             for name in self.variables_read(&node, false) {
                 if let Some(definition) = self
-                    .definition(&name, task_scope, play_scope)
+                    .effective_definition(&name, task_scope, play_scope)
                     .filter(|_| !found.contains_key(&name))
                 {
                     found.insert(name, definition.clone());
@@ -194,7 +194,7 @@ impl Walk<'_> {
     }
 
     /// Returns the definition of a variable if no other can take precedence.
-    fn definition<'n>(
+    fn effective_definition<'n>(
         &self,
         name: &str,
         task_scope: &'n TaskScope,
@@ -218,18 +218,21 @@ impl Walk<'_> {
     /// Returns the variables read by the templates in a node, or by its expressions if
     /// `is_condition` is true.
     pub(super) fn variables_read(&self, node: &Node, is_condition: bool) -> BTreeSet<String> {
-        let texts = strings(node).into_iter().filter(|text| is_condition || has_template(text));
+        let texts =
+            string_nodes(node).into_iter().filter(|text| is_condition || has_template(text));
         let parsed = texts.filter_map(|text| {
-            self.templates.names(text.as_str()?, text.place(), is_condition).ok()
+            self.templates.variables_read(text.as_str()?, text.place(), is_condition).ok()
         });
         parsed.flat_map(|names| names.read).map(|(name, ..)| name).collect()
     }
 
     /// Returns true if rendering the node runs no lookups, plugins, loops or includes.
     fn is_pure(&self, node: &Node) -> bool {
-        strings(node).into_iter().filter(|text| has_template(text)).all(|node| {
+        string_nodes(node).into_iter().filter(|text| has_template(text)).all(|node| {
             let text = node.as_str().unwrap_or_default();
-            let Ok(names) = self.templates.names(text, node.place(), false) else { return false };
+            let Ok(names) = self.templates.variables_read(text, node.place(), false) else {
+                return false;
+            };
             !text.contains("{%")
                 && names.called.iter().all(|(_, name, ..)| {
                     PURE_FILTERS.split_whitespace().any(|pure_filter| pure_filter == name)
@@ -255,12 +258,12 @@ pub(super) fn loop_variable(task: &Task) -> &str {
 }
 
 /// Returns the strings in a node, at any depth.
-pub(super) fn strings(node: &Node) -> Vec<&Node> {
+pub(super) fn string_nodes(node: &Node) -> Vec<&Node> {
     match node.data() {
         Data::Str(_) => vec![node],
-        Data::List(items) => items.iter().flat_map(strings).collect(),
+        Data::List(items) => items.iter().flat_map(string_nodes).collect(),
         Data::Map(pairs) => {
-            pairs.iter().flat_map(|(key, value)| [key, value]).flat_map(strings).collect()
+            pairs.iter().flat_map(|(key, value)| [key, value]).flat_map(string_nodes).collect()
         }
         _ => Vec::new(),
     }

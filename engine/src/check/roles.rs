@@ -1,12 +1,12 @@
 //! Checks the files of roles, and validates role calls against argument specs.
 
-use super::known_values::Resolved;
+use super::known_values::ResolvedNames;
 use super::tasks::argument;
 use super::walk::{
-    PlayScope, TaskScope, Walk, files_below, parent_directory, substitute_known_directories,
+    Checker, PlayScope, TaskScope, data_files_below, parent_directory, substitute_known_directories,
 };
 use language::diagnostic::{Diagnostic, Result};
-use language::source::Place;
+use language::source::SourceLocation;
 use language::yaml::{Data, Node};
 use playbook::{Role, RoleUse, Task, library};
 use run::graph::check::has_template;
@@ -15,12 +15,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 /// The task and handler entry points for one use of a role.
-struct RoleFiles<'n> {
+struct RoleEntryPoints<'n> {
     tasks: &'n str,
     handlers: &'n str,
 }
 
-impl Walk<'_> {
+impl Checker<'_> {
     /// Checks a standalone role directory as if a play used it.
     pub(super) fn check_standalone_role(&mut self, path: &Path) {
         let absolute_path = std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf());
@@ -28,17 +28,17 @@ impl Walk<'_> {
         // Playbooks are usually next to the `roles` directory.
         let dir =
             if parent.ends_with("roles") { parent_directory(&parent) } else { parent.clone() };
-        language::plugins::near(&dir);
+        language::plugins::add_base_dir(&dir);
         let mut play_scope = PlayScope { dir, is_standalone_role: true, ..PlayScope::default() };
-        match self.loader.role(&absolute_path.to_string_lossy(), &parent, None) {
+        match self.loader.load_role(&absolute_path.to_string_lossy(), &parent, None) {
             Ok(role) => {
-                let task_files: Vec<_> = files_below(&role.path.join("tasks"))
+                let task_files: Vec<_> = data_files_below(&role.path.join("tasks"))
                     .into_iter()
                     .filter(|file| self.may_contain_tasks(file))
                     .collect();
                 self.check_role(
                     &role,
-                    &RoleFiles { tasks: "main", handlers: "main" },
+                    &RoleEntryPoints { tasks: "main", handlers: "main" },
                     &TaskScope::default(),
                     &mut play_scope,
                 );
@@ -73,17 +73,18 @@ impl Walk<'_> {
         task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
-        let task_scope = &task_scope.within(&role_use.keywords).with_variables(&role_use.params);
-        self.names.conditional = task_scope.conditional;
+        let task_scope =
+            &task_scope.with_keywords(&role_use.keywords).with_variables(&role_use.params);
+        self.variable_usage.conditional = task_scope.conditional;
         self.check_keywords(&role_use.keywords);
         self.check_variables(&role_use.params);
-        self.names.read_variables(&role_use.params, self.templates);
+        self.variable_usage.scan_variables(&role_use.params, self.templates);
         let Some(role) = self.load_roles(&role_use.name, None, task_scope, play_scope).pop() else {
             return;
         };
         self.check_role(
             &role,
-            &RoleFiles { tasks: "main", handlers: "main" },
+            &RoleEntryPoints { tasks: "main", handlers: "main" },
             task_scope,
             play_scope,
         );
@@ -117,13 +118,15 @@ impl Walk<'_> {
         play_scope: &mut PlayScope,
     ) {
         let argument = |name: &str| argument(task, name);
-        let from = |name: &str| {
+        let entry_point = |name: &str| {
             argument(name).map_or_else(
                 || Some("main".into()),
-                |node| self.resolve(node, None, task_scope, play_scope).names.pop(),
+                |node| self.resolve_names(node, None, task_scope, play_scope).names.pop(),
             )
         };
-        let (Some(tasks), Some(handlers)) = (from("tasks_from"), from("handlers_from")) else {
+        let (Some(tasks), Some(handlers)) =
+            (entry_point("tasks_from"), entry_point("handlers_from"))
+        else {
             play_scope.has_dynamic_handlers = true;
             return;
         };
@@ -135,7 +138,7 @@ impl Walk<'_> {
                 .filter(|_| argument("vars_from").is_some())
                 .map(|(name, _)| name.clone()),
         );
-        self.check_role(role, &RoleFiles { tasks, handlers }, task_scope, play_scope);
+        self.check_role(role, &RoleEntryPoints { tasks, handlers }, task_scope, play_scope);
         for kind in ["vars", "defaults"] {
             let from = argument(&format!("{kind}_from"))
                 .and_then(Node::as_str)
@@ -163,9 +166,9 @@ impl Walk<'_> {
             substitute_known_directories(name.as_str().unwrap_or_default(), task_scope, play_scope);
         let is_template = text.contains("{{");
         let resolved = if is_template {
-            self.resolve(name, task, task_scope, play_scope)
+            self.resolve_names(name, task, task_scope, play_scope)
         } else {
-            Resolved { names: vec![text], is_complete: true }
+            ResolvedNames { names: vec![text], is_complete: true }
         };
         if !resolved.is_complete {
             self.warn_not_checked("role", name);
@@ -174,7 +177,7 @@ impl Walk<'_> {
         let collections = library::searched_collections(task_scope.collections.as_ref());
         let mut roles = Vec::new();
         for text in &resolved.names {
-            match self.loader.role_among(
+            match self.loader.load_role_among(
                 text,
                 &play_scope.dir,
                 parent_roles_dir.as_deref(),
@@ -189,7 +192,7 @@ impl Walk<'_> {
         }
         if !resolved.is_complete || roles.len() < resolved.names.len() {
             // The roles that were not loaded may define any variable or handler.
-            (play_scope.has_dynamic_handlers, self.names.has_dynamic_names) = (true, true);
+            (play_scope.has_dynamic_handlers, self.variable_usage.has_dynamic_names) = (true, true);
         }
         roles
     }
@@ -199,7 +202,7 @@ impl Walk<'_> {
     fn check_role(
         &mut self,
         role: &Arc<Role>,
-        entry: &RoleFiles<'_>,
+        entry: &RoleEntryPoints<'_>,
         outer: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
@@ -217,7 +220,7 @@ impl Walk<'_> {
             self.check_variables(&role.defaults);
             self.check_variables(&role.vars);
             // Files for other platforms define variables too.
-            for file in files_below(&role.path.join("vars")) {
+            for file in data_files_below(&role.path.join("vars")) {
                 self.read_variable_file(&file);
                 if !file
                     .strip_prefix(role.path.join("vars"))
@@ -231,7 +234,7 @@ impl Walk<'_> {
                 self.check_role_use(role_use, &task_scope, play_scope);
             }
         }
-        match role.file("handlers", entry.handlers) {
+        match role.find_file("handlers", entry.handlers) {
             Ok(Some(file)) if play_scope.visited.insert(file.clone()) => {
                 let (items, problems) = self.loader.parse_tasks_lenient(&file);
                 problems.into_iter().for_each(|problem| self.error(problem));
@@ -244,7 +247,7 @@ impl Walk<'_> {
             Ok(_) => {}
             Err(error) => self.error(*error),
         }
-        match role.file("tasks", entry.tasks) {
+        match role.find_file("tasks", entry.tasks) {
             Ok(Some(file)) => self.check_task_file(&file, &task_scope, play_scope),
             Ok(None) => {}
             Err(error) => self.error(*error),
@@ -258,7 +261,7 @@ impl Walk<'_> {
             if let Some(options) = spec.get("options") {
                 let names =
                     options.as_map().into_iter().flatten().filter_map(|(name, _)| name.as_str());
-                names.for_each(|name| self.names.declare(name));
+                names.for_each(|name| self.variable_usage.declare_role_argument(name));
             }
         }
     }
@@ -269,7 +272,7 @@ impl Walk<'_> {
         role: &Role,
         entry: &str,
         passed_vars: &[&(String, Node)],
-        place: &Place,
+        place: &SourceLocation,
     ) {
         let Some(options) = role
             .argument_specs
@@ -297,7 +300,7 @@ impl Walk<'_> {
                 && role.defaults.get(name).is_none()
                 && role.vars.get(name).is_none()
             {
-                self.names.require(name, role, place);
+                self.variable_usage.require(name, role, place);
             }
         }
     }
@@ -343,15 +346,16 @@ fn validate_option(name: &str, value: &Node, option: &Node) -> Result<()> {
     }
     let choices = option.get("choices").and_then(Node::as_list).unwrap_or_default();
     let values = value.as_list().map_or_else(|| vec![value.clone()], <[Node]>::to_vec);
-    let known: HashSet<String> = choices.iter().map(|choice| choice.raw().to_string()).collect();
+    let allowed: HashSet<String> =
+        choices.iter().map(|choice| choice.raw_value().to_string()).collect();
     match values
         .iter()
-        .map(|value| value.raw().to_string())
-        .find(|value| !known.is_empty() && !known.contains(value))
+        .map(|value| value.raw_value().to_string())
+        .find(|value| !allowed.is_empty() && !allowed.contains(value))
     {
         Some(invalid) => {
             let choice_names: Vec<String> =
-                choices.iter().map(|choice| choice.raw().to_string()).collect();
+                choices.iter().map(|choice| choice.raw_value().to_string()).collect();
             reject(format!("`{name}` must be one of {}, not `{invalid}`", choice_names.join(", ")))
         }
         None => Ok(()),

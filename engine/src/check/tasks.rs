@@ -4,19 +4,21 @@
 use super::files::FileUse;
 use super::known_values::loop_variable;
 use super::walk::{
-    PlayScope, TaskScope, Walk, missing_file_error, parent_directory, search_directories,
+    Checker, PlayScope, TaskScope, missing_file_error, parent_directory, search_directories,
     substitute_known_directories,
 };
 use language::diagnostic::Diagnostic;
-use language::source::{Place, Source};
+use language::source::{Source, SourceLocation};
 use language::yaml::Node;
-use playbook::{Item, Task, known_module, library, short_name, unknown_module};
+use playbook::{Item, Task, is_builtin_module, library, short_name, unknown_module_error};
 use protocol::arguments::FromValue;
-use run::graph::check::{has_template, may_have_defaults, refused_unless_omitted, static_errors};
+use run::graph::check::{
+    has_template, may_have_defaults, omittable_unknown_argument_error, static_errors,
+};
 use std::path::Path;
 use std::sync::Arc;
 
-impl Walk<'_> {
+impl Checker<'_> {
     /// Checks a task file, once per play.
     pub(super) fn check_task_file(
         &mut self,
@@ -45,8 +47,8 @@ impl Walk<'_> {
             match item {
                 Item::Task(task) => self.check_task(task, task_scope, play_scope),
                 Item::Block(block) => {
-                    let task_scope = &task_scope.within(&block.keywords);
-                    self.names.conditional = task_scope.conditional;
+                    let task_scope = &task_scope.with_keywords(&block.keywords);
+                    self.variable_usage.conditional = task_scope.conditional;
                     self.check_keywords(&block.keywords);
                     block
                         .notify
@@ -70,34 +72,34 @@ impl Walk<'_> {
     /// Checks one task: its module and arguments, its variables and notifications, and the files
     /// and roles that it refers to.
     fn check_task(&mut self, task: &Arc<Task>, task_scope: &TaskScope, play_scope: &mut PlayScope) {
-        let task_scope = &task_scope.within(&task.keywords);
+        let task_scope = &task_scope.with_keywords(&task.keywords);
         let collections = library::searched_collections(task_scope.collections.as_ref());
         let task = &library::resolve_task_among(task, &collections);
         self.tasks.insert((task.path.clone(), task.place.line));
         let module = &task.action.module;
         self.adds_hosts |= matches!(short_name(module), "add_host" | "group_by");
         if module.contains("{{") {
-            self.names.has_dynamic_names = true;
-        } else if known_module(module) {
-            let defaults = may_have_defaults(
+            self.variable_usage.has_dynamic_names = true;
+        } else if is_builtin_module(module) {
+            let has_defaults = may_have_defaults(
                 task,
-                self.module_defaults.iter().chain(task.keywords.other("module_defaults")),
+                self.module_defaults.iter().chain(task.keywords.get("module_defaults")),
             );
-            static_errors(task, self.templates, defaults)
+            static_errors(task, self.templates, has_defaults)
                 .into_iter()
                 .for_each(|diagnostic| self.error(diagnostic));
-            refused_unless_omitted(task)
+            omittable_unknown_argument_error(task)
                 .into_iter()
                 .chain(ignored_argument_warning(task))
                 .for_each(|problem| self.warning(problem));
         } else {
             // An unknown module may set any variable.
-            self.names.has_dynamic_names = true;
-            if !library::has_among(module, &task.path, &collections) {
-                self.warning(unknown_module(module, &task.action.place));
+            self.variable_usage.has_dynamic_names = true;
+            if !library::module_exists_among(module, &task.path, &collections) {
+                self.warning(unknown_module_error(module, &task.action.place));
             }
         }
-        self.names.conditional = task_scope.conditional;
+        self.variable_usage.conditional = task_scope.conditional;
         self.check_keywords(&task.keywords);
         self.templating_changes.add_task(task);
         self.record_uses(task);
@@ -113,18 +115,18 @@ impl Walk<'_> {
         let other_arguments =
             task.action.args.iter().filter(|(name, _)| name != "src").map(|(_, node)| node);
         play_scope.earlier_arguments.extend(
-            other_arguments.chain(&task.action.free_form).map(|node| node.raw().to_string()),
+            other_arguments.chain(&task.action.free_form).map(|node| node.raw_value().to_string()),
         );
     }
 
     /// Records the variables that a task sets.
     fn record_definitions(&mut self, task: &Task) {
         for name in task.registered_names() {
-            self.names.define(name);
+            self.variable_usage.define(name);
             self.mark_set_at_run_time(name);
         }
         if task.reads_own_results {
-            self.names.define("_task");
+            self.variable_usage.define("_task");
         }
         let loop_control_value = |key: &str| {
             task.loop_control
@@ -133,26 +135,26 @@ impl Walk<'_> {
                 .and_then(Node::as_str)
         };
         for name in ["loop_var", "index_var"].into_iter().filter_map(loop_control_value) {
-            self.names.define(name);
+            self.variable_usage.define(name);
         }
         let module = short_name(&task.action.module);
         for name in modules::registry::traits(module).fact_variables {
-            self.names.define(name);
+            self.variable_usage.define(name);
         }
         match module {
             "set_fact" | "add_host" => {
                 for (name, _) in &task.action.args {
-                    self.names.define(name);
+                    self.variable_usage.define(name);
                     self.mark_set_at_run_time(name);
                 }
             }
-            "set_stats" => {
-                argument(task, "data").into_iter().for_each(|data| self.names.define_keys(data))
-            }
+            "set_stats" => argument(task, "data")
+                .into_iter()
+                .for_each(|data| self.variable_usage.define_keys(data)),
             "getent" => {
                 let database =
                     argument(task, "database").and_then(Node::as_str).unwrap_or_default();
-                self.names.define(&format!("getent_{database}"));
+                self.variable_usage.define(&format!("getent_{database}"));
             }
             _ => {}
         }
@@ -161,7 +163,7 @@ impl Walk<'_> {
             && (!task.action.templates.is_empty()
                 || task.action.args.iter().any(|(name, _)| name.contains("{{")))
         {
-            (self.names.has_dynamic_names, self.has_unknown_effects) = (true, true);
+            (self.variable_usage.has_dynamic_names, self.has_unknown_effects) = (true, true);
         }
     }
 
@@ -172,7 +174,7 @@ impl Walk<'_> {
         for (name, node) in &task.action.args {
             match is_assert && name == "that" {
                 true => self.check_condition(node),
-                false => self.names.read_node(node, templates),
+                false => self.variable_usage.scan_node(node, templates),
             }
         }
         let values =
@@ -181,10 +183,12 @@ impl Walk<'_> {
             .into_iter()
             .flatten()
             .chain(&task.action.templates)
-            .for_each(|node| self.names.read_node(node, templates));
-        task.projections.iter().for_each(|(_, node)| self.names.read_node(node, templates));
+            .for_each(|node| self.variable_usage.scan_node(node, templates));
+        task.projections
+            .iter()
+            .for_each(|(_, node)| self.variable_usage.scan_node(node, templates));
         if let Some(task_loop) = &task.looped {
-            self.names.read_node(&task_loop.items, templates);
+            self.variable_usage.scan_node(&task_loop.items, templates);
         }
         for node in [&task.until, &task.changed_when, &task.failed_when].into_iter().flatten() {
             self.check_condition(node);
@@ -194,7 +198,7 @@ impl Walk<'_> {
     /// Records the literal handler names of a `notify` for `check_notified`, and the variables that
     /// its templates use.
     fn record_notifications(&mut self, node: &Node, play_scope: &mut PlayScope) {
-        self.names.read_node(node, self.templates);
+        self.variable_usage.scan_node(node, self.templates);
         for handler in node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec) {
             if let Some(name) = handler.as_str().filter(|_| !has_template(&handler)) {
                 play_scope.notified.push((name.to_owned(), handler.place().clone()));
@@ -213,12 +217,16 @@ impl Walk<'_> {
             "include_tasks" | "import_tasks" | "include" => {
                 let file = argument(task, "file").or(task.action.free_form.as_ref());
                 let Some(file) = file else { return };
-                let file_use =
-                    FileUse { noun: "task file", kind: "tasks", written: file, task: Some(task) };
-                let known = has_template(file)
+                let file_use = FileUse {
+                    noun: "task file",
+                    search_subdir: "tasks",
+                    name_node: file,
+                    task: Some(task),
+                };
+                let resolved_files = has_template(file)
                     .then(|| self.find_files(&file_use, task_scope, play_scope))
                     .flatten();
-                let found = known
+                let found = resolved_files
                     .filter(|files| !files.is_empty())
                     .unwrap_or_else(|| self.candidate_files(file, "tasks", task_scope, play_scope));
                 if found.is_empty() && !has_template(file) {
@@ -230,7 +238,7 @@ impl Walk<'_> {
                 }
                 if found.is_empty() {
                     play_scope.has_dynamic_handlers = true;
-                    if !self.resolve(file, Some(task), task_scope, play_scope).is_complete {
+                    if !self.resolve_names(file, Some(task), task_scope, play_scope).is_complete {
                         self.warn_not_checked("task file", file);
                     }
                 }
@@ -251,30 +259,32 @@ impl Walk<'_> {
     /// Checks that a task's source file exists on the controller.
     fn check_source_file(&mut self, task: &Task, task_scope: &TaskScope, play_scope: &PlayScope) {
         let module = short_name(&task.action.module);
-        let written = match module {
+        let name_node = match module {
             "script" => argument(task, "cmd").or(task.action.free_form.as_ref()),
             _ => argument(task, "src"),
         };
-        let Some(written) = written else { return };
+        let Some(name_node) = name_node else { return };
         // `assemble` reads from the host by default; the other modules do so only with
         // `remote_src`.
-        let is_remote = argument(task, "remote_src")
-            .map_or(module == "assemble", |node| bool::from_value(&node.raw()).unwrap_or(true));
+        let is_remote = argument(task, "remote_src").map_or(module == "assemble", |node| {
+            bool::from_value(&node.raw_value()).unwrap_or(true)
+        });
         if is_remote
-            || argument(task, "copy").is_some_and(|node| bool::from_value(&node.raw()) != Ok(true))
+            || argument(task, "copy")
+                .is_some_and(|node| bool::from_value(&node.raw_value()) != Ok(true))
         {
             return;
         }
         // The arguments of a script follow its name.
         let file_name = |text: String| {
             if module == "script" {
-                host::command::words(&text).ok().and_then(|words| words.into_iter().next())
+                host::command::split_words(&text).ok().and_then(|words| words.into_iter().next())
             } else {
                 Some(text)
             }
         };
         let text = substitute_known_directories(
-            written.as_str().unwrap_or_default(),
+            name_node.as_str().unwrap_or_default(),
             task_scope,
             play_scope,
         );
@@ -283,9 +293,10 @@ impl Walk<'_> {
             return;
         };
         if name.contains("{{") || name.contains("{%") {
-            let file_use = FileUse { noun: "file", kind: "files", written, task: Some(task) };
+            let file_use =
+                FileUse { noun: "file", search_subdir: "files", name_node, task: Some(task) };
             for name in self
-                .resolve(written, Some(task), task_scope, play_scope)
+                .resolve_names(name_node, Some(task), task_scope, play_scope)
                 .names
                 .into_iter()
                 .filter_map(file_name)
@@ -298,8 +309,9 @@ impl Walk<'_> {
         if !may_exist_at_run_time(&name, play_scope)
             && !dirs.iter().any(|dir| dir.join(&name).exists())
         {
-            let shown = Node::new(written.place().clone(), language::yaml::Data::Str(name.into()));
-            self.error(missing_file_error("file", &shown, &dirs));
+            let resolved_node =
+                Node::new(name_node.place().clone(), language::yaml::Data::Str(name.into()));
+            self.error(missing_file_error("file", &resolved_node, &dirs));
         }
     }
 
@@ -311,28 +323,28 @@ impl Walk<'_> {
         task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
-        let written = argument(task, "file")
+        let name_node = argument(task, "file")
             .or(task.action.free_form.as_ref())
             .or_else(|| argument(task, "dir"));
-        let Some(written) = written else { return };
+        let Some(name_node) = name_node else { return };
         let noun = if argument(task, "dir").is_some() { "directory" } else { "variables file" };
-        let known = self.find_files(
-            &FileUse { noun, kind: "vars", written, task: Some(task) },
+        let resolved_files = self.find_files(
+            &FileUse { noun, search_subdir: "vars", name_node, task: Some(task) },
             task_scope,
             play_scope,
         );
         if let Some(name) = argument(task, "name").and_then(Node::as_str) {
             self.mark_set_at_run_time(name);
-            return self.names.define(name);
+            return self.variable_usage.define(name);
         }
-        let found = known
+        let found = resolved_files
             .filter(|files| !files.is_empty())
-            .unwrap_or_else(|| self.candidate_files(written, "vars", task_scope, play_scope));
+            .unwrap_or_else(|| self.candidate_files(name_node, "vars", task_scope, play_scope));
         // The file may only be found at run time, or exist only on some systems.
-        self.names.has_dynamic_names |= found.is_empty();
-        self.has_unknown_effects |= found.is_empty() && has_template(written);
+        self.variable_usage.has_dynamic_names |= found.is_empty();
+        self.has_unknown_effects |= found.is_empty() && has_template(name_node);
         for file in found.into_iter().flat_map(|path| {
-            if path.is_dir() { super::walk::files_below(&path) } else { vec![path] }
+            if path.is_dir() { super::walk::data_files_below(&path) } else { vec![path] }
         }) {
             self.read_variable_file(&file);
             self.set_at_run_time.extend(self.variable_names_in(&file));
@@ -346,7 +358,12 @@ impl Walk<'_> {
         let name = src.as_str().unwrap_or_default();
         if has_template(src) {
             let found = self.find_files(
-                &FileUse { noun: "template", kind: "templates", written: src, task: Some(task) },
+                &FileUse {
+                    noun: "template",
+                    search_subdir: "templates",
+                    name_node: src,
+                    task: Some(task),
+                },
                 task_scope,
                 play_scope,
             );
@@ -376,9 +393,9 @@ impl Walk<'_> {
         if has_custom_delimiters || source.text().starts_with("$ANSIBLE_VAULT") {
             return;
         }
-        let start = Place { source: source.clone(), line: 1, column: 1, length: 0 };
-        match self.templates.names(source.text(), &start, false) {
-            Ok(_) => self.names.read_file(source.text(), &start, self.templates),
+        let start = SourceLocation { source: source.clone(), line: 1, column: 1, length: 0 };
+        match self.templates.variables_read(source.text(), &start, false) {
+            Ok(_) => self.variable_usage.scan_template_file(source.text(), &start, self.templates),
             Err(error) => self.error(*error),
         }
     }
@@ -394,8 +411,9 @@ fn ignored_argument_warning(task: &Task) -> Option<Diagnostic> {
     let argument_place = |names: &[&str]| {
         names.iter().find_map(|name| argument(task, name)).map(|node| node.place())
     };
-    let warning_with_hint =
-        |place: &Place, problem: &str, hint: &str| Diagnostic::input(problem).at(place).hint(hint);
+    let warning_with_hint = |place: &SourceLocation, problem: &str, hint: &str| {
+        Diagnostic::input(problem).at(place).hint(hint)
+    };
     match short_name(&task.action.module) {
         "raw" => argument_place(&["creates", "removes"]).map(|place| {
             warning_with_hint(
@@ -418,7 +436,7 @@ fn ignored_argument_warning(task: &Task) -> Option<Diagnostic> {
 /// Returns true if a missing file may exist at run time: it may be specific to the machine that
 /// runs the playbook, or an earlier task may create it.
 fn may_exist_at_run_time(name: &str, play_scope: &PlayScope) -> bool {
-    let last = name.rsplit('/').find(|part| !part.is_empty()).unwrap_or(name);
+    let file_name = name.rsplit('/').find(|part| !part.is_empty()).unwrap_or(name);
     name.starts_with(['/', '~'])
-        || play_scope.earlier_arguments.iter().any(|text| text.contains(last))
+        || play_scope.earlier_arguments.iter().any(|text| text.contains(file_name))
 }

@@ -3,8 +3,8 @@
 use inventory::Inventory;
 use language::diagnostic::Diagnostic;
 use language::plugins::Kind;
-use language::source::Place;
-use language::template::{Templates, missing};
+use language::source::SourceLocation;
+use language::template::{Templates, missing_plugin_error};
 use language::yaml::{Data, Node};
 use playbook::{Role, Vars};
 use run::vars::MAGIC;
@@ -59,7 +59,7 @@ const BUILTIN_NAMES: &[&str] = &[
 #[derive(Debug, Clone)]
 pub(super) struct VariableUse {
     pub(super) name: String,
-    pub(super) place: Place,
+    pub(super) place: SourceLocation,
     /// True if the use depends on a condition.
     pub(super) conditional: bool,
     /// The variable whose value contains this use. The use only matters if that variable is itself
@@ -69,15 +69,15 @@ pub(super) struct VariableUse {
 
 /// The definitions and uses of all variables.
 #[derive(Default)]
-pub(super) struct VariableNames {
+pub(super) struct VariableUsage {
     defined: BTreeSet<String>,
     optional: BTreeSet<String>,
-    declared: BTreeSet<String>,
+    role_arguments: BTreeSet<String>,
     used: Vec<VariableUse>,
-    required: Vec<(String, String, Place)>,
-    plugin_calls: BTreeMap<(Kind, String), Place>,
+    required: Vec<(String, String, SourceLocation)>,
+    plugin_calls: BTreeMap<(Kind, String), SourceLocation>,
     /// Every template and expression that was read.
-    pub(super) texts: Vec<(String, Place)>,
+    pub(super) template_texts: Vec<(String, SourceLocation)>,
     /// True if variables may be defined whose names are only known at run time.
     pub(super) has_dynamic_names: bool,
     /// True while reading something that depends on a condition.
@@ -86,15 +86,15 @@ pub(super) struct VariableNames {
     enclosing_variable: Option<String>,
 }
 
-impl VariableNames {
+impl VariableUsage {
     /// Records a variable as defined.
     pub(super) fn define(&mut self, name: &str) {
         self.defined.insert(name.to_owned());
     }
 
     /// Records a variable that a role accepts as an argument.
-    pub(super) fn declare(&mut self, name: &str) {
-        self.declared.insert(name.to_owned());
+    pub(super) fn declare_role_argument(&mut self, name: &str) {
+        self.role_arguments.insert(name.to_owned());
     }
 
     /// Records the keys of a dictionary as defined variables.
@@ -115,13 +115,15 @@ impl VariableNames {
 
     /// Records a variable that a role requires. If it is undefined, the error points to where the
     /// role is used.
-    pub(super) fn require(&mut self, name: &str, role: &Role, place: &Place) {
+    pub(super) fn require(&mut self, name: &str, role: &Role, place: &SourceLocation) {
         self.required.push((name.to_owned(), role.name.clone(), place.clone()));
     }
 
     /// Returns the required variables that are undefined, each with the role and the location of
     /// its use.
-    pub(super) fn missing_required(&self) -> impl Iterator<Item = &(String, String, Place)> {
+    pub(super) fn missing_required(
+        &self,
+    ) -> impl Iterator<Item = &(String, String, SourceLocation)> {
         self.required.iter().filter(|(name, ..)| !self.defined.contains(name))
     }
 
@@ -132,15 +134,15 @@ impl VariableNames {
 
     /// Records the variables that a template or expression reads. Syntax errors are reported
     /// elsewhere.
-    pub(super) fn read(
+    pub(super) fn scan_text(
         &mut self,
         text: &str,
-        place: &Place,
-        condition: bool,
+        place: &SourceLocation,
+        is_condition: bool,
         templates: &Templates,
     ) {
-        let Ok(names) = templates.names(text, place, condition) else { return };
-        self.texts.push((text.to_owned(), place.clone()));
+        let Ok(names) = templates.variables_read(text, place, is_condition) else { return };
+        self.template_texts.push((text.to_owned(), place.clone()));
         self.optional.extend(names.optional);
         names
             .called
@@ -160,29 +162,31 @@ impl VariableNames {
     }
 
     /// Records the variables that a template file reads, with their line numbers.
-    pub(super) fn read_file(&mut self, text: &str, start: &Place, templates: &Templates) {
-        let Ok(names) = templates.names(text, start, false) else { return };
+    pub(super) fn scan_template_file(
+        &mut self,
+        text: &str,
+        start: &SourceLocation,
+        templates: &Templates,
+    ) {
+        let Ok(names) = templates.variables_read(text, start, false) else { return };
         self.optional.extend(names.optional);
         for (kind, name, line, column) in names.called {
             let length = u32::try_from(name.chars().count()).unwrap_or(0);
-            self.record_call(kind, name, Place { line, column, length, ..start.clone() });
+            self.record_call(kind, name, SourceLocation { line, column, length, ..start.clone() });
         }
         for (name, line, column) in names.read {
             let length = u32::try_from(name.chars().count()).unwrap_or(0);
-            let place = Place { line, column, length, ..start.clone() };
-            self.texts.extend(
-                start
-                    .source
-                    .line(line)
-                    .map(|text| (text.to_owned(), Place { column: 1, length: 0, ..place.clone() })),
-            );
+            let place = SourceLocation { line, column, length, ..start.clone() };
+            self.template_texts.extend(start.source.line(line).map(|text| {
+                (text.to_owned(), SourceLocation { column: 1, length: 0, ..place.clone() })
+            }));
             let conditional = self.conditional || names.conditional.contains(&name);
             self.used.push(VariableUse { name, place, conditional, enclosing_variable: None });
         }
     }
 
     /// Records the first place where a filter or test is used.
-    fn record_call(&mut self, kind: Kind, name: String, place: Place) {
+    fn record_call(&mut self, kind: Kind, name: String, place: SourceLocation) {
         self.plugin_calls.entry((kind, name)).or_insert(place);
     }
 
@@ -191,7 +195,7 @@ impl VariableNames {
         self.plugin_calls
             .iter()
             .filter_map(|((kind, name), place)| {
-                let problem = missing(*kind, name)?.at(place);
+                let problem = missing_plugin_error(*kind, name)?.at(place);
                 let is_of_collection = name.contains('.');
                 let may_work_elsewhere =
                     is_of_collection || language::plugins::find(*kind, name, false).is_err();
@@ -202,10 +206,10 @@ impl VariableNames {
 
     /// Records the variables read by the values of `vars`. These uses only matter if the enclosing
     /// variable is used.
-    pub(super) fn read_variables(&mut self, vars: &Vars, templates: &Templates) {
+    pub(super) fn scan_variables(&mut self, vars: &Vars, templates: &Templates) {
         for (name, value) in vars {
             self.enclosing_variable = Some(name.clone());
-            self.read_node(value, templates);
+            self.scan_node(value, templates);
         }
         self.enclosing_variable = None;
     }
@@ -234,25 +238,25 @@ impl VariableNames {
     }
 
     /// Records the variables read by all templates in a value.
-    pub(super) fn read_node(&mut self, node: &Node, templates: &Templates) {
+    pub(super) fn scan_node(&mut self, node: &Node, templates: &Templates) {
         match node.data() {
             Data::Str(text) if text.contains("{{") || text.contains("{%") => {
-                self.read(text, node.place(), false, templates)
+                self.scan_text(text, node.place(), false, templates)
             }
-            Data::List(items) => items.iter().for_each(|item| self.read_node(item, templates)),
+            Data::List(items) => items.iter().for_each(|item| self.scan_node(item, templates)),
             Data::Map(pairs) => pairs.iter().for_each(|(key, value)| {
-                self.read_node(key, templates);
-                self.read_node(value, templates);
+                self.scan_node(key, templates);
+                self.scan_node(value, templates);
             }),
             _ => {}
         }
     }
 
     /// Records the variables read by an expression or a list of expressions.
-    pub(super) fn read_condition(&mut self, node: &Node, templates: &Templates) {
+    pub(super) fn scan_condition(&mut self, node: &Node, templates: &Templates) {
         match node.data() {
-            Data::Str(text) => self.read(text, node.place(), true, templates),
-            Data::List(items) => items.iter().for_each(|item| self.read_condition(item, templates)),
+            Data::Str(text) => self.scan_text(text, node.place(), true, templates),
+            Data::List(items) => items.iter().for_each(|item| self.scan_condition(item, templates)),
             _ => {}
         }
     }
@@ -263,7 +267,7 @@ impl VariableNames {
         let is_known = |name: &str| {
             self.defined.contains(name)
                 || self.optional.contains(name)
-                || self.declared.contains(name)
+                || self.role_arguments.contains(name)
                 || MAGIC.contains(&name)
                 || BUILTIN_NAMES.contains(&name)
                 // Facts and connection variables.

@@ -4,26 +4,26 @@ use super::before_2_19::TemplatingChanges;
 use super::conditions::Conditions;
 use super::files::{FileUse, runs_on_controller};
 use super::tasks::argument;
-use super::variables::VariableNames;
+use super::variables::VariableUsage;
 use super::{Finding, Severity, is_role};
 use language::diagnostic::Diagnostic;
-use language::source::Place;
+use language::source::SourceLocation;
 use language::template::Templates;
 use language::yaml::Node;
 use playbook::{
     Item, Keywords, Loader, Play, PlayItem, Role, Task, Vars, playbook_file, search, short_name,
 };
-use run::graph::check::{has_template, readable_variables};
+use run::graph::check::{has_template, variable_syntax_error};
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// The state and findings accumulated by the walk.
-pub(super) struct Walk<'a> {
+pub(super) struct Checker<'a> {
     pub(super) loader: &'a Loader,
     pub(super) templates: &'a Templates,
     pub(super) findings: Vec<Finding>,
-    pub(super) names: VariableNames,
+    pub(super) variable_usage: VariableUsage,
     /// Conditions, and the types of variables.
     pub(super) conditions: Conditions,
     /// Tasks by file and line.
@@ -31,7 +31,7 @@ pub(super) struct Walk<'a> {
     /// The `module_defaults` seen so far in the current play.
     pub(super) module_defaults: Vec<Node>,
     /// The host patterns of all plays.
-    pub(super) patterns: Vec<Node>,
+    pub(super) host_patterns: Vec<Node>,
     /// True if a task may add hosts or groups to the inventory.
     pub(super) adds_hosts: bool,
     pub(super) templating_changes: TemplatingChanges,
@@ -42,7 +42,7 @@ pub(super) struct Walk<'a> {
     pub(super) controller_outputs: Vec<String>,
     /// True if an earlier task may create any controller file, or set any variable.
     pub(super) has_unknown_effects: bool,
-    playbooks: HashSet<PathBuf>,
+    visited_playbooks: HashSet<PathBuf>,
 }
 
 /// The scope in which handlers and files are resolved: a play with its roles, or a standalone role.
@@ -53,7 +53,7 @@ pub(super) struct PlayScope {
     /// Handler names and `listen` topics.
     pub(super) handlers: HashSet<String>,
     /// The notified names and their locations.
-    pub(super) notified: Vec<(String, Place)>,
+    pub(super) notified: Vec<(String, SourceLocation)>,
     /// True if some handler names are only known at run time.
     pub(super) has_dynamic_handlers: bool,
     /// True for a role that is checked without a play that uses it.
@@ -97,8 +97,8 @@ pub(super) struct TaskScope {
 impl TaskScope {
     /// Returns the scope inside a block or task, with its `when`, `vars` and other keywords
     /// applied.
-    pub(super) fn within(&self, keywords: &Keywords) -> TaskScope {
-        let collections = keywords.other("collections").or(self.collections.as_ref()).cloned();
+    pub(super) fn with_keywords(&self, keywords: &Keywords) -> TaskScope {
+        let collections = keywords.get("collections").or(self.collections.as_ref()).cloned();
         let mut inner = TaskScope {
             conditional: self.conditional || !keywords.when.is_empty(),
             collections,
@@ -106,7 +106,7 @@ impl TaskScope {
         };
         inner.conditions.extend(keywords.when.iter().cloned());
         inner.tolerates_failure |=
-            keywords.other("ignore_errors").is_some_and(|node| node.raw().truthy());
+            keywords.get("ignore_errors").is_some_and(|node| node.raw_value().truthy());
         inner.is_on_controller |= runs_on_controller(keywords, None);
         inner.with_variables(&keywords.vars)
     }
@@ -117,25 +117,25 @@ impl TaskScope {
     }
 }
 
-impl<'a> Walk<'a> {
-    pub(super) fn new(loader: &'a Loader, templates: &'a Templates) -> Walk<'a> {
+impl<'a> Checker<'a> {
+    pub(super) fn new(loader: &'a Loader, templates: &'a Templates) -> Checker<'a> {
         let (findings, names, tasks, playbooks) =
-            (Vec::new(), VariableNames::default(), HashSet::new(), HashSet::new());
-        Walk {
+            (Vec::new(), VariableUsage::default(), HashSet::new(), HashSet::new());
+        Checker {
             loader,
             templates,
             findings,
-            names,
+            variable_usage: names,
             conditions: Conditions::default(),
             tasks,
             module_defaults: Vec::new(),
-            patterns: Vec::new(),
+            host_patterns: Vec::new(),
             adds_hosts: false,
             templating_changes: TemplatingChanges::default(),
             set_at_run_time: HashSet::new(),
             controller_outputs: Vec::new(),
             has_unknown_effects: false,
-            playbooks,
+            visited_playbooks: playbooks,
         }
     }
 
@@ -156,7 +156,7 @@ impl<'a> Walk<'a> {
     /// Returns the variable names that a file defines. Errors are ignored here and reported when
     /// the file is checked.
     pub(super) fn variable_names_in(&self, file: &Path) -> Vec<String> {
-        self.loader.variables(file).into_iter().flatten().map(|(name, _)| name).collect()
+        self.loader.load_variables(file).into_iter().flatten().map(|(name, _)| name).collect()
     }
 
     /// Warns that a role or file with a templated name was not checked, so that the user does not
@@ -212,7 +212,7 @@ impl<'a> Walk<'a> {
     /// Checks a playbook once, along with its imported playbooks and the adjacent `group_vars` and
     /// `host_vars`.
     fn check_playbook(&mut self, path: &Path) {
-        if !self.playbooks.insert(path.to_path_buf()) {
+        if !self.visited_playbooks.insert(path.to_path_buf()) {
             return;
         }
         self.read_adjacent_variables(&parent_directory(path));
@@ -223,14 +223,14 @@ impl<'a> Walk<'a> {
                 PlayItem::Play(play) => self.check_play(&play, &parent_directory(path)),
                 PlayItem::Import(import) => {
                     self.check_variables(&import.keywords.vars);
-                    let written = import.file.as_str().unwrap_or_default();
+                    let raw_name = import.file.as_str().unwrap_or_default();
                     let play_scope =
                         PlayScope { dir: parent_directory(path), ..PlayScope::default() };
                     let task_scope = TaskScope::default().with_variables(&import.keywords.vars);
-                    let mut file = substitute_known_directories(written, &task_scope, &play_scope);
+                    let mut file = substitute_known_directories(raw_name, &task_scope, &play_scope);
                     if file.contains("{{") {
                         file = self
-                            .resolve(&import.file, None, &task_scope, &play_scope)
+                            .resolve_names(&import.file, None, &task_scope, &play_scope)
                             .names
                             .pop()
                             .unwrap_or(file);
@@ -258,7 +258,8 @@ impl<'a> Walk<'a> {
 
     /// Reads the `group_vars` and `host_vars` next to a playbook.
     fn read_adjacent_variables(&mut self, dir: &Path) {
-        for file in ["group_vars", "host_vars"].iter().flat_map(|kind| files_below(&dir.join(kind)))
+        for file in
+            ["group_vars", "host_vars"].iter().flat_map(|kind| data_files_below(&dir.join(kind)))
         {
             self.read_variable_file(&file);
         }
@@ -266,9 +267,9 @@ impl<'a> Walk<'a> {
 
     /// Reads a variables file.
     pub(super) fn read_variable_file(&mut self, path: &Path) {
-        match self.loader.variables(path) {
+        match self.loader.load_variables(path) {
             Ok(vars) => self.check_variables(&vars),
-            Err(_) if is_encrypted(path) => self.names.has_dynamic_names = true,
+            Err(_) if is_encrypted(path) => self.variable_usage.has_dynamic_names = true,
             Err(error) => self.error(*error),
         }
     }
@@ -276,25 +277,25 @@ impl<'a> Walk<'a> {
     /// Checks a play's keywords, variables, roles, tasks and handlers.
     fn check_play(&mut self, play: &Play, dir: &Path) {
         let mut play_scope = PlayScope { dir: dir.to_path_buf(), ..PlayScope::default() };
-        let collections = play.keywords.other("collections").cloned();
+        let collections = play.keywords.get("collections").cloned();
         let task_scope = TaskScope {
             dirs: vec![dir.to_path_buf()],
             collections,
             tolerates_failure: play
                 .keywords
-                .other("ignore_errors")
-                .is_some_and(|node| node.raw().truthy()),
+                .get("ignore_errors")
+                .is_some_and(|node| node.raw_value().truthy()),
             is_on_controller: runs_on_controller(&play.keywords, Some(&play.hosts)),
             ..TaskScope::default()
         };
         play_scope.variables.extend(play.keywords.vars.iter().cloned());
         self.module_defaults.clear();
-        self.patterns.push(play.hosts.clone());
+        self.host_patterns.push(play.hosts.clone());
         self.check_keywords(&play.keywords);
         for prompt in
             play.vars_prompt.iter().filter_map(|prompt| prompt.get("name").and_then(Node::as_str))
         {
-            self.names.define(prompt);
+            self.variable_usage.define(prompt);
             play_scope.variables.remove(prompt);
         }
         for node in &play.vars_files {
@@ -303,7 +304,7 @@ impl<'a> Walk<'a> {
         for node in
             [&play.serial, &play.strategy, &play.order, &play.gather_facts].into_iter().flatten()
         {
-            self.names.read_node(node, self.templates);
+            self.variable_usage.scan_node(node, self.templates);
         }
         self.check_items(&play.pre_tasks, &task_scope, &mut play_scope);
         for role_use in &play.roles {
@@ -391,7 +392,8 @@ impl<'a> Walk<'a> {
                 let problem =
                     Diagnostic::input(format!("no handler is named `{name}` or listens to it"))
                         .at(place);
-                let problem = problem.nearest(name, play_scope.handlers.iter().map(String::as_str));
+                let problem =
+                    problem.suggest_similar(name, play_scope.handlers.iter().map(String::as_str));
                 match play_scope.is_standalone_role {
                     true => self.warning(
                         problem.note("unless the play or another role in it defines the handler"),
@@ -404,17 +406,17 @@ impl<'a> Walk<'a> {
 
     /// Records variable definitions and checks their templates.
     pub(super) fn check_variables(&mut self, vars: &Vars) {
-        vars.iter().for_each(|(name, _)| self.names.define(name));
+        vars.iter().for_each(|(name, _)| self.variable_usage.define(name));
         self.conditions.record_types(vars);
         self.templating_changes.add_variables(vars);
-        if let Some(problem) = readable_variables(vars, self.templates) {
+        if let Some(problem) = variable_syntax_error(vars, self.templates) {
             self.error(problem);
         }
     }
 
     /// Checks a condition, or a list of them.
     pub(super) fn check_condition(&mut self, node: &Node) {
-        self.names.read_condition(node, self.templates);
+        self.variable_usage.scan_condition(node, self.templates);
         match node.as_list() {
             Some(items) => items.iter().for_each(|item| self.conditions.add(item)),
             None => self.conditions.add(node),
@@ -424,10 +426,13 @@ impl<'a> Walk<'a> {
     /// Checks the keywords that plays, roles, blocks and tasks share.
     pub(super) fn check_keywords(&mut self, keywords: &Keywords) {
         self.check_variables(&keywords.vars);
-        self.names.read_variables(&keywords.vars, self.templates);
+        self.variable_usage.scan_variables(&keywords.vars, self.templates);
         keywords.when.iter().for_each(|node| self.check_condition(node));
-        self.module_defaults.extend(keywords.other("module_defaults").cloned());
-        keywords.others.iter().for_each(|(_, node)| self.names.read_node(node, self.templates));
+        self.module_defaults.extend(keywords.get("module_defaults").cloned());
+        keywords
+            .others
+            .iter()
+            .for_each(|(_, node)| self.variable_usage.scan_node(node, self.templates));
     }
 
     /// Checks one `vars_files` entry: a file, or a list of alternatives of which the first existing
@@ -441,16 +446,21 @@ impl<'a> Walk<'a> {
         let choices = node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec);
         let mut found = false;
         for choice in &choices {
-            self.names.read_node(choice, self.templates);
-            let file_use =
-                FileUse { noun: "variables file", kind: "vars", written: choice, task: None };
-            let known = if choices.len() == 1 && has_template(choice) {
+            self.variable_usage.scan_node(choice, self.templates);
+            let file_use = FileUse {
+                noun: "variables file",
+                search_subdir: "vars",
+                name_node: choice,
+                task: None,
+            };
+            let resolved_files = if choices.len() == 1 && has_template(choice) {
                 self.find_files(&file_use, task_scope, play_scope)
             } else {
                 None
             };
-            let is_certain = choices.len() == 1 && (known.is_some() || !has_template(choice));
-            let files = known
+            let is_certain =
+                choices.len() == 1 && (resolved_files.is_some() || !has_template(choice));
+            let files = resolved_files
                 .filter(|files| !files.is_empty())
                 .unwrap_or_else(|| self.candidate_files(choice, "vars", task_scope, play_scope));
             found |= !files.is_empty() || has_template(choice);
@@ -459,7 +469,7 @@ impl<'a> Walk<'a> {
                 self.read_variable_file(file);
                 // An encrypted file may override anything.
                 let vars =
-                    self.loader.variables(file).inspect_err(|_| play_scope.variables.clear());
+                    self.loader.load_variables(file).inspect_err(|_| play_scope.variables.clear());
                 for (name, node) in vars.into_iter().flatten() {
                     if is_certain {
                         play_scope.variables.insert(name, node)
@@ -499,7 +509,7 @@ impl<'a> Walk<'a> {
         let found = literal_parts(&text)
             .map(|parts| self.files_matching(&parts, &dedicated_dirs(kind, task_scope, play_scope)))
             .unwrap_or_default();
-        self.names.has_dynamic_names |= found.is_empty();
+        self.variable_usage.has_dynamic_names |= found.is_empty();
         found
     }
 
@@ -509,7 +519,7 @@ impl<'a> Walk<'a> {
         let mut found: Vec<PathBuf> = Vec::new();
         for dir in dirs {
             let is_recursive = parts.iter().any(|part| part.contains('/'));
-            let files = files_below(dir)
+            let files = data_files_below(dir)
                 .into_iter()
                 .filter(|path| is_recursive || path.parent() == Some(dir));
             let is_match = |path: &PathBuf| {
@@ -532,12 +542,12 @@ pub(super) fn substitute_known_directories(
 ) -> String {
     let mut text = text.to_owned();
     let role = task_scope.role.as_ref().map(|role| role.path.display().to_string());
-    for (name, folder) in
+    for (name, directory) in
         [("playbook_dir", Some(play_scope.dir.display().to_string())), ("role_path", role)]
     {
-        for written in [format!("{{{{ {name} }}}}"), format!("{{{{{name}}}}}")] {
-            text = folder.iter().fold(text, |text, folder| {
-                text.replace(&written, if folder.is_empty() { "." } else { folder })
+        for placeholder in [format!("{{{{ {name} }}}}"), format!("{{{{{name}}}}}")] {
+            text = directory.iter().fold(text, |text, directory| {
+                text.replace(&placeholder, if directory.is_empty() { "." } else { directory })
             });
         }
     }
@@ -585,8 +595,8 @@ pub(super) fn search_directories(
 ) -> Vec<PathBuf> {
     let role = task_scope.role.as_ref().map(|role| role.path.as_path());
     match kind {
-        "tasks" | "handlers" => search::task_folders(role, &task_scope.dirs, &play_scope.dir),
-        _ => search::folders(
+        "tasks" | "handlers" => search::task_search_path(role, &task_scope.dirs, &play_scope.dir),
+        _ => search::search_path(
             kind,
             role.into_iter().chain(task_scope.outer_roles.iter().rev().map(PathBuf::as_path)),
             &task_scope.dirs,
@@ -599,8 +609,9 @@ pub(super) fn search_directories(
 pub(super) fn missing_file_error(noun: &str, node: &Node, dirs: &[PathBuf]) -> Diagnostic {
     let name = node.as_str().unwrap_or_default();
     let error = Diagnostic::input(format!("the {noun} `{name}` does not exist")).at(node.place());
-    let similar_name = dirs.iter().find_map(|dir| language::files::near(&dir.join(name)));
-    let error = error.note(format!("looked in {}", language::files::listed(dirs)));
+    let similar_name =
+        dirs.iter().find_map(|dir| language::files::similar_file_name(&dir.join(name)));
+    let error = error.note(format!("looked in {}", language::files::format_path_list(dirs)));
     similar_name
         .into_iter()
         .fold(error, |error, similar_name| error.hint(format!("did you mean `{similar_name}`?")))
@@ -637,12 +648,12 @@ fn matches_parts(name: &str, parts: &[String]) -> bool {
 }
 
 /// Returns the YAML and JSON files in a directory, recursively.
-pub(super) fn files_below(dir: &Path) -> Vec<PathBuf> {
+pub(super) fn data_files_below(dir: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(dir).into_iter().flatten().flatten() {
         let path = entry.path();
         if path.is_dir() {
-            found.extend(files_below(&path));
+            found.extend(data_files_below(&path));
         } else if is_data_file(&path) {
             found.push(path);
         }

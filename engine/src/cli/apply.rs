@@ -8,7 +8,7 @@ use super::exit::CommandResult;
 use super::machines::{MachineScope, PendingMachineChanges};
 use super::plan::{format_commit_line, run_exit_code, run_plan, without_repeated_failures};
 use super::rules::{self, EXIT_REJECTED, RuleOptions};
-use super::saved::{self, ReviewedPlan};
+use super::saved::{self, ValidatedPlan};
 use super::setup::options::{
     ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions,
     TargetOptions,
@@ -27,14 +27,14 @@ use plan::compare::{Deviation, Guard};
 use plan::event::{Observer, Observers};
 use plan::fingerprint::Fingerprinter;
 use plan::rules::ChangeClass;
-use plan::saved::{Extras, Saved, is_saved};
+use plan::saved::{Extras, SavedPlan, is_saved_plan};
 use plan::unreported::Unreported;
-use report::live::Live;
-use report::plan::html::{Timed, Timeline};
+use report::live::ProgressDisplay;
+use report::plan::html::{TaskTimings, Timeline};
 use report::plan::text::Style;
-use report::plan::{html, settled, text};
+use report::plan::{html, no_ops, text};
 use report::resume_hint;
-use run::apply::{HostExit, Prune, Run};
+use run::apply::{HostExit, PruneSettings, Run};
 use signals::handle_signals;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -102,7 +102,7 @@ pub(super) struct Apply {
     #[arg(long, hide = true)]
     require_all_hosts: bool,
     /// Seconds to wait for a host that is locked by another apply
-    #[arg(long, value_name = "SECONDS", default_value_t = super::setup::session::LOCK_TIMEOUT)]
+    #[arg(long, value_name = "SECONDS", default_value_t = super::setup::session::DEFAULT_LOCK_TIMEOUT_SECONDS)]
     lock_timeout: u64,
     #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,
@@ -140,7 +140,7 @@ impl Apply {
             undo_on_failure: None,
             take_over: None,
             require_all_hosts: false,
-            lock_timeout: super::setup::session::LOCK_TIMEOUT,
+            lock_timeout: super::setup::session::DEFAULT_LOCK_TIMEOUT_SECONDS,
             hosts,
             target: TargetOptions::default(),
             playbook,
@@ -176,11 +176,11 @@ impl Apply {
         )?;
         session.set_lock_timeout(self.lock_timeout);
         session.set_targets(&self.target.target)?;
-        session.set_prune(self.prune.requested())?;
+        session.set_prune(self.prune.to_settings())?;
         if let Some(run) = &self.take_over {
-            session.take_over(run);
+            session.set_takeover(run);
         } else if self.resume {
-            session.resume();
+            session.enable_resume();
         }
         // Rules cannot check changes to machines, so an apply with rules makes none.
         if self.check || !self.rules.is_empty() {
@@ -204,16 +204,19 @@ impl Apply {
                 run_plan(&session, &self.profile.only_if(self.check), |plan, extras| {
                     let condensed_plan = without_repeated_failures(&plan);
                     let style = Style::stdout(session.verbosity > 0);
-                    print(&text::styled(condensed_plan.as_ref().unwrap_or(&plan), style));
+                    print(&text::render_with_style(
+                        condensed_plan.as_ref().unwrap_or(&plan),
+                        style,
+                    ));
                     print(&format_commit_line(&extras));
                     let (plan, annotations) = self.check_rules(&session, plan, &extras)?;
                     Ok((plan, extras.unreported.unwrap_or_default(), annotations))
                 })?;
-            if annotations.is_rejected() || run.is_rejected() {
+            if annotations.is_rejected() || run.is_rejected_by_rule() {
                 return Ok(self.report_rejection());
             }
             let code = run_exit_code(&run);
-            if self.check || !plan.totals().any() {
+            if self.check || !plan.totals().has_work() {
                 return Ok(code);
             }
             let question = match code {
@@ -233,10 +236,10 @@ impl Apply {
                 eprint("Nothing was changed.\n");
                 return Ok(EXIT_INTERRUPTED);
             }
-            reviewed = Some(Reviewed {
+            reviewed = Some(ApprovedPlan {
                 plan,
                 unreported: Some(unreported),
-                consent: Consent::of(should_confirm),
+                approval: Approval::for_new_plan(should_confirm),
                 fail_on: annotations.fail_on,
             });
         }
@@ -259,7 +262,7 @@ impl Apply {
                 "\nLost the connection to {}. The run continues on hosts that other workers can reach.\n\n",
                 lost_workers.join(", ")
             ));
-            session.resume();
+            session.enable_resume();
             outcome = self.apply_and_report(&session, reviewed.clone(), &[]);
         }
         outcome
@@ -274,13 +277,13 @@ impl Apply {
     ) -> Result<(plan::Plan, Annotations), Vec<Diagnostic>> {
         let mut command =
             saved::recorded_command(session, &self.hosts, &self.playbook, &self.connection, None)?;
-        self.prune.save(&mut command);
+        self.prune.save_to(&mut command);
         command.target.clone_from(&self.target.target);
         // With the key, a policy could guess secrets from their fingerprints.
         let saved = saved::build_saved_plan(plan, command, "");
         let mut annotations = rules::annotations_for(session, &saved.plan);
         self.rules.check(session, &saved, extras, &mut annotations)?;
-        print(&text::verdicts(&annotations.verdicts, Paint::stdout()));
+        print(&text::render_verdicts(&annotations.verdicts, Paint::stdout()));
         Ok((saved.plan, annotations))
     }
 
@@ -300,10 +303,10 @@ impl Apply {
         plan: plan::Plan,
         unreported: Vec<Unreported>,
     ) -> CommandResult {
-        let reviewed = Reviewed {
+        let reviewed = ApprovedPlan {
             plan,
             unreported: Some(unreported),
-            consent: Consent::of(!self.yes),
+            approval: Approval::for_new_plan(!self.yes),
             fail_on: Vec::new(),
         };
         self.apply_and_report(session, Some(reviewed), &[])
@@ -331,7 +334,7 @@ impl Apply {
     /// Returns the saved plan, if one was passed instead of playbooks.
     fn plan_file(&self) -> Result<Option<&Path>, Vec<Diagnostic>> {
         let files: Vec<&PathBuf> =
-            self.playbook.playbooks.iter().filter(|path| is_saved(path)).collect();
+            self.playbook.playbooks.iter().filter(|path| is_saved_plan(path)).collect();
         match (files.as_slice(), self.playbook.playbooks.len()) {
             ([], _) => Ok(None),
             ([only], 1) => Ok(Some(only.as_path())),
@@ -351,7 +354,7 @@ impl Apply {
     /// confirmation, marks the file as applied, and stops each host that deviates from the plan.
     fn apply_saved_plan(&self, path: &Path) -> CommandResult {
         for (option, is_given) in [
-            ("--prune", self.prune.requested().is_some()),
+            ("--prune", self.prune.to_settings().is_some()),
             ("--target", !self.target.target.is_empty()),
         ] {
             if is_given {
@@ -377,10 +380,10 @@ impl Apply {
         }
         let annotations = Annotations::read(path)?;
         if annotations.is_rejected() {
-            print(&text::verdicts(&annotations.verdicts, Paint::stdout()));
+            print(&text::render_verdicts(&annotations.verdicts, Paint::stdout()));
             return Ok(self.report_rejection());
         }
-        let ReviewedPlan { saved, extras, plan, mut session, stale, undo } =
+        let ValidatedPlan { saved, extras, plan, mut session, stale_hosts: stale, undo } =
             saved::load_and_validate(
                 path,
                 self.resume || self.take_over.is_some(),
@@ -390,17 +393,18 @@ impl Apply {
                 &self.connection,
             )?;
         session.set_lock_timeout(self.lock_timeout);
-        self.take_over.iter().for_each(|run| session.take_over(run));
+        self.take_over.iter().for_each(|run| session.set_takeover(run));
         session.record_command_for_takeover();
-        let prune = PruneOptions::from_saved(&saved.command).requested();
-        session.set_prune(
-            prune.map(|prune| Prune { reviewed: Some(Arc::new(Prune::reviewed(&plan))), ..prune }),
-        )?;
+        let prune = PruneOptions::from_saved(&saved.command).to_settings();
+        session.set_prune(prune.map(|prune| PruneSettings {
+            reviewed: Some(Arc::new(PruneSettings::planned_removals(&plan))),
+            ..prune
+        }))?;
         // A plan file must not choose programs to run, so only this command's policies apply.
         let mut rechecked_annotations = annotations.clone();
         rechecked_annotations.verdicts.clear();
         self.rules.check(&session, &saved, &extras, &mut rechecked_annotations)?;
-        print(&text::verdicts(&rechecked_annotations.verdicts, Paint::stdout()));
+        print(&text::render_verdicts(&rechecked_annotations.verdicts, Paint::stdout()));
         if rechecked_annotations.is_rejected() {
             return Ok(self.report_rejection());
         }
@@ -426,16 +430,18 @@ impl Apply {
         // the outcome.
         let applied_by = Some(remote::user_at_machine());
         let applied_plan =
-            Saved { applied: Some(plan::saved::now()), applied_by, digest: None, ..saved };
+            SavedPlan { applied: Some(plan::saved::now()), applied_by, digest: None, ..saved };
         saved::update_plan_file(path, &applied_plan, &extras, &annotations)?;
-        let unreported =
-            extras.unreported.as_deref().map(|unreported| applied_plan.unreported_here(unreported));
+        let unreported = extras
+            .unreported
+            .as_deref()
+            .map(|unreported| applied_plan.relocate_unreported(unreported));
         let outcome = self.apply_and_report(
             &session,
-            Some(Reviewed {
+            Some(ApprovedPlan {
                 plan,
                 unreported,
-                consent: Consent::Saved,
+                approval: Approval::Saved,
                 fail_on: rechecked_annotations.fail_on,
             }),
             &stale,
@@ -446,12 +452,12 @@ impl Apply {
             Err(errors) => errors.iter().any(|error| error.kind == Kind::Applied),
         };
         if fully_applied {
-            // `whole` records that the plan was applied in full.
-            let extras = Extras { whole: true, ..extras };
+            // `is_fully_applied` records that the plan was applied in full.
+            let extras = Extras { is_fully_applied: true, ..extras };
             saved::update_plan_file(path, &applied_plan, &extras, &annotations)?;
         }
         match undo {
-            Some((scope, _)) => undo::report_end(&scope, outcome),
+            Some((scope, _)) => undo::report_partial_undo(&scope, outcome),
             None => outcome,
         }
     }
@@ -461,43 +467,43 @@ impl Apply {
     fn apply_and_report(
         &self,
         session: &Session,
-        reviewed: Option<Reviewed>,
+        reviewed: Option<ApprovedPlan>,
         stale: &[String],
     ) -> CommandResult {
         let recorder = Arc::new(Recorder::default());
-        let live = Arc::new(Live::new(session.verbosity, false));
-        let consent_and_fail_on =
-            reviewed.as_ref().map(|reviewed| (reviewed.consent, reviewed.fail_on.clone()));
-        let guard = reviewed.map(|Reviewed { plan, unreported, consent, .. }| {
-            let is_interactive = consent == Consent::Confirmed;
-            if consent != Consent::Saved {
+        let progress = Arc::new(ProgressDisplay::new(session.verbosity, false));
+        let approval_and_fail_on =
+            reviewed.as_ref().map(|reviewed| (reviewed.approval, reviewed.fail_on.clone()));
+        let guard = reviewed.map(|ApprovedPlan { plan, unreported, approval: consent, .. }| {
+            let is_interactive = consent == Approval::Confirmed;
+            if consent != Approval::Saved {
                 // These warnings were already shown with the plan.
-                live.skip_warnings(&plan.warnings);
+                progress.skip_warnings(&plan.warnings);
             }
-            Arc::new(Guard::checking_ahead(
+            Arc::new(Guard::enforcing(
                 plan,
                 unreported,
-                is_interactive.then(|| confirm::unreviewed_changes(live.clone())),
+                is_interactive.then(|| confirm::unplanned_change_prompt(progress.clone())),
             ))
         });
         let profiler = self.profile.profiler(session.opened_at);
-        let mut observers: Vec<Arc<dyn Observer>> = vec![recorder.clone(), live.clone()];
+        let mut observers: Vec<Arc<dyn Observer>> = vec![recorder.clone(), progress.clone()];
         observers.extend(guard.clone().map(|guard| guard as Arc<dyn Observer>));
         observers.extend(profiler.clone().map(|profiler| profiler as Arc<dyn Observer>));
-        let timeline = self.report.as_ref().map(|_| Arc::new(Timeline::starting()));
+        let timeline = self.report.as_ref().map(|_| Arc::new(Timeline::start()));
         observers.extend(timeline.clone().map(|timeline| timeline as Arc<dyn Observer>));
-        let listeners = session.listeners().map(Arc::new);
+        let listeners = session.callback_observer().map(Arc::new);
         observers.extend(listeners.clone().map(|listeners| listeners as Arc<dyn Observer>));
-        let run = session.run(true, Arc::new(Observers(observers)))?;
-        run.claim_hosts();
+        let run = session.new_run(true, Arc::new(Observers(observers)))?;
+        run.enable_host_locking();
         if run.is_destroy() || run.is_undo() {
             // A task's name describes what it created, not its removal.
-            live.list_changes();
+            progress.list_changes();
         }
-        if let Some((guard, (consent, fail_on))) = guard.as_ref().zip(consent_and_fail_on) {
-            guard.watch(&run);
-            run.forbid(&fail_on);
-            if consent == Consent::Unconfirmed {
+        if let Some((guard, (approval, fail_on))) = guard.as_ref().zip(approval_and_fail_on) {
+            guard.attach_to(&run);
+            run.forbid_change_classes(&fail_on);
+            if approval == Approval::Unconfirmed {
                 run.restrict_to_unreviewed_plan(guard.clone());
             } else {
                 run.restrict_to_plan(guard.clone());
@@ -513,7 +519,7 @@ impl Apply {
             let shutdown_lock = Arc::new(tokio::sync::Mutex::new(()));
             let signal_handler = tokio::spawn(handle_signals(
                 run.clone(),
-                live.clone(),
+                progress.clone(),
                 interrupted.clone(),
                 shutdown_lock.clone(),
             ));
@@ -522,24 +528,25 @@ impl Apply {
             signal_handler.abort();
             outcome
         });
-        live.flush_pending_lines();
+        progress.flush_pending_lines();
         if self.diff {
-            print(&text::changes(&recorder.plan(), Paint::stdout()));
+            print(&text::render_changes_only(&recorder.plan(), Paint::stdout()));
         }
-        if let Some(unnecessary_tasks) =
-            guard.as_ref().and_then(|guard| settled::summary_line(guard.saved(), &recorder.plan()))
+        if let Some(unnecessary_tasks) = guard
+            .as_ref()
+            .and_then(|guard| no_ops::summary_line(guard.saved_plan(), &recorder.plan()))
         {
             eprint(&format!("{unnecessary_tasks}\n"));
         }
         if outcome.is_ok() || !run.progress.counts().is_empty() {
-            eprint(&final_summary(&run, &live));
+            eprint(&final_summary(&run, &progress));
         }
         guard.iter().for_each(|guard| report_deviations(guard));
         if let Some((path, timeline)) = self.report.as_deref().zip(timeline) {
-            write_html_report(path, session, &recorder.plan(), timeline.timed())?;
+            write_html_report(path, session, &recorder.plan(), timeline.snapshot())?;
         }
         if let Some(listeners) = listeners {
-            listeners.end(
+            listeners.finish(
                 &run.progress
                     .counts()
                     .into_iter()
@@ -553,7 +560,7 @@ impl Apply {
             hosts.revert(self, session, &run, outcome.is_err());
         }
         rules::report_if_rejected(&run, outcome)?;
-        if let Some(error) = run.unmatched_start().filter(|_| !run.is_rejected()) {
+        if let Some(error) = run.unmatched_start_at_error().filter(|_| !run.is_rejected_by_rule()) {
             return Err(vec![error]);
         }
         if interrupted.load(Ordering::Relaxed) {
@@ -565,18 +572,18 @@ impl Apply {
 
 /// A plan that restricts an apply to the changes that it lists.
 #[derive(Clone)]
-struct Reviewed {
+struct ApprovedPlan {
     plan: plan::Plan,
     /// `None` if the plan does not list unreported actions.
     unreported: Option<Vec<Unreported>>,
-    consent: Consent,
+    approval: Approval,
     /// `--fail-on`.
     fail_on: Vec<ChangeClass>,
 }
 
 /// How a plan was approved.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Consent {
+enum Approval {
     /// It was saved earlier.
     Saved,
     /// The user confirmed it at the terminal, and can be asked about further changes.
@@ -585,10 +592,10 @@ enum Consent {
     Unconfirmed,
 }
 
-impl Consent {
+impl Approval {
     /// Returns the approval of a plan that was just made, as opposed to a saved one.
-    fn of(is_confirmed: bool) -> Consent {
-        if is_confirmed { Consent::Confirmed } else { Consent::Unconfirmed }
+    fn for_new_plan(is_confirmed: bool) -> Approval {
+        if is_confirmed { Approval::Confirmed } else { Approval::Unconfirmed }
     }
 }
 
@@ -596,7 +603,7 @@ impl Consent {
 fn report_deviations(guard: &Guard) {
     let mut by_host: IndexMap<String, Vec<Deviation>> = IndexMap::new();
     guard
-        .found()
+        .deviations()
         .into_iter()
         .for_each(|deviation| by_host.entry(deviation.host.clone()).or_default().push(deviation));
     for (host, deviations) in by_host {
@@ -623,24 +630,24 @@ pub(super) async fn run_apply(
     } else if run.is_undo() {
         run.undo(playbooks).await
     } else {
-        run.playbooks(playbooks).await
+        run.run_playbooks(playbooks).await
     };
     let mut pending = None;
     if outcome.is_ok() && !run.is_destroy() && !run.is_undo() {
-        pending = Some(run.begin_recognising().await);
+        pending = Some(run.begin_reconciling_ledgers().await);
         run.prune().await;
     }
     // Check even if the run was interrupted: the task that restores login access may not have run.
     let access_check = run.verify_login_access().await;
-    run.forget_on_bus().await;
+    run.remove_takeover_record().await;
     run.record_run_end(outcome.is_ok() && access_check.is_ok() && run.completed_all_work()).await;
-    run.finish_recognising(pending.unwrap_or_default()).await;
+    run.finish_reconciling_ledgers(pending.unwrap_or_default()).await;
     run.close().await;
     outcome.and(access_check)
 }
 
 /// Returns the final summary: what was done, what remains, and how to resume.
-fn final_summary(run: &Run, live: &Live) -> String {
+fn final_summary(run: &Run, progress: &ProgressDisplay) -> String {
     let counts: Vec<_> =
         run.progress.counts().into_iter().map(|(host, counts, _)| (host, counts)).collect();
     // With `--target` (`aims`), the tasks that were not selected are not unfinished work.
@@ -655,9 +662,9 @@ fn final_summary(run: &Run, live: &Live) -> String {
         false => "The same command with `--resume` continues from there.\n",
     };
     let undeclared = report::plan::leftovers::undeclared_message(&run.undeclared_resources())
-        .map(|undeclared| format!("{}\n", terminal::legible::line(&undeclared)))
+        .map(|undeclared| format!("{}\n", terminal::escape::escape_single_line(&undeclared)))
         .unwrap_or_default();
-    format!("{}{undeclared}{unfinished}{hint_text}", live.finish(&counts))
+    format!("{}{undeclared}{unfinished}{hint_text}", progress.finish(&counts))
 }
 
 /// Writes the HTML report of an apply, readable only by its owner.
@@ -665,14 +672,14 @@ fn write_html_report(
     path: &Path,
     session: &Session,
     plan: &plan::Plan,
-    timeline: Timed,
+    timeline: TaskTimings,
 ) -> Result<(), Vec<Diagnostic>> {
     let playbooks: Vec<String> =
         session.playbooks.iter().map(|path| path.display().to_string()).collect();
     let subtitle = format!(
         "{} on {}; engine {}, {}",
         playbooks.join(", "),
-        session.sources.join(", "),
+        session.inventory_sources.join(", "),
         env!("CARGO_PKG_VERSION"),
         plan::saved::now()
     );
@@ -683,10 +690,14 @@ fn write_html_report(
         timeline: Some(timeline),
     }
     .render();
-    language::files::write::private(&checkout::typed(path), page.as_bytes()).map_err(|e| {
-        vec![
-            Diagnostic::new(Kind::System, format!("cannot write the report `{}`", path.display()))
+    language::files::write::write_private(&checkout::resolve_cli_path(path), page.as_bytes())
+        .map_err(|e| {
+            vec![
+                Diagnostic::new(
+                    Kind::System,
+                    format!("cannot write the report `{}`", path.display()),
+                )
                 .note(e.to_string()),
-        ]
-    })
+            ]
+        })
 }

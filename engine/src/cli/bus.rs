@@ -9,7 +9,7 @@ use language::diagnostic::EXIT_DONE;
 use std::path::PathBuf;
 use terminal::output::{eprint, print};
 use transport::bus::{
-    BusAddress, BusFolder, ServedHosts, WorkerOptions, checked_name, permissions, serve,
+    BusAddress, BusDirectory, ServedHosts, WorkerOptions, permissions, serve, validate_name,
 };
 
 /// Run a worker that connects to hosts on behalf of controllers.
@@ -75,7 +75,8 @@ impl Worker {
 /// Runs a worker on the message bus for the hosts that `served_hosts` describes, until it is
 /// terminated.
 pub(super) fn run_worker(options: BusOptions, served_hosts: ServedHosts) -> CommandResult {
-    let address = BusAddress { servers: options.servers, folder: BusFolder::new(options.folder) };
+    let address =
+        BusAddress { servers: options.servers, folder: BusDirectory::new(options.folder) };
     let name = options.name.unwrap_or_else(local_hostname);
     let on_ready = {
         let name = name.clone();
@@ -90,16 +91,16 @@ pub(super) fn run_worker(options: BusOptions, served_hosts: ServedHosts) -> Comm
 impl Bus {
     pub(super) fn run(self) -> CommandResult {
         match self.command {
-            BusCommand::Key { folder, name } => {
-                let folder = BusFolder::new(folder);
-                let key = folder.public_key().map_err(|error| vec![*error])?;
+            BusCommand::Key { folder: directory, name } => {
+                let directory = BusDirectory::new(directory);
+                let key = directory.public_key().map_err(|error| vec![*error])?;
                 let name = name.unwrap_or_else(local_hostname);
-                print(&format!("{} {key}\n", checked_name(&name).map_err(|error| vec![*error])?));
+                print(&format!("{} {key}\n", validate_name(&name).map_err(|error| vec![*error])?));
                 eprint(
                     "If this machine is a worker, add this line to the `workers` file on each controller. If it is a controller, add it to the `controllers` file on each worker.\n",
                 );
-                let [workers, controllers] =
-                    ["workers", "controllers"].map(|file| folder.file(file).display().to_string());
+                let [workers, controllers] = ["workers", "controllers"]
+                    .map(|file| directory.file(file).display().to_string());
                 eprint(&format!("On this machine, these files are {workers} and {controllers}.\n"));
             }
             BusCommand::Permissions => print(permissions()),

@@ -5,11 +5,11 @@ use language::locks::lock;
 use plan::compare::Confirm;
 use plan::unreported::Unreported;
 use plan::{Plan, PlannedPlay, PlannedTask};
-use report::live::Live;
+use report::live::ProgressDisplay;
 use report::plan::{text, unreported};
 use std::io::IsTerminal;
 use std::sync::{Arc, Mutex};
-use terminal::output::{print, write_error};
+use terminal::output::{print, stdout_write_error};
 use terminal::paint::Paint;
 use terminal::prompt;
 use terminal::prompt::Terminal;
@@ -34,8 +34,8 @@ pub(super) fn confirm_plan(
     plan: &Plan,
     unreported: &[Unreported],
 ) -> Result<bool, Vec<Diagnostic>> {
-    print(&unreported::text(unreported, plan.hosts().len(), Paint::stdout()));
-    if let Some(why) = write_error() {
+    print(&unreported::render_text(unreported, plan.hosts().len(), Paint::stdout()));
+    if let Some(why) = stdout_write_error() {
         let error =
             Diagnostic::new(Kind::System, "the plan cannot be shown, so it cannot be confirmed")
                 .note(why);
@@ -51,7 +51,7 @@ pub(super) fn confirm_plan(
 
 /// Returns the callback that shows changes which are not in the confirmed plan, and asks whether to
 /// make them.
-pub(super) fn unreviewed_changes(live: Arc<Live>) -> Confirm {
+pub(super) fn unplanned_change_prompt(progress: Arc<ProgressDisplay>) -> Confirm {
     let one_question_at_a_time = Mutex::new(());
     Arc::new(move |task: &PlannedTask| {
         let _guard = lock(&one_question_at_a_time);
@@ -60,9 +60,11 @@ pub(super) fn unreviewed_changes(live: Arc<Live>) -> Confirm {
             tasks: vec![task.clone()],
             ..PlannedPlay::default()
         };
-        let changes =
-            text::changes(&Plan { plays: vec![play], ..Plan::default() }, Paint::stderr());
-        live.without_progress(|| {
+        let changes = text::render_changes_only(
+            &Plan { plays: vec![play], ..Plan::default() },
+            Paint::stderr(),
+        );
+        progress.without_progress(|| {
             prompt::prompt(&format!(
                 "\nThis was not in the plan that you confirmed:\n\n{}\n",
                 changes.trim_end()

@@ -8,21 +8,21 @@ use super::plan::{run_exit_code, without_repeated_failures};
 use super::rules::{EXIT_REJECTED, InventoryRules, unconfirmed_change_violation};
 use super::saved;
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
-use super::setup::session::{LOCK_TIMEOUT, Session, runtime};
+use super::setup::session::{DEFAULT_LOCK_TIMEOUT_SECONDS, Session, runtime};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED};
 use plan::event::Observers;
 use plan::fingerprint::Fingerprinter;
 use plan::unreported::Unreported;
 use plan::{Plan, Recorder};
-use report::live::Live;
+use report::live::ProgressDisplay;
 use report::plan::text::{self, Style};
-use run::apply::Destroy as Scope;
+use run::apply::DestroyScope as Scope;
 use std::path::PathBuf;
 use std::sync::Arc;
 use terminal::output::{eprint, print};
 use terminal::paint::Paint;
 use terminal::prompt::Terminal;
-use terminal::{legible, wrap};
+use terminal::{escape, wrap};
 
 /// Examples that `--help` prints after the options.
 const EXAMPLES: &str = "\
@@ -69,7 +69,7 @@ pub(super) struct Destroy {
     #[arg(short = 'e', long = "extra-vars", value_name = "VARS")]
     extra_vars: Vec<String>,
     /// Seconds to wait for a host that is locked by another apply
-    #[arg(long, value_name = "SECONDS", default_value_t = LOCK_TIMEOUT)]
+    #[arg(long, value_name = "SECONDS", default_value_t = DEFAULT_LOCK_TIMEOUT_SECONDS)]
     lock_timeout: u64,
     #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,
@@ -90,7 +90,8 @@ impl Destroy {
         let (mut session, missing_playbook) = self.open_session()?;
         let machine_scope = MachineScope::for_session(&session)?;
         let keeps_machines = self.keep_machines || self.role.is_some();
-        let machine_plans = if keeps_machines { Vec::new() } else { machine_scope.removals()? };
+        let machine_plans =
+            if keeps_machines { Vec::new() } else { machine_scope.removal_plans()? };
         let (inventory, limit) = session.inventory_and_limit();
         let mut hosts = inventory.select(limit.unwrap_or("all"))?;
         if machine_scope.report_rule_violation(&machine_plans, self.yes && !self.check)?
@@ -103,7 +104,7 @@ impl Destroy {
         }
         let selected_count = hosts.len();
         // A machine's resources are removed with its disks, so it does not have to be running.
-        hosts.retain(|host| keeps_machines || !machine_scope.declares(host));
+        hosts.retain(|host| keeps_machines || !machine_scope.is_declared_machine(host));
         let has_only_machines =
             hosts.is_empty() && (selected_count > 0 || !machine_plans.is_empty());
         let scope = Arc::new(Scope::new(hosts, self.role.clone()));
@@ -111,13 +112,13 @@ impl Destroy {
         session.set_lock_timeout(self.lock_timeout);
         session.set_fingerprinter(Arc::new(Fingerprinter::ephemeral(saved::random_key()?)));
         let HostPlan { plan, unreported, exit_code } = match missing_playbook {
-            None => show_plan(&session, &scope)?,
+            None => plan_and_print(&session, &scope)?,
             Some(_) if has_only_machines => HostPlan::default(),
             Some(errors) => return Err(errors),
         };
         print(&machines::render(&machine_plans, Paint::stdout()));
 
-        let changes_hosts = plan.totals().any();
+        let changes_hosts = plan.totals().has_work();
         if !changes_hosts && machine_plans.is_empty() {
             if exit_code == EXIT_DONE {
                 print("Nothing to destroy.\n");
@@ -144,7 +145,7 @@ impl Destroy {
             let apply =
                 Apply::for_playbooks(PlaybookOptions::default(), hosts, connection, self.yes);
             let outcome = apply.apply_shown_plan(&session, plan, unreported);
-            eprint(&format_remains(&scope.take_remains(), Paint::stderr()));
+            eprint(&format_not_undone(&scope.take_leftovers(), Paint::stderr()));
             exit_code = outcome?;
         }
         if exit_code == EXIT_INTERRUPTED {
@@ -202,37 +203,40 @@ impl Destroy {
 }
 
 /// Plans the removals from the hosts, and prints the plan with what stays.
-fn show_plan(session: &Session, scope: &Scope) -> Result<HostPlan, Vec<Diagnostic>> {
-    let (recorder, live) =
-        (Arc::new(Recorder::default()), Arc::new(Live::new(session.verbosity, true)));
-    let run = session.plan(Arc::new(Observers(vec![recorder.clone(), live.clone()])))?;
+fn plan_and_print(session: &Session, scope: &Scope) -> Result<HostPlan, Vec<Diagnostic>> {
+    let (recorder, progress) =
+        (Arc::new(Recorder::default()), Arc::new(ProgressDisplay::new(session.verbosity, true)));
+    let run =
+        session.new_plan_run(Arc::new(Observers(vec![recorder.clone(), progress.clone()])))?;
     runtime()?.block_on(async {
         let outcome = run.destroy(&session.playbooks).await;
         run.warn_about_lockouts().await;
         run.remotes.close().await;
         outcome
     })?;
-    live.flush_pending_lines();
+    progress.flush_pending_lines();
     let plan = recorder.take_plan();
     if !plan.hosts().is_empty() {
         let condensed_plan = without_repeated_failures(&plan);
         let style = Style::stdout(session.verbosity > 0);
-        print(&text::styled(condensed_plan.as_ref().unwrap_or(&plan), style));
+        print(&text::render_with_style(condensed_plan.as_ref().unwrap_or(&plan), style));
     }
-    if plan.totals().any() {
+    if plan.totals().has_work() {
         print("Changes made by commands, handlers and delegated tasks are not undone.\n");
     }
-    print(&wrap::for_stdout(&format_remains(&scope.take_remains(), Paint::stdout())));
-    eprint(&live.failures());
+    print(&wrap::for_stdout(&format_not_undone(&scope.take_leftovers(), Paint::stdout())));
+    eprint(&progress.failure_report());
     Ok(HostPlan { plan, unreported: recorder.take_unreported(), exit_code: run_exit_code(&run) })
 }
 
 /// Returns the section that lists what stays on the hosts, or an empty string.
-fn format_remains(remains: &[String], paint: Paint) -> String {
+fn format_not_undone(remains: &[String], paint: Paint) -> String {
     if remains.is_empty() {
         return String::new();
     }
-    let lines: Vec<String> =
-        remains.iter().map(|remainder| format!("  {}\n", legible::line(remainder))).collect();
+    let lines: Vec<String> = remains
+        .iter()
+        .map(|remainder| format!("  {}\n", escape::escape_single_line(remainder)))
+        .collect();
     format!("\n{}\n{}", paint.bold("Not undone:"), lines.concat())
 }

@@ -11,7 +11,7 @@ mod sandbox;
 mod tree;
 
 use super::exit::CommandResult;
-use super::plan::ShowOptions;
+use super::plan::OutputOptions;
 use super::rules::{EXIT_REJECTED, RuleOptions};
 use super::saved;
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
@@ -19,15 +19,15 @@ pub(super) use comparison::Revisions;
 pub(super) use evaluation::evaluate;
 use host::ledger::Commit;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_PENDING};
-use language::vault::{Secret, Wanted};
+use language::vault::{PasswordSource, VaultPassword};
 use plan::annotations::{self, Annotations};
-use plan::saved::{Command, Commits, Extras, Saved};
-pub(super) use request::Request;
+use plan::saved::{Commits, Extras, PlanOptions, SavedPlan};
+pub(super) use request::EvaluationRequest;
 use run::declarations::Snapshot;
 use std::collections::HashSet;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use terminal::legible;
+use terminal::escape;
 use terminal::output::eprint;
 use terminal::paint::Paint;
 
@@ -67,7 +67,7 @@ pub(super) struct Diff {
     #[command(flatten, next_help_heading = "Playbook options")]
     playbook: PlaybookOptions,
     #[command(flatten, next_help_heading = "Output options")]
-    show: ShowOptions,
+    show: OutputOptions,
     #[command(flatten, next_help_heading = "Rule options")]
     rules: RuleOptions,
 }
@@ -77,22 +77,29 @@ impl Diff {
         let revisions = Revisions::find(&self.base)?;
         let snapshot = self.snapshot.as_deref().map(Snapshot::read).transpose()?;
         if let Some(snapshot) = &snapshot {
-            eprint(&format!("The snapshot has {}.\n", legible::line(&snapshot.summary())));
+            eprint(&format!(
+                "The snapshot has {}.\n",
+                escape::escape_single_line(&snapshot.summary())
+            ));
         }
         let secrets = self.read_passwords(revisions.root())?;
-        let request =
-            Request::new(&self.hosts, &self.playbook, &ConnectionOptions::default(), &secrets);
+        let request = EvaluationRequest::new(
+            &self.hosts,
+            &self.playbook,
+            &ConnectionOptions::default(),
+            &secrets,
+        );
         let (comparison, project) = revisions.compare(request, snapshot.as_ref(), true)?;
         let has_differences = comparison.has_differences();
-        let command = Command {
+        let command = PlanOptions {
             inventory: project.sources,
             playbooks: project.playbooks,
             limit: self.hosts.limit.clone(),
             tags: self.playbook.tags.clone(),
             skip_tags: self.playbook.skip_tags.clone(),
-            ..Command::default()
+            ..PlanOptions::default()
         };
-        let saved = Saved {
+        let saved = SavedPlan {
             format: FORMAT.into(),
             ..saved::build_saved_plan(comparison.plan, command, "")
         };
@@ -108,7 +115,7 @@ impl Diff {
         annotations.is_diff = true;
         annotations.base = Some(revisions.base());
         annotations.snapshot = snapshot.map(|snapshot| {
-            annotations::Snapshot::new(snapshot.made().to_owned(), snapshot.age_seconds())
+            annotations::Snapshot::new(snapshot.recorded_at().to_owned(), snapshot.age_seconds())
         });
         let evaluated: HashSet<&str> = saved.plan.hosts().into_iter().collect();
         for (group, mut hosts) in project.groups {
@@ -143,11 +150,11 @@ impl Diff {
     /// Reads the vault passwords specified on the command line. Password sources in `ansible.cfg`
     /// or the environment are ignored, so that an untrusted branch never gets a password by
     /// default.
-    fn read_passwords(&self, repository: &Path) -> Result<Vec<Secret>, Vec<Diagnostic>> {
+    fn read_passwords(&self, repository: &Path) -> Result<Vec<VaultPassword>, Vec<Diagnostic>> {
         let vault = &self.hosts.vault;
-        let mut password_sources: Vec<Wanted> =
-            vault.ids.iter().map(|id| Wanted::parse(id)).collect();
-        password_sources.extend(vault.password_files.iter().map(Wanted::unnamed));
+        let mut password_sources: Vec<PasswordSource> =
+            vault.ids.iter().map(|id| PasswordSource::parse(id)).collect();
+        password_sources.extend(vault.password_files.iter().map(PasswordSource::with_default_id));
         if let Some(script) = password_sources
             .iter()
             .find(|candidate| may_run_code_from(repository, &candidate.source))
@@ -160,9 +167,11 @@ impl Diff {
                 error.hint("pass a password file or script from outside the repository"),
             ]);
         }
-        password_sources.extend(vault.ask.then(|| Wanted::unnamed("prompt")));
-        let (secrets, missing) =
-            language::vault::collect(&password_sources, &super::setup::passwords::ask)?;
+        password_sources.extend(vault.ask.then(|| PasswordSource::with_default_id("prompt")));
+        let (secrets, missing) = language::vault::read_passwords(
+            &password_sources,
+            &super::setup::passwords::prompt_password,
+        )?;
         if missing.is_empty() { Ok(secrets) } else { Err(missing) }
     }
 }

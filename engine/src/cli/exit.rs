@@ -14,7 +14,7 @@ pub(super) fn print_errors(errors: &[Diagnostic]) {
 
 /// Returns an error if writing to stdout has failed, so that the output is incomplete.
 pub(super) fn stdout_error() -> Option<Diagnostic> {
-    let why = terminal::output::write_error()?;
+    let why = terminal::output::stdout_write_error()?;
     Some(
         Diagnostic::new(
             Kind::System,
@@ -26,7 +26,7 @@ pub(super) fn stdout_error() -> Option<Diagnostic> {
 
 /// Prints clap's help or usage error, and returns the exit code: `usage_exit_code` for an error,
 /// and success for help unless it could not be printed.
-pub(super) fn report_clap_error(error: &clap::Error, usage: u8) -> ExitCode {
+pub(super) fn report_clap_error(error: &clap::Error, usage_exit_code: u8) -> ExitCode {
     let (is_usage_error, text) = (error.use_stderr(), error.render());
     let paint = if is_usage_error { Paint::stderr() } else { Paint::stdout() };
     let text = if paint.colour { text.ansi().to_string() } else { text.to_string() };
@@ -37,7 +37,7 @@ pub(super) fn report_clap_error(error: &clap::Error, usage: u8) -> ExitCode {
     }
     let stdout_error = stdout_error().inspect(|error| print_errors(std::slice::from_ref(error)));
     ExitCode::from(if is_usage_error {
-        usage
+        usage_exit_code
     } else if stdout_error.is_some() {
         EXIT_INPUT
     } else {

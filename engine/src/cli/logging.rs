@@ -6,7 +6,7 @@
 
 use language::diagnostic::Diagnostic;
 use std::io;
-use terminal::output::eprint_painted;
+use terminal::output::eprint_with_colours;
 use tracing::Metadata;
 use tracing_subscriber::filter::{EnvFilter, filter_fn};
 use tracing_subscriber::layer::SubscriberExt;
@@ -69,7 +69,7 @@ struct EscapedStderr;
 
 impl io::Write for EscapedStderr {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
-        eprint_painted(&String::from_utf8_lossy(line), false);
+        eprint_with_colours(&String::from_utf8_lossy(line), false);
         Ok(line.len())
     }
 

@@ -16,7 +16,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
-use terminal::output::{eprint, print, write_error};
+use terminal::output::{eprint, print, stdout_write_error};
 use terminal::paint::Paint;
 use terminal::prompt::Terminal;
 use terminal::wrap;
@@ -222,7 +222,7 @@ impl MachineScope {
     }
 
     /// Returns the non-empty plans that remove the machines.
-    pub(super) fn removals(&self) -> Result<Vec<Plan<'_>>, Vec<Diagnostic>> {
+    pub(super) fn removal_plans(&self) -> Result<Vec<Plan<'_>>, Vec<Diagnostic>> {
         let mut plans =
             self.plans(|cluster, selection| Plan::destroy(&cluster.store, selection))?;
         plans.retain(|plan| !plan.is_empty());
@@ -230,7 +230,7 @@ impl MachineScope {
     }
 
     /// Returns true if a host is a declared machine.
-    pub(super) fn declares(&self, host: &str) -> bool {
+    pub(super) fn is_declared_machine(&self, host: &str) -> bool {
         let mut machines = self.clusters.iter().flat_map(|cluster| &cluster.machines);
         machines.any(|machine| machine.name == host)
     }
@@ -285,7 +285,7 @@ impl MachineScope {
             }
             None if declared().all(|machine| machine.name != name) => {
                 Diagnostic::input(format!("there is no machine `{name}`"))
-                    .nearest(name, declared().map(|machine| machine.name.as_str()))
+                    .suggest_similar(name, declared().map(|machine| machine.name.as_str()))
             }
             _ => Diagnostic::new(Kind::Unreachable, format!("machine `{name}` is not running"))
                 .hint("start it with `engine machines up`"),
@@ -453,7 +453,7 @@ fn confirm_and_apply(plans: &[Plan<'_>], yes: bool, always_asks: bool) -> Comman
                 .note("there is no terminal to prompt on; nothing was changed");
             return Err(vec![error.hint("to delete the machines' disks, add `--yes`")]);
         }
-        if let Some(why) = write_error() {
+        if let Some(why) = stdout_write_error() {
             let error = Diagnostic::new(Kind::System, "the plan cannot be printed").note(why);
             return Err(vec![error.note("nothing was changed")]);
         }

@@ -149,7 +149,8 @@ fn parse_arguments() -> Result<Cli, ExitCode> {
         return Err(reject(error));
     }
     Cli::try_parse().map_err(|error| {
-        terraform::explain(&error).map_or_else(|| report_clap_error(&error, EXIT_INPUT), reject)
+        terraform::improve_usage_error(&error)
+            .map_or_else(|| report_clap_error(&error, EXIT_INPUT), reject)
     })
 }
 
@@ -213,20 +214,23 @@ pub fn main() -> ExitCode {
             print(&String::from_utf8_lossy(&script));
             Ok(EXIT_DONE)
         }
-        Command::Agent { bus: Some(servers), bus_folder: folder, name, .. } => {
-            bus::run_worker(bus::BusOptions { servers, folder, name }, ServedHosts::ThisHost)
+        Command::Agent { bus: Some(servers), bus_folder: directory, name, .. } => bus::run_worker(
+            bus::BusOptions { servers, folder: directory, name },
+            ServedHosts::ThisHost,
+        ),
+        Command::Man { folder: directory } => {
+            match clap_mangen::generate_to(Cli::command(), &directory) {
+                Ok(()) => Ok(EXIT_DONE),
+                Err(e) => Err(vec![
+                    Diagnostic::new(
+                        Kind::System,
+                        format!("cannot write man pages to `{}`", directory.display()),
+                    )
+                    .note(e.to_string()),
+                ]),
+            }
         }
-        Command::Man { folder } => match clap_mangen::generate_to(Cli::command(), &folder) {
-            Ok(()) => Ok(EXIT_DONE),
-            Err(e) => Err(vec![
-                Diagnostic::new(
-                    Kind::System,
-                    format!("cannot write man pages to `{}`", folder.display()),
-                )
-                .note(e.to_string()),
-            ]),
-        },
-        Command::Agent { job: true, .. } => return ::modules::agent::job(),
+        Command::Agent { job: true, .. } => return ::modules::agent::async_job_main(),
         Command::Agent { claim, log, .. } => {
             if log {
                 ::modules::agent::log::start();

@@ -7,7 +7,7 @@ use super::exit::CommandResult;
 use ::contract::module::Module;
 use ::modules::registry::{MODULES, find};
 use language::diagnostic::{Diagnostic, EXIT_DONE};
-use playbook::controller_actions::{Action, documented};
+use playbook::controller_actions::{Action, standalone_actions};
 use playbook::{action_arguments, controller_actions};
 use protocol::arguments::Argument;
 use std::fmt::Write;
@@ -61,7 +61,7 @@ impl BuiltinModule {
         let mut all: Vec<BuiltinModule> = MODULES
             .iter()
             .map(BuiltinModule::Module)
-            .chain(documented().map(BuiltinModule::Action))
+            .chain(standalone_actions().map(BuiltinModule::Action))
             .collect();
         all.sort_by_key(|builtin| builtin.name());
         all
@@ -115,8 +115,8 @@ impl Modules {
             }
             None => BuiltinModule::all(),
         };
-        if let Some(folder) = &self.out {
-            return write_pages(folder, &selected, format);
+        if let Some(directory) = &self.out {
+            return write_pages(directory, &selected, format);
         }
         print(&match (&selected[..], format) {
             ([builtin], _) => builtin.page(format),
@@ -133,16 +133,16 @@ impl Modules {
 }
 
 /// Writes a page for each module, plus an index for Markdown.
-fn write_pages(folder: &Path, selected: &[BuiltinModule], format: Format) -> CommandResult {
+fn write_pages(directory: &Path, selected: &[BuiltinModule], format: Format) -> CommandResult {
     let write_error = |path: &Path, why: std::io::Error| {
         vec![Diagnostic::input(format!("cannot write {}: {why}", path.display()))]
     };
-    std::fs::create_dir_all(folder).map_err(|why| write_error(folder, why))?;
+    std::fs::create_dir_all(directory).map_err(|why| write_error(directory, why))?;
     let mut pages: Vec<(PathBuf, String)> = selected
         .iter()
         .map(|builtin| {
             (
-                folder.join(format!("{}.{}", builtin.name(), format.file_extension())),
+                directory.join(format!("{}.{}", builtin.name(), format.file_extension())),
                 builtin.page(format),
             )
         })
@@ -151,10 +151,10 @@ fn write_pages(folder: &Path, selected: &[BuiltinModule], format: Format) -> Com
         let index = markdown::index(
             selected.iter().map(|builtin| (builtin.name(), first_sentence(builtin.doc()))),
         );
-        pages.push((folder.join("README.md"), index));
+        pages.push((directory.join("README.md"), index));
     }
     for (path, text) in &pages {
-        language::files::write::shared(path, text.as_bytes())
+        language::files::write::write_public(path, text.as_bytes())
             .map_err(|why| write_error(path, why))?;
     }
     Ok(EXIT_DONE)
@@ -171,8 +171,9 @@ fn format_list(all: &[BuiltinModule]) -> String {
 
 /// Returns the error for a module name that does not exist, with a spelling suggestion.
 fn unknown_module_error(name: &str) -> Diagnostic {
-    let known = MODULES.iter().map(|m| m.name).chain(documented().map(|a| a.name));
-    let error = Diagnostic::input(format!("there is no module `{name}`")).nearest(name, known);
+    let module_names = MODULES.iter().map(|m| m.name).chain(standalone_actions().map(|a| a.name));
+    let error = Diagnostic::input(format!("there is no module `{name}`"))
+        .suggest_similar(name, module_names);
     if error.hints.is_empty() {
         error.hint("run `engine modules` to list the available modules")
     } else {
@@ -185,12 +186,12 @@ fn action_reference(action: &Action) -> String {
     if !action.arguments.is_empty() {
         out.push_str("\nArguments:\n");
     }
-    write_arguments(&action_arguments::described(action), 2, &mut out);
+    write_arguments(&action_arguments::argument_docs(action), 2, &mut out);
     out
 }
 
 fn action_json(action: &Action) -> serde_json::Value {
-    let arguments = arguments_json(&action_arguments::described(action));
+    let arguments = arguments_json(&action_arguments::argument_docs(action));
     serde_json::json!({
         "name": action.name, "collection": "ansible.builtin", "description": action.doc, "arguments": arguments,
     })
@@ -230,8 +231,8 @@ fn write_arguments(arguments: &[Argument], indent: usize, out: &mut String) {
         if argument.required {
             notes.push("required".into());
         }
-        if let Some(written) = argument.default {
-            notes.push(format!("default {}", format_default(written, argument.choices)));
+        if let Some(default_source) = argument.default {
+            notes.push(format!("default {}", format_default(default_source, argument.choices)));
         }
         if !argument.choices.is_empty() {
             notes.push(format!("one of {}", argument.choices.join(", ")));
@@ -293,7 +294,7 @@ fn arguments_json(arguments: &[Argument]) -> Vec<serde_json::Value> {
     let argument_json = |a: &Argument| {
         let mut entry = serde_json::json!({
             "name": a.name, "aliases": a.aliases, "type": a.kind.to_string(), "required": a.required,
-            "default": a.default.map(|written| format_default(written, a.choices)), "choices": a.choices, "description": a.doc,
+            "default": a.default.map(|default_source| format_default(default_source, a.choices)), "choices": a.choices, "description": a.doc,
         });
         if !a.kind.options().is_empty() {
             entry["options"] = arguments_json(a.kind.options()).into();

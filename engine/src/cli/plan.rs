@@ -1,6 +1,6 @@
 //! `engine plan`: shows what would change.
 
-use super::diff::{Request, Revisions};
+use super::diff::{EvaluationRequest, Revisions};
 use super::exit::CommandResult;
 use super::machines::{MachineScope, PendingMachineChanges};
 use super::rules::{self, EXIT_REJECTED, RuleOptions};
@@ -17,15 +17,15 @@ use language::diagnostic::{
 use plan::Recorder;
 use plan::annotations::Annotations;
 use plan::event::{Observer, Observers};
-use plan::saved::{Commits, Extras, Saved};
-use report::live::Live;
+use plan::saved::{Commits, Extras, SavedPlan};
+use report::live::ProgressDisplay;
 use report::plan::overview::Overview;
 use report::plan::text::Style;
 use report::plan::{html, junit, markdown, text, unreported};
 use run::apply::{HostExit, Run};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use terminal::legible;
+use terminal::escape;
 use terminal::output::{eprint, print, streams_are_merged};
 use terminal::paint::Paint;
 use transport::quote;
@@ -65,7 +65,7 @@ pub(super) struct Plan {
     #[command(flatten, next_help_heading = "Connection options")]
     connection: ConnectionOptions,
     #[command(flatten, next_help_heading = "Output options")]
-    show: ShowOptions,
+    show: OutputOptions,
     #[command(flatten, next_help_heading = "Rule options")]
     rules: RuleOptions,
     #[command(flatten, next_help_heading = "Pruning options")]
@@ -76,7 +76,7 @@ pub(super) struct Plan {
 
 /// Output options for plans.
 #[derive(Debug, clap::Args, Clone)]
-pub(super) struct ShowOptions {
+pub(super) struct OutputOptions {
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     format: Format,
@@ -100,7 +100,7 @@ enum Format {
     Html,
 }
 
-impl ShowOptions {
+impl OutputOptions {
     /// Returns true if the format is the plain text for terminals.
     pub(super) fn is_text(&self) -> bool {
         self.format == Format::Text
@@ -110,7 +110,7 @@ impl ShowOptions {
     /// `graph` renders the task graph for HTML output.
     pub(super) fn print(
         &self,
-        saved: &Saved,
+        saved: &SavedPlan,
         extras: &Extras,
         annotations: &Annotations,
         verbose: bool,
@@ -126,10 +126,10 @@ impl ShowOptions {
                     + &text::render_overview(&overview, Style::stdout(verbose))
                     + &undo.map(undo::format_summary).unwrap_or_default()
                     + &format_commit_line(extras)
-                    + &unreported::text(unreported, host_count, Paint::stdout())
-                    + &text::verdicts(&annotations.verdicts, Paint::stdout())
+                    + &unreported::render_text(unreported, host_count, Paint::stdout())
+                    + &text::render_verdicts(&annotations.verdicts, Paint::stdout())
             }
-            Format::Json => saved.annotated_text(extras, annotations),
+            Format::Json => saved.to_annotated_json(extras, annotations),
             Format::Junit => junit::render_overview(&overview),
             Format::Markdown => markdown::render_overview(&overview, self.max_bytes),
             Format::Html => {
@@ -148,7 +148,11 @@ impl ShowOptions {
 
 /// Returns the line that names a plan's commits, or an empty string.
 pub(super) fn format_commit_line(extras: &Extras) -> String {
-    extras.commits.sentence().map(|text| format!("{}\n", legible::line(&text))).unwrap_or_default()
+    extras
+        .commits
+        .describe()
+        .map(|text| format!("{}\n", escape::escape_single_line(&text)))
+        .unwrap_or_default()
 }
 
 /// Returns a copy of the plan without failure reasons if stdout and stderr are merged, because
@@ -170,7 +174,7 @@ impl Plan {
         let revisions = self.base.as_deref().map(Revisions::find).transpose()?;
         let mut session = Session::open(&self.hosts, &self.playbook, &self.connection, true)?;
         session.set_targets(&self.target.target)?;
-        session.set_prune(self.prune.requested())?;
+        session.set_prune(self.prune.to_settings())?;
         let pending = MachineScope::for_session(&session)?
             .show_plan(self.out.is_none() && self.show.is_text() && self.rules.is_empty())?;
         if pending == PendingMachineChanges::Boot {
@@ -185,7 +189,8 @@ impl Plan {
         fingerprinter
             .iter()
             .for_each(|fingerprinter| session.set_fingerprinter(fingerprinter.clone()));
-        let recorder = (self.record.is_some() || revisions.is_some()).then(|| session.record());
+        let recorder = (self.record.is_some() || revisions.is_some())
+            .then(|| session.enable_snapshot_recording());
         let ((plan, is_rejected), run) = run_plan(&session, &self.profile, |plan, extras| {
             let mut command = saved::recorded_command(
                 &session,
@@ -194,7 +199,7 @@ impl Plan {
                 &self.connection,
                 fingerprinter.as_deref(),
             )?;
-            self.prune.save(&mut command);
+            self.prune.save_to(&mut command);
             command.target.clone_from(&self.target.target);
             if self.out.is_some() {
                 saved::warn_about_external_files(&command);
@@ -206,11 +211,15 @@ impl Plan {
             let snapshot = recorder.map(|recorder| recorder.finish(inventory, vault));
             if let Some((path, snapshot)) = self.record.as_ref().zip(snapshot.as_ref()) {
                 snapshot.write(path)?;
-                eprint(&format!("Recorded {}.\n", legible::line(&snapshot.summary())));
+                eprint(&format!("Recorded {}.\n", escape::escape_single_line(&snapshot.summary())));
             }
             if let Some(revisions) = &revisions {
-                let request =
-                    Request::new(&self.hosts, &self.playbook, &self.connection, vault.secrets());
+                let request = EvaluationRequest::new(
+                    &self.hosts,
+                    &self.playbook,
+                    &self.connection,
+                    vault.passwords(),
+                );
                 // The plan is valid without the comparison, and all its changes are still shown.
                 match revisions.compare(request, snapshot.as_ref(), false) {
                     Ok((comparison, _)) => {
@@ -228,7 +237,7 @@ impl Plan {
             let condensed_plan =
                 self.show.is_text().then(|| without_repeated_failures(&saved.plan));
             let condensed_plan =
-                condensed_plan.flatten().map(|plan| Saved { plan, ..saved.clone() });
+                condensed_plan.flatten().map(|plan| SavedPlan { plan, ..saved.clone() });
             self.show.print(
                 condensed_plan.as_ref().unwrap_or(&saved),
                 &extras,
@@ -244,7 +253,7 @@ impl Plan {
         if let Some(path) = &self.out {
             eprint(&saved_message(path, &plan, is_rejected));
         }
-        let has_changes = plan.totals().any() || pending == PendingMachineChanges::Removal;
+        let has_changes = plan.totals().has_work() || pending == PendingMachineChanges::Removal;
         Ok(match run_exit_code(&run) {
             _ if is_rejected => EXIT_REJECTED,
             EXIT_DONE if self.detailed_exitcode && has_changes => EXIT_PENDING,
@@ -255,13 +264,16 @@ impl Plan {
 
 /// Describes what applying the newly saved plan would do.
 pub(super) fn saved_message(path: &Path, plan: &plan::Plan, is_rejected: bool) -> String {
-    let command = format!("`engine apply {}`", legible::line(&quote(&path.display().to_string())));
+    let command = format!(
+        "`engine apply {}`",
+        escape::escape_single_line(&quote(&path.display().to_string()))
+    );
     let (totals, hosts) = (plan.totals(), plan.hosts().len());
     if is_rejected {
         format!("Saved, but a rule rejected the plan: {command} refuses it.\n")
     } else if hosts == 0 {
         format!("Saved, but the plan has no hosts: {command} changes nothing.\n")
-    } else if totals.unreachable >= hosts && !totals.any() {
+    } else if totals.unreachable >= hosts && !totals.has_work() {
         format!("Saved, but the plan reached no host: {command} changes nothing.\n")
     } else if totals.failed > 0 {
         format!(
@@ -284,21 +296,21 @@ pub(super) fn run_plan<T>(
     show: impl FnOnce(plan::Plan, Extras) -> Result<T, Vec<Diagnostic>>,
 ) -> Result<(T, Arc<Run>), Vec<Diagnostic>> {
     let recorder = Arc::new(Recorder::default());
-    let live = Arc::new(Live::new(session.verbosity, true));
+    let progress = Arc::new(ProgressDisplay::new(session.verbosity, true));
     let profiler = profile.profiler(session.opened_at);
-    let mut observers: Vec<Arc<dyn Observer>> = vec![recorder.clone(), live.clone()];
+    let mut observers: Vec<Arc<dyn Observer>> = vec![recorder.clone(), progress.clone()];
     observers.extend(profiler.clone().map(|profiler| profiler as Arc<dyn Observer>));
-    let run = session.plan(Arc::new(Observers(observers)))?;
+    let run = session.new_plan_run(Arc::new(Observers(observers)))?;
     let runtime = runtime()?;
     let outcome = runtime.block_on(async {
         let outcome = if run.is_undo() {
             run.undo(&session.playbooks).await
         } else {
-            run.playbooks(&session.playbooks).await
+            run.run_playbooks(&session.playbooks).await
         };
         if outcome.is_ok() {
             if !run.is_undo() {
-                run.recognise().await;
+                run.reconcile_ledgers().await;
                 run.prune().await;
             }
             run.warn_about_lockouts().await;
@@ -309,30 +321,38 @@ pub(super) fn run_plan<T>(
     recorder.conflict_warnings().into_iter().for_each(|conflict| run.warn(conflict));
     let plan = plan::Plan { left: run.undeclared_resources(), ..recorder.take_plan() };
     let commits = Commits { commit: run.commit.get(), last_applied: run.last_commits() };
-    let shown = outcome.and_then(|()| {
-        show(plan, Extras { unreported: Some(recorder.take_unreported()), whole: false, commits })
+    let show_result = outcome.and_then(|()| {
+        show(
+            plan,
+            Extras {
+                unreported: Some(recorder.take_unreported()),
+                is_fully_applied: false,
+                commits,
+            },
+        )
     });
-    eprint(&live.failures());
+    eprint(&progress.failure_report());
     profile.print_profile(profiler.as_deref(), &run)?;
-    let plan = shown?;
-    match run.unmatched_start() {
+    let output = show_result?;
+    match run.unmatched_start_at_error() {
         Some(error) => Err(vec![error]),
-        None => Ok((plan, run)),
+        None => Ok((output, run)),
     }
 }
 
 /// Returns the exit code for the hosts' final states. In order of precedence: refusal by a rule,
 /// stale plan, failure, unreachable host.
 pub(super) fn run_exit_code(run: &Run) -> u8 {
-    if run.is_rejected() {
+    if run.is_rejected_by_rule() {
         return EXIT_REJECTED;
     }
     let counts = run.progress.counts();
     let unreachable = counts
         .iter()
         .any(|(_, c, host_exit)| c.unreachable > 0 && *host_exit == Some(HostExit::Unreachable));
-    let any = |why: HostExit| counts.iter().any(|(_, _, host_exit)| *host_exit == Some(why));
-    match (any(HostExit::Stale), any(HostExit::Failed), unreachable) {
+    let any_host_exited =
+        |why: HostExit| counts.iter().any(|(_, _, host_exit)| *host_exit == Some(why));
+    match (any_host_exited(HostExit::Stale), any_host_exited(HostExit::Failed), unreachable) {
         (true, ..) => EXIT_STALE,
         (false, true, _) => EXIT_FAILED,
         (false, false, true) => EXIT_UNREACHABLE,

@@ -10,7 +10,7 @@ use language::diagnostic::Diagnostic;
 use plan::Plan;
 use plan::annotations::Annotations;
 use plan::rules::{ChangeClass, check_class, check_protection};
-use plan::saved::{Extras, Saved};
+use plan::saved::{Extras, SavedPlan};
 use protocol::protection::Protection;
 use run::apply::Run;
 use run::rules::{HostRules, PROTECT, REQUIRE_PLAN};
@@ -56,13 +56,13 @@ impl RuleOptions {
     pub(super) fn check(
         &self,
         session: &Session,
-        saved: &Saved,
+        saved: &SavedPlan,
         extras: &Extras,
         annotations: &mut Annotations,
     ) -> Result<(), Vec<Diagnostic>> {
         let mut rules = InventoryRules::for_session(session);
         let protection_of =
-            |host: &str| rules.of_host(host).map(|host_rules| host_rules.protection);
+            |host: &str| rules.for_host(host).map(|host_rules| host_rules.protection);
         self.check_with(protection_of, saved, extras, annotations)
     }
 
@@ -70,7 +70,7 @@ impl RuleOptions {
     pub(super) fn check_with(
         &self,
         protection_of: impl FnMut(&str) -> Result<Protection, Vec<Diagnostic>>,
-        saved: &Saved,
+        saved: &SavedPlan,
         extras: &Extras,
         annotations: &mut Annotations,
     ) -> Result<(), Vec<Diagnostic>> {
@@ -84,7 +84,7 @@ impl RuleOptions {
             }
         }
         if !self.policy.is_empty() {
-            let json = saved.annotated_text(extras, annotations);
+            let json = saved.to_annotated_json(extras, annotations);
             annotations.verdicts.extend(self.policy.iter().map(|line| policy::run(line, &json)));
         }
         Ok(())
@@ -112,15 +112,21 @@ impl<'a> InventoryRules<'a> {
     ///
     /// # Errors
     /// Fails if they are invalid, or if a file that may contain them cannot be read.
-    pub(super) fn of_host(&mut self, host: &str) -> Result<HostRules, Vec<Diagnostic>> {
-        if let Some(error) = self.inventory.unreadable().error_for(host, self.inventory) {
+    pub(super) fn for_host(&mut self, host: &str) -> Result<HostRules, Vec<Diagnostic>> {
+        if let Some(error) = self.inventory.unreadable_vars().error_for(host, self.inventory) {
             return Err(vec![error.clone()]);
         }
         if self.playbook_vars.is_none() {
             let mut all = Vec::new();
             for playbook in self.playbooks {
                 let directory = playbook.parent().unwrap_or(Path::new(""));
-                all.push(PlaybookVars::read_deferring(directory, &self.inventory.reading.vault)?.0);
+                all.push(
+                    PlaybookVars::read_deferring_var_errors(
+                        directory,
+                        &self.inventory.reading.vault,
+                    )?
+                    .0,
+                );
             }
             self.playbook_vars = Some(all);
         }
@@ -143,7 +149,7 @@ impl<'a> InventoryRules<'a> {
         find_violation: impl Fn(&str, &HostRules) -> Option<Diagnostic>,
     ) -> Result<bool, Vec<Diagnostic>> {
         for host in hosts.iter().map(AsRef::<str>::as_ref) {
-            if let Some(error) = find_violation(host, &self.of_host(host)?) {
+            if let Some(error) = find_violation(host, &self.for_host(host)?) {
                 print_errors(&[error.note("nothing was changed")]);
                 return Ok(true);
             }
@@ -206,7 +212,7 @@ pub(super) fn report_if_rejected(
     outcome: Result<(), Vec<Diagnostic>>,
 ) -> Result<(), Vec<Diagnostic>> {
     match outcome {
-        Err(errors) if run.is_rejected() => {
+        Err(errors) if run.is_rejected_by_rule() => {
             print_errors(&errors);
             Ok(())
         }

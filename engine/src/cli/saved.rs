@@ -2,7 +2,7 @@
 //! applied.
 
 use super::exit::CommandResult;
-use super::plan::{ShowOptions, run_plan};
+use super::plan::{OutputOptions, run_plan};
 use super::setup::options::{
     ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions,
     VaultOptions,
@@ -16,9 +16,9 @@ use language::vault::Vault;
 use plan::annotations::{Annotations, UndoSummary};
 use plan::compare::{Comparison, Deviation};
 use plan::fingerprint::Fingerprinter;
-use plan::saved::{Command, Extra, Extras, FORMAT, Saved, VERSION};
+use plan::saved::{ExtraVarsSource, Extras, FORMAT, PlanOptions, SavedPlan, VERSION};
 use plan::staleness;
-use run::apply::Undo;
+use run::apply::UndoScope;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use terminal::output::{eprint, print};
@@ -34,12 +34,12 @@ pub(super) struct Show {
     #[arg(short = 'v', long = "verbose")]
     verbose: bool,
     #[command(flatten, next_help_heading = "Output options")]
-    show: ShowOptions,
+    show: OutputOptions,
 }
 
 impl Show {
     pub(super) fn run(&self) -> CommandResult {
-        let mut saved = Saved::read(&self.path).map_err(|e| vec![*e])?;
+        let mut saved = SavedPlan::read(&self.path).map_err(|e| vec![*e])?;
         if saved.is_edited() {
             // Add the warning to the plan itself, so that it appears even if only stdout is kept,
             // as in a pull request comment.
@@ -71,7 +71,7 @@ const EDITED_MESSAGE: &str = "was changed after it was made: it is not what `eng
 /// Generates a random hex key for a new plan, and returns it with the fingerprinter that uses it.
 pub(super) fn new_fingerprinter() -> Result<(String, Arc<Fingerprinter>), Vec<Diagnostic>> {
     let key = random_key()?;
-    Ok((key.clone(), Arc::new(Fingerprinter::new(key).in_clone(Some(checkout_root())))))
+    Ok((key.clone(), Arc::new(Fingerprinter::new(key).with_clone_root(Some(checkout_root())))))
 }
 
 /// Generates a random key for the fingerprints of a plan, in hex.
@@ -93,8 +93,8 @@ fn checkout_root() -> String {
 }
 
 /// Wraps a plan for saving, with its command line, its key and the inputs read so far.
-pub(super) fn build_saved_plan(plan: plan::Plan, command: Command, key: &str) -> Saved {
-    Saved {
+pub(super) fn build_saved_plan(plan: plan::Plan, command: PlanOptions, key: &str) -> SavedPlan {
+    SavedPlan {
         format: FORMAT.into(),
         version: VERSION,
         program: env!("CARGO_PKG_VERSION").into(),
@@ -117,24 +117,26 @@ pub(super) fn recorded_command(
     playbook: &PlaybookOptions,
     connection: &ConnectionOptions,
     fingerprinter: Option<&Fingerprinter>,
-) -> Result<Command, Vec<Diagnostic>> {
+) -> Result<PlanOptions, Vec<Diagnostic>> {
     let current = std::env::current_dir().unwrap_or_default();
-    let folder =
-        current.strip_prefix(checkout::root()).ok().filter(|folder| !folder.as_os_str().is_empty());
+    let directory = current
+        .strip_prefix(checkout::root())
+        .ok()
+        .filter(|directory| !directory.as_os_str().is_empty());
     let portable_path = |source: &String| {
         if Path::new(source).is_absolute() {
-            checkout::short(Path::new(source)).display().to_string()
+            checkout::relative_path(Path::new(source)).display().to_string()
         } else {
             source.clone()
         }
     };
-    Ok(Command {
+    Ok(PlanOptions {
         root: Some(checkout_root()),
-        folder: folder.map(Path::to_path_buf),
-        inventory: session.sources.iter().map(portable_path).collect(),
+        folder: directory.map(Path::to_path_buf),
+        inventory: session.inventory_sources.iter().map(portable_path).collect(),
         limit: hosts.limit.clone(),
         project: session.project().map(str::to_owned),
-        playbooks: session.playbooks.iter().map(|path| checkout::short(path)).collect(),
+        playbooks: session.playbooks.iter().map(|path| checkout::relative_path(path)).collect(),
         tags: playbook.tags.clone(),
         skip_tags: playbook.skip_tags.clone(),
         start_at_task: playbook.start_at_task.clone(),
@@ -150,15 +152,15 @@ pub(super) fn recorded_command(
         become_user: connection.become_user.clone(),
         become_method: connection.become_method.clone(),
         connection: connection.connection.clone(),
-        ..Command::default()
+        ..PlanOptions::default()
     })
 }
 
 /// Warns if a plan refers to files outside the project, which other clones will not have.
-pub(super) fn warn_about_external_files(command: &Command) {
+pub(super) fn warn_about_external_files(command: &PlanOptions) {
     let extra = command.extra_vars.iter().filter_map(|extra| match extra {
-        Extra::File { file } => file.strip_prefix('@').map(PathBuf::from),
-        Extra::Sealed { .. } => None,
+        ExtraVarsSource::File { file } => file.strip_prefix('@').map(PathBuf::from),
+        ExtraVarsSource::Sealed { .. } => None,
     });
     let all = command
         .inventory
@@ -170,7 +172,7 @@ pub(super) fn warn_about_external_files(command: &Command) {
     if !external_files.is_empty() {
         let summary = format!(
             "the plan can only be applied on a machine that also has {}",
-            language::files::listed(&external_files)
+            language::files::format_path_list(&external_files)
         );
         let warning = Diagnostic::input(summary)
             .note("files outside the project are not included in its clones");
@@ -183,32 +185,33 @@ pub(super) fn warn_about_external_files(command: &Command) {
 fn record_extra_vars(
     option: &str,
     fingerprinter: Option<&Fingerprinter>,
-) -> Result<Extra, Vec<Diagnostic>> {
+) -> Result<ExtraVarsSource, Vec<Diagnostic>> {
     if let Some(file) = option.strip_prefix('@') {
-        return Ok(Extra::File {
-            file: format!("@{}", checkout::short(Path::new(file)).display()),
+        return Ok(ExtraVarsSource::File {
+            file: format!("@{}", checkout::relative_path(Path::new(file)).display()),
         });
     }
-    let names = run::vars::extra_vars(option, &Vault::new(Vec::new())).map_err(|e| vec![*e])?;
-    Ok(Extra::Sealed {
+    let names =
+        run::vars::parse_extra_vars(option, &Vault::new(Vec::new())).map_err(|e| vec![*e])?;
+    Ok(ExtraVarsSource::Sealed {
         names: names.into_keys().collect(),
         seal: fingerprinter
-            .map(|fingerprinter| fingerprinter.secret(option.into()))
+            .map(|fingerprinter| fingerprinter.fingerprint_secret(option.into()))
             .unwrap_or_default(),
     })
 }
 
 /// A saved plan that has been validated and is ready to apply.
-pub(super) struct ReviewedPlan {
-    pub(super) saved: Saved,
+pub(super) struct ValidatedPlan {
+    pub(super) saved: SavedPlan,
     pub(super) extras: Extras,
     /// The plan, adapted to this clone.
     pub(super) plan: plan::Plan,
     pub(super) session: Session,
     /// Hosts whose state no longer matches the reviewed plan.
-    pub(super) stale: Vec<String>,
+    pub(super) stale_hosts: Vec<String>,
     /// For an undo plan: its scope, and a summary of what can no longer be reverted.
-    pub(super) undo: Option<(Arc<Undo>, UndoSummary)>,
+    pub(super) undo: Option<(Arc<UndoScope>, UndoSummary)>,
 }
 
 /// Reads a saved plan, checks that its inputs are unchanged, and plans every host again. `resumes`
@@ -221,14 +224,14 @@ pub(super) fn load_and_validate(
     hosts: &InventoryOptions,
     playbook: &PlaybookOptions,
     connection: &ConnectionOptions,
-) -> Result<ReviewedPlan, Vec<Diagnostic>> {
-    let saved = Saved::read(path).map_err(|e| vec![*e])?;
+) -> Result<ValidatedPlan, Vec<Diagnostic>> {
+    let saved = SavedPlan::read(path).map_err(|e| vec![*e])?;
     let extras = Extras::read(path).map_err(|e| vec![*e])?;
-    let stale = |summary: &str| {
+    let stale_error = |summary: &str| {
         Diagnostic::new(Kind::Stale, format!("the plan `{}` {summary}", path.display()))
     };
     if saved.is_edited() {
-        let error = stale("was changed after it was made")
+        let error = stale_error("was changed after it was made")
             .note("what it shows may not be what would be done; nothing was changed");
         return Err(vec![error.hint("plan again, and have it reviewed")]);
     }
@@ -236,10 +239,10 @@ pub(super) fn load_and_validate(
     let key = format!("{} {}", saved.key, serde_json::to_string(&saved.plan).unwrap_or_default());
     let reviewed = run::apply::ReviewedPlan { path: path.to_owned(), key };
     if let Some(applied_at) = saved.applied.as_ref().filter(|_| !resumes) {
-        return Err(vec![reviewed.applied_before(
+        return Err(vec![reviewed.already_applied_error(
             applied_at,
             saved.applied_by.as_deref().unwrap_or_default(),
-            extras.whole,
+            extras.is_fully_applied,
         )]);
     }
     let saved_undo = Annotations::read(path)?.undo;
@@ -251,7 +254,7 @@ pub(super) fn load_and_validate(
                 == changed_inputs.len();
         let error = changed_inputs
             .into_iter()
-            .fold(stale("is stale: its inputs have changed"), Diagnostic::note);
+            .fold(stale_error("is stale: its inputs have changed"), Diagnostic::note);
         let hint = match all_are_missing {
             true => "apply it in a clone of the repository that it was made in, at the same commit",
             false => "plan again, and have it reviewed",
@@ -260,7 +263,7 @@ pub(super) fn load_and_validate(
     }
     let fingerprinter = Arc::new(
         Fingerprinter::new(saved.key.as_str())
-            .in_clone(saved.command.root.as_ref().map(|_| checkout_root())),
+            .with_clone_root(saved.command.root.as_ref().map(|_| checkout_root())),
     );
     let has_new_sensitive_variables =
         playbook.sensitive.iter().any(|name| !saved.command.sensitive.contains(name));
@@ -274,39 +277,40 @@ pub(super) fn load_and_validate(
     let scope = saved_undo.map(|saved| undo::restore_scope(&mut session, &saved)).transpose()?;
     session.set_fingerprinter(fingerprinter);
     if resumes {
-        session.resume();
+        session.enable_resume();
         session.set_saved_plan(reviewed.clone());
     }
     session.set_targets(&saved.command.target)?;
-    session.set_prune(PruneOptions::from_saved(&saved.command).requested())?;
+    session.set_prune(PruneOptions::from_saved(&saved.command).to_settings())?;
     let (plan, run) = run_plan(&session, &ProfileOptions::default(), |plan, _| Ok(plan))?;
     let new_inputs = saved.new_inputs(&inputs::recorded_digests());
     if !new_inputs.is_empty() {
         let error = new_inputs
             .into_iter()
-            .fold(stale("is stale: it now has additional inputs"), Diagnostic::note);
+            .fold(stale_error("is stale: it now has additional inputs"), Diagnostic::note);
         return Err(vec![error.hint("plan again, and have it reviewed")]);
     }
     // If more variables are redacted now than in the saved plan, the texts cannot be compared. The
     // fingerprints still are.
-    let planned = saved.relocated_to_clone(&plan);
+    let saved_plan = saved.relocated_to_clone(&plan);
     let became_unreachable = |host: &&str| {
-        staleness::is_unreachable(&plan, host) && !staleness::is_unreachable(&planned, host)
+        staleness::is_unreachable(&plan, host) && !staleness::is_unreachable(&saved_plan, host)
     };
-    if needs_all_hosts && let Some(host) = planned.hosts().into_iter().find(became_unreachable) {
-        let unreachable_reason = staleness::reason(&planned, &plan, host, true).unwrap_or_default();
+    if needs_all_hosts && let Some(host) = saved_plan.hosts().into_iter().find(became_unreachable) {
+        let unreachable_reason =
+            staleness::host_mismatch_reason(&saved_plan, &plan, host, true).unwrap_or_default();
         let error = Diagnostic::new(Kind::Unreachable, format!("{host} {unreachable_reason}"));
         return Err(vec![error.note("nothing was changed; the plan can be applied later")]);
     }
     let all_hosts: indexmap::IndexSet<&str> =
-        planned.hosts().into_iter().chain(plan.hosts()).collect();
+        saved_plan.hosts().into_iter().chain(plan.hosts()).collect();
     let mut stale_hosts = Vec::new();
     let comparison = Comparison {
         resumes,
         compares_text: !has_new_sensitive_variables,
         is_legacy: extras.unreported.is_none(),
     };
-    let find_deviations = |host| comparison.deviations(&planned, &plan, host);
+    let find_deviations = |host| comparison.deviations(&saved_plan, &plan, host);
     let deviations_by_host: Vec<_> = all_hosts
         .into_iter()
         .map(|host| (host, find_deviations(host)))
@@ -316,13 +320,13 @@ pub(super) fn load_and_validate(
         // The hosts may deviate because another copy of this plan has already been applied.
         runtime()?.block_on(async {
             let check_result =
-                run.require_unapplied_plan(&reviewed, planned.hosts().into_iter()).await;
+                run.require_unapplied_plan(&reviewed, saved_plan.hosts().into_iter()).await;
             run.remotes.close().await;
             check_result
         })?;
     }
     for (host, deviations) in deviations_by_host {
-        match staleness::reason(&planned, &plan, host, session.has_host(host)) {
+        match staleness::host_mismatch_reason(&saved_plan, &plan, host, session.has_host(host)) {
             Some(reason) => {
                 print_deviations(host, &[], &format!("{reason}; nothing is changed there"))
             }
@@ -336,18 +340,18 @@ pub(super) fn load_and_validate(
     }
     session.set_saved_plan(reviewed);
     let undo = scope.map(|scope| (scope.clone(), scope.take_summary()));
-    Ok(ReviewedPlan { session, stale: stale_hosts, plan: planned, saved, extras, undo })
+    Ok(ValidatedPlan { session, stale_hosts, plan: saved_plan, saved, extras, undo })
 }
 
 /// Writes a plan back to its file, unless the file has been removed or now contains another plan.
 pub(super) fn update_plan_file(
     path: &Path,
-    saved: &Saved,
+    saved: &SavedPlan,
     extras: &Extras,
     annotations: &Annotations,
 ) -> Result<(), Vec<Diagnostic>> {
-    let path = checkout::typed(path);
-    if !Saved::read(&path).is_ok_and(|current| current.key == saved.key) {
+    let path = checkout::resolve_cli_path(path);
+    if !SavedPlan::read(&path).is_ok_and(|current| current.key == saved.key) {
         tracing::debug!(path = %path.display(), "the plan file was replaced, and is left as it is");
         return Ok(());
     }
@@ -368,29 +372,29 @@ pub(super) fn succeed_if_already_applied(errors: Vec<Diagnostic>) -> CommandResu
 
 /// Changes to this clone's copy of the directory in which the plan was made, because the plan's
 /// paths are relative to it.
-fn enter_plan_directory(path: &Path, command: &Command) {
+fn enter_plan_directory(path: &Path, command: &PlanOptions) {
     let Some(playbook) =
         command.playbooks.first().filter(|playbook| playbook.is_relative() && !playbook.exists())
     else {
         return;
     };
-    let folder = command.folder.clone().unwrap_or_default();
+    let directory = command.folder.clone().unwrap_or_default();
     let current = std::env::current_dir().unwrap_or_default();
     let plan_directory = current.join(path).parent().map(Path::to_path_buf).unwrap_or_default();
-    let roots = [&current, &plan_directory]
-        .into_iter()
-        .flat_map(|from| [checkout::repository(from).map(Path::to_path_buf), Some(from.clone())]);
+    let roots = [&current, &plan_directory].into_iter().flat_map(|from| {
+        [checkout::repository_root(from).map(Path::to_path_buf), Some(from.clone())]
+    });
     if let Some(base) =
-        roots.flatten().map(|root| root.join(&folder)).find(|base| base.join(playbook).exists())
+        roots.flatten().map(|root| root.join(&directory)).find(|base| base.join(playbook).exists())
     {
         checkout::change_directory(&base);
     }
 }
 
 /// Prints a host's deviations from the plan to stderr.
-pub(super) fn print_deviations(host: &str, found: &[Deviation], summary: &str) {
+pub(super) fn print_deviations(host: &str, deviations: &[Deviation], summary: &str) {
     let mut error = Diagnostic::new(Kind::Stale, format!("{host} {summary}"));
-    for deviation in found {
+    for deviation in deviations {
         let Deviation { task, what, expected, found, .. } = deviation;
         let note_text = match found.split_once('\n') {
             // Print a multi-line diff below the summary.
@@ -406,13 +410,13 @@ pub(super) fn print_deviations(host: &str, found: &[Deviation], summary: &str) {
 /// Rebuilds the options of a saved plan. Login and vault options may be overridden. Fails on
 /// options that select hosts or tasks, and on `-e` values that differ from the plan's.
 fn restore_options(
-    command: &Command,
+    command: &PlanOptions,
     hosts: &InventoryOptions,
     playbook: &PlaybookOptions,
     connection: &ConnectionOptions,
     fingerprinter: &Fingerprinter,
 ) -> Result<(InventoryOptions, PlaybookOptions, ConnectionOptions), Vec<Diagnostic>> {
-    let given = [
+    let selection_options = [
         ("--inventory", !hosts.inventory.is_empty()),
         ("--limit", hosts.limit.is_some()),
         ("--tags", !playbook.tags.is_empty()),
@@ -420,7 +424,7 @@ fn restore_options(
         ("--start-at-task", playbook.start_at_task.is_some()),
         ("--force-handlers", playbook.force_handlers),
     ];
-    if let Some((option, _)) = given.iter().find(|(_, given)| *given) {
+    if let Some((option, _)) = selection_options.iter().find(|(_, given)| *given) {
         let error = Diagnostic::input(format!("`{option}` cannot be given with a saved plan"));
         return Err(vec![
             error
@@ -428,9 +432,10 @@ fn restore_options(
         ]);
     }
     check_extra_vars(command, &playbook.extra_vars, fingerprinter)?;
-    let resolve_typed_path = |file: &String| checkout::typed(Path::new(file)).display().to_string();
+    let resolve_cli_path =
+        |file: &String| checkout::resolve_cli_path(Path::new(file)).display().to_string();
     let vault = VaultOptions {
-        password_files: hosts.vault.password_files.iter().map(resolve_typed_path).collect(),
+        password_files: hosts.vault.password_files.iter().map(resolve_cli_path).collect(),
         ..hosts.vault.clone()
     };
     let hosts = InventoryOptions {
@@ -441,8 +446,8 @@ fn restore_options(
     };
     let mut inline = playbook.extra_vars.iter().filter(|option| !option.starts_with('@'));
     let extra_vars = command.extra_vars.iter().filter_map(|extra| match extra {
-        Extra::File { file } => Some(file.clone()),
-        Extra::Sealed { .. } => inline.next().cloned(),
+        ExtraVarsSource::File { file } => Some(file.clone()),
+        ExtraVarsSource::Sealed { .. } => inline.next().cloned(),
     });
     let playbook = PlaybookOptions {
         project: Some(
@@ -450,7 +455,7 @@ fn restore_options(
                 .project
                 .clone()
                 .or_else(|| command.project.clone())
-                .unwrap_or_else(|| Project::by_folder(&command.playbooks)),
+                .unwrap_or_else(|| Project::legacy_name(&command.playbooks)),
         ),
         playbooks: command.playbooks.clone(),
         extra_vars: extra_vars.collect(),
@@ -466,12 +471,15 @@ fn restore_options(
         become_user: connection.become_user.clone().or_else(|| command.become_user.clone()),
         become_method: connection.become_method.clone().or_else(|| command.become_method.clone()),
         connection: connection.connection.clone().or_else(|| command.connection.clone()),
-        private_key: connection.private_key.as_ref().map(resolve_typed_path),
+        private_key: connection.private_key.as_ref().map(resolve_cli_path),
         connection_password_file: connection
             .connection_password_file
             .as_deref()
-            .map(checkout::typed),
-        become_password_file: connection.become_password_file.as_deref().map(checkout::typed),
+            .map(checkout::resolve_cli_path),
+        become_password_file: connection
+            .become_password_file
+            .as_deref()
+            .map(checkout::resolve_cli_path),
         ..connection.clone()
     };
     Ok((hosts, playbook, connection))
@@ -480,16 +488,17 @@ fn restore_options(
 /// Checks that the inline extra variables match the plan's. They may be secrets, so the plan stores
 /// only their fingerprint (`seal`) and they must be passed again.
 fn check_extra_vars(
-    command: &Command,
+    command: &PlanOptions,
     passed_vars: &[String],
     fingerprinter: &Fingerprinter,
 ) -> Result<(), Vec<Diagnostic>> {
     let mut passed_vars = passed_vars.iter().filter(|option| !option.starts_with('@'));
     for extra in &command.extra_vars {
-        let Extra::Sealed { names, seal } = extra else { continue };
+        let ExtraVarsSource::Sealed { names, seal } = extra else { continue };
         let names = names.join(", ");
         match passed_vars.next() {
-            Some(option) if fingerprinter.secret(option.as_bytes().to_vec()) == *seal => {}
+            Some(option)
+                if fingerprinter.fingerprint_secret(option.as_bytes().to_vec()) == *seal => {}
             Some(_) => {
                 return Err(vec![Diagnostic::new(
                     Kind::Stale,
@@ -507,8 +516,8 @@ fn check_extra_vars(
     }
     match passed_vars.next() {
         Some(option) => {
-            let names =
-                run::vars::extra_vars(option, &Vault::new(Vec::new())).map_err(|e| vec![*e])?;
+            let names = run::vars::parse_extra_vars(option, &Vault::new(Vec::new()))
+                .map_err(|e| vec![*e])?;
             let names: Vec<String> = names.into_keys().collect();
             Err(vec![Diagnostic::input(format!(
                 "the plan was made without `-e` for {}",

@@ -22,7 +22,7 @@ use tokio::io::{AsyncBufReadExt, AsyncRead, BufReader};
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
-use transport::bus::{BusAddress, BusFolder};
+use transport::bus::{BusAddress, BusDirectory};
 
 /// Run jobs on a schedule and export Prometheus metrics.
 ///
@@ -54,7 +54,7 @@ pub(super) struct Serve {
 
 /// State shared by all jobs.
 struct Server {
-    folder: PathBuf,
+    directory: PathBuf,
     program: PathBuf,
     bus: Option<BusAddress>,
     metrics: Mutex<Metrics>,
@@ -65,23 +65,23 @@ struct Server {
 impl Serve {
     pub(super) fn run(&self) -> CommandResult {
         let jobs = jobs::read(&self.file).map_err(|error| vec![*error])?;
-        let folder = self
+        let directory = self
             .file
             .parent()
-            .filter(|folder| !folder.as_os_str().is_empty())
+            .filter(|directory| !directory.as_os_str().is_empty())
             .unwrap_or(Path::new("."))
             .to_owned();
         let program = std::env::current_exe()
             .map_err(|e| system_error("cannot find the path of this executable", &e))?;
         // Make the path absolute, because jobs run in a different directory.
-        let bus_folder = self
+        let bus_directory = self
             .bus_folder
             .as_ref()
-            .map(|folder| std::path::absolute(folder).unwrap_or_else(|_| folder.clone()));
+            .map(|directory| std::path::absolute(directory).unwrap_or_else(|_| directory.clone()));
         let bus = self
             .bus
             .clone()
-            .map(|servers| BusAddress { servers, folder: BusFolder::new(bus_folder) });
+            .map(|servers| BusAddress { servers, folder: BusDirectory::new(bus_directory) });
         if let Some(job) = jobs.iter().find(|job| job.kind == JobKind::TakeOver && bus.is_none()) {
             let error = Diagnostic::input(format!(
                 "the job `{}` needs a message bus to find the runs of other controllers",
@@ -94,7 +94,7 @@ impl Serve {
         runtime()?.block_on(async {
             let (shutdown_sender, shutdown_requested) = watch::channel(false);
             let server = Arc::new(Server {
-                folder,
+                directory,
                 program,
                 bus,
                 metrics: Mutex::default(),
@@ -144,7 +144,7 @@ async fn serve_metrics(listener: TcpListener, server: Arc<Server>) {
         match listener.accept().await {
             Ok((stream, _)) => drop(tokio::spawn(metrics::handle_request(stream, {
                 let server = server.clone();
-                move || server.metrics().text()
+                move || server.metrics().render()
             }))),
             // Errors such as too many open files are transient, so retry after a pause.
             Err(_) => tokio::time::sleep(std::time::Duration::from_secs(1)).await,
@@ -155,7 +155,7 @@ async fn serve_metrics(listener: TcpListener, server: Arc<Server>) {
 /// Runs a job immediately and then at its interval, until shutdown. Ticks missed while the job is
 /// running are skipped.
 async fn run_on_schedule(server: Arc<Server>, job: Job) {
-    let mut ticker = tokio::time::interval(job.every);
+    let mut ticker = tokio::time::interval(job.interval);
     ticker.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
     let mut shutdown_requested = server.shutdown_requested.clone();
     loop {
@@ -181,7 +181,9 @@ impl Server {
                 let (code, drifted) = self.run_command(&job.name, arguments).await;
                 (Some(code), drifted)
             }
-            JobKind::Plans(folder) => (Some(self.apply_saved_plans(&job.name, folder).await), None),
+            JobKind::Plans(directory) => {
+                (Some(self.apply_saved_plans(&job.name, directory).await), None)
+            }
             JobKind::TakeOver => (self.take_over(&job.name).await, None),
         };
         let code = exit_code.unwrap_or(EXIT_DONE);
@@ -203,7 +205,7 @@ impl Server {
         job: &str,
         arguments: &[String],
     ) -> (u8, Option<BTreeMap<String, usize>>) {
-        self.run_command_in(&self.folder, job, arguments).await
+        self.run_command_in(&self.directory, job, arguments).await
     }
 
     /// Runs an `engine` command as a child process in `folder`, and prints its output prefixed with
@@ -211,7 +213,7 @@ impl Server {
     /// drifted resources by host.
     async fn run_command_in(
         &self,
-        folder: &Path,
+        directory: &Path,
         job: &str,
         arguments: &[String],
     ) -> (u8, Option<BTreeMap<String, usize>>) {
@@ -229,9 +231,9 @@ impl Server {
         command
             .args(arguments)
             .args(if counts_drift { &["--format", "json"][..] } else { &[] })
-            .current_dir(folder);
-        if let Some(BusAddress { servers, folder }) = &self.bus {
-            command.env("ENGINE_BUS", servers).env("ENGINE_BUS_FOLDER", folder.path());
+            .current_dir(directory);
+        if let Some(BusAddress { servers, folder: directory }) = &self.bus {
+            command.env("ENGINE_BUS", servers).env("ENGINE_BUS_FOLDER", directory.path());
         }
         let mut child = match command
             .stdin(Stdio::null())
@@ -266,8 +268,8 @@ impl Server {
 
 /// Prints a line of a job's output to stderr, prefixed with the job's name, if `is_enabled` is
 /// true.
-fn print_job_line(job: &str, line: &str, shown: bool) {
-    if shown {
+fn print_job_line(job: &str, line: &str, is_enabled: bool) {
+    if is_enabled {
         eprint(&format!("{job}: {line}\n"));
     }
 }

@@ -39,7 +39,7 @@ pub(super) fn single_dash_error(
 }
 
 /// Returns a more helpful error than clap's, if there is one for the word that it rejected.
-pub(super) fn explain(error: &clap::Error) -> Option<Diagnostic> {
+pub(super) fn improve_usage_error(error: &clap::Error) -> Option<Diagnostic> {
     let rejected =
         error.get(ContextKind::InvalidSubcommand).or_else(|| error.get(ContextKind::InvalidArg));
     let Some(ContextValue::String(word)) = rejected else { return None };

@@ -10,9 +10,9 @@ use super::setup::session::{Session, runtime};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED};
 use plan::event::{Observer, Observers};
 use plan::{Plan, Recorder};
-use report::live::Live;
+use report::live::ProgressDisplay;
 use report::plan::text;
-use run::apply::{Disturbed, Prune, Run};
+use run::apply::{InjectedDrift, PruneSettings, Run};
 use std::path::PathBuf;
 use std::sync::Arc;
 use terminal::output::{eprint, print};
@@ -112,13 +112,13 @@ impl Test {
         if self.yes {
             return Ok(true);
         }
-        let count = if hosts.len() == 1 {
+        let hosts_description = if hosts.len() == 1 {
             hosts[0].clone()
         } else {
             format!("{} hosts ({}, …)", hosts.len(), hosts[0])
         };
         let warning = format!(
-            "this test is destructive on {count}: it changes, stops and finally removes the resources that these playbooks manage"
+            "this test is destructive on {hosts_description}: it changes, stops and finally removes the resources that these playbooks manage"
         );
         if Terminal::open().is_none() {
             return Err(vec![
@@ -156,7 +156,7 @@ impl TestRun<'_> {
     fn check_idempotence(&mut self) -> Result<StepResult, Vec<Diagnostic>> {
         let (plan, run) =
             run_plan(&self.new_session()?, &ProfileOptions::default(), |plan, _| Ok(plan))?;
-        let is_idempotent = run_exit_code(&run) == EXIT_DONE && !plan.totals().any();
+        let is_idempotent = run_exit_code(&run) == EXIT_DONE && !plan.totals().has_work();
         Ok(if is_idempotent {
             Ok(String::new())
         } else {
@@ -168,8 +168,8 @@ impl TestRun<'_> {
     /// that an apply repairs them.
     fn check_drift_repair(&mut self) -> Result<StepResult, Vec<Diagnostic>> {
         let session = self.new_session()?;
-        let run = session.run(true, Arc::new(Observers(Vec::new())))?;
-        run.claim_hosts();
+        let run = session.new_run(true, Arc::new(Observers(Vec::new())))?;
+        run.enable_host_locking();
         let injected_drift = runtime()?.block_on(async {
             let injected_drift = run.inject_drift(&self.hosts).await;
             run.remotes.close().await;
@@ -188,10 +188,10 @@ impl TestRun<'_> {
             return Ok(Err(failures));
         }
         let remaining_drift = self.drift()?;
-        if remaining_drift.totals().any() {
+        if remaining_drift.totals().has_work() {
             return Ok(Err(format!(
                 "still not as declared:\n{}",
-                text::changes(&remaining_drift, Paint::stdout())
+                text::render_changes_only(&remaining_drift, Paint::stdout())
             )));
         }
         let count: usize = injected_drift.iter().map(|host_drift| host_drift.changes.len()).sum();
@@ -212,7 +212,7 @@ impl TestRun<'_> {
     fn drift(&self) -> Result<Plan, Vec<Diagnostic>> {
         let recorder = Arc::new(Recorder::default());
         let session = self.new_session()?;
-        let run = session.run(false, recorder.clone())?;
+        let run = session.new_run(false, recorder.clone())?;
         runtime()?.block_on(async {
             run.drift(&self.hosts, session.project(), &[]).await;
             run.remotes.close().await;
@@ -236,7 +236,7 @@ impl TestRun<'_> {
             empty_playbook,
         )?;
         session.set_project(project);
-        session.set_prune(Some(Prune {
+        session.set_prune(Some(PruneSettings {
             most: Some(usize::MAX),
             packages: false,
             reviewed: None,
@@ -253,25 +253,27 @@ impl TestRun<'_> {
 /// Applies a session's playbooks quietly. Returns the recorded changes, the run, and the text of
 /// its failures.
 fn apply_quietly(session: &Session) -> Result<(Plan, Arc<Run>, String), Vec<Diagnostic>> {
-    let (recorder, live) =
-        (Arc::new(Recorder::default()), Arc::new(Live::for_quiet_apply(session.verbosity)));
-    let observers: Vec<Arc<dyn Observer>> = vec![recorder.clone(), live.clone()];
-    let run = session.run(true, Arc::new(Observers(observers)))?;
-    run.claim_hosts();
+    let (recorder, progress) = (
+        Arc::new(Recorder::default()),
+        Arc::new(ProgressDisplay::for_quiet_apply(session.verbosity)),
+    );
+    let observers: Vec<Arc<dyn Observer>> = vec![recorder.clone(), progress.clone()];
+    let run = session.new_run(true, Arc::new(Observers(observers)))?;
+    run.enable_host_locking();
     runtime()?.block_on(apply::run_apply(&run, &session.playbooks))?;
-    Ok((recorder.plan(), run, live.failures()))
+    Ok((recorder.plan(), run, progress.failure_report()))
 }
 
 /// Returns the tampered resources on a host that drift did not report.
-fn undetected_changes(injected_drift: &Disturbed, drift: &Plan) -> Vec<String> {
-    let rows = || drift.of_host(&injected_drift.host).map(|(_, row)| row);
-    let is_named = |name: &str| {
+fn undetected_changes(injected_drift: &InjectedDrift, drift: &Plan) -> Vec<String> {
+    let rows = || drift.host_results(&injected_drift.host).map(|(_, row)| row);
+    let is_reported = |name: &str| {
         rows().any(|row| {
             row.changes.iter().any(|change| change.name == name)
                 || row.failed && row.reason.as_ref().is_some_and(|why| why.contains(name))
         })
     };
-    let undetected = injected_drift.changes.iter().filter(|change| !is_named(&change.name));
+    let undetected = injected_drift.changes.iter().filter(|change| !is_reported(&change.name));
     undetected
         .map(|change| format!("{}: {} {}", injected_drift.host, change.kind, change.name))
         .collect()

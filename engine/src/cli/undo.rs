@@ -7,20 +7,20 @@ use super::plan::{run_exit_code, run_plan, saved_message, without_repeated_failu
 use super::rules::{self, EXIT_REJECTED, InventoryRules, unconfirmed_change_violation};
 use super::saved;
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions};
-use super::setup::session::{LOCK_TIMEOUT, Session};
+use super::setup::session::{DEFAULT_LOCK_TIMEOUT_SECONDS, Session};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED, EXIT_PENDING};
 use plan::Plan;
 use plan::annotations::UndoSummary;
 use plan::fingerprint::Fingerprinter;
 use plan::saved::Extras;
 use report::plan::text::{self, Style};
-use run::apply::{HostExit, Run, Undo as Scope, UndoTarget};
+use run::apply::{HostExit, Run, UndoScope as Scope, UndoTarget};
 use std::path::PathBuf;
 use std::sync::Arc;
 use terminal::output::{eprint, print};
 use terminal::paint::Paint;
 use terminal::prompt::Terminal;
-use terminal::{legible, wrap};
+use terminal::{escape, wrap};
 
 /// Examples that `--help` prints after the options.
 const EXAMPLES: &str = "\
@@ -68,7 +68,7 @@ pub(super) struct Undo {
     #[arg(short = 'e', long = "extra-vars", value_name = "VARS")]
     extra_vars: Vec<String>,
     /// Seconds to wait for a host that is locked by another apply
-    #[arg(long, value_name = "SECONDS", default_value_t = LOCK_TIMEOUT)]
+    #[arg(long, value_name = "SECONDS", default_value_t = DEFAULT_LOCK_TIMEOUT_SECONDS)]
     lock_timeout: u64,
     #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,
@@ -86,7 +86,7 @@ pub(super) enum UndoOnFailure {
 }
 
 /// The plan of an undo, which has been printed.
-struct ShownPlan {
+struct UndoPlan {
     plan: Plan,
     extras: Extras,
     summary: UndoSummary,
@@ -119,7 +119,8 @@ impl Undo {
         if let Some(path) = &self.out {
             let (key, fingerprinter) = saved::new_fingerprinter()?;
             session.set_fingerprinter(fingerprinter.clone());
-            let ShownPlan { mut plan, extras, summary, exit_code } = show_plan(&session, &scope)?;
+            let UndoPlan { mut plan, extras, summary, exit_code } =
+                plan_and_print(&session, &scope)?;
             let (hosts, connection) = (&self.hosts, &self.connection);
             let command = saved::recorded_command(
                 &session,
@@ -139,26 +140,26 @@ impl Undo {
             return Ok(exit_code);
         }
         session.set_fingerprinter(Arc::new(Fingerprinter::ephemeral(saved::random_key()?)));
-        let shown = show_plan(&session, &scope)?;
+        let undo_plan = plan_and_print(&session, &scope)?;
         if self.check {
-            return Ok(shown.exit_code);
+            return Ok(undo_plan.exit_code);
         }
-        if !shown.plan.totals().any() {
-            return Ok(exit_code(shown.exit_code, &shown.summary));
+        if !undo_plan.plan.totals().has_work() {
+            return Ok(exit_code(undo_plan.exit_code, &undo_plan.summary));
         }
-        if shown.exit_code == EXIT_FAILED {
+        if undo_plan.exit_code == EXIT_FAILED {
             eprint(
                 "\nNothing was changed, since the plan failed. To leave out the failed hosts, use `--limit`.\n",
             );
             return Ok(EXIT_FAILED);
         }
-        if !self.confirm(&shown)? {
+        if !self.confirm(&undo_plan)? {
             eprint("Nothing was changed.\n");
             return Ok(EXIT_INTERRUPTED);
         }
         let (hosts, connection) = (self.hosts.clone(), self.connection.clone());
         let apply = Apply::for_playbooks(PlaybookOptions::default(), hosts, connection, self.yes);
-        report_end(&scope, apply.apply_shown_plan(&session, shown.plan, Vec::new()))
+        report_partial_undo(&scope, apply.apply_shown_plan(&session, undo_plan.plan, Vec::new()))
     }
 
     /// Returns true unless `--check` or `--out` makes this only a plan.
@@ -170,7 +171,7 @@ impl Undo {
     ///
     /// # Errors
     /// Fails if there is no terminal. A script rarely knows which run was the last.
-    fn confirm(&self, shown: &ShownPlan) -> Result<bool, Vec<Diagnostic>> {
+    fn confirm(&self, undo_plan: &UndoPlan) -> Result<bool, Vec<Diagnostic>> {
         if self.yes {
             return Ok(true);
         }
@@ -179,12 +180,12 @@ impl Undo {
                 .note("there is no terminal to prompt on; nothing was changed");
             return Err(vec![error.hint("to make the changes that the plan lists, add `--yes`")]);
         }
-        let question = if shown.summary.remains.is_empty() {
+        let question = if undo_plan.summary.unrestored.is_empty() {
             "Undo these changes?"
         } else {
             "Undo these changes, although the undo will be partial?"
         };
-        confirm_plan(question, &shown.plan, &[])
+        confirm_plan(question, &undo_plan.plan, &[])
     }
 }
 
@@ -206,16 +207,16 @@ pub(super) fn restore_scope(
 }
 
 /// Plans an undo, and prints the plan and the changes that cannot be reverted.
-fn show_plan(session: &Session, scope: &Scope) -> Result<ShownPlan, Vec<Diagnostic>> {
+fn plan_and_print(session: &Session, scope: &Scope) -> Result<UndoPlan, Vec<Diagnostic>> {
     let ((plan, extras, summary), run) =
         run_plan(session, &ProfileOptions::default(), |plan, extras| {
             let summary = scope.take_summary();
             print(&format_heading(&summary));
-            if plan.totals().any() || plan.totals().failed + plan.totals().unreachable > 0 {
+            if plan.totals().has_work() || plan.totals().failed + plan.totals().unreachable > 0 {
                 let condensed_plan = without_repeated_failures(&plan);
                 let style = Style::stdout(session.verbosity > 0);
-                print(&text::styled(condensed_plan.as_ref().unwrap_or(&plan), style));
-            } else if summary.remains.is_empty() {
+                print(&text::render_with_style(condensed_plan.as_ref().unwrap_or(&plan), style));
+            } else if summary.unrestored.is_empty() {
                 print("Nothing to undo.\n");
             } else {
                 print("Nothing more can be undone.\n");
@@ -223,12 +224,12 @@ fn show_plan(session: &Session, scope: &Scope) -> Result<ShownPlan, Vec<Diagnost
             print(&format_summary(&summary));
             Ok((plan, extras, summary))
         })?;
-    Ok(ShownPlan { plan, extras, summary, exit_code: run_exit_code(&run) })
+    Ok(UndoPlan { plan, extras, summary, exit_code: run_exit_code(&run) })
 }
 
 /// Returns the line that names the runs to revert, or an empty string.
 pub(super) fn format_heading(summary: &UndoSummary) -> String {
-    let runs = legible::line(&summary.runs.join(", ")).to_string();
+    let runs = escape::escape_single_line(&summary.runs.join(", ")).to_string();
     match summary.runs.len() {
         0 => String::new(),
         1 => format!("Undo of the run {runs}\n\n"),
@@ -241,7 +242,7 @@ pub(super) fn format_summary(summary: &UndoSummary) -> String {
     let paint = Paint::stdout();
     let access = "These changes may restore access that was revoked:";
     let sections = format_section(&paint.yellow(access), &summary.access_warnings)
-        + &format_section(&paint.bold("Cannot be undone:"), &summary.remains);
+        + &format_section(&paint.bold("Cannot be undone:"), &summary.unrestored);
     wrap::for_stdout(&sections).to_string()
 }
 
@@ -250,21 +251,21 @@ fn format_section(heading: &str, entries: &[String]) -> String {
         return String::new();
     }
     let lines: Vec<String> =
-        entries.iter().map(|entry| format!("  {}\n", legible::line(entry))).collect();
+        entries.iter().map(|entry| format!("  {}\n", escape::escape_single_line(entry))).collect();
     format!("\n{heading}\n{}", lines.concat())
 }
 
 /// Prints the changes that a finished undo did not revert, and returns its result.
-pub(super) fn report_end(scope: &Scope, outcome: CommandResult) -> CommandResult {
+pub(super) fn report_partial_undo(scope: &Scope, outcome: CommandResult) -> CommandResult {
     let summary = scope.take_summary();
     let heading = Paint::stderr().yellow("The undo is partial. Not undone:");
-    eprint(&format_section(&heading, &summary.remains));
+    eprint(&format_section(&heading, &summary.unrestored));
     outcome.map(|code| exit_code(code, &summary))
 }
 
 /// Returns `code`, or `EXIT_PENDING` if a successful undo could not revert every change.
 fn exit_code(code: u8, summary: &UndoSummary) -> u8 {
-    if code == EXIT_DONE && !summary.remains.is_empty() { EXIT_PENDING } else { code }
+    if code == EXIT_DONE && !summary.unrestored.is_empty() { EXIT_PENDING } else { code }
 }
 
 impl UndoOnFailure {
@@ -290,12 +291,15 @@ impl UndoOnFailure {
         session.set_undo(scope.clone());
         let outcome = saved::random_key().and_then(|key| {
             session.set_fingerprinter(Arc::new(Fingerprinter::ephemeral(key)));
-            let shown = show_plan(&session, &scope)?;
-            if !shown.plan.totals().any() {
-                return Ok(shown.exit_code);
+            let undo_plan = plan_and_print(&session, &scope)?;
+            if !undo_plan.plan.totals().has_work() {
+                return Ok(undo_plan.exit_code);
             }
             let apply = apply.for_undo();
-            report_end(&scope, apply.apply_shown_plan(&session, shown.plan, Vec::new()))
+            report_partial_undo(
+                &scope,
+                apply.apply_shown_plan(&session, undo_plan.plan, Vec::new()),
+            )
         });
         if let Err(errors) = outcome {
             print_errors(&errors);

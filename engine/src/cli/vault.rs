@@ -3,19 +3,19 @@
 mod create;
 mod decrypt;
 mod edit;
+mod editor;
 mod encrypt;
 mod encrypt_string;
-mod private;
 mod rekey;
 mod view;
 
 use super::exit::CommandResult;
 use super::setup::config::Config;
 use super::setup::options::VaultOptions;
-use super::setup::passwords::ask;
+use super::setup::passwords::prompt_password;
 use language::diagnostic::{Diagnostic, Kind, Result};
-use language::source::{Place, Source};
-use language::vault::{DEFAULT_ID, Secret, Vault as Secrets};
+use language::source::{Source, SourceLocation};
+use language::vault::{DEFAULT_ID, Vault as Secrets, VaultPassword};
 use std::io::{Read, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -74,42 +74,42 @@ struct EncryptOptions {
 
 impl EncryptOptions {
     /// Returns the password to encrypt with. If none was given, prompts for a new one twice.
-    fn secret(&self) -> Result<Secret, Vec<Diagnostic>> {
+    fn secret(&self) -> Result<VaultPassword, Vec<Diagnostic>> {
         let config = Config::read();
         let vault = self.vault.open(&config)?;
         let configured =
             || config.text("ANSIBLE_VAULT_ENCRYPT_IDENTITY", "defaults", "vault_encrypt_identity");
         let id = self.encrypt_vault_id.clone().or_else(configured);
-        if vault.secrets().is_empty() {
+        if vault.passwords().is_empty() {
             let id = id.unwrap_or_else(|| DEFAULT_ID.to_owned());
-            return Ok(Secret { id, password: new_password()? });
+            return Ok(VaultPassword { id, password: new_password()? });
         }
         Ok(select_secret(&vault, id.as_deref())?.clone())
     }
 }
 
 /// Returns the password for the vault ID `id`, or the only available password if `id` is `None`.
-fn select_secret<'a>(vault: &'a Secrets, id: Option<&str>) -> Result<&'a Secret> {
-    let ids = || vault.secrets().iter().map(|s| s.id.as_str());
-    let Some(id) = id.or_else(|| ids().next().filter(|_| vault.secrets().len() == 1)) else {
-        let known = ids().map(|id| format!("`{id}`")).collect::<Vec<_>>().join(", ");
+fn select_secret<'a>(vault: &'a Secrets, id: Option<&str>) -> Result<&'a VaultPassword> {
+    let ids = || vault.passwords().iter().map(|s| s.id.as_str());
+    let Some(id) = id.or_else(|| ids().next().filter(|_| vault.passwords().len() == 1)) else {
+        let vault_ids = ids().map(|id| format!("`{id}`")).collect::<Vec<_>>().join(", ");
         let error = Diagnostic::new(Kind::Usage, "there are several passwords to encrypt with")
-            .note(format!("their vault ids are {known}"));
+            .note(format!("their vault ids are {vault_ids}"));
         return Err(Box::new(error.hint("choose one with `--encrypt-vault-id ID`")));
     };
     let missing = || {
         Box::new(
             Diagnostic::input(format!("no password was given for the vault id `{id}`"))
-                .nearest(id, ids()),
+                .suggest_similar(id, ids()),
         )
     };
-    vault.secrets().iter().find(|s| s.id == id).ok_or_else(missing)
+    vault.passwords().iter().find(|s| s.id == id).ok_or_else(missing)
 }
 
 /// Returns the passwords to decrypt with, prompting if none was given.
 fn decryption_secrets(options: &VaultOptions) -> Result<Arc<Secrets>, Vec<Diagnostic>> {
     let vault = options.open(&Config::read())?;
-    if !vault.secrets().is_empty() {
+    if !vault.passwords().is_empty() {
         return Ok(vault);
     }
     VaultOptions { ask: true, ..options.clone() }.open(&Config::read())
@@ -117,11 +117,11 @@ fn decryption_secrets(options: &VaultOptions) -> Result<Arc<Secrets>, Vec<Diagno
 
 /// Prompts twice for a new vault password. Fails if it is empty or the two entries differ.
 fn new_password() -> Result<Vec<u8>> {
-    let password = ask("New vault password: ")?;
+    let password = prompt_password("New vault password: ")?;
     if password.is_empty() {
         return Err(Box::new(Diagnostic::input("the vault password is empty")));
     }
-    if ask("Confirm new vault password: ")? != password {
+    if prompt_password("Confirm new vault password: ")? != password {
         return Err(Box::new(Diagnostic::input("the two passwords differ")));
     }
     Ok(password.into_bytes())
@@ -147,14 +147,14 @@ fn read(path: &Path) -> Result<Vec<u8>> {
 
 /// Reads a vault-encrypted file without decrypting it. Returns its text and its start position for
 /// error messages. Fails if the file is not encrypted.
-fn read_encrypted(path: &Path) -> Result<(String, Place)> {
+fn read_encrypted(path: &Path) -> Result<(String, SourceLocation)> {
     let bytes = read(path)?;
     if !language::vault::is_encrypted(&bytes) {
         return Err(Box::new(Diagnostic::input(format!("`{}` is not encrypted", path.display()))));
     }
     let source = Source::new(path, String::from_utf8_lossy(&bytes));
     let text = source.text().to_owned();
-    Ok((text, Place { source, line: 1, column: 1, length: 0 }))
+    Ok((text, SourceLocation { source, line: 1, column: 1, length: 0 }))
 }
 
 /// Replaces a file atomically, or writes to stdout if the path is `-`. Decrypted content and new
@@ -184,8 +184,8 @@ fn replace_atomically(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
     if std::fs::metadata(&path).is_ok_and(|existing| !existing.is_file()) {
         return std::fs::OpenOptions::new().write(true).open(&path)?.write_all(bytes);
     }
-    let folder = path.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let mut file = tempfile::NamedTempFile::new_in(folder)?;
+    let directory = path.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let mut file = tempfile::NamedTempFile::new_in(directory)?;
     file.write_all(bytes)?;
     if let Ok(before) = std::fs::metadata(&path)
         && language::vault::is_encrypted(bytes)

@@ -5,7 +5,8 @@
 // All output must go through `terminal::output`, which escapes control characters.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
-pub mod legible;
+mod compat;
+pub mod escape;
 pub mod output;
 pub mod paint;
 pub mod plural;

@@ -2,7 +2,7 @@
 //! never aborts the current operation. Callers that print a result check [`stdout_write_error`] at
 //! the end.
 
-use super::legible::{escape_controls, json};
+use super::escape::{escape_controls, escape_json};
 use super::paint::Paint;
 use super::wrap;
 use std::io::{ErrorKind, IsTerminal, Write};
@@ -32,14 +32,14 @@ static CHECK_STDOUT_AT_STARTUP: extern "C" fn() = record_whether_stdout_is_close
 
 /// Prints part of a result to stdout.
 pub fn print(text: &str) {
-    print_painted(text, Paint::stdout().colour);
+    print_with_colours(text, Paint::stdout().colour);
 }
 
 /// Prints a result as JSON, using JSON escapes to keep it safe for terminals.
 pub fn print_json(value: &impl serde::Serialize) {
     // Callers pass plain data with string keys, which always serialises.
     let text = serde_json::to_string_pretty(value).unwrap_or_default();
-    print(&format!("{}\n", json(&text)));
+    print(&format!("{}\n", escape_json(&text)));
 }
 
 /// Prints a result as YAML. It is only escaped on a terminal, since plain YAML scalars have no
@@ -50,7 +50,7 @@ pub fn print_yaml(text: &str) {
 
 /// Prints text to stdout with control characters escaped. With `colours`, this program's colour
 /// codes are kept, even without a terminal.
-pub fn print_painted(text: &str, colours: bool) {
+pub fn print_with_colours(text: &str, colours: bool) {
     print_bytes(escape_controls(text, colours).as_bytes());
 }
 
@@ -72,12 +72,12 @@ pub fn print_bytes(bytes: &[u8]) {
 /// Prints a message to stderr with control characters escaped, ignoring write errors. On a
 /// terminal, long lines are wrapped between words.
 pub fn eprint(text: &str) {
-    eprint_painted(&wrap::for_stderr(text), Paint::stderr().colour);
+    eprint_with_colours(&wrap::for_stderr(text), Paint::stderr().colour);
 }
 
 /// Prints text to stderr with control characters escaped, and without wrapping it. With `colours`,
 /// this program's colour codes are kept, even without a terminal.
-pub fn eprint_painted(text: &str, colours: bool) {
+pub fn eprint_with_colours(text: &str, colours: bool) {
     let text = escape_controls(text, colours);
     let mut err = std::io::stderr().lock();
     // There is nowhere left to report this error.
@@ -93,6 +93,6 @@ pub fn streams_are_merged() -> bool {
 }
 
 /// Returns the first error in writing to stdout, if there was one. A broken pipe does not count.
-pub fn write_error() -> Option<&'static str> {
+pub fn stdout_write_error() -> Option<&'static str> {
     STDOUT_ERROR.get().map(String::as_str)
 }

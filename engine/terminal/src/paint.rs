@@ -4,6 +4,9 @@
 use anstyle::{AnsiColor, Style};
 use std::io::IsTerminal;
 
+#[doc(hidden)]
+pub use crate::compat::paint::*;
+
 /// Colours text, or leaves it plain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Paint {
@@ -65,7 +68,7 @@ pub(super) fn own_colour_code_len(text: &str) -> usize {
 }
 
 /// Returns the terminal width, if stdout is a terminal.
-pub fn columns() -> Option<usize> {
+pub fn terminal_width() -> Option<usize> {
     let size = rustix::termios::tcgetwinsize(std::io::stdout()).ok()?;
     (size.ws_col > 0).then_some(size.ws_col.into())
 }

@@ -1,6 +1,6 @@
 //! Prompts on the user's terminal, even if output is redirected.
 
-use super::legible::escape_controls;
+use super::escape::escape_controls;
 use super::wrap;
 use indicatif::TermLike;
 use language::locks::lock;
@@ -56,9 +56,9 @@ impl Terminal {
 /// Draws progress on stderr, whose terminal may be closed at any time. indicatif's own draw target
 /// would abort the program in that case.
 #[derive(Debug, Default)]
-pub struct Screen(Mutex<String>);
+pub struct ProgressTarget(Mutex<String>);
 
-impl Screen {
+impl ProgressTarget {
     /// Appends formatted text to the buffer that `flush` writes to stderr.
     fn buffer(&self, text: std::fmt::Arguments<'_>) -> Result<()> {
         // Writing to a `String` cannot fail.
@@ -72,7 +72,7 @@ impl Screen {
     }
 }
 
-impl TermLike for Screen {
+impl TermLike for ProgressTarget {
     fn width(&self) -> u16 {
         tcgetwinsize(std::io::stderr())
             .ok()

@@ -23,93 +23,97 @@ const SITE: &str = r#"
 "#;
 
 fn site() -> tempfile::TempDir {
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("site.yaml"), SITE).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("site.yaml"), SITE).unwrap();
     std::fs::write(
-        folder.path().join("hosts"),
+        directory.path().join("hosts"),
         "web ansible_connection=local\nother ansible_connection=local\n",
     )
     .unwrap();
-    folder
+    directory
 }
 
-fn engine(folder: &Path, args: &[&str]) -> Command {
+fn engine(directory: &Path, args: &[&str]) -> Command {
     // Use a separate home directory to isolate the test from this machine's configuration.
-    let mut command = launcher::isolated(folder, folder.join("home"), folder.join("state"));
+    let mut command =
+        launcher::isolated(directory, directory.join("home"), directory.join("state"));
     command.args(args).args(["-i", "hosts", "-l", "web"]);
     command
 }
 
-fn run(folder: &Path, args: &[&str]) -> String {
-    let output = engine(folder, args).output().unwrap();
+fn run(directory: &Path, args: &[&str]) -> String {
+    let output = engine(directory, args).output().unwrap();
     launcher::output_text(&output)
 }
 
-fn log(folder: &Path) -> String {
-    std::fs::read_to_string(folder.join("log")).unwrap_or_default()
+fn handler_log(directory: &Path) -> String {
+    std::fs::read_to_string(directory.join("log")).unwrap_or_default()
 }
 
 #[test]
 fn a_handler_survives_a_failing_task() {
-    let folder = site();
-    let folder = folder.path();
-    run(folder, &["apply", "-e", "words=one", "-e", "then=false"]);
-    assert_eq!(log(folder), "", "the failure came before the handlers");
-    let plan = run(folder, &["plan", "-e", "words=one", "-e", "then=true"]);
+    let directory = site();
+    let directory = directory.path();
+    run(directory, &["apply", "-e", "words=one", "-e", "then=false"]);
+    assert_eq!(handler_log(directory), "", "the failure came before the handlers");
+    let plan = run(directory, &["plan", "-e", "words=one", "-e", "then=true"]);
     assert!(
         plan.contains("echo reloaded >> ") && plan.contains("was notified by an earlier run"),
         "{plan}"
     );
     let other = launcher::engine()
         .args(["plan", "-i", "hosts", "-l", "other", "-e", "words=one", "-e", "then=true"])
-        .env("XDG_STATE_HOME", folder.join("state"))
-        .current_dir(folder)
+        .env("XDG_STATE_HOME", directory.join("state"))
+        .current_dir(directory)
         .output()
         .unwrap();
     let other = String::from_utf8_lossy(&other.stdout).into_owned();
     assert!(!other.contains("echo reloaded"), "another host has no pending handlers:\n{other}");
-    run(folder, &["apply", "-e", "words=one", "-e", "then=true"]);
-    assert_eq!(log(folder), "reloaded\n");
-    run(folder, &["apply", "-e", "words=one", "-e", "then=true"]);
-    assert_eq!(log(folder), "reloaded\n", "the handler runs only once");
-    run(folder, &["apply", "-e", "words=two", "-e", "then=true"]);
-    assert_eq!(log(folder), "reloaded\nreloaded\n");
-    assert!(!folder.join("state/engine/handlers.json").exists(), "no handler is pending");
+    run(directory, &["apply", "-e", "words=one", "-e", "then=true"]);
+    assert_eq!(handler_log(directory), "reloaded\n");
+    run(directory, &["apply", "-e", "words=one", "-e", "then=true"]);
+    assert_eq!(handler_log(directory), "reloaded\n", "the handler runs only once");
+    run(directory, &["apply", "-e", "words=two", "-e", "then=true"]);
+    assert_eq!(handler_log(directory), "reloaded\nreloaded\n");
+    assert!(!directory.join("state/engine/handlers.json").exists(), "no handler is pending");
 }
 
 #[test]
 fn a_handler_survives_a_killed_run() {
-    let folder = site();
-    let folder = folder.path();
+    let directory = site();
+    let directory = directory.path();
     let args = ["apply", "-e", "words=one", "-e", "then='sleep 60'"];
     let mut run_to_kill =
-        engine(folder, &args).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+        engine(directory, &args).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     for _ in 0..600 {
-        if folder.join("settings").exists() {
+        if directory.join("settings").exists() {
             break;
         }
         std::thread::sleep(Duration::from_millis(20));
     }
     run_to_kill.kill().unwrap();
     run_to_kill.wait().unwrap();
-    assert_eq!(std::fs::read_to_string(folder.join("settings")).unwrap(), "one");
-    assert_eq!(log(folder), "");
-    run(folder, &["apply", "-e", "words=one", "-e", "then=true"]);
-    assert_eq!(log(folder), "reloaded\n");
+    assert_eq!(std::fs::read_to_string(directory.join("settings")).unwrap(), "one");
+    assert_eq!(handler_log(directory), "");
+    run(directory, &["apply", "-e", "words=one", "-e", "then=true"]);
+    assert_eq!(handler_log(directory), "reloaded\n");
 }
 
 #[test]
 fn hosts_pause_for_handlers_only_where_one_may_have_been_notified() {
-    let folder = site();
-    let folder = folder.path();
-    let play = |before: &str| {
+    let directory = site();
+    let directory = directory.path();
+    let count_flushes = |pre_tasks: &str| {
         let text = SITE
             .replace("gather_facts: false", "gather_facts: true")
-            .replace("  tasks:", &format!("  pre_tasks: [{before}]\n  tasks:"));
-        std::fs::write(folder.join("site.yaml"), text).unwrap();
-        run(folder, &["graph"]).matches("run notified handlers\"]").count()
+            .replace("  tasks:", &format!("  pre_tasks: [{pre_tasks}]\n  tasks:"));
+        std::fs::write(directory.join("site.yaml"), text).unwrap();
+        run(directory, &["graph"]).matches("run notified handlers\"]").count()
     };
     // Handlers are flushed after the tasks and again at the end of the play.
-    assert_eq!([play(""), play("{ping: }")], [2, 2]);
-    assert_eq!([play("{ping: , notify: Reload}"), play("{include_tasks: more.yaml}")], [3, 3]);
+    assert_eq!([count_flushes(""), count_flushes("{ping: }")], [2, 2]);
+    assert_eq!(
+        [count_flushes("{ping: , notify: Reload}"), count_flushes("{include_tasks: more.yaml}")],
+        [3, 3]
+    );
 }

@@ -175,8 +175,9 @@ fn runs_are_recorded() {
         .collect();
     assert_eq!(reported, [(true, true), (true, false), (false, false)], "{json}");
     assert_eq!(runs[2]["project"], "shop");
-    let own = format!("{}/site.yaml", site.0.path().file_name().unwrap().to_str().unwrap());
-    assert_eq!(runs[0]["project"], own);
+    let default_project =
+        format!("{}/site.yaml", site.0.path().file_name().unwrap().to_str().unwrap());
+    assert_eq!(runs[0]["project"], default_project);
     let text = site.engine(0, &["history"]);
     assert!(text.contains("1 failed\n") && text.contains("me@"), "{text}");
 }

@@ -15,7 +15,7 @@ fn shell(project: &Project, line: &str) -> String {
 #[test]
 fn the_cause_of_a_failure_is_printed_once() {
     let project = Project::with_tasks("\n    - copy: {dest: missing/file, content: x}\n");
-    // A plan that is redirected by itself must also contain the cause.
+    // The plan must also contain the cause if only standard output is captured.
     for command in ["apply -y 2>&1", "apply -v -y 2>&1", "plan 2>&1", "plan -v 2>&1", "plan"] {
         let output = shell(&project, &format!("$ENGINE {command}"));
         assert_eq!(output.matches("does not exist").count(), 1, "{command}: {output}");

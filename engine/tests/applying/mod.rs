@@ -1,10 +1,10 @@
 //! What `apply` does and reports.
 
+mod ansible_output;
 mod binary_data;
-mod crowd;
-mod familiar;
 mod handlers;
 mod ledger;
+mod many_hosts;
 mod messages;
 mod profile;
 mod projects;
@@ -14,5 +14,5 @@ mod role_calls;
 mod run_task;
 mod ssh;
 mod tags;
-mod trial;
+mod test_command;
 mod vms;

@@ -38,16 +38,16 @@ impl Site {
         self.0.path().join(name)
     }
 
-    /// Creates a fake Git clone. An empty `address` means that it has no remote.
-    fn clone(&self, folder: &str, address: &str, site: &str) {
-        std::fs::create_dir_all(self.path(folder).join(".git")).unwrap();
-        let remote = if address.is_empty() {
+    /// Creates a fake Git clone. An empty `remote_url` means that it has no remote.
+    fn create_clone(&self, directory: &str, remote_url: &str, playbook: &str) {
+        std::fs::create_dir_all(self.path(directory).join(".git")).unwrap();
+        let remote = if remote_url.is_empty() {
             String::new()
         } else {
-            format!("[remote \"origin\"]\n\turl = {address}\n")
+            format!("[remote \"origin\"]\n\turl = {remote_url}\n")
         };
-        std::fs::write(self.path(folder).join(".git/config"), remote).unwrap();
-        std::fs::write(self.path(folder).join("site.yaml"), site).unwrap();
+        std::fs::write(self.path(directory).join(".git/config"), remote).unwrap();
+        std::fs::write(self.path(directory).join("site.yaml"), playbook).unwrap();
     }
 
     fn engine(&self, code: i32, args: &[&str]) -> String {
@@ -90,14 +90,14 @@ fn released_ledgers_are_migrated() {
     std::fs::write(site.path("state/engine/ledger.json"), ledger).unwrap();
 
     // A project with the same directory name but different resources takes over nothing.
-    site.clone(
+    site.create_clone(
         "other/shop",
         "https://example.org/others/shop",
         &SITE.replace("/settings", "/theirs").replace("/page", "/theirs-too"),
     );
     assert!(site.engine(0, &["plan", "--prune", "other/shop/site.yaml"]).contains("2 to create."));
 
-    site.clone("job-7", "git@example.org:team/shop.git", SITE);
+    site.create_clone("job-7", "git@example.org:team/shop.git", SITE);
     let output = site.engine(0, &["plan", "job-7/site.yaml"]);
     assert!(
         output.contains("1 resource is no longer declared but is kept: file ")
@@ -114,26 +114,27 @@ fn released_ledgers_are_migrated() {
         .as_array()
         .unwrap()
         .iter()
-        .map(|own| own["project"].as_str().unwrap())
+        .map(|deployment| deployment["project"].as_str().unwrap())
         .collect();
     assert_eq!(projects, ["example.org/team/shop/site.yaml"]);
 }
 
 #[test]
 fn repositories_with_the_same_directory_name_are_separate() {
-    for addresses in [["https://example.org/team/shop", "https://example.org/team/mail"], ["", ""]]
+    for remote_urls in
+        [["https://example.org/team/shop", "https://example.org/team/mail"], ["", ""]]
     {
         let site = Site::new();
         let mail = SITE.replace("/settings", "/mail").replace("/page", "/more-mail");
-        site.clone("shop/src", addresses[0], SITE);
-        site.clone("mail/src", addresses[1], &mail);
+        site.create_clone("shop/src", remote_urls[0], SITE);
+        site.create_clone("mail/src", remote_urls[1], &mail);
         for clone in ["shop/src/site.yaml", "mail/src/site.yaml", "shop/src/site.yaml"] {
             site.engine(0, &["apply", "--yes", "--prune", "--prune-max", "9", clone]);
         }
         assert_eq!(
             site.created_files(),
             ["mail", "more-mail", "page", "settings"],
-            "{addresses:?}"
+            "{remote_urls:?}"
         );
     }
 }
@@ -141,10 +142,10 @@ fn repositories_with_the_same_directory_name_are_separate() {
 #[test]
 fn hosts_record_project_renames() {
     let site = Site::new();
-    site.clone("job-1", "", SITE);
+    site.create_clone("job-1", "", SITE);
     site.engine(0, &["apply", "--yes", "job-1/site.yaml"]);
     let page = SITE.find("    - name: Page").unwrap();
-    site.clone("job-2", "", &SITE[..page]);
+    site.create_clone("job-2", "", &SITE[..page]);
     let output = site.engine(0, &["plan", "job-2/site.yaml"]);
     assert!(
         output.contains("engine project rename 'job-1/site.yaml' 'job-2/site.yaml'"),
@@ -165,7 +166,7 @@ fn hosts_record_project_renames() {
 fn applies_report_other_project_names_and_leftovers() {
     let site = Site::new();
     let shorter = &SITE[..SITE.find("    - name: Page").unwrap()];
-    site.clone("job-1", "", SITE);
+    site.create_clone("job-1", "", SITE);
     site.engine(0, &["apply", "--yes", "job-1/site.yaml"]);
 
     let hosts = std::fs::read_to_string(site.path("hosts")).unwrap();
@@ -176,7 +177,7 @@ fn applies_report_other_project_names_and_leftovers() {
         "{output}"
     );
 
-    site.clone("job-1", "", shorter);
+    site.create_clone("job-1", "", shorter);
     let output = site.engine(0, &["apply", "--yes", "job-1/site.yaml"]);
     assert!(
         output.contains("1 resource is no longer declared but is kept: file ")
@@ -184,7 +185,7 @@ fn applies_report_other_project_names_and_leftovers() {
         "{output}"
     );
 
-    site.clone("job-2", "", shorter);
+    site.create_clone("job-2", "", shorter);
     let output = site.engine(0, &["apply", "--yes", "job-2/site.yaml"]);
     assert!(
         output.contains("engine project rename 'job-1/site.yaml' 'job-2/site.yaml'"),
@@ -203,7 +204,7 @@ fn message_after_ledger_queries(listener: &UnixListener, home: &Path) -> Option<
         .stdout(OwnedFd::from(controller.try_clone().unwrap()))
         .spawn()
         .unwrap();
-    let (mut input, mut behind) = (agent.stdin.take().unwrap(), None);
+    let (mut input, mut next_message) = (agent.stdin.take().unwrap(), None);
     let mut held = Vec::new();
     while let Ok(Some(message)) = messages::read_frame::<ToAgent>(&mut controller) {
         if matches!(&message, ToAgent::Run(request) if host::ledger::is_query(request)) {
@@ -211,7 +212,7 @@ fn message_after_ledger_queries(listener: &UnixListener, home: &Path) -> Option<
             held.push(message);
             continue;
         }
-        behind = behind.or_else(|| (!held.is_empty()).then(|| message.clone()));
+        next_message = next_message.or_else(|| (!held.is_empty()).then(|| message.clone()));
         for message in held.drain(..).chain([message.clone()]) {
             messages::write_frame(&mut input, &message).unwrap();
         }
@@ -221,13 +222,13 @@ fn message_after_ledger_queries(listener: &UnixListener, home: &Path) -> Option<
     }
     drop(input);
     agent.wait().unwrap();
-    behind
+    next_message
 }
 
 #[test]
 fn an_apply_ends_in_one_round_trip_beside_other_projects() {
     let site = Site::new();
-    site.clone("mail", "https://example.org/team/mail", &SITE.replace("/settings", "/mail"));
+    site.create_clone("mail", "https://example.org/team/mail", &SITE.replace("/settings", "/mail"));
     site.engine(0, &["apply", "--yes", "mail/site.yaml"]);
 
     let listener = UnixListener::bind(site.path("agent")).unwrap();
@@ -237,10 +238,10 @@ fn an_apply_ends_in_one_round_trip_beside_other_projects() {
         hosts.replace("=local", &format!("=socket ansible_host={}", site.path("agent").display())),
     )
     .unwrap();
-    site.clone("shop", "https://example.org/team/shop", SITE);
+    site.create_clone("shop", "https://example.org/team/shop", SITE);
     let home = site.0.path().to_owned();
     let relay = std::thread::spawn(move || message_after_ledger_queries(&listener, &home));
     site.engine(0, &["apply", "--yes", "shop/site.yaml"]);
-    let behind = relay.join().unwrap();
-    assert!(matches!(behind, Some(ToAgent::Close { .. })), "{behind:?}");
+    let next_message = relay.join().unwrap();
+    assert!(matches!(next_message, Some(ToAgent::Close { .. })), "{next_message:?}");
 }

@@ -8,8 +8,8 @@ use crate::support::launcher;
 use serde_json::{Value, json};
 use std::path::Path;
 
-fn engine(folder: &Path, args: &[&str]) -> String {
-    let mut command = launcher::isolated(folder, "/dev/null", folder.join(".state"));
+fn engine(directory: &Path, args: &[&str]) -> String {
+    let mut command = launcher::isolated(directory, "/dev/null", directory.join(".state"));
     let output = command.args(args).output().unwrap();
     assert!(output.status.success(), "{args:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
@@ -32,31 +32,32 @@ const SITE: &str = r#"
 #[test]
 fn a_page_is_read_filtered_and_clicked() {
     let Some(browser) = Browser::start() else { return };
-    let folder = tempfile::tempdir().unwrap();
-    let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let write = |name: &str, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
     write("site.yaml", SITE);
     write("settings", "one\ntwo\n");
     write("hosts", "web[01:30] ansible_connection=local\n");
-    engine(folder.path(), &["plan", "-i", "hosts", "--out", "plan.json"]);
-    write("plan.html", &engine(folder.path(), &["show", "plan.json", "--format", "html"]));
-    browser.open(&folder.path().join("plan.html"));
+    engine(directory.path(), &["plan", "-i", "hosts", "--out", "plan.json"]);
+    write("plan.html", &engine(directory.path(), &["show", "plan.json", "--format", "html"]));
+    browser.open(&directory.path().join("plan.html"));
 
-    let text =
-        |of: &str| browser.run(&format!("return document.querySelector({of:?}).textContent"));
+    let text = |of: &str| {
+        browser.run_script(&format!("return document.querySelector({of:?}).textContent"))
+    };
     let count = |of: &str| {
-        browser.run(&format!("return [...document.querySelectorAll({of:?})].filter((e) => e.checkVisibility()).length"))
+        browser.run_script(&format!("return [...document.querySelectorAll({of:?})].filter((e) => e.checkVisibility()).length"))
     };
     assert_eq!(text("#summary"), "Plan: 30 hosts, 30 to create, 30 to change, 30 to run.");
     assert_eq!(text(".group h2"), "web[01:30]", "identical hosts are grouped");
     assert_eq!(count(".row"), 3);
     assert_eq!(
-        browser.run("return document.title"),
+        browser.run_script("return document.title"),
         text("#summary"),
         "file content is not executed"
     );
     assert_eq!(count("img"), 0);
     assert_eq!(
-        browser.run("return performance.getEntriesByType('resource').length"),
+        browser.run_script("return performance.getEntriesByType('resource').length"),
         0,
         "no request leaves the page"
     );
@@ -72,38 +73,39 @@ fn a_page_is_read_filtered_and_clicked() {
     browser.click("[data-action=update]");
     assert_eq!(count(".row"), 1);
     browser.click("[data-action=update]");
-    browser.run("const s = document.querySelector('#module'); s.value = 'command'; s.dispatchEvent(new Event('change'))");
+    browser.run_script("const s = document.querySelector('#module'); s.value = 'command'; s.dispatchEvent(new Event('change'))");
     assert_eq!(count(".row"), 1);
     assert_eq!(text(".task"), "Look site.yaml:11");
-    browser.run("const s = document.querySelector('#module'); s.value = ''; s.dispatchEvent(new Event('change'))");
-    browser.run("const s = document.querySelector('#kind'); s.value = 'directory'; s.dispatchEvent(new Event('change'))");
-    assert_eq!(text(".row .what"), format!("create directory {}/out", folder.path().display()));
-    browser.run("const s = document.querySelector('#kind'); s.value = ''; s.dispatchEvent(new Event('change'))");
+    browser.run_script("const s = document.querySelector('#module'); s.value = ''; s.dispatchEvent(new Event('change'))");
+    browser.run_script("const s = document.querySelector('#kind'); s.value = 'directory'; s.dispatchEvent(new Event('change'))");
+    assert_eq!(text(".row .what"), format!("create directory {}/out", directory.path().display()));
+    browser.run_script("const s = document.querySelector('#kind'); s.value = ''; s.dispatchEvent(new Event('change'))");
     browser.type_into("#host", "web31");
-    browser.until("return document.querySelector('#count').textContent === 'Nothing to show.'");
-    browser.run("document.querySelector('#host').value = ''; document.querySelector('#host').dispatchEvent(new Event('input'))");
+    browser
+        .wait_until("return document.querySelector('#count').textContent === 'Nothing to show.'");
+    browser.run_script("document.querySelector('#host').value = ''; document.querySelector('#host').dispatchEvent(new Event('input'))");
     browser.type_into("#text", "three");
-    browser.until("return document.querySelectorAll('.row').length === 1");
-    browser.run("document.querySelector('#text').value = ''; document.querySelector('#text').dispatchEvent(new Event('input'))");
-    browser.until("return document.querySelectorAll('.row').length === 3");
+    browser.wait_until("return document.querySelectorAll('.row').length === 1");
+    browser.run_script("document.querySelector('#text').value = ''; document.querySelector('#text').dispatchEvent(new Event('input'))");
+    browser.wait_until("return document.querySelectorAll('.row').length === 3");
 
     // Keyboard shortcuts: move to a resource, collapse it, switch views and focus the search box.
-    browser.keys("\u{e00c}jjj");
-    assert_eq!(browser.run("return document.activeElement.parentElement.open"), true);
-    browser.keys("\u{e007}");
-    assert_eq!(browser.run("return document.activeElement.parentElement.open"), false);
-    browser.keys("2");
+    browser.press_keys("\u{e00c}jjj");
+    assert_eq!(browser.run_script("return document.activeElement.parentElement.open"), true);
+    browser.press_keys("\u{e007}");
+    assert_eq!(browser.run_script("return document.activeElement.parentElement.open"), false);
+    browser.press_keys("2");
     assert_eq!(count("#graph .step"), 3);
-    browser.keys("1/");
-    assert_eq!(browser.run("return document.activeElement.id"), "text");
+    browser.press_keys("1/");
+    assert_eq!(browser.run_script("return document.activeElement.id"), "text");
 
     // Nothing overflows a phone screen in either colour scheme.
     for shade in ["light", "dark"] {
-        browser.phone(shade);
+        browser.emulate_phone(shade);
         // The page is notified by an event, which may arrive after the command's response.
-        browser.until(&format!("return document.documentElement.dataset.shade === {shade:?}"));
+        browser.wait_until(&format!("return document.documentElement.dataset.shade === {shade:?}"));
         assert_eq!(
-            browser.run(
+            browser.run_script(
                 "return document.documentElement.scrollWidth <= innerWidth && innerWidth <= 400"
             ),
             true
@@ -111,10 +113,10 @@ fn a_page_is_read_filtered_and_clicked() {
     }
 
     engine(
-        folder.path(),
+        directory.path(),
         &["apply", "--yes", "-i", "hosts", "--limit", "web01", "--report", "done.html"],
     );
-    browser.open(&folder.path().join("done.html"));
+    browser.open(&directory.path().join("done.html"));
     assert_eq!(text("#summary"), "Applied: 1 host, 1 created, 1 changed, 1 run.");
     browser.click("[data-view=timeline]");
     assert_eq!(count("#timeline .bar.yes"), 3);
@@ -124,11 +126,14 @@ fn a_page_is_read_filtered_and_clicked() {
 
 /// Writes a plan and its report with `changes` changes on each of `hosts` hosts. Extends a minimal
 /// real plan, because a hand-made one would be rejected.
-fn write_large_report(folder: &Path, hosts: usize, changes: usize) {
-    std::fs::write(folder.join("site.yaml"), "- hosts: all\n  gather_facts: false\n  tasks: []\n")
-        .unwrap();
+fn write_large_report(directory: &Path, hosts: usize, changes: usize) {
+    std::fs::write(
+        directory.join("site.yaml"),
+        "- hosts: all\n  gather_facts: false\n  tasks: []\n",
+    )
+    .unwrap();
     let mut plan: Value = serde_json::from_str(&engine(
-        folder,
+        directory,
         &["plan", "-i", "a,", "--format", "json", "site.yaml"],
     ))
     .unwrap();
@@ -150,10 +155,10 @@ fn write_large_report(folder: &Path, hosts: usize, changes: usize) {
         json!({"name": format!("Task {task}"), "module": "template", "place": format!("site.yaml:{task}"), "hosts": rows})
     };
     plan["plays"] = json!([{"name": "all", "hosts": names, "tasks": (0..changes).map(task).collect::<Vec<_>>()}]);
-    std::fs::write(folder.join("plan.json"), plan.to_string()).unwrap();
+    std::fs::write(directory.join("plan.json"), plan.to_string()).unwrap();
     std::fs::write(
-        folder.join("plan.html"),
-        engine(folder, &["show", "plan.json", "--format", "html"]),
+        directory.join("plan.html"),
+        engine(directory, &["show", "plan.json", "--format", "html"]),
     )
     .unwrap();
 }
@@ -161,21 +166,22 @@ fn write_large_report(folder: &Path, hosts: usize, changes: usize) {
 #[test]
 fn large_page_is_rendered_incrementally() {
     let Some(browser) = Browser::start() else { return };
-    let folder = tempfile::tempdir().unwrap();
-    write_large_report(folder.path(), 500, 200);
+    let directory = tempfile::tempdir().unwrap();
+    write_large_report(directory.path(), 500, 200);
     // Take the best of several attempts, because other processes compete for the CPU.
-    let opened = (0..4).map(|_| browser.open(&folder.path().join("plan.html"))).min().unwrap();
-    assert!(opened < 2000, "500 hosts x 200 changes: open after {opened} ms");
-    let drawn = browser.run("return document.querySelectorAll('*').length").as_u64().unwrap();
-    assert!(drawn < 20_000, "{drawn} elements at once");
+    let open_ms = (0..4).map(|_| browser.open(&directory.path().join("plan.html"))).min().unwrap();
+    assert!(open_ms < 2000, "500 hosts x 200 changes: open after {open_ms} ms");
+    let element_count =
+        browser.run_script("return document.querySelectorAll('*').length").as_u64().unwrap();
+    assert!(element_count < 20_000, "{element_count} elements at once");
     let rows = "document.querySelectorAll('.group').length";
-    let scrolls = || {
-        let before = browser.run(&format!("return {rows}"));
+    let time_scroll = || {
+        let before = browser.run_script(&format!("return {rows}"));
         let began = std::time::Instant::now();
-        browser.run("scrollTo(0, document.documentElement.scrollHeight)");
-        browser.until(&format!("return {rows} > {before}"));
+        browser.run_script("scrollTo(0, document.documentElement.scrollHeight)");
+        browser.wait_until(&format!("return {rows} > {before}"));
         began.elapsed().as_millis()
     };
-    let scrolled = (0..4).map(|_| scrolls()).min().unwrap();
-    assert!(scrolled < 1500, "more is drawn {scrolled} ms after scrolling to the end");
+    let scroll_ms = (0..4).map(|_| time_scroll()).min().unwrap();
+    assert!(scroll_ms < 1500, "more is drawn {scroll_ms} ms after scrolling to the end");
 }

@@ -10,12 +10,12 @@ use std::time::Duration;
 struct Site(tempfile::TempDir);
 
 impl Site {
-    fn new(site: &str) -> Site {
-        let folder = Site(tempfile::tempdir().unwrap());
-        folder.write("site.yaml", site);
-        folder.write("hosts", "a ansible_connection=local\nb ansible_connection=local\n");
-        std::fs::create_dir(folder.path("out")).unwrap();
-        folder
+    fn new(playbook: &str) -> Site {
+        let directory = Site(tempfile::tempdir().unwrap());
+        directory.write("site.yaml", playbook);
+        directory.write("hosts", "a ansible_connection=local\nb ansible_connection=local\n");
+        std::fs::create_dir(directory.path("out")).unwrap();
+        directory
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -49,11 +49,11 @@ impl Site {
             .stdout(Stdio::null())
             .spawn()
             .unwrap();
-        let comes = (0..1000).any(|_| {
+        let was_created = (0..1000).any(|_| {
             std::thread::sleep(Duration::from_millis(10));
             self.path(file).exists()
         });
-        if !comes {
+        if !was_created {
             let _ = run.kill();
             panic!("the run did not create {file}: {:?}", run.wait());
         }
@@ -169,7 +169,7 @@ fn resume_redoes_changed_resources_and_honours_playbook_edits() {
     );
 }
 
-const SLOW: &str = r#"
+const SLOW_PLAYBOOK: &str = r#"
 - hosts: a
   gather_facts: false
   vars: {out: "{{ playbook_dir }}/out/"}
@@ -189,7 +189,7 @@ const SLOW: &str = r#"
 
 #[test]
 fn interrupted_run_stops_its_programs_and_resumes() {
-    let site = Site::new(SLOW);
+    let site = Site::new(SLOW_PLAYBOOK);
     site.write("hosts", "a ansible_connection=local pin=c4nary\n");
     let run = site.start_apply_until("out/waits");
     Command::new("kill").args(["-INT", &run.id().to_string()]).status().unwrap();
@@ -198,10 +198,10 @@ fn interrupted_run_stops_its_programs_and_resumes() {
     assert_eq!(output.status.code(), Some(130), "{printed}");
     assert!(printed.contains("Not done:\n  a  `Last`\n"), "{printed}");
     assert_eq!(site.read("out/log"), "first\nwaited\n");
-    let kept: Vec<u8> =
+    let stored_state: Vec<u8> =
         site.state_files().iter().flat_map(|file| std::fs::read(file).unwrap()).collect();
     assert!(
-        !kept.is_empty() && !String::from_utf8_lossy(&kept).contains("c4nary"),
+        !stored_state.is_empty() && !String::from_utf8_lossy(&stored_state).contains("c4nary"),
         "secrets are encrypted"
     );
     site.engine(0, &["apply", "--yes", "--resume"]);
@@ -233,7 +233,7 @@ fn reads_ahead_of_an_interrupted_task_are_repeated() {
 
 #[test]
 fn second_interrupt_exits_immediately_and_killed_run_resumes() {
-    let site = Site::new(&SLOW.replace("sleep 2", "sleep 60"));
+    let site = Site::new(&SLOW_PLAYBOOK.replace("sleep 2", "sleep 60"));
     site.write("hosts", "a ansible_connection=local pin=1\n");
     let run = site.start_apply_until("out/waits");
     let interrupt = || Command::new("kill").args(["-INT", &run.id().to_string()]).status().unwrap();
@@ -251,7 +251,7 @@ fn second_interrupt_exits_immediately_and_killed_run_resumes() {
     }
     run.kill().unwrap();
     run.wait().unwrap();
-    site.write("site.yaml", &SLOW.replace("sleep 2", "true"));
+    site.write("site.yaml", &SLOW_PLAYBOOK.replace("sleep 2", "true"));
     site.engine(0, &["apply", "--yes", "--resume"]);
     assert_eq!(site.read("out/log"), "first\nwaited\n");
     let history = site.engine(0, &["history"]);
@@ -306,7 +306,7 @@ fn handlers_survive_repeated_steps() {
     );
 }
 
-const HANDLERS: &str = r#"
+const HANDLERS_PLAYBOOK: &str = r#"
 - hosts: all
   gather_facts: false
   vars: {out: "{{ playbook_dir }}/out/{{ inventory_hostname }}"}
@@ -322,7 +322,7 @@ const HANDLERS: &str = r#"
 
 #[test]
 fn handlers_run_once_if_interrupted_among_them() {
-    let site = Site::new(HANDLERS);
+    let site = Site::new(HANDLERS_PLAYBOOK);
     site.engine(3, &["apply", "--yes", "-l", "a"]);
     site.write("open", "");
     site.engine(0, &["apply", "--yes", "--resume", "-l", "a"]);
@@ -333,7 +333,9 @@ fn handlers_run_once_if_interrupted_among_them() {
 fn handlers_that_were_flushed_before_the_run_was_killed_do_not_run_again() {
     let after = "    - meta: flush_handlers\n    - shell: test -e {{ playbook_dir }}/open || { touch {{ out }}.begun; sleep 30; }\n  handlers:";
     let site = Site::new(
-        &HANDLERS.replace("  handlers:", after).replace("test -e {{ playbook_dir }}/open && ", ""),
+        &HANDLERS_PLAYBOOK
+            .replace("  handlers:", after)
+            .replace("test -e {{ playbook_dir }}/open && ", ""),
     );
     let mut run = site.start_apply_until("out/a.begun");
     run.kill().unwrap();

@@ -40,15 +40,15 @@ fn runs_commands_and_modules_immediately() {
             .contains("\"changed\": true")
     );
     let file = dir.path().join("made").display().to_string();
-    let make =
+    let copy_args =
         ["a", "--module", "copy", "content=two words", &format!("dest={file}")].map(str::to_owned);
-    let make: Vec<&str> = make.iter().map(String::as_str).collect();
+    let copy_args: Vec<&str> = copy_args.iter().map(String::as_str).collect();
     assert!(
-        run(0, &[&["--check"], &make[..]].concat()).contains("\"changed\": true")
+        run(0, &[&["--check"], &copy_args[..]].concat()).contains("\"changed\": true")
             && !dir.path().join("made").exists()
     );
-    assert!(run(0, &make).contains("a | CHANGED"));
-    assert!(run(0, &make).contains("a | SUCCESS"));
+    assert!(run(0, &copy_args).contains("a | CHANGED"));
+    assert!(run(0, &copy_args).contains("a | SUCCESS"));
     assert_eq!(std::fs::read_to_string(&file).unwrap(), "two words");
     assert!(
         !dir.path().join("state/engine/ledger.json").exists(),

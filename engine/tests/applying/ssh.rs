@@ -1,7 +1,7 @@
 //! SSH connections to a private sshd on loopback, with the real binary as the agent.
 
-use crate::support::{Server, launcher, skip_or_fail};
-use engine::remote::{Contents, Remotes};
+use crate::support::{SshServer, launcher, skip_or_fail};
+use engine::remote::{ContentStore, Remotes};
 use engine::transport::{Become, Connection, ConnectionKind, Ssh};
 use language::diagnostic::Kind;
 use protocol::messages::{Request, Status};
@@ -13,22 +13,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Builds connections to the test server.
-trait Connects {
-    fn ssh(&self, key: &str, known: &str) -> Ssh;
+trait ServerExt {
+    fn ssh(&self, key: &str, known_hosts: &str) -> Ssh;
     fn connection(&self, ssh: Ssh) -> Connection;
     fn valid_connection(&self) -> Connection;
 }
 
-impl Connects for Server {
-    fn ssh(&self, key: &str, known: &str) -> Ssh {
-        let known = format!("UserKnownHostsFile={}", self.path(known).display());
+impl ServerExt for SshServer {
+    fn ssh(&self, key: &str, known_hosts: &str) -> Ssh {
+        let known_hosts_option = format!("UserKnownHostsFile={}", self.path(known_hosts).display());
         Ssh {
             address: "127.0.0.1".into(),
             port: Some(self.port),
             user: None,
             key_file: Some(self.path(key).display().to_string()),
             password: None,
-            args: ["-F", "none", "-o", "IdentitiesOnly=yes", "-o", &known]
+            args: ["-F", "none", "-o", "IdentitiesOnly=yes", "-o", &known_hosts_option]
                 .map(str::to_owned)
                 .to_vec(),
             host_key_checking: true,
@@ -47,10 +47,10 @@ impl Connects for Server {
 }
 
 fn remotes() -> Remotes {
-    Remotes::with_program(Arc::new(Contents::default()), Path::new(launcher::ENGINE))
+    Remotes::with_program(Arc::new(ContentStore::default()), Path::new(launcher::ENGINE))
 }
 
-fn user(name: &str) -> Become {
+fn become_user(name: &str) -> Become {
     Become { method: "sudo".into(), user: name.into(), exe: None, flags: None, password: None }
 }
 
@@ -67,40 +67,47 @@ fn can_sudo_to_nobody() -> bool {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn raw_commands_run_and_the_master_is_reused() {
-    let Some(server) = Server::start() else { return };
+    let Some(server) = SshServer::start() else { return };
     let connection = server.valid_connection();
     let remotes_one = remotes();
     let line = "echo \"it's $((20 + 1))\"; echo odd >&2; exit 3";
-    let out = remotes_one.raw(&connection, None, line).await.unwrap();
-    assert_eq!((out.code, out.text().as_str(), out.errors().as_str()), (3, "it's 21\n", "odd\n"));
-    assert_eq!(remotes_one.raw(&connection, None, "nonsense-command").await.unwrap().code, 127);
-    let parent = "cat /proc/$PPID/stat | cut -d' ' -f1; cut -d' ' -f4 /proc/$PPID/stat";
-    let first = remotes_one.raw(&connection, None, parent).await.unwrap().text();
+    let out = remotes_one.run_raw(&connection, None, line).await.unwrap();
+    assert_eq!(
+        (out.code, out.stdout_text().as_str(), out.stderr_text().as_str()),
+        (3, "it's 21\n", "odd\n")
+    );
+    assert_eq!(remotes_one.run_raw(&connection, None, "nonsense-command").await.unwrap().code, 127);
+    let print_session_pids = "cat /proc/$PPID/stat | cut -d' ' -f1; cut -d' ' -f4 /proc/$PPID/stat";
+    let first =
+        remotes_one.run_raw(&connection, None, print_session_pids).await.unwrap().stdout_text();
     remotes_one.close().await;
     let remotes_two = remotes();
-    let second = remotes_two.raw(&connection, None, parent).await.unwrap().text();
+    let second =
+        remotes_two.run_raw(&connection, None, print_session_pids).await.unwrap().stdout_text();
     assert_eq!(first, second, "the same session process of sshd serves both runs");
     remotes_two.reset(&connection).await;
-    let third = remotes_two.raw(&connection, None, parent).await.unwrap().text();
+    let third =
+        remotes_two.run_raw(&connection, None, print_session_pids).await.unwrap().stdout_text();
     assert_ne!(second, third, "a reset reconnects");
     if can_sudo_to_nobody() {
-        let out = remotes_two.raw(&connection, Some(&user("nobody")), "id -un").await.unwrap();
-        assert_eq!(out.text(), "nobody\n", "{}", out.errors());
+        let out =
+            remotes_two.run_raw(&connection, Some(&become_user("nobody")), "id -un").await.unwrap();
+        assert_eq!(out.stdout_text(), "nobody\n", "{}", out.stderr_text());
     }
     remotes_two.reset(&connection).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn refusals_state_the_cause() {
-    let Some(server) = Server::start() else { return };
+    let Some(server) = SshServer::start() else { return };
     let remotes = remotes();
-    let closed = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+    let closed_port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     let table = [
         (server.ssh("stranger", "known"), "refused the login", "ansible_ssh_private_key_file"),
         (server.ssh("user", "none"), "the host key of", "ssh-keyscan -p"),
         (server.ssh("user", "changed"), "has changed", "ssh-keygen -R"),
         (
-            Ssh { port: Some(closed), ..server.ssh("user", "known") },
+            Ssh { port: Some(closed_port), ..server.ssh("user", "known") },
             "refused the connection",
             "ansible_port",
         ),
@@ -111,27 +118,31 @@ async fn refusals_state_the_cause() {
         ),
     ];
     for (ssh, summary, hint) in table {
-        let error = remotes.raw(&server.connection(ssh), None, "true").await.unwrap_err();
+        let error = remotes.run_raw(&server.connection(ssh), None, "true").await.unwrap_err();
         assert_eq!(error.kind, Kind::Unreachable);
         assert!(error.summary.contains(summary), "{error:?}");
         assert!(error.hints.iter().any(|h| h.contains(hint)), "{error:?}");
         assert!(!error.notes.is_empty(), "{error:?}");
     }
-    let option =
+    let option_as_address =
         Ssh { address: "-oProxyCommand=touch /tmp/x".into(), ..server.ssh("user", "known") };
     assert_eq!(
-        remotes.raw(&server.connection(option), None, "true").await.unwrap_err().kind,
+        remotes
+            .run_raw(&server.connection(option_as_address), None, "true")
+            .await
+            .unwrap_err()
+            .kind,
         Kind::Input
     );
     let unchecked =
         server.connection(Ssh { host_key_checking: false, ..server.ssh("user", "none") });
-    assert_eq!(remotes.raw(&unchecked, None, "echo in").await.unwrap().text(), "in\n");
+    assert_eq!(remotes.run_raw(&unchecked, None, "echo in").await.unwrap().stdout_text(), "in\n");
     remotes.reset(&unchecked).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_jump_host_is_passed_through() {
-    let Some(server) = Server::start() else { return };
+    let Some(server) = SshServer::start() else { return };
     let mut ssh = server.ssh("user", "known");
     // `-J` ignores `-i` and `-o`, so reach the jump host through a `ProxyCommand` with the same
     // options. The first attempt fails, as if the jump host were overloaded.
@@ -142,15 +153,18 @@ async fn a_jump_host_is_passed_through() {
     );
     ssh.args.extend(["-o".into(), proxy]);
     let (connection, remotes) = (server.connection(ssh), remotes());
-    assert_eq!(remotes.raw(&connection, None, "echo through").await.unwrap().text(), "through\n");
+    assert_eq!(
+        remotes.run_raw(&connection, None, "echo through").await.unwrap().stdout_text(),
+        "through\n"
+    );
     assert!(server.path("tried").exists());
     remotes.reset(&connection).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn hosts_share_the_connection_to_their_jump_host() {
-    let Some(server) = Server::start() else { return };
-    let folder = server.dir.path().display();
+    let Some(server) = SshServer::start() else { return };
+    let directory = server.dir.path().display();
     let (program, output) = (server.path("ssh"), server.path("said"));
     std::fs::write(
         &program,
@@ -160,34 +174,34 @@ async fn hosts_share_the_connection_to_their_jump_host() {
     std::fs::set_permissions(&program, std::os::unix::fs::PermissionsExt::from_mode(0o755))
         .unwrap();
     let remotes = remotes();
-    let each = (0..6).map(async |number| {
+    let sessions = (0..6).map(async |number| {
         let mut ssh = server.ssh("user", "known");
         let proxy = format!(
-            "ProxyCommand={folder}/ssh -F none -i {folder}/user -o UserKnownHostsFile={folder}/known -p {} -W %h:%p 127.0.0.1",
+            "ProxyCommand={directory}/ssh -F none -i {directory}/user -o UserKnownHostsFile={directory}/known -p {} -W %h:%p 127.0.0.1",
             server.port
         );
         ssh.args.extend(["-o".into(), proxy]);
         let connection = Connection { host: format!("behind{number}"), ..server.connection(ssh) };
-        assert_eq!(remotes.raw(&connection, None, "echo through").await.unwrap().text(), "through\n");
+        assert_eq!(remotes.run_raw(&connection, None, "echo through").await.unwrap().stdout_text(), "through\n");
         remotes.reset(&connection).await;
     });
-    futures::future::join_all(each).await;
+    futures::future::join_all(sessions).await;
     let output = std::fs::read_to_string(output).unwrap();
-    let (logins, through): (Vec<&str>, Vec<&str>) =
+    let (logins, forwards): (Vec<&str>, Vec<&str>) =
         output.lines().partition(|line| line.contains("-M -N -f"));
-    assert_eq!((logins.len(), through.len()), (1, 6), "{output}");
+    assert_eq!((logins.len(), forwards.len()), (1, 6), "{output}");
     assert!(
-        through.iter().all(|line| line.contains("-S ") && line.contains("-W 127.0.0.1:")),
+        forwards.iter().all(|line| line.contains("-S ") && line.contains("-W 127.0.0.1:")),
         "{output}"
     );
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn agents_are_sent_once_and_respond() {
-    let Some(server) = Server::start() else { return };
+    let Some(server) = SshServer::start() else { return };
     let (connection, remotes) = (server.valid_connection(), remotes());
-    let asked = (0..20).map(|_| remotes.run(&connection, None, ping(true)));
-    for response in futures::future::join_all(asked).await {
+    let pings = (0..20).map(|_| remotes.run(&connection, None, ping(true)));
+    for response in futures::future::join_all(pings).await {
         let response = response.unwrap();
         assert_eq!(response.id, 5);
         assert!(matches!(response.status, Status::Done), "{response:?}");
@@ -200,17 +214,18 @@ async fn agents_are_sent_once_and_respond() {
     };
     let sent = agents();
     assert_eq!(sent.len(), 1, "{sent:?}");
-    let again = Remotes::with_program(Arc::new(Contents::default()), Path::new(launcher::ENGINE));
-    again.run(&connection, None, ping(false)).await.unwrap();
-    again.reset(&connection).await;
-    again.run(&connection, None, ping(true)).await.unwrap();
+    let second_run =
+        Remotes::with_program(Arc::new(ContentStore::default()), Path::new(launcher::ENGINE));
+    second_run.run(&connection, None, ping(false)).await.unwrap();
+    second_run.reset(&connection).await;
+    second_run.run(&connection, None, ping(true)).await.unwrap();
     assert_eq!(agents(), sent);
-    again.reset(&connection).await;
+    second_run.reset(&connection).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn users_have_agents_of_their_own_and_share_the_plan() {
-    let Some(server) = Server::start() else { return };
+    let Some(server) = SshServer::start() else { return };
     if !can_sudo_to_nobody() {
         return skip_or_fail("this user may not become `nobody` by sudo");
     }
@@ -220,24 +235,24 @@ async fn users_have_agents_of_their_own_and_share_the_plan() {
         args: [(Value::str("name"), Value::str("enginetest"))].into_iter().collect(),
         ..ping(false)
     };
-    let planned = |response: protocol::messages::Response| response.changes.len();
-    assert_eq!(planned(remotes.run(&connection, None, group()).await.unwrap()), 1);
-    let seen = remotes.run(&connection, Some(&user("nobody")), group()).await.unwrap();
-    assert_eq!(planned(seen), 0, "root's planned changes are visible in nobody's plan");
+    let count_changes = |response: protocol::messages::Response| response.changes.len();
+    assert_eq!(count_changes(remotes.run(&connection, None, group()).await.unwrap()), 1);
+    let seen = remotes.run(&connection, Some(&become_user("nobody")), group()).await.unwrap();
+    assert_eq!(count_changes(seen), 0, "root's planned changes are visible in nobody's plan");
     assert_eq!(
-        planned(remotes.run(&connection, None, group()).await.unwrap()),
+        count_changes(remotes.run(&connection, None, group()).await.unwrap()),
         0,
         "the host is reachable again"
     );
     let error =
-        remotes.run(&connection, Some(&user("no-such-user")), ping(true)).await.unwrap_err();
+        remotes.run(&connection, Some(&become_user("no-such-user")), ping(true)).await.unwrap_err();
     assert!(error.summary.contains("`no-such-user` does not exist"), "{error:?}");
     remotes.reset(&connection).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn killed_connection_is_reported_and_reopened() {
-    let Some(server) = Server::start() else { return };
+    let Some(server) = SshServer::start() else { return };
     let (connection, remotes) = (server.valid_connection(), remotes());
     remotes.run(&connection, None, ping(true)).await.unwrap();
     let sleep = Request {
@@ -248,7 +263,7 @@ async fn killed_connection_is_reported_and_reopened() {
     let kill = async {
         tokio::time::sleep(Duration::from_millis(300)).await;
         // The parent is the sshd session process that holds the connection.
-        remotes.raw(&connection, None, "kill $PPID").await
+        remotes.run_raw(&connection, None, "kill $PPID").await
     };
     let (broken, _) = tokio::join!(remotes.run(&connection, None, sleep), kill);
     let error = broken.unwrap_err();
@@ -264,6 +279,6 @@ async fn localhost_needs_no_ssh() {
         (Connection { host: "localhost".into(), kind: ConnectionKind::Local }, remotes());
     let response = remotes.run(&connection, None, ping(true)).await.unwrap();
     assert!(matches!(response.status, Status::Done), "{response:?}");
-    assert_eq!(remotes.raw(&connection, None, "echo here; exit 2").await.unwrap().code, 2);
+    assert_eq!(remotes.run_raw(&connection, None, "echo here; exit 2").await.unwrap().code, 2);
     remotes.close().await;
 }

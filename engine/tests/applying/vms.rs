@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 
 const SITE: &str = "- hosts: all\n  gather_facts: false\n  tasks:\n    - ping:\n";
 
-fn declare(machines: &str) -> Project {
+fn project_with_machines(machines: &str) -> Project {
     let inventory = format!(
         "plugin: machines\ndefaults: {{arch: x86_64, memory: 128M}}\nmachines: {machines}\n"
     );
@@ -76,7 +76,8 @@ fn serve_in_ranges(image: Vec<u8>) -> String {
 
 #[test]
 fn a_plan_lists_machines_and_creates_nothing() {
-    let project = declare("[{name: web, count: 2, groups: [front], vars: {colour: blue}}]");
+    let project =
+        project_with_machines("[{name: web, count: 2, groups: [front], vars: {colour: blue}}]");
     for (code, command) in [(2, "plan --detailed-exitcode"), (0, "apply --check")] {
         let plan = run_without_qemu(&project, code, &format!("{command} -i vms.yaml"));
         assert!(
@@ -100,7 +101,7 @@ fn a_plan_lists_machines_and_creates_nothing() {
 
 #[test]
 fn a_machine_that_was_never_started_is_reported_with_a_hint() {
-    let project = declare("[{name: web}]");
+    let project = project_with_machines("[{name: web}]");
     for command in ["drift -i vms.yaml", "run -i vms.yaml web true"] {
         let error = project.run(4, command);
         assert!(error.contains("machine `web` is not running"), "{error}");
@@ -113,7 +114,8 @@ fn a_machine_that_was_never_started_is_reported_with_a_hint() {
 
 #[test]
 fn an_invalid_declaration_is_located() {
-    let error = declare("[{name: web, memroy: 1G}]").run(1, "machines list -i vms.yaml");
+    let error =
+        project_with_machines("[{name: web, memroy: 1G}]").run(1, "machines list -i vms.yaml");
     assert!(error.contains("vms.yaml:3") && error.contains("did you mean `memory`?"), "{error}");
 }
 
@@ -121,7 +123,7 @@ fn an_invalid_declaration_is_located() {
 fn missing_prerequisites_are_reported_before_anything_is_created() {
     // Nothing is fetched, so the image does not have to exist.
     let image = format!("image: {{path: disk.img, checksum: 'sha256:{}'}}", "0".repeat(64));
-    let project = declare(&format!("[{{name: web, {image}}}]"));
+    let project = project_with_machines(&format!("[{{name: web, {image}}}]"));
     for command in ["apply", "machines up", "test --yes"] {
         let error = run_without_qemu(&project, 1, &format!("{command} -i vms.yaml"));
         assert!(error.contains("`qemu-system-x86_64`, which is not installed"), "{error}");
@@ -137,7 +139,7 @@ fn missing_prerequisites_are_reported_before_anything_is_created() {
         (format!("ssh_port: {port}"), format!("port {port} is not available")),
         ("memory: 900T".to_owned(), "not enough memory".to_owned()),
     ] {
-        let project = declare(&format!("[{{name: web, {image}, {setting}}}]"));
+        let project = project_with_machines(&format!("[{{name: web, {image}, {setting}}}]"));
         let error = run_without_qemu(&project, 1, "machines up -i vms.yaml");
         assert!(error.contains(&expected), "{error}");
     }
@@ -149,8 +151,9 @@ fn a_download_with_the_wrong_checksum_is_discarded() {
     let image: Vec<u8> = (0..=250).cycle().take(9 << 20).collect();
     let actual: String = Sha256::digest(&image).iter().map(|byte| format!("{byte:02x}")).collect();
     let (url, wrong) = (serve_in_ranges(image), "0".repeat(64));
-    let project =
-        declare(&format!("[{{name: web, image: {{url: '{url}', checksum: 'sha256:{wrong}'}}}}]"));
+    let project = project_with_machines(&format!(
+        "[{{name: web, image: {{url: '{url}', checksum: 'sha256:{wrong}'}}}}]"
+    ));
     install_mock_programs(&project, "9.0.0");
     let error = run_without_qemu(&project, 1, "machines up -i vms.yaml");
     assert!(error.contains("wrong checksum") && error.contains(&actual), "{error}");
@@ -160,7 +163,7 @@ fn a_download_with_the_wrong_checksum_is_discarded() {
 
 #[test]
 fn removing_a_machine_needs_confirmation() {
-    let project = declare("[{name: web}]");
+    let project = project_with_machines("[{name: web}]");
     let hosts = project.run(0, "inventory -i vms.yaml --list");
     let id = hosts.split("engine/machines/").nth(1).unwrap().split('/').next().unwrap();
     let record = format!(".state/engine/machines/{id}/old/machine.json");

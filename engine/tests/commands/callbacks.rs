@@ -1,6 +1,6 @@
 //! Custom callback plugins, built-in callbacks and notifications.
 
-use super::called::Workspace;
+use super::ansible_commands::Workspace;
 use serde_json::{Value as Json, json};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
@@ -64,7 +64,7 @@ class CallbackModule(Default):
         print('nothing for', result._host)
 ";
 
-fn play(workspace: &Workspace, settings: &[(&str, &str)]) -> (String, String, i32) {
+fn run_playbook(workspace: &Workspace, settings: &[(&str, &str)]) -> (String, String, i32) {
     workspace.run("ansible-playbook", &["-i", "a,b", "-c", "local", "site.yml"], settings, "")
 }
 
@@ -72,7 +72,7 @@ fn play(workspace: &Workspace, settings: &[(&str, &str)]) -> (String, String, i3
 fn playbook_adjacent_plugins_receive_events() {
     let workspace =
         Workspace::new(&[("site.yml", SITE), ("callback_plugins/notes.py", NOTES_PLUGIN)]);
-    let (output, errors, code) = play(&workspace, &[("NOTES_FILE", "written")]);
+    let (output, errors, code) = run_playbook(&workspace, &[("NOTES_FILE", "written")]);
     assert!(
         code == 2
             && output.ends_with("noted\n")
@@ -107,7 +107,7 @@ fn playbook_adjacent_plugins_receive_events() {
 fn a_plugin_may_change_a_part_of_the_output() {
     let workspace =
         Workspace::new(&[("site.yml", SITE), ("callback_plugins/short.py", STDOUT_PLUGIN)]);
-    let (output, errors, _) = play(&workspace, &[("ANSIBLE_STDOUT_CALLBACK", "short")]);
+    let (output, errors, _) = run_playbook(&workspace, &[("ANSIBLE_STDOUT_CALLBACK", "short")]);
     assert!(
         output.contains("\n~ Say\nok: [a] => {\n    \"msg\": \"hi\"\n}\n")
             && output.contains("\nnothing for a\n"),
@@ -119,7 +119,7 @@ fn a_plugin_may_change_a_part_of_the_output() {
             && !output.contains("TASK [Say]"),
         "{output}"
     );
-    let (output, _, _) = play(&workspace, &[]);
+    let (output, _, _) = run_playbook(&workspace, &[]);
     assert!(output.contains("TASK [Say]"), "it was not requested: {output}");
 }
 
@@ -127,7 +127,7 @@ fn a_plugin_may_change_a_part_of_the_output() {
 fn programs_read_a_whole_run() {
     let workspace = Workspace::new(&[("site.yml", SITE)]);
     let (output, errors, code) =
-        play(&workspace, &[("ANSIBLE_STDOUT_CALLBACK", "ansible.posix.json")]);
+        run_playbook(&workspace, &[("ANSIBLE_STDOUT_CALLBACK", "ansible.posix.json")]);
     let run: Json =
         serde_json::from_str(&output).unwrap_or_else(|error| panic!("{error}: {output}{errors}"));
     let task = |at: usize| &run["plays"][0]["tasks"][at];
@@ -151,7 +151,7 @@ fn common_callbacks_need_no_collection() {
             "[defaults]\ncallbacks_enabled = timer, ansible.posix.profile_tasks, log_plays, missing\n",
         ),
     ]);
-    let (output, errors, _) = play(&workspace, &[("ANSIBLE_LOG_FOLDER", "logs")]);
+    let (output, errors, _) = run_playbook(&workspace, &[("ANSIBLE_LOG_FOLDER", "logs")]);
     assert!(
         output.contains("Playbook run took 0 days, 0 hours, ")
             && output.contains("TASKS RECAP ***")
@@ -190,9 +190,10 @@ fn end_of_a_run_is_notified() {
         ("site.yml", SITE),
         ("ansible.cfg", &format!("[notify]\nwebhook = {url}\non = failure\n")),
     ]);
-    let calm = workspace.run("ansible-playbook", &["-i", "a,", "-c", "local", "site.yml"], &[], "");
-    assert_eq!((calm.1.as_str(), calm.2), ("", 0), "no notification is sent");
-    let (_, errors, _) = play(&workspace, &[]);
+    let successful_run =
+        workspace.run("ansible-playbook", &["-i", "a,", "-c", "local", "site.yml"], &[], "");
+    assert_eq!((successful_run.1.as_str(), successful_run.2), ("", 0), "no notification is sent");
+    let (_, errors, _) = run_playbook(&workspace, &[]);
     assert_eq!(errors, "");
     let reported = server.join().unwrap();
     assert_eq!(
@@ -201,7 +202,7 @@ fn end_of_a_run_is_notified() {
     );
     assert_eq!(reported["failures"].as_array().unwrap().len(), 1);
     let (_, errors, code) =
-        play(&workspace, &[("ENGINE_NOTIFY_WEBHOOK", "http://127.0.0.1:1/secret")]);
+        run_playbook(&workspace, &[("ENGINE_NOTIFY_WEBHOOK", "http://127.0.0.1:1/secret")]);
     assert!(
         code == 2
             && errors.contains("the webhook notification could not be sent")
@@ -213,7 +214,7 @@ fn end_of_a_run_is_notified() {
 #[test]
 fn minimal_output_shows_only_results() {
     let workspace = Workspace::new(&[("site.yml", SITE)]);
-    let (output, _, code) = play(&workspace, &[("ANSIBLE_STDOUT_CALLBACK", "minimal")]);
+    let (output, _, code) = run_playbook(&workspace, &[("ANSIBLE_STDOUT_CALLBACK", "minimal")]);
     assert!(
         code == 2
             && output.starts_with("a | SUCCESS => {\n    \"msg\": \"hi\"\n}\n")
@@ -224,7 +225,7 @@ fn minimal_output_shows_only_results() {
         output.contains("\nb | FAILED | rc=1 >>\n") && output.contains("\na | SKIPPED\n"),
         "{output}"
     );
-    let (output, _, _) = play(&workspace, &[("ANSIBLE_STDOUT_CALLBACK", "oneline")]);
+    let (output, _, _) = run_playbook(&workspace, &[("ANSIBLE_STDOUT_CALLBACK", "oneline")]);
     assert!(output.starts_with("a | SUCCESS => {    \"msg\": \"hi\"}\n"), "{output}");
 }
 
@@ -236,7 +237,7 @@ fn results_go_into_files() {
         ("JUNIT_OUTPUT_DIR", "out"),
         ("ANSIBLE_CALLBACK_TREE_DIR", "tree"),
     ];
-    play(&workspace, &settings);
+    run_playbook(&workspace, &settings);
     let report = std::fs::read_dir(workspace.path().join("out")).unwrap().next().unwrap().unwrap();
     let text = std::fs::read_to_string(report.path()).unwrap();
     assert!(

@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use super::called::Workspace;
+use super::ansible_commands::Workspace;
 use serde_json::{Value as Json, json};
 
 const MODULE: &str = "#!/usr/bin/python\nDOCUMENTATION = r'''\nmodule: gate\nshort_description: Opens C(it)\ndescription: [Opens or closes.]\n\
@@ -25,7 +25,7 @@ fn workspace() -> Workspace {
     ])
 }
 
-fn json(workspace: &Workspace, args: &[&str]) -> Json {
+fn doc_json(workspace: &Workspace, args: &[&str]) -> Json {
     let (output, errors, code) = workspace.run("ansible-doc", args, &[], "");
     assert_eq!((errors.as_str(), code), ("", 0), "{args:?}");
     serde_json::from_str(&output).unwrap()
@@ -34,7 +34,7 @@ fn json(workspace: &Workspace, args: &[&str]) -> Json {
 #[test]
 fn module_arguments_are_machine_readable() {
     let workspace = workspace();
-    let gate = &json(&workspace, &["-j", "my.own.gate"])["my.own.gate"];
+    let gate = &doc_json(&workspace, &["-j", "my.own.gate"])["my.own.gate"];
     assert_eq!(
         gate["doc"]["options"]["user"],
         json!({"required": true, "type": "str", "description": "Who."}),
@@ -46,7 +46,7 @@ fn module_arguments_are_machine_readable() {
         (&json!("my.own"), &json!("gate"))
     );
     assert_eq!(gate["examples"], json!("\n- my.own.gate:\n"));
-    let copy = &json(&workspace, &["--json", "copy", "ansible.builtin.debug"]);
+    let copy = &doc_json(&workspace, &["--json", "copy", "ansible.builtin.debug"]);
     assert_eq!(copy["copy"]["doc"]["options"]["dest"]["required"], json!(true));
     assert_eq!(copy["ansible.builtin.debug"]["doc"]["plugin_name"], json!("ansible.builtin.debug"));
 }
@@ -54,7 +54,7 @@ fn module_arguments_are_machine_readable() {
 #[test]
 fn lists_and_searches() {
     let workspace = workspace();
-    let all = json(&workspace, &["-l", "-j"]);
+    let all = doc_json(&workspace, &["-l", "-j"]);
     assert_eq!(
         (&all["my.own.gate"], &all["ansible.legacy.own"]),
         (&json!("Opens C(it)"), &json!("Mine"))
@@ -62,18 +62,21 @@ fn lists_and_searches() {
     assert!(
         all["ansible.builtin.copy"].is_string() && all["community.general.ini_file"].is_string()
     );
-    assert_eq!(json(&workspace, &["-l", "-j", "my.own"]), json!({"my.own.gate": "Opens C(it)"}));
     assert_eq!(
-        json(&workspace, &["-l", "-j", "opens", "gate"]),
+        doc_json(&workspace, &["-l", "-j", "my.own"]),
+        json!({"my.own.gate": "Opens C(it)"})
+    );
+    assert_eq!(
+        doc_json(&workspace, &["-l", "-j", "opens", "gate"]),
         json!({"my.own.gate": "Opens C(it)"}),
         "words are looked for"
     );
     assert_eq!(
-        json(&workspace, &["-t", "filter", "-l", "-j", "my"]),
+        doc_json(&workspace, &["-t", "filter", "-l", "-j", "my"]),
         json!({"my.own.twice": "Doubles"}),
         "a file of several names none"
     );
-    let files = json(&workspace, &["-F", "-j", "my"]);
+    let files = doc_json(&workspace, &["-F", "-j", "my"]);
     assert!(files["my.own.gate"].as_str().unwrap().ends_with("/plugins/modules/gate.py"));
 }
 
@@ -103,7 +106,7 @@ fn prints_pages_and_snippets() {
 #[test]
 fn roles_document_their_arguments() {
     let workspace = workspace();
-    let web = &json(&workspace, &["-t", "role", "-j", "web"])["web"];
+    let web = &doc_json(&workspace, &["-t", "role", "-j", "web"])["web"];
     assert_eq!(
         web["entry_points"]["main"]["options"]["port"],
         json!({"type": "int", "default": 80, "description": "Where."})

@@ -1,7 +1,7 @@
 //! The Ansible-compatible commands and their output settings.
 
+mod ansible_commands;
 mod callbacks;
-mod called;
 mod documentation;
 mod output_settings;
 mod pulling;

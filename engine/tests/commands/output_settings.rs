@@ -1,6 +1,6 @@
 //! `ansible.cfg` settings that control the output of `ansible-playbook` and the files it writes.
 
-use super::called::Workspace;
+use super::ansible_commands::Workspace;
 
 #[test]
 fn diff_context_and_the_directory_of_retry_files() {

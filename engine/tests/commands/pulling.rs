@@ -2,8 +2,8 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use super::called::Workspace;
-use crate::support::galaxy::Site;
+use super::ansible_commands::Workspace;
+use crate::support::galaxy::GalaxyConfig;
 use std::process::Command;
 
 const SITE: &str = "- hosts: localhost\n  gather_facts: false\n  tasks:\n    - debug: {msg: \"{{ greeting }} from {{ playbook_dir | basename }}\"}\n";
@@ -121,24 +121,24 @@ fn a_console_keeps_hosts_and_settings_between_lines() {
 
 #[test]
 fn roles_are_fetched_from_galaxy() {
-    let mut site = Site::default();
+    let mut site = GalaxyConfig::default();
     site.token = Some("secret".into());
     let galaxy = site.role("me.web", "1.0", &[]).role("me.db", "2.0", &[]).start();
     let workspace = Workspace::new(&[]);
-    let ask = |words: &[&str]| {
+    let role_command = |args: &[&str]| {
         workspace.run(
             "ansible-galaxy",
-            &[&["role"], words, &["-s", &galaxy.url, "--token", "secret"]].concat(),
+            &[&["role"], args, &["-s", &galaxy.url, "--token", "secret"]].concat(),
             &[],
             "",
         )
     };
-    let (output, errors, code) = ask(&["search", "we"]);
+    let (output, errors, code) = role_command(&["search", "we"]);
     assert!(
         code == 0 && output.contains("Found 1 roles") && output.contains(" me.web Does web.\n"),
         "{output}{errors}"
     );
-    let (output, _, code) = ask(&["info", "me.web", "me.none"]);
+    let (output, _, code) = role_command(&["info", "me.web", "me.none"]);
     assert!(
         code == 0
             && output.contains("\nRole: me.web\n")
@@ -146,10 +146,10 @@ fn roles_are_fetched_from_galaxy() {
             && output.contains("me.none was not found"),
         "{output}"
     );
-    let (output, errors, code) = ask(&["import", "me", "web-role", "--branch", "main"]);
+    let (output, errors, code) = role_command(&["import", "me", "web-role", "--branch", "main"]);
     assert_eq!(
         (output.as_str(), errors.as_str(), code),
         ("Successfully submitted import request 5\nread\n", "", 0)
     );
-    assert_eq!(ask(&["search"]).2, 5, "without a word there is nothing to look for");
+    assert_eq!(role_command(&["search"]).2, 5, "without a word there is nothing to look for");
 }

@@ -6,17 +6,17 @@ use crate::support::launcher;
 
 /// Counts the barriers in a two-host play with these tasks.
 fn count_barriers(tasks: &str) -> usize {
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("hosts"), "a\nb\n").unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("hosts"), "a\nb\n").unwrap();
     std::fs::write(
-        folder.path().join("site.yaml"),
+        directory.path().join("site.yaml"),
         format!("- hosts: all\n  gather_facts: false\n  tasks: [{tasks}]\n"),
     )
     .unwrap();
     let mut engine = launcher::engine();
     let output = engine
         .args(["graph", "-i", "hosts", "site.yaml"])
-        .current_dir(folder.path())
+        .current_dir(directory.path())
         .output()
         .unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

@@ -56,11 +56,14 @@ fn the_page_shows_destructive_changes_before_the_details() {
     let project = saved_plan();
     project.write("plan.html", project.run(0, "show plan.json --format html"));
     browser.open(&project.path("plan.html"));
-    let text = browser.run("return document.querySelector('header').innerText");
+    let text = browser.run_script("return document.querySelector('header').innerText");
     let text = text.as_str().unwrap();
     for shown in ["site.yaml", "2/2", "Destructive changes", "with 1 to 3 files"] {
         assert!(text.contains(shown), "{shown}: {text}");
     }
-    browser.phone("light");
-    assert_eq!(browser.run("return document.documentElement.scrollWidth <= innerWidth"), true);
+    browser.emulate_phone("light");
+    assert_eq!(
+        browser.run_script("return document.documentElement.scrollWidth <= innerWidth"),
+        true
+    );
 }

@@ -22,7 +22,7 @@ all:
 ";
 
 const DIFF: &str = "diff -i hosts.yaml --base HEAD";
-const NOTHING: [&str; 0] = [];
+const NO_CHANGES: [&str; 0] = [];
 
 fn git(project: &Project, arguments: &[&str]) {
     let home = project.path("");
@@ -70,7 +70,7 @@ fn playbook(tasks: &str) -> String {
 
 /// Runs a command with `--format json`, and parses what follows its warnings.
 #[track_caller]
-fn json(project: &Project, code: i32, arguments: &str) -> Value {
+fn run_json(project: &Project, code: i32, arguments: &str) -> Value {
     let text = project.run(code, &format!("{arguments} --format json"));
     serde_json::from_str(&text[text.find("{\n  \"format\"").expect(&text)..]).unwrap()
 }
@@ -94,9 +94,9 @@ fn describe_field(field: &Value) -> String {
     format!("; {}: {}", text(&field["name"]), value.trim_end())
 }
 
-/// Returns a line for each change in a report: `HOST ACTION KIND NAME; FIELD: VALUE`. An unknown change
-/// has `?` for its action and no fields. What is no longer declared has `left`.
-fn lines(report: &Value) -> Vec<String> {
+/// Returns a line for each change in a report: `HOST ACTION KIND NAME; FIELD: VALUE`. An unknown
+/// change has `?` for its action and no fields. A resource that is no longer declared has `left`.
+fn change_lines(report: &Value) -> Vec<String> {
     let mut lines = Vec::new();
     for task in items(&report["plays"]).flat_map(|play| items(&play["tasks"])) {
         for (host, row) in task["hosts"].as_object().unwrap() {
@@ -123,7 +123,7 @@ fn lines(report: &Value) -> Vec<String> {
 
 #[track_caller]
 fn changes(project: &Project) -> Vec<String> {
-    lines(&json(project, 0, DIFF))
+    change_lines(&run_json(project, 0, DIFF))
 }
 
 const SITE: &str = "\
@@ -147,7 +147,7 @@ const SITE: &str = "\
       command: migrate --to 1
 ";
 
-fn shop() -> Project {
+fn shop_repository() -> Project {
     repository(&[
         ("site.yaml", SITE),
         ("templates/shop.j2", "name shop\nport {{ port }}\n"),
@@ -157,7 +157,7 @@ fn shop() -> Project {
 
 #[test]
 fn a_changed_variable_shows_rendered_files_and_their_handlers() {
-    let project = shop();
+    let project = shop_repository();
     stage(&project, &[("host_vars/web-2.yaml", "port: 8080\n")]);
     assert_eq!(
         changes(&project),
@@ -170,13 +170,13 @@ fn a_changed_variable_shows_rendered_files_and_their_handlers() {
 
 #[test]
 fn packages_services_users_and_commands_are_compared() {
-    let project = shop();
+    let project = shop_repository();
     edit(&project, "site.yaml", "[nginx, curl]", "[git, nginx, curl]");
     edit(&project, "site.yaml", "started", "stopped");
     edit(&project, "site.yaml", "/bin/sh", "/bin/bash");
     edit(&project, "site.yaml", "--to 1", "--to 2");
     assert_eq!(
-        lines(&json(&project, 0, &format!("{DIFF} --limit web-1,db-1"))),
+        change_lines(&run_json(&project, 0, &format!("{DIFF} --limit web-1,db-1"))),
         [
             "web-1 create package git",
             "web-1 update unit nginx.service; state: started -> stopped",
@@ -188,7 +188,7 @@ fn packages_services_users_and_commands_are_compared() {
 
 #[test]
 fn hosts_with_the_same_change_are_shown_together() {
-    let project = shop();
+    let project = shop_repository();
     project.write("group_vars/web.yaml", "port: 81\n");
     let output = project.run(0, DIFF);
     assert_eq!(output.matches("port 81").count(), 1, "{output}");
@@ -197,7 +197,7 @@ fn hosts_with_the_same_change_are_shown_together() {
 
 #[test]
 fn a_refactoring_is_not_a_change() {
-    let project = shop();
+    let project = shop_repository();
     let role = "\
 - name: Install each package
   ansible.builtin.package: name={{ item }} state=present
@@ -225,17 +225,17 @@ fn a_refactoring_is_not_a_change() {
             ("roles/shop/templates/new.j2", "name {{ role_name }}\nport {{ listen.port }}\n"),
         ],
     );
-    assert_eq!(changes(&project), NOTHING);
+    assert_eq!(changes(&project), NO_CHANGES);
     project.run(0, &format!("{DIFF} --detailed-exitcode"));
 }
 
 #[test]
 fn what_is_no_longer_declared_is_not_shown_as_removed() {
-    let project = shop();
+    let project = shop_repository();
     edit(&project, "site.yaml", "[nginx, curl]", "[nginx]");
     edit(&project, "site.yaml", "shell: /bin/sh", "state: absent");
-    let report = json(&project, 0, &format!("{DIFF} --limit web-1,db-1"));
-    assert_eq!(lines(&report), ["db-1 delete user shop", "web-1 left package curl"]);
+    let report = run_json(&project, 0, &format!("{DIFF} --limit web-1,db-1"));
+    assert_eq!(change_lines(&report), ["db-1 delete user shop", "web-1 left package curl"]);
     assert_eq!(report["totals"]["delete"], 1);
     for format in ["text", "markdown", "html"] {
         let output =
@@ -265,7 +265,7 @@ fn the_comment_says_what_a_removal_includes_and_invents_no_old_values() {
 
 #[test]
 fn a_host_that_changes_its_group_gets_the_other_groups_resources() {
-    let project = shop();
+    let project = shop_repository();
     edit(&project, "hosts.yaml", "{web-1: , web-2: }", "{web-1: }");
     edit(&project, "hosts.yaml", "{db-1: }", "{db-1: , web-2: }");
     assert_eq!(
@@ -283,7 +283,7 @@ fn a_host_that_changes_its_group_gets_the_other_groups_resources() {
 
 #[test]
 fn every_format_of_a_plan_is_available() {
-    let project = shop();
+    let project = shop_repository();
     project.write("group_vars/web.yaml", "port: 4711\n");
     for format in ["text", "json", "markdown", "junit", "html"] {
         let output = project.run(2, &format!("{DIFF} --detailed-exitcode --format {format}"));
@@ -291,7 +291,7 @@ fn every_format_of_a_plan_is_available() {
         assert!(format == "junit" || output.contains("4711"), "{output}");
         assert!(!output.contains("/engine-diff-"), "{output}");
     }
-    let report = json(&project, 0, DIFF);
+    let report = run_json(&project, 0, DIFF);
     assert_eq!([&report["format"], &report["base"]["revision"]], ["engine-diff", "HEAD"]);
     project.write(".diff.json", report.to_string());
     project.run(1, "apply .diff.json");
@@ -299,14 +299,14 @@ fn every_format_of_a_plan_is_available() {
 
 #[test]
 fn only_a_new_error_fails_the_diff() {
-    let project = shop();
+    let project = shop_repository();
     project.write("templates/shop.j2", "port {{ prot }}\n");
     let output = project.run(3, DIFF);
     assert!(output.contains("prot"), "{output}");
     commit(&project);
     edit(&project, "site.yaml", "started", "stopped");
     assert_eq!(
-        lines(&json(&project, 0, &format!("{DIFF} --limit web-1"))),
+        change_lines(&run_json(&project, 0, &format!("{DIFF} --limit web-1"))),
         ["web-1 update unit nginx.service; state: started -> stopped"]
     );
 }
@@ -332,7 +332,7 @@ fn untracked_files_are_named_and_installed_roles_serve_both_revisions() {
 
 #[test]
 fn invalid_input_is_explained() {
-    let project = shop();
+    let project = shop_repository();
     let output = project.run(1, "diff -i hosts.yaml --base origin/main");
     assert!(output.contains("cannot find the revision `origin/main`"), "{output}");
     project.run(1, "diff -i hosts.yaml --base=--all");
@@ -354,12 +354,12 @@ fn a_live_plan_separates_the_commit_from_drift() {
     project.write(".drifted", "by hand");
     std::fs::remove_dir(project.path(".deleted")).unwrap();
     edit(&project, "site.yaml", "'old'", "'new'");
-    let plan = json(&project, 0, "plan -i hosts.yaml --base HEAD");
+    let plan = run_json(&project, 0, "plan -i hosts.yaml --base HEAD");
     let name = |entry: &Value| {
         let index = |key: &str| usize::try_from(entry[key].as_u64().unwrap()).unwrap();
         let row = &plan["plays"][index("play")]["tasks"][index("task")]["hosts"]["db-1"];
         text(&row["changes"][index("change")]["name"]).rsplit('/').next().unwrap().to_owned()
     };
     assert_eq!(items(&plan["drift"]).map(name).collect::<Vec<_>>(), [".drifted", ".deleted"]);
-    assert_eq!(lines(&plan).len(), 3);
+    assert_eq!(change_lines(&plan).len(), 3);
 }

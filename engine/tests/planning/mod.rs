@@ -3,12 +3,12 @@
 mod barriers;
 mod checkmode;
 mod comment;
-mod covers;
 mod diff;
-mod legible;
+mod escaping;
 mod order;
 mod prediction;
 mod python_modules;
+mod redaction;
 mod refusals;
 mod reviewed;
 mod rules;

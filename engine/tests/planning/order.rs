@@ -28,7 +28,7 @@ const SITE: &str = r#"
       loop: [y, z]
 "#;
 
-const ONE: &str =
+const INCLUDED_TASKS: &str =
     "- copy: {dest: \"{{ playbook_dir }}/{{ inventory_hostname }}-{{ item }}\", content: x}\n";
 
 struct Site(tempfile::TempDir);
@@ -80,7 +80,7 @@ impl Site {
 #[test]
 fn missing_host_does_not_block_reviewed_changes_on_others() {
     let all = ["a", "b", "c"];
-    for (planned, applied, fails, code, made) in [
+    for (planned, applied, failing_host, code, expected_files) in [
         (&all[..], &["c", "b", "a"][..], "", 0, [5, 5, 5]),
         (&["b", "c", "a"], &["c", "a", "b"], "", 0, [5, 5, 5]),
         (&["c", "b"], &all, "", 5, [0, 5, 5]),
@@ -90,7 +90,7 @@ fn missing_host_does_not_block_reviewed_changes_on_others() {
         let site = Site(tempfile::tempdir().unwrap());
         for (name, text) in [
             ("site.yaml", SITE),
-            ("one.yaml", ONE),
+            ("one.yaml", INCLUDED_TASKS),
             ("hosts", "#!/bin/sh\nexec cat \"${0%/*}/list\"\n"),
         ] {
             std::fs::write(site.0.path().join(name), text).unwrap();
@@ -100,16 +100,16 @@ fn missing_host_does_not_block_reviewed_changes_on_others() {
             std::fs::Permissions::from_mode(0o755),
         )
         .unwrap();
-        let (planning, output) =
+        let (plan_code, output) =
             site.engine(planned, &["plan", "-i", "hosts", "--out", "plan.json"]);
-        assert_eq!(planning, 0, "{output}");
-        if !fails.is_empty() {
-            std::fs::write(site.0.path().join(format!("{fails}-fails")), "").unwrap();
+        assert_eq!(plan_code, 0, "{output}");
+        if !failing_host.is_empty() {
+            std::fs::write(site.0.path().join(format!("{failing_host}-fails")), "").unwrap();
         }
-        let (ended, output) = site.engine(applied, &["apply", "--yes", "plan.json"]);
+        let (apply_code, output) = site.engine(applied, &["apply", "--yes", "plan.json"]);
         assert_eq!(
-            (ended, all.map(|host| site.count_created(host))),
-            (code, made),
+            (apply_code, all.map(|host| site.count_created(host))),
+            (code, expected_files),
             "{planned:?} {applied:?}: {output}"
         );
     }

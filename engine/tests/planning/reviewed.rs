@@ -4,18 +4,18 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use crate::support::launcher;
-use engine::plan::saved::Saved;
+use engine::plan::saved::SavedPlan;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
 struct Site(tempfile::TempDir);
 
 impl Site {
-    fn new(site: &str) -> Site {
-        let folder = Site(tempfile::tempdir().unwrap());
-        folder.write("site.yaml", site);
-        folder.write("hosts", "h ansible_connection=local\n");
-        folder
+    fn new(playbook: &str) -> Site {
+        let directory = Site(tempfile::tempdir().unwrap());
+        directory.write("site.yaml", playbook);
+        directory.write("hosts", "h ansible_connection=local\n");
+        directory
     }
 
     fn path(&self) -> &Path {
@@ -51,16 +51,17 @@ impl Site {
     }
 }
 
+/// Returns true if the tests run as root. Otherwise prints that `what` is skipped.
 fn is_root(what: &str) -> bool {
     let root = std::fs::metadata("/proc/self")
-        .is_ok_and(|own| std::os::unix::fs::MetadataExt::uid(&own) == 0);
+        .is_ok_and(|metadata| std::os::unix::fs::MetadataExt::uid(&metadata) == 0);
     if !root {
         eprintln!("not run: {what} needs root");
     }
     root
 }
 
-const SSHD: &str = r#"
+const SSHD_PLAYBOOK: &str = r#"
 - name: Lock up
   hosts: all
   gather_facts: false
@@ -73,7 +74,7 @@ const SSHD: &str = r#"
 
 #[test]
 fn edited_plan_is_refused_before_any_change() {
-    let site = Site::new(SSHD);
+    let site = Site::new(SSHD_PLAYBOOK);
     site.write("out", "a\nb\nc\nd\ne\nPermitRootLogin yes\n");
     let before = site.read("out");
     assert_eq!(site.shell("engine plan -i hosts --out plan.json").0, 0);
@@ -94,9 +95,9 @@ fn edited_plan_is_refused_before_any_change() {
         assert_eq!((code, site.read("out")), (5, before.clone()), "{from}: {output}");
 
         // Anyone who knows the format can make the digest check pass.
-        let mut saved: Saved = serde_json::from_str(&site.read("plan.json")).unwrap();
+        let mut saved: SavedPlan = serde_json::from_str(&site.read("plan.json")).unwrap();
         saved.digest = None;
-        site.write("plan.json", &saved.text());
+        site.write("plan.json", &saved.to_json());
         let (code, output) = site.shell("engine apply --yes plan.json");
         assert_eq!((code, site.read("out")), (5, before.clone()), "{from}: {output}");
     }
@@ -257,7 +258,7 @@ fn user_is_prompted_even_if_output_is_redirected() {
     let site = Site::new(
         "- hosts: all\n  gather_facts: false\n  tasks: [{command: 'touch {{ playbook_dir }}/ran'}]\n",
     );
-    let answered = |answer: &str, line: &str| {
+    let run_with_answer = |answer: &str, line: &str| {
         let _ = std::fs::remove_file(site.path().join("ran"));
         // `script` runs the command in its own terminal.
         let (_, output) = site
@@ -269,11 +270,11 @@ fn user_is_prompted_even_if_output_is_redirected() {
         "engine apply -i hosts >log 2>&1",
         "engine apply -i hosts </dev/null",
     ] {
-        assert_eq!(answered("no", line), (true, false), "{line}");
+        assert_eq!(run_with_answer("no", line), (true, false), "{line}");
     }
-    assert_eq!(answered("yes", "engine apply -i hosts 2>log"), (true, true));
+    assert_eq!(run_with_answer("yes", "engine apply -i hosts 2>log"), (true, true));
     // Without a terminal on any stream, the apply proceeds without asking.
-    assert_eq!(answered("no", "engine apply -i hosts </dev/null >log 2>&1"), (false, true));
+    assert_eq!(run_with_answer("no", "engine apply -i hosts </dev/null >log 2>&1"), (false, true));
 }
 
 #[test]
@@ -288,9 +289,9 @@ fn pause_input_without_echo_is_not_shown() {
 "#,
     );
     for shown in [true, false] {
-        let typist = "until grep -qs Token: screen; do sleep 0.1; done; echo swordfish; until grep -qs 'no changes\\|changed' screen; do sleep 0.1; done";
+        let input_script = "until grep -qs Token: screen; do sleep 0.1; done; echo swordfish; until grep -qs 'no changes\\|changed' screen; do sleep 0.1; done";
         let line = format!(
-            "rm -f screen; timeout 60 sh -c \"{typist}\" | script -qfec 'engine apply --yes -i hosts -e shown={shown}' screen"
+            "rm -f screen; timeout 60 sh -c \"{input_script}\" | script -qfec 'engine apply --yes -i hosts -e shown={shown}' screen"
         );
         let (code, output) = site.shell(&line);
         assert_eq!((code, output.contains("swordfish")), (0, shown), "{output}");

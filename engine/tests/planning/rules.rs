@@ -4,9 +4,9 @@ use crate::support::launcher;
 use crate::support::project::Project;
 use std::process::{Command, Stdio};
 
-const REJECTED: i32 = 6;
-const MARK: &str = "{copy: {dest: '{{ playbook_dir }}/marker', content: x}}";
-const REMOVE: &str = "file: {path: '{{ playbook_dir }}/data', state: absent}";
+const EXIT_REJECTED: i32 = 6;
+const CREATE_MARKER: &str = "{copy: {dest: '{{ playbook_dir }}/marker', content: x}}";
+const REMOVE_DATA: &str = "file: {path: '{{ playbook_dir }}/data', state: absent}";
 
 /// Creates a project whose play runs `tasks` on the local host `a`. Next to it are the host `b` and
 /// the directory `data`. In the group's `variables`, `ROOT` stands for the project's directory.
@@ -51,16 +51,16 @@ fn fail_on_rejects_only_the_listed_kinds_of_changes() {
     let link =
         "{file: {path: '{{ playbook_dir }}/data/old/precious', src: /, state: link, force: true}}";
     let quiet = "{command: 'true', changed_when: false}";
-    let remove = format!("{{{REMOVE}}}");
+    let remove = format!("{{{REMOVE_DATA}}}");
     for (task, rejected, accepted) in [
-        (MARK, "create", "change,remove,replace,run,unknown"),
+        (CREATE_MARKER, "create", "change,remove,replace,run,unknown"),
         (remove.as_str(), "remove", "create,change,replace,run,unknown"),
         (link, "replace", "create,remove,run,unknown"),
         (quiet, "run", "create,change,remove,replace,unknown"),
     ] {
         let project = project("", &[task]);
         let plan = "plan -i hosts.yaml --fail-on";
-        let output = project.run(REJECTED, &format!("{plan} {rejected} --detailed-exitcode"));
+        let output = project.run(EXIT_REJECTED, &format!("{plan} {rejected} --detailed-exitcode"));
         assert!(
             output.contains(&format!("Rejected by --fail-on {rejected}\n  {rejected} ")),
             "{output}"
@@ -71,9 +71,9 @@ fn fail_on_rejects_only_the_listed_kinds_of_changes() {
 
 #[test]
 fn an_apply_with_rules_plans_first_and_changes_nothing_if_rejected() {
-    let project = project("", &[MARK, &format!("{{{REMOVE}}}")]);
+    let project = project("", &[CREATE_MARKER, &format!("{{{REMOVE_DATA}}}")]);
     for options in ["--yes --fail-on remove", "--fail-on remove", "--check --fail-on remove"] {
-        project.run(REJECTED, &format!("apply -i hosts.yaml {options}"));
+        project.run(EXIT_REJECTED, &format!("apply -i hosts.yaml {options}"));
         assert!(is_untouched(&project), "{options}");
     }
     project.run(0, "apply -i hosts.yaml --yes --fail-on replace,run");
@@ -82,16 +82,16 @@ fn an_apply_with_rules_plans_first_and_changes_nothing_if_rejected() {
 
 #[test]
 fn a_rejected_plan_is_saved_for_review_but_cannot_be_applied() {
-    let project = project("", &[MARK, &format!("{{{REMOVE}}}")]);
-    project.run(REJECTED, "plan -i hosts.yaml --fail-on remove --out plan.json");
+    let project = project("", &[CREATE_MARKER, &format!("{{{REMOVE_DATA}}}")]);
+    project.run(EXIT_REJECTED, "plan -i hosts.yaml --fail-on remove --out plan.json");
     for format in ["text", "json", "markdown", "html", "junit"] {
         let output = project.run(0, &format!("show plan.json --format {format}"));
         assert!(output.contains("--fail-on remove"), "{format}: {output}");
     }
-    project.run(REJECTED, "apply plan.json");
+    project.run(EXIT_REJECTED, "apply plan.json");
     project.run(0, "plan -i hosts.yaml --out plan.json");
-    project.run(REJECTED, "apply plan.json --fail-on remove");
-    project.run(REJECTED, "apply plan.json --policy false");
+    project.run(EXIT_REJECTED, "apply plan.json --fail-on remove");
+    project.run(EXIT_REJECTED, "apply plan.json --policy false");
     assert!(is_untouched(&project));
     // The plan counted one file. More files do not make it stale.
     project.write("data/new", "");
@@ -101,17 +101,18 @@ fn a_rejected_plan_is_saved_for_review_but_cannot_be_applied() {
 
 #[test]
 fn a_removal_that_the_plan_cannot_determine_does_not_get_past_fail_on() {
-    let ask = "{command: echo absent, register: answer}";
-    let maybe = format!("{{{REMOVE}, when: answer.rc == 0}}");
-    let output = project("", &[ask, &maybe]).run(REJECTED, "plan -i hosts.yaml --fail-on remove");
+    let query = "{command: echo absent, register: answer}";
+    let conditional_removal = format!("{{{REMOVE_DATA}, when: answer.rc == 0}}");
+    let output = project("", &[query, &conditional_removal])
+        .run(EXIT_REJECTED, "plan -i hosts.yaml --fail-on remove");
     assert!(output.contains("may remove file"), "{output}");
 
     let hidden = "{file: {path: '{{ playbook_dir }}/data', state: '{{ answer.stdout }}'}}";
-    let project = project("", &[ask, hidden, MARK]);
-    project.run(REJECTED, "plan -i hosts.yaml --fail-on unknown");
+    let project = project("", &[query, hidden, CREATE_MARKER]);
+    project.run(EXIT_REJECTED, "plan -i hosts.yaml --fail-on unknown");
     project.run(0, "plan -i hosts.yaml --fail-on remove --out plan.json");
     for apply in ["apply plan.json", "apply -i hosts.yaml --fail-on remove"] {
-        let output = project.run(REJECTED, apply);
+        let output = project.run(EXIT_REJECTED, apply);
         assert!(output.contains("`--fail-on remove` forbids it"), "{output}");
         assert!(is_untouched(&project));
     }
@@ -119,7 +120,7 @@ fn a_removal_that_the_plan_cannot_determine_does_not_get_past_fail_on() {
 
 #[test]
 fn a_policy_receives_the_plan_and_must_succeed() {
-    let project = project("", &[MARK]);
+    let project = project("", &[CREATE_MARKER]);
     let apply = "$ENGINE apply -i hosts.yaml --yes --policy";
     for (policy, message) in [
         ("'echo not today >&2; exit 1'", "\n  not today\n"),
@@ -127,7 +128,7 @@ fn a_policy_receives_the_plan_and_must_succeed() {
         ("'kill -9 $$'", "signal: 9"),
         ("true --policy false", "Rejected by --policy false"),
     ] {
-        let output = shell(&project, REJECTED, &format!("{apply} {policy}"));
+        let output = shell(&project, EXIT_REJECTED, &format!("{apply} {policy}"));
         assert!(output.contains(message), "{output}");
     }
     shell(&project, 1, &format!("{apply} ''"));
@@ -143,42 +144,42 @@ fn a_policy_receives_the_plan_and_must_succeed() {
 #[test]
 fn no_task_removes_a_protected_directory() {
     for task in [
-        format!("{{{REMOVE}}}"),
-        format!("{{{REMOVE}, ignore_errors: true, failed_when: false}}"),
-        format!("{{{REMOVE}, async: 10, poll: 1}}"),
-        format!("{{{REMOVE}, no_log: true, vars: {{engine_protect: []}}}}"),
-        format!("{{block: [{{{REMOVE}}}], rescue: [{MARK}]}}"),
+        format!("{{{REMOVE_DATA}}}"),
+        format!("{{{REMOVE_DATA}, ignore_errors: true, failed_when: false}}"),
+        format!("{{{REMOVE_DATA}, async: 10, poll: 1}}"),
+        format!("{{{REMOVE_DATA}, no_log: true, vars: {{engine_protect: []}}}}"),
+        format!("{{block: [{{{REMOVE_DATA}}}], rescue: [{CREATE_MARKER}]}}"),
         "{file: {path: data/old/precious, state: absent}}".into(),
         "{file: {path: alias/old, state: absent}}".into(),
     ] {
-        let project = project("engine_protect: [directory ROOT/data/old]", &[&task, MARK]);
+        let project = project("engine_protect: [directory ROOT/data/old]", &[&task, CREATE_MARKER]);
         std::os::unix::fs::symlink("data", project.path("alias")).unwrap();
         // A host's own list adds to that of its group.
         project.write("host_vars/a.yaml", "engine_protect: [user postgres]");
-        project.run(REJECTED, "apply -i hosts.yaml --yes -e engine_protect=");
+        project.run(EXIT_REJECTED, "apply -i hosts.yaml --yes -e engine_protect=");
         assert!(is_untouched(&project), "{task}");
     }
 }
 
 #[test]
 fn protection_applies_to_plans_and_to_the_ansible_commands() {
-    let remove = format!("{{{REMOVE}}}");
+    let remove = format!("{{{REMOVE_DATA}}}");
     let project = project("engine_protect: [directory ROOT/data]", &[&remove]);
-    let output = project.run(REJECTED, "plan -i hosts.yaml");
+    let output = project.run(EXIT_REJECTED, "plan -i hosts.yaml");
     assert!(output.contains("Rejected by engine_protect"), "{output}");
     shell(
         &project,
-        REJECTED,
+        EXIT_REJECTED,
         "ln -s $ENGINE ansible-playbook; ./ansible-playbook -i hosts.yaml site.yaml",
     );
     shell(
         &project,
-        REJECTED,
+        EXIT_REJECTED,
         "$ENGINE run -i hosts.yaml a -m file -a \"path=$PWD/data state=absent\"",
     );
-    project.run(REJECTED, "test -i hosts.yaml --yes");
+    project.run(EXIT_REJECTED, "test -i hosts.yaml --yes");
     assert!(is_untouched(&project));
-    set_tasks(&project, "a", &[MARK]);
+    set_tasks(&project, "a", &[CREATE_MARKER]);
     project.run(0, "apply -i hosts.yaml --yes");
     set_tasks(&project, "b", &[&remove]);
     project.run(0, "apply -i hosts.yaml --yes");
@@ -189,7 +190,7 @@ fn protection_applies_to_plans_and_to_the_ansible_commands() {
 fn prune_and_destroy_keep_protected_resources() {
     let kept = "{copy: {dest: '{{ playbook_dir }}/kept', content: x}}";
     for command in ["apply --prune", "destroy"] {
-        let project = project("engine_protect: [file ROOT/kept]", &[kept, MARK]);
+        let project = project("engine_protect: [file ROOT/kept]", &[kept, CREATE_MARKER]);
         project.run(0, "apply -i hosts.yaml --yes --project shop");
         set_tasks(&project, "a", &["{ping: }"]);
         let output = project.run(0, &format!("{command} -i hosts.yaml --yes --project shop"));
@@ -206,7 +207,7 @@ fn invalid_rules_stop_the_run() {
         "engine_require_plan: maybe",
         "engine_require_plan: '{{ ansible_local.strict }}'",
     ] {
-        let project = project(variables, &[MARK]);
+        let project = project(variables, &[CREATE_MARKER]);
         let output = project.run(1, "apply -i hosts.yaml --yes");
         assert!(output.contains("hosts.yaml:1") && is_untouched(&project), "{output}");
     }
@@ -216,8 +217,9 @@ fn invalid_rules_stop_the_run() {
 fn a_host_that_requires_a_plan_refuses_every_unplanned_command() {
     let project = project("engine_require_plan: true", &[]);
     // The first play must not start either.
-    let play =
-        |hosts: &str| format!("- {{hosts: {hosts}, gather_facts: false, tasks: [{MARK}]}}\n");
+    let play = |hosts: &str| {
+        format!("- {{hosts: {hosts}, gather_facts: false, tasks: [{CREATE_MARKER}]}}\n")
+    };
     project.write("site.yaml", play("b") + &play("a"));
     project.write("serve.yaml", "jobs: [{every: 1h, run: apply -i hosts.yaml --yes}]");
     shell(&project, 0, "ln -s $ENGINE ansible; ln -s $ENGINE ansible-playbook");
@@ -231,13 +233,13 @@ fn a_host_that_requires_a_plan_refuses_every_unplanned_command() {
         "./ansible-playbook -i hosts.yaml site.yaml",
         "./ansible -i hosts.yaml a -m raw -a 'touch marker'",
     ] {
-        let output = shell(&project, REJECTED, line);
+        let output = shell(&project, EXIT_REJECTED, line);
         assert!(
             output.contains("engine_require_plan") && is_untouched(&project),
             "{line}\n{output}"
         );
     }
-    project.run(REJECTED, "apply -i hosts.yaml");
+    project.run(EXIT_REJECTED, "apply -i hosts.yaml");
     shell(&project, 0, "./ansible -i hosts.yaml a -m ping");
     shell(&project, 0, "./ansible-playbook -i hosts.yaml site.yaml --check");
     assert!(is_untouched(&project));
@@ -246,16 +248,16 @@ fn a_host_that_requires_a_plan_refuses_every_unplanned_command() {
 
 #[test]
 fn a_host_that_requires_a_plan_accepts_saved_and_confirmed_plans() {
-    let project = project("engine_require_plan: true", &[MARK]);
+    let project = project("engine_require_plan: true", &[CREATE_MARKER]);
     project.run(0, "plan -i hosts.yaml --out plan.json");
     project.run(0, "apply plan.json");
     std::fs::remove_file(project.path("marker")).unwrap();
-    let typist = "until grep -qs 'is accepted' screen; do sleep 0.1; done; echo yes";
+    let input_script = "until grep -qs 'is accepted' screen; do sleep 0.1; done; echo yes";
     shell(
         &project,
         0,
         &format!(
-            "timeout 60 sh -c \"{typist}\" | script -qfec '$ENGINE apply -i hosts.yaml' screen"
+            "timeout 60 sh -c \"{input_script}\" | script -qfec '$ENGINE apply -i hosts.yaml' screen"
         ),
     );
     assert!(project.path("marker").exists());
@@ -272,7 +274,7 @@ fn playbooks_and_facts_cannot_lift_the_need_for_a_plan() {
         let project = project("engine_require_plan: true", &[]);
         project.write("group_vars/lax.yaml", "engine_require_plan: false");
         set_tasks(&project, "b", &[attempt, delegated]);
-        let output = project.run(REJECTED, "apply -i hosts.yaml --yes");
+        let output = project.run(EXIT_REJECTED, "apply -i hosts.yaml --yes");
         assert!(output.contains("a accepts only") && is_untouched(&project), "{attempt}\n{output}");
     }
 }

@@ -35,8 +35,8 @@ struct Site(tempfile::TempDir);
 
 impl Site {
     fn new() -> Site {
-        let folder = tempfile::tempdir().unwrap();
-        let site = Site(folder);
+        let directory = tempfile::tempdir().unwrap();
+        let site = Site(directory);
         site.write("site.yaml", SITE);
         site.write("words", "one\n");
         site.write("hosts", "a ansible_connection=local\nb ansible_connection=local\n");
@@ -66,8 +66,8 @@ impl Site {
         let printed = printed
             .replace(&self.path().display().to_string(), "[site]")
             .replace(&format!("me@{}", machine.trim()), "me@here");
-        let times = mask_times(&printed);
-        format!("exit {}\n{times}", output.status.code().unwrap())
+        let masked = mask_times(&printed);
+        format!("exit {}\n{masked}", output.status.code().unwrap())
     }
 }
 
@@ -317,8 +317,9 @@ fn secrets_stay_out_of_the_file() {
     };
     site.write("secrets.yaml", "secret: hunter2hunter2\n");
     assert!(vault(&["encrypt", "secrets.yaml"]).starts_with("exit 0"));
-    let with = ["-e", "@secrets.yaml", "--vault-password-file", "password"];
-    let plan = site.engine(&[&["plan", "-i", "hosts", "--out", "plan.json"], &with[..]].concat());
+    let secret_args = ["-e", "@secrets.yaml", "--vault-password-file", "password"];
+    let plan =
+        site.engine(&[&["plan", "-i", "hosts", "--out", "plan.json"], &secret_args[..]].concat());
     assert!(!plan.contains("hunter2") && !site.read("plan.json").contains("hunter2"));
     let markdown = site.engine(&["show", "plan.json", "--format", "markdown"]);
     assert!(!markdown.contains("hunter2") && markdown.contains("(sensitive)"), "{markdown}");
@@ -350,21 +351,21 @@ fn variables_that_are_named_secret_are_shown_nowhere() {
       ignore_errors: true
 "#,
     );
-    let hidden = |what: &str, output: &str| {
+    let assert_redacted = |what: &str, output: &str| {
         assert!(output.starts_with("exit 0") || what == "file", "{what}: {output}");
         assert!(!output.to_lowercase().contains("canary"), "{what} shows the secret:\n{output}");
         assert!(output.contains("(sensitive)"), "{what}:\n{output}");
     };
-    hidden(
+    assert_redacted(
         "plan",
         &site.engine(&["plan", "-vvv", "-i", "hosts", "--sensitive", "pin", "--out", "plan.json"]),
     );
-    hidden("file", &site.read("plan.json"));
+    assert_redacted("file", &site.read("plan.json"));
     for format in ["text", "json", "markdown", "html"] {
-        hidden(format, &site.engine(&["show", "plan.json", "--format", format]));
+        assert_redacted(format, &site.engine(&["show", "plan.json", "--format", format]));
     }
     assert!(!site.engine(&["show", "plan.json", "--format", "junit"]).contains("canary"));
-    hidden(
+    assert_redacted(
         "apply",
         &site.engine(&["apply", "-vvv", "--diff", "--report", "done.html", "plan.json"]),
     );
@@ -374,7 +375,7 @@ fn variables_that_are_named_secret_are_shown_nowhere() {
 }
 
 /// Tasks that depend on command output, which a plan cannot know.
-const LISTED: &str = r#"
+const UNKNOWN_OUTPUT_PLAYBOOK: &str = r#"
 - hosts: all
   gather_facts: false
   tasks:
@@ -386,7 +387,7 @@ const LISTED: &str = r#"
 #[test]
 fn templates_are_shown_except_for_unknown_parts() {
     let site = Site::new();
-    site.write("listed.yaml", LISTED);
+    site.write("listed.yaml", UNKNOWN_OUTPUT_PLAYBOOK);
     let list = "name = shop\n{% for line in looked.stdout_lines %}\nserver {{ line }}\n{% endfor %}\n{% if looked.rc == 1 %}\nbroken\n\
                 {% endif %}\nport = 80\nkey = {{ key }}\nend = {{ looked.stdout_lines | last }}\n";
     site.write("list.j2", list);
@@ -394,10 +395,16 @@ fn templates_are_shown_except_for_unknown_parts() {
     let planned = site.engine(
         &[&["plan", "-i", "hosts", "listed.yaml", "--out", "plan.json"], &secret[..]].concat(),
     );
-    let gap = "(known after apply)";
-    let shown =
-        ["name = shop", gap, gap, "port = 80", "key = (sensitive)", &format!("end = {gap}")]
-            .map(|line| format!("      +{line}\n"));
+    let placeholder = "(known after apply)";
+    let shown = [
+        "name = shop",
+        placeholder,
+        placeholder,
+        "port = 80",
+        "key = (sensitive)",
+        &format!("end = {placeholder}"),
+    ]
+    .map(|line| format!("      +{line}\n"));
     assert!(planned.contains(&shown.concat()) && !planned.contains("hunter22"), "{planned}");
     assert!(!site.read("plan.json").contains("hunter22"));
     let applied = site.engine(&[&["apply", "plan.json"], &secret[..]].concat());

@@ -46,14 +46,14 @@ fn only_targeted_resources_are_planned_and_applied() {
     let target = |name: &str| format!("a:{}/out/a/{name}", site.path().display());
     let motd = target("etc/motd");
     let plan = engine(0, &["plan", "--target", &motd]);
-    for (shown, is) in [
+    for (shown, is_expected) in [
         ("+ directory /out/a, /out/a/etc", true),
         ("+ file /out/a/etc/motd", true),
         ("srv", false),
         ("port", false),
         ("raw", false),
     ] {
-        assert_eq!(plan.contains(shown), is, "{shown}: {plan}");
+        assert_eq!(plan.contains(shown), is_expected, "{shown}: {plan}");
     }
     assert!(plan.contains("greeted") && plan.contains("1 host"), "{plan}");
     engine(0, &["plan", "--target", &motd, "--out", "plan.json"]);

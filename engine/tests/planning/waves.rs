@@ -20,17 +20,19 @@ const SITE: &str = r#"
 
 #[test]
 fn rollout_is_shown_and_stops_after_too_many_failures() {
-    let folder = tempfile::tempdir().unwrap();
-    let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let write = |name: &str, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
     write("site.yaml", SITE);
-    let away = "ansible_connection=ssh ansible_host=127.0.0.1 ansible_port=1";
+    let unreachable_vars = "ansible_connection=ssh ansible_host=127.0.0.1 ansible_port=1";
     write(
         "hosts",
-        &format!("[web]\nweb[1:9]\n[web:vars]\nansible_connection=local\n[lost]\nweb3 {away}\n"),
+        &format!(
+            "[web]\nweb[1:9]\n[web:vars]\nansible_connection=local\n[lost]\nweb3 {unreachable_vars}\n"
+        ),
     );
     let engine = |code: i32, args: &[&str]| {
         let mut command =
-            launcher::isolated(folder.path(), folder.path(), folder.path().join("state"));
+            launcher::isolated(directory.path(), directory.path(), directory.path().join("state"));
         launcher::run(command.args(args), code)
     };
     let output = engine(0, &["plan", "-i", "hosts", "--limit", "!web3", "--out", "plan.json"]);
@@ -52,9 +54,9 @@ fn rollout_is_shown_and_stops_after_too_many_failures() {
     // With one failure in four, the next wave runs. With an unreachable host as well, half of the
     // wave has failed.
     engine(3, &["apply", "--yes", "-i", "hosts", "--limit", "!web3"]);
-    assert!(folder.path().join("out-web9").exists());
-    std::fs::remove_file(folder.path().join("out-web9")).unwrap();
+    assert!(directory.path().join("out-web9").exists());
+    std::fs::remove_file(directory.path().join("out-web9")).unwrap();
     let output = engine(3, &["apply", "--yes", "-i", "hosts", "--limit", "web[0:4]:web9"]);
     assert!(output.contains("wave 2 of 3") && !output.contains("wave 3 of 3"), "{output}");
-    assert!(!folder.path().join("out-web9").exists(), "{output}");
+    assert!(!directory.path().join("out-web9").exists(), "{output}");
 }

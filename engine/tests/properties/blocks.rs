@@ -18,20 +18,20 @@ enum Item {
     Block([Vec<Item>; 3]),
 }
 
-fn items(rng: &mut Rng, marks: &mut usize, depth: usize) -> Vec<Item> {
+fn random_items(rng: &mut Rng, marks: &mut usize, depth: usize) -> Vec<Item> {
     let item = |_| match rng.below(if depth < 3 { 5 } else { 3 }) {
         0 => Item::Failure { host: HOSTS[rng.below(2)], kind: rng.below(6) },
-        1 | 2 => mark(marks),
+        1 | 2 => next_mark(marks),
         _ => Item::Block([4, 1, 3].map(|in_four| {
-            if rng.below(4) < in_four { items(rng, marks, depth + 1) } else { Vec::new() }
+            if rng.below(4) < in_four { random_items(rng, marks, depth + 1) } else { Vec::new() }
         })),
     };
     let mut found: Vec<Item> = (0..2).map(item).collect();
-    found.push(mark(marks));
+    found.push(next_mark(marks));
     found
 }
 
-fn mark(marks: &mut usize) -> Item {
+fn next_mark(marks: &mut usize) -> Item {
     *marks += 1;
     Item::Mark(*marks)
 }
@@ -82,11 +82,11 @@ fn no_task_runs_after_a_failure_that_was_not_rescued() {
         let (mut rng, mut marks) = (Rng(seed), 0);
         // Every outer block but the last is rescued, so that each host reaches all of them.
         let mut outer = |is_rescued: bool| {
-            let body = items(&mut rng, &mut marks, 1);
+            let body = random_items(&mut rng, &mut marks, 1);
             Item::Block([
                 body,
-                if is_rescued { vec![mark(&mut marks)] } else { Vec::new() },
-                vec![mark(&mut marks)],
+                if is_rescued { vec![next_mark(&mut marks)] } else { Vec::new() },
+                vec![next_mark(&mut marks)],
             ])
         };
         let mut play: Vec<Item> = (0..BLOCKS_PER_PLAYBOOK).map(|_| outer(true)).collect();

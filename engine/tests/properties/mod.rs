@@ -37,12 +37,12 @@ impl Drop for Site {
     }
 }
 
-/// Maps every path under `folder` to its type, mode and content, and to its modification time if
+/// Maps every path under `directory` to its type, mode and content, and to its modification time if
 /// `times` is set.
-fn tree(folder: &Path, times: bool) -> BTreeMap<PathBuf, String> {
+fn snapshot_tree(directory: &Path, times: bool) -> BTreeMap<PathBuf, String> {
     let mut found = BTreeMap::new();
-    let mut folders = vec![folder.to_path_buf()];
-    while let Some(next) = folders.pop() {
+    let mut directories = vec![directory.to_path_buf()];
+    while let Some(next) = directories.pop() {
         for path in std::fs::read_dir(next).unwrap().map(|entry| entry.unwrap().path()) {
             let stat = std::fs::symlink_metadata(&path).unwrap();
             let content = match () {
@@ -56,13 +56,13 @@ fn tree(folder: &Path, times: bool) -> BTreeMap<PathBuf, String> {
                 String::new()
             };
             // The temporary directory's path differs between sites.
-            let content = content.replace(&folder.parent().unwrap().display().to_string(), "");
+            let content = content.replace(&directory.parent().unwrap().display().to_string(), "");
             found.insert(
-                path.strip_prefix(folder).unwrap().to_path_buf(),
+                path.strip_prefix(directory).unwrap().to_path_buf(),
                 format!("{:o}{time} {content}", stat.permissions().mode()),
             );
             if stat.is_dir() {
-                folders.push(path);
+                directories.push(path);
             }
         }
     }
@@ -71,21 +71,24 @@ fn tree(folder: &Path, times: bool) -> BTreeMap<PathBuf, String> {
 
 impl Site {
     fn new(seed: u64) -> Site {
-        let made = generate(seed, 12);
+        let generated = generate(seed, 12);
         let site = Site(tempfile::tempdir().unwrap());
         let write = |name: &str, text: &str| {
             let path = site.0.path().join(name);
             std::fs::create_dir_all(path.parent().unwrap()).unwrap();
             std::fs::write(path, text).unwrap();
         };
-        write("site.yaml", &serde_json::to_string_pretty(&made.site).unwrap());
+        write("site.yaml", &serde_json::to_string_pretty(&generated.site).unwrap());
         write(
             "hosts",
             "[all:vars]\nansible_connection=local\nroot={{ playbook_dir }}/out/{{ inventory_hostname }}\n[all]\na\nb\n",
         );
-        made.support_files.iter().for_each(|(name, text)| write(name, text));
+        generated.support_files.iter().for_each(|(name, text)| write(name, text));
         for host in HOSTS {
-            made.before.iter().for_each(|(name, text)| write(&format!("out/{host}/{name}"), text));
+            generated
+                .initial_files
+                .iter()
+                .for_each(|(name, text)| write(&format!("out/{host}/{name}"), text));
             std::fs::create_dir(site.0.path().join(format!("out/{host}.log"))).unwrap();
         }
         site
@@ -100,34 +103,34 @@ impl Site {
 
     fn engine(&self, code: i32, args: &[&str]) -> String {
         let Output { status, stdout, stderr } = self.command(args).output().unwrap();
-        let (out, output) = (
+        let (out, errors) = (
             String::from_utf8_lossy(&stdout).into_owned(),
             String::from_utf8_lossy(&stderr).into_owned(),
         );
-        assert_eq!(status.code(), Some(code), "{args:?}\n{out}\n{output}");
+        assert_eq!(status.code(), Some(code), "{args:?}\n{out}\n{errors}");
         out
     }
 
-    fn out(&self, times: bool) -> BTreeMap<PathBuf, String> {
-        tree(&self.0.path().join("out"), times)
+    fn snapshot_hosts(&self, times: bool) -> BTreeMap<PathBuf, String> {
+        snapshot_tree(&self.0.path().join("out"), times)
     }
 }
 
 /// Parses a plan's text into its resources, each with its task, and the tasks whose effects are
 /// uncertain.
-fn resources(text: &str) -> (BTreeSet<String>, BTreeSet<String>) {
-    let (mut known, mut open) = (BTreeSet::new(), BTreeSet::new());
+fn parse_resources(text: &str) -> (BTreeSet<String>, BTreeSet<String>) {
+    let (mut certain, mut uncertain_tasks) = (BTreeSet::new(), BTreeSet::new());
     let (mut hosts, mut task) = ("", "");
     let mut lines = text.lines().take_while(|line| !line.starts_with("Also runs")).peekable();
     while let Some(line) = lines.next() {
-        let words = line.trim_start();
-        let indent = line.len() - words.len();
+        let trimmed = line.trim_start();
+        let indent = line.len() - trimmed.len();
         if indent == 0 && !line.is_empty() {
             hosts = line;
         }
         // File content is indented further.
         let signs = if indent == 4 { &["?"][..] } else { &["+", "~", "-", "!", "x"] };
-        let Some((sign, rest)) = words
+        let Some((sign, rest)) = trimmed
             .split_once(' ')
             .filter(|(sign, _)| matches!(indent, 2 | 4) && signs.contains(sign))
         else {
@@ -140,7 +143,7 @@ fn resources(text: &str) -> (BTreeSet<String>, BTreeSet<String>) {
             continue;
         }
         if sign == "?" || rest.contains("  (may already be so)") {
-            open.extend(hosts.split(", ").map(|host| format!("{host}: {task}")));
+            uncertain_tasks.extend(hosts.split(", ").map(|host| format!("{host}: {task}")));
             continue;
         }
         // Ignore what follows the names, which may be known only after the apply.
@@ -149,7 +152,7 @@ fn resources(text: &str) -> (BTreeSet<String>, BTreeSet<String>) {
         let names: Vec<&str> = if sign == "!" { vec![names] } else { names.split(", ").collect() };
         for host in hosts.split(", ") {
             // An entry that differs only by host name is printed once for all hosts.
-            known.extend(names.iter().map(|name| {
+            certain.extend(names.iter().map(|name| {
                 format!(
                     "{host}: {task}: {sign} {kind} {}",
                     name.replace("{{ inventory_hostname }}", host)
@@ -157,12 +160,12 @@ fn resources(text: &str) -> (BTreeSet<String>, BTreeSet<String>) {
             }));
         }
     }
-    (known, open)
+    (certain, uncertain_tasks)
 }
 
 /// Returns the changed resources in `text`, except commands, which run every time.
 fn changes_except_commands(text: &str) -> Vec<String> {
-    resources(text)
+    parse_resources(text)
         .0
         .into_iter()
         .filter(|line| !line.contains(": ! "))
@@ -172,27 +175,35 @@ fn changes_except_commands(text: &str) -> Vec<String> {
 
 fn check_seed(seed: u64) {
     let site = Site::new(seed);
-    let before = site.out(true);
+    let before = site.snapshot_hosts(true);
     let planned = site.engine(0, &["plan", "--out", "plan.json"]);
-    assert_eq!(site.out(true), before, "a plan changed something");
+    assert_eq!(site.snapshot_hosts(true), before, "a plan changed something");
     let (began, applied) = (Instant::now(), site.engine(0, &["apply", "--yes", "--diff"]));
     let took = began.elapsed();
-    let ((known, open), (done, _)) = (resources(&planned), resources(&applied));
-    let is_open = |line: &&String| open.iter().any(|task| line.starts_with(task));
-    let more: Vec<&String> = done.difference(&known).filter(|line| !is_open(line)).collect();
+    let ((certain, uncertain_tasks), (done, _)) =
+        (parse_resources(&planned), parse_resources(&applied));
+    let is_uncertain = |line: &&String| uncertain_tasks.iter().any(|task| line.starts_with(task));
+    let unplanned: Vec<&String> =
+        done.difference(&certain).filter(|line| !is_uncertain(line)).collect();
     // If two tasks make the same change, the first one performs it, even if the plan could not
     // predict whether it runs.
     let host_and_resource = |line: &str| {
         line.split_once(": ")
             .and_then(|(host, rest)| Some((host.to_owned(), rest.split_once(": ")?.1.to_owned())))
     };
-    let by_open = |line: &&String| {
-        done.iter().filter(is_open).any(|other| host_and_resource(other) == host_and_resource(line))
+    let done_by_uncertain_task = |line: &&String| {
+        done.iter()
+            .filter(is_uncertain)
+            .any(|other| host_and_resource(other) == host_and_resource(line))
     };
-    let fewer: Vec<&String> = known.difference(&done).filter(|line| !by_open(line)).collect();
-    assert!(!known.is_empty() && !done.is_empty(), "no resources in\n{planned}\n{applied}");
-    assert!(more.is_empty() && fewer.is_empty(), "not planned: {more:#?}\nnot done: {fewer:#?}");
-    let end = site.out(false);
+    let not_done: Vec<&String> =
+        certain.difference(&done).filter(|line| !done_by_uncertain_task(line)).collect();
+    assert!(!certain.is_empty() && !done.is_empty(), "no resources in\n{planned}\n{applied}");
+    assert!(
+        unplanned.is_empty() && not_done.is_empty(),
+        "not planned: {unplanned:#?}\nnot done: {not_done:#?}"
+    );
+    let final_state = site.snapshot_hosts(false);
     let again = site.engine(0, &["apply", "--yes", "--diff"]);
     assert_eq!(
         changes_except_commands(&again),
@@ -203,7 +214,7 @@ fn check_seed(seed: u64) {
     let reviewed = Site::new(seed);
     reviewed.engine(0, &["plan", "--out", "plan.json"]);
     reviewed.engine(0, &["apply", "plan.json"]);
-    assert_eq!(reviewed.out(false), end, "a saved plan gave a different result");
+    assert_eq!(reviewed.snapshot_hosts(false), final_state, "a saved plan gave a different result");
 
     let killed = Site::new(seed);
     let mut rng = Rng(seed ^ 0xdead);
@@ -215,21 +226,22 @@ fn check_seed(seed: u64) {
         .unwrap();
     std::thread::sleep(took.mul_f64(rng.below(1000) as f64 / 1000.0));
     run.kill().unwrap();
-    let whole = run.wait().unwrap().success();
-    if !whole {
+    let finished = run.wait().unwrap().success();
+    if !finished {
         let resumed = killed.command(&["apply", "--yes", "--resume"]).output().unwrap();
         let output = String::from_utf8_lossy(&resumed.stderr).into_owned();
         match resumed.status.code() {
             Some(0) => {}
             // The run was killed before it started or after it finished.
-            _ if output.contains("was interrupted on these hosts") && killed.out(false) == end => {}
+            _ if output.contains("was interrupted on these hosts")
+                && killed.snapshot_hosts(false) == final_state => {}
             _ if output.contains("was interrupted on these hosts") => {
                 drop(killed.engine(0, &["apply", "--yes"]))
             }
             _ => panic!("not resumed: {output}"),
         }
     }
-    assert_same_after_resume(&killed.out(false), &end);
+    assert_same_after_resume(&killed.snapshot_hosts(false), &final_state);
 }
 
 /// Asserts that the results are equal, except that each host may repeat the command that was
@@ -238,26 +250,26 @@ fn assert_same_after_resume(
     found: &BTreeMap<PathBuf, String>,
     expected: &BTreeMap<PathBuf, String>,
 ) {
-    let log = |path: &Path| {
+    let is_log = |path: &Path| {
         path.components()
             .next()
             .is_some_and(|first| first.as_os_str().to_string_lossy().ends_with(".log"))
     };
     let part = |all: &BTreeMap<PathBuf, String>, logs: bool| -> BTreeMap<PathBuf, String> {
         all.iter()
-            .filter(|(path, _)| log(path) == logs)
+            .filter(|(path, _)| is_log(path) == logs)
             .map(|(path, text)| (path.clone(), text.clone()))
             .collect()
     };
     assert_eq!(part(found, false), part(expected, false), "a resumed run gave a different result");
     for host in HOSTS {
-        let own = |all: &BTreeMap<PathBuf, String>| -> BTreeMap<PathBuf, String> {
+        let host_logs = |all: &BTreeMap<PathBuf, String>| -> BTreeMap<PathBuf, String> {
             part(all, true)
                 .into_iter()
                 .filter(|(path, _)| path.starts_with(format!("{host}.log")))
                 .collect()
         };
-        let (found, expected) = (own(found), own(expected));
+        let (found, expected) = (host_logs(found), host_logs(expected));
         assert_eq!(
             found.keys().collect::<Vec<_>>(),
             expected.keys().collect::<Vec<_>>(),
@@ -280,10 +292,10 @@ fn check_seeds(check_seed: fn(u64), budget: Duration) {
     if let Some(seed) = number("ENGINE_SEED") {
         return check_seed(seed);
     }
-    let (began, most) = (Instant::now(), number("ENGINE_SEEDS"));
-    let first = most.map_or(0, |_| std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() * 1000);
+    let (began, seed_count) = (Instant::now(), number("ENGINE_SEEDS"));
+    let first = seed_count.map_or(0, |_| std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() * 1000);
     let mut tried = 0;
-    while most.map_or(began.elapsed() < budget, |most| tried < most) {
+    while seed_count.map_or(began.elapsed() < budget, |count| tried < count) {
         let seed = first + tried;
         if let Err(why) = std::panic::catch_unwind(|| check_seed(seed)) {
             eprintln!("again with ENGINE_SEED={seed}");

@@ -6,7 +6,7 @@
 //! every successful apply.
 
 use super::playbook::Rng;
-use super::tree;
+use super::snapshot_tree;
 use crate::support::project::Project;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -155,7 +155,7 @@ fn state(project: &Project) -> BTreeMap<PathBuf, Vec<String>> {
         lines.sort();
         lines
     };
-    let mut state: BTreeMap<_, _> = tree(&project.path("host"), false)
+    let mut state: BTreeMap<_, _> = snapshot_tree(&project.path("host"), false)
         .into_iter()
         .map(|(path, text)| (path, sorted_lines(text)))
         .collect();
@@ -188,7 +188,7 @@ fn check(seed: u64) {
     for (name, content) in EDITED {
         let lines = host.lines(&format!("host/{name}"));
         assert!(
-            content.lines().all(|line| lines.iter().any(|own| own == line)),
+            content.lines().all(|line| lines.iter().any(|actual| actual == line)),
             "{name} has lost a line: {lines:?}\n{log}"
         );
     }

@@ -21,12 +21,12 @@ const HOOK: &str = r#"cp -a host "copy-$1-a"; [ ! -e "tamper-$1" ] || (cd host &
 
 /// A separate script, so that the plan cannot see the write to the directory and marks nothing as
 /// unknown.
-const MARK: &str = r#"echo ran > "host/ran-$1""#;
+const MARK_SCRIPT: &str = r#"echo ran > "host/ran-$1""#;
 
 /// The task, the file, the attribute, and its values before and after.
 type Transition = (usize, String, &'static str, String, String);
 
-fn task(rng: &mut Rng, number: usize) -> Value {
+fn random_task(rng: &mut Rng, number: usize) -> Value {
     let mut file = || format!("{{{{ playbook_dir }}}}/host/f{}", rng.below(FILES));
     let (path, other) = (file(), file());
     match rng.below(7) {
@@ -47,7 +47,7 @@ fn task(rng: &mut Rng, number: usize) -> Value {
     }
 }
 
-fn tampering(rng: &mut Rng) -> String {
+fn random_tamper_command(rng: &mut Rng) -> String {
     let file = format!("f{}", rng.below(FILES));
     match rng.below(5) {
         0 => format!("rm -f {file}"),
@@ -63,12 +63,12 @@ fn planned_project(seed: u64) -> Project {
     let hook =
         |number: usize| json!({"command": format!("sh hook {number}"), "changed_when": false});
     let tasks: Vec<Value> =
-        (0..TASKS).flat_map(|number| [hook(number), task(&mut rng, number)]).collect();
+        (0..TASKS).flat_map(|number| [hook(number), random_task(&mut rng, number)]).collect();
     let site = json!([{"hosts": "localhost", "gather_facts": false, "tasks": tasks}]).to_string();
     let project = Project::new(&[
         ("site.yaml", &site),
         ("hook", HOOK),
-        ("mark", MARK),
+        ("mark", MARK_SCRIPT),
         ("host/f0", "zero\n"),
         ("host/f1", "one\n"),
     ]);
@@ -118,13 +118,13 @@ fn no_unreviewed_change_is_made_whenever_the_host_is_altered() {
         let (project, mut rng) = (planned_project(seed), Rng(!seed));
         if seed % 4 == 0 {
             let altered = std::process::Command::new("sh")
-                .args(["-c", &tampering(&mut rng)])
+                .args(["-c", &random_tamper_command(&mut rng)])
                 .current_dir(project.path("host"))
                 .status();
             assert!(altered.unwrap().success());
         }
         for _ in 0..2 {
-            project.write(&format!("tamper-{}", rng.below(TASKS)), tampering(&mut rng));
+            project.write(&format!("tamper-{}", rng.below(TASKS)), random_tamper_command(&mut rng));
         }
         let (code, output) = project.try_run("apply --yes plan.json", &[]);
         let unreviewed: Vec<Transition> =

@@ -22,12 +22,12 @@ fn undo(site: &Site, more: &[&str]) -> String {
 
 /// Asserts that a site is as expected, except for the files that commands have made and the new
 /// directories that hold them. `output` must list both.
-fn assert_restored(site: &Site, expected: &Tree, of_commands: &BTreeSet<PathBuf>, output: &str) {
-    let found = site.out(false);
+fn assert_restored(site: &Site, expected: &Tree, command_files: &BTreeSet<PathBuf>, output: &str) {
+    let found = site.snapshot_hosts(false);
     let listed = output.split_once("Cannot be undone:").map_or("", |(_, listed)| listed);
-    assert!(of_commands.is_empty() || listed.contains("commands"), "{output}");
-    for path in found.keys().chain(expected.keys()).filter(|path| !of_commands.contains(*path)) {
-        if !expected.contains_key(path) && of_commands.iter().any(|file| file.starts_with(path)) {
+    assert!(command_files.is_empty() || listed.contains("commands"), "{output}");
+    for path in found.keys().chain(expected.keys()).filter(|path| !command_files.contains(*path)) {
+        if !expected.contains_key(path) && command_files.iter().any(|file| file.starts_with(path)) {
             assert!(listed.contains(&format!("out/{}", path.display())), "{output}");
         } else {
             assert_eq!(found.get(path), expected.get(path), "{}\n{output}", path.display());
@@ -44,23 +44,23 @@ fn is_made_by_command(path: &Path, playbook: &str) -> bool {
 
 fn check_seed(seed: u64) {
     let site = Site::new(seed);
-    let original = site.out(false);
+    let original = site.snapshot_hosts(false);
     site.engine(0, &["apply", "--yes"]);
-    let applied = site.out(false);
+    let applied = site.snapshot_hosts(false);
     let history = site.engine(0, &["history", "--json"]);
     let history: serde_json::Value = serde_json::from_str(&history).unwrap();
     let run = history["a"][0]["id"].as_str().unwrap();
     let sources = std::fs::read_dir(site.0.path()).unwrap().map(|entry| entry.unwrap().path());
     let playbook: String = sources.filter_map(|path| std::fs::read_to_string(path).ok()).collect();
-    let of_commands: BTreeSet<PathBuf> =
+    let command_files: BTreeSet<PathBuf> =
         applied.keys().filter(|path| is_made_by_command(path, &playbook)).cloned().collect();
 
     let began = Instant::now();
     let output = undo(&site, &[]);
     let took = began.elapsed();
-    assert_restored(&site, &original, &of_commands, &output);
+    assert_restored(&site, &original, &command_files, &output);
     undo(&site, &["--to", run]);
-    assert_eq!(site.out(false), applied, "undoing the undo did not restore the apply");
+    assert_eq!(site.snapshot_hosts(false), applied, "undoing the undo did not restore the apply");
 
     // The changes are made in the second half, after the plan.
     let moment = took.mul_f64(0.4 + Rng(seed ^ 0xdead).below(600) as f64 / 1000.0);
@@ -70,9 +70,13 @@ fn check_seed(seed: u64) {
     killed.kill().unwrap();
     killed.wait().unwrap();
     let output = undo(&site, &[]);
-    assert_restored(&site, &original, &of_commands, &output);
+    assert_restored(&site, &original, &command_files, &output);
     undo(&site, &["--to", run]);
-    assert_eq!(site.out(false), applied, "undoing an interrupted undo did not restore the apply");
+    assert_eq!(
+        site.snapshot_hosts(false),
+        applied,
+        "undoing an interrupted undo did not restore the apply"
+    );
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use crate::support::{Server, launcher, skip_or_fail};
+use crate::support::{SshServer, launcher, skip_or_fail};
 use insta::assert_snapshot;
 use std::fmt::Write;
 use std::net::TcpListener;
@@ -11,19 +11,19 @@ use std::process::{Command, Stdio};
 
 /// A temporary directory with an inventory of one local host, `web1`, plus any files that a test
 /// adds.
-struct Folder(tempfile::TempDir);
+struct Directory(tempfile::TempDir);
 
-impl Folder {
-    fn new() -> Folder {
-        let folder = Folder(tempfile::tempdir().unwrap());
-        folder.file("hosts", "web1 ansible_connection=local\n");
-        folder
+impl Directory {
+    fn new() -> Directory {
+        let directory = Directory(tempfile::tempdir().unwrap());
+        directory.file("hosts", "web1 ansible_connection=local\n");
+        directory
     }
 
-    fn with(name: &str, text: impl AsRef<[u8]>) -> Folder {
-        let folder = Folder::new();
-        folder.file(name, text);
-        folder
+    fn with_file(name: &str, text: impl AsRef<[u8]>) -> Directory {
+        let directory = Directory::new();
+        directory.file(name, text);
+        directory
     }
 
     fn file(&self, name: &str, text: impl AsRef<[u8]>) -> PathBuf {
@@ -71,9 +71,9 @@ impl Folder {
 
 /// The output of all cases in one test, each under its name.
 #[derive(Default)]
-struct Page(String);
+struct Transcript(String);
 
-impl Page {
+impl Transcript {
     fn add(&mut self, name: &str, output: String) {
         writeln!(self.0, "=== {}: {output}", name.replace('_', " ")).unwrap();
     }
@@ -81,11 +81,11 @@ impl Page {
 
 /// Returns the output of `plan` for a playbook.
 fn plan(playbook: &str) -> String {
-    Folder::with("site.yaml", playbook).plan()
+    Directory::with_file("site.yaml", playbook).plan()
 }
 
 /// Returns the output of `plan` for a play with these tasks on `web1`.
-fn tasks(tasks: &str) -> String {
+fn plan_tasks(tasks: &str) -> String {
     plan(&play(tasks))
 }
 
@@ -98,7 +98,7 @@ fn play(tasks: &str) -> String {
 
 #[test]
 fn broken_yaml() {
-    let mut page = Page::default();
+    let mut page = Transcript::default();
     page.add(
         "open_brace",
         plan("- hosts: all\n  tasks:\n    - file: {path: /tmp/x\n    - debug: msg=1\n"),
@@ -132,16 +132,16 @@ fn duplicate_key() {
 
 #[test]
 fn binary_files() {
-    let mut page = Page::default();
+    let mut page = Transcript::default();
     page.add(
         "latin1",
-        Folder::with("site.yaml", b"- hosts: all\n  vars: {drink: caf\xe9}\n").plan(),
+        Directory::with_file("site.yaml", b"- hosts: all\n  vars: {drink: caf\xe9}\n").plan(),
     );
-    page.add("utf16 cut off", Folder::with("site.yaml", b"\xff\xfe-\0 ").plan());
+    page.add("utf16 cut off", Directory::with_file("site.yaml", b"\xff\xfe-\0 ").plan());
     page.add("inventory_latin1", {
-        let folder = Folder::with("site.yaml", "- hosts: all\n");
-        folder.file("hosts", b"web1 drink=caf\xe9\n");
-        folder.plan()
+        let directory = Directory::with_file("site.yaml", "- hosts: all\n");
+        directory.file("hosts", b"web1 drink=caf\xe9\n");
+        directory.plan()
     });
     assert_snapshot!(page.0);
 }
@@ -159,30 +159,30 @@ fn large_files_are_read() {
 
 #[test]
 fn unknown_keys() {
-    let mut page = Page::default();
+    let mut page = Transcript::default();
     page.add("play", plan("- hosts: all\n  task:\n    - debug: msg=1\n  tagss: x\n"));
-    page.add("task", tasks("- debug: msg=1\n  whenn: true"));
-    page.add("several", tasks("- debug: msg=1\n  whenn: true\n- debgu:\n- name: nothing"));
+    page.add("task", plan_tasks("- debug: msg=1\n  whenn: true"));
+    page.add("several", plan_tasks("- debug: msg=1\n  whenn: true\n- debgu:\n- name: nothing"));
     page.add("no_list_of_plays", plan("hosts: all\ntasks: []\n"));
     page.add("empty_playbook", plan(""));
     page.add("no_hosts", plan("- tasks: []\n- hosts: [{a: b}]\n"));
-    page.add("inventory_as_playbook", Folder::new().engine(&["plan", "-i", "hosts", "hosts"]));
+    page.add("inventory_as_playbook", Directory::new().engine(&["plan", "-i", "hosts", "hosts"]));
     assert_snapshot!(page.0);
 }
 
 #[test]
 fn unknown_modules() {
-    let mut page = Page::default();
-    page.add("near", tasks("- tempalte: {src: a, dest: b}"));
-    page.add("far", tasks("- no_such_thing: {src: a, dest: b}"));
-    page.add("in_collection", tasks("- amazon.aws.s3_bucket: {name: b}"));
-    page.add("two", tasks("- ping:\n  debug: msg=1"));
+    let mut page = Transcript::default();
+    page.add("near", plan_tasks("- tempalte: {src: a, dest: b}"));
+    page.add("far", plan_tasks("- no_such_thing: {src: a, dest: b}"));
+    page.add("in_collection", plan_tasks("- amazon.aws.s3_bucket: {name: b}"));
+    page.add("two", plan_tasks("- ping:\n  debug: msg=1"));
     assert_snapshot!(page.0);
 }
 
 #[test]
 fn arguments() {
-    let mut page = Page::default();
+    let mut page = Transcript::default();
     for (name, text) in [
         ("missing", "- file: {owner: root}"),
         ("missing_although_templates", "- copy: {content: \"{{ package_name }}\"}"),
@@ -200,45 +200,49 @@ fn arguments() {
         ("no_variable", "- set_fact: nothing"),
         ("register", "- ping:\n  register: a b\n  retries: x\n  become: perhaps"),
     ] {
-        page.add(&format!("argument_{name}"), tasks(text));
+        page.add(&format!("argument_{name}"), plan_tasks(text));
     }
     assert_snapshot!(page.0);
 }
 
 #[test]
 fn undefined_variables() {
-    let mut page = Page::default();
-    page.add("undefined", tasks("- name: say it\n  debug:\n    msg: \"hello {{ pakage_name }}\""));
+    let mut page = Transcript::default();
+    page.add(
+        "undefined",
+        plan_tasks("- name: say it\n  debug:\n    msg: \"hello {{ pakage_name }}\""),
+    );
     page.add(
         "undefined_attribute",
-        tasks("- debug: msg=\"{{ app.prot }}\"\n  vars: {app: {port: 80}}"),
+        plan_tasks("- debug: msg=\"{{ app.prot }}\"\n  vars: {app: {port: 80}}"),
     );
-    page.add("undefined_in_condition", tasks("- ping:\n  when: nothing == 1"));
+    page.add("undefined_in_condition", plan_tasks("- ping:\n  when: nothing == 1"));
     page.add(
         "undefined_in_variable",
-        tasks("- debug: msg=\"{{ outer }}\"\n  vars:\n    outer: \"{{ inner }}\""),
+        plan_tasks("- debug: msg=\"{{ outer }}\"\n  vars:\n    outer: \"{{ inner }}\""),
     );
     page.add(
         "undefined_in_loop",
-        tasks("- debug: msg=\"{{ item.size }}\"\n  loop: [{size: 1}, {sise: 2}]"),
+        plan_tasks("- debug: msg=\"{{ item.size }}\"\n  loop: [{size: 1}, {sise: 2}]"),
     );
-    let folder = Folder::with("site.yaml", play("- template: {src: motd.j2, dest: /tmp/motd}"));
-    folder.file("templates/motd.j2", "Welcome\nto {{ hostnam }}\n");
-    page.add("undefined_in_template", folder.plan());
-    folder.file("site.yaml", play("- debug: {msg: \"{{ version }}\"}"));
-    page.add("undefined_when_applied", folder.apply());
-    folder.file("hosts", "web1 ansible_connection=local\nweb2 ansible_connection=local\n");
-    folder.file(
+    let directory =
+        Directory::with_file("site.yaml", play("- template: {src: motd.j2, dest: /tmp/motd}"));
+    directory.file("templates/motd.j2", "Welcome\nto {{ hostnam }}\n");
+    page.add("undefined_in_template", directory.plan());
+    directory.file("site.yaml", play("- debug: {msg: \"{{ version }}\"}"));
+    page.add("undefined_when_applied", directory.apply());
+    directory.file("hosts", "web1 ansible_connection=local\nweb2 ansible_connection=local\n");
+    directory.file(
         "site.yaml",
         "- hosts: all\n  gather_facts: false\n  tasks:\n    - debug: {msg: \"{{ version }}\"}\n",
     );
-    page.add("undefined_on_two_hosts", folder.plan());
+    page.add("undefined_on_two_hosts", directory.plan());
     assert_snapshot!(page.0);
 }
 
 #[test]
 fn templates() {
-    let mut page = Page::default();
+    let mut page = Transcript::default();
     for (name, text) in [
         ("syntax", "- ping:\n- debug:\n    msg: |\n      one\n      {{ 1 + }}"),
         ("open", "- debug: {msg: \"{% if true %}x\"}"),
@@ -251,28 +255,32 @@ fn templates() {
         ("circle", "- debug: {msg: \"{{ a }}\"}\n  vars: {a: \"{{ b }}\", b: \"{{ a }}\"}"),
         ("deep", &format!("- debug:\n    msg: \"{{{{ 1{} }}}}\"", " + 1".repeat(5000))),
     ] {
-        let output = tasks(text);
+        let output = plan_tasks(text);
         // The message truncates the long line; the exact position does not matter here.
         page.add(&format!("template_{name}"), output.replace(&" + 1".repeat(20), " …"));
     }
-    let folder = Folder::with("site.yaml", play("- template: {src: a.j2, dest: /tmp/a}"));
-    folder.file("a.j2", "one\n{% if x %}\n");
-    page.add("template_file", folder.plan());
+    let directory =
+        Directory::with_file("site.yaml", play("- template: {src: a.j2, dest: /tmp/a}"));
+    directory.file("a.j2", "one\n{% if x %}\n");
+    page.add("template_file", directory.plan());
     assert_snapshot!(page.0);
 }
 
 #[test]
 fn conditions_and_loops() {
-    let mut page = Page::default();
-    page.add("condition_dictionary", tasks("- ping:\n  when: {a: 1}"));
-    page.add("condition_list", tasks("- ping:\n  when: sizes"));
-    page.add("condition_text", tasks("- ping:\n  when: package_name"));
-    page.add("loop_dictionary", tasks("- debug: msg=x\n  loop: {a: 1}"));
+    let mut page = Transcript::default();
+    page.add("condition_dictionary", plan_tasks("- ping:\n  when: {a: 1}"));
+    page.add("condition_list", plan_tasks("- ping:\n  when: sizes"));
+    page.add("condition_text", plan_tasks("- ping:\n  when: package_name"));
+    page.add("loop_dictionary", plan_tasks("- debug: msg=x\n  loop: {a: 1}"));
     page.add(
         "loop_rendered_dictionary",
-        tasks("- debug: msg=x\n  loop: \"{{ one }}\"\n  vars: {one: {a: 1}}"),
+        plan_tasks("- debug: msg=x\n  loop: \"{{ one }}\"\n  vars: {one: {a: 1}}"),
     );
-    page.add("loop_control", tasks("- debug: msg=x\n  loop: [1]\n  loop_control: {lop_var: x}"));
+    page.add(
+        "loop_control",
+        plan_tasks("- debug: msg=x\n  loop: [1]\n  loop_control: {lop_var: x}"),
+    );
     assert_snapshot!(page.0);
 }
 
@@ -285,76 +293,82 @@ fn handlers() {
 
 #[test]
 fn files_that_are_missing() {
-    let mut page = Page::default();
+    let mut page = Transcript::default();
     page.add("role", plan("- hosts: all\n  roles: [ngnix]\n"));
-    page.add("included_role", tasks("- include_role: {name: ngnix}"));
-    page.add("imported_role", tasks("- import_role: {name: ngnix}"));
-    page.add("included_file", tasks("- include_tasks: more.yaml"));
-    page.add("imported_file", tasks("- import_tasks: more.yaml"));
+    page.add("included_role", plan_tasks("- include_role: {name: ngnix}"));
+    page.add("imported_role", plan_tasks("- import_role: {name: ngnix}"));
+    page.add("included_file", plan_tasks("- include_tasks: more.yaml"));
+    page.add("imported_file", plan_tasks("- import_tasks: more.yaml"));
     page.add("imported_playbook", plan("- import_playbook: more.yaml\n"));
     page.add("variables", plan("- hosts: all\n  vars_files: [more.yaml]\n"));
-    page.add("included_variables", tasks("- include_vars: more.yaml"));
-    let folder = Folder::with(
+    page.add("included_variables", plan_tasks("- include_vars: more.yaml"));
+    let directory = Directory::with_file(
         "site.yaml",
         play("- template: {src: motd.j, dest: /tmp/motd}\n- copy: src=motd dest=/tmp/motd"),
     );
-    folder.file("templates/motd.j2", "");
-    page.add("template", folder.plan());
-    page.add("playbook", folder.engine(&["plan", "-i", "hosts", "site.yml"]));
-    page.add("folder_as_playbook", folder.engine(&["plan", "-i", "hosts", "."]));
-    page.add("no_playbook", Folder::new().engine(&["plan", "-i", "hosts"]));
+    directory.file("templates/motd.j2", "");
+    page.add("template", directory.plan());
+    page.add("playbook", directory.engine(&["plan", "-i", "hosts", "site.yml"]));
+    page.add("folder_as_playbook", directory.engine(&["plan", "-i", "hosts", "."]));
+    page.add("no_playbook", Directory::new().engine(&["plan", "-i", "hosts"]));
     assert_snapshot!(page.0);
 }
 
 #[test]
 fn cycles() {
-    let mut page = Page::default();
-    let folder = Folder::with("site.yaml", "- import_playbook: other.yaml\n");
-    folder.file("other.yaml", "- import_playbook: site.yaml\n");
-    page.add("imported_playbooks", folder.plan());
-    let folder = Folder::with("site.yaml", play("- import_tasks: a.yaml"));
-    folder.file("a.yaml", "- import_tasks: b.yaml\n");
-    folder.file("b.yaml", "- import_tasks: a.yaml\n");
-    page.add("imported_tasks", folder.plan());
-    let folder = Folder::with("site.yaml", play("- include_tasks: a.yaml"));
-    folder.file("a.yaml", "- include_tasks: a.yaml\n");
-    page.add("included_tasks", folder.plan());
+    let mut page = Transcript::default();
+    let directory = Directory::with_file("site.yaml", "- import_playbook: other.yaml\n");
+    directory.file("other.yaml", "- import_playbook: site.yaml\n");
+    page.add("imported_playbooks", directory.plan());
+    let directory = Directory::with_file("site.yaml", play("- import_tasks: a.yaml"));
+    directory.file("a.yaml", "- import_tasks: b.yaml\n");
+    directory.file("b.yaml", "- import_tasks: a.yaml\n");
+    page.add("imported_tasks", directory.plan());
+    let directory = Directory::with_file("site.yaml", play("- include_tasks: a.yaml"));
+    directory.file("a.yaml", "- include_tasks: a.yaml\n");
+    page.add("included_tasks", directory.plan());
     assert_snapshot!(page.0);
 }
 
 #[test]
 fn hosts_that_do_not_match() {
-    let mut page = Page::default();
+    let mut page = Transcript::default();
     page.add("pattern", plan("- name: web servers\n  hosts: wbe1\n"));
     page.add("part_of_pattern", plan("- hosts: web1,db\n  gather_facts: false\n"));
-    let folder = Folder::with("site.yaml", "- hosts: all\n");
-    page.add("limit", folder.engine(&["plan", "-i", "hosts", "-l", "wbe1", "site.yaml"]));
-    page.add("no_inventory", folder.engine(&["plan", "site.yaml"]));
-    folder.file("hosts", "web1\nweb2\n");
-    folder.file("site.yaml", "- hosts: web1\n");
-    page.add("limit_elsewhere", folder.engine(&["plan", "-i", "hosts", "-l", "web2", "site.yaml"]));
-    page.add("host_of_inventory", folder.engine(&["inventory", "-i", "hosts", "--host", "web3"]));
+    let directory = Directory::with_file("site.yaml", "- hosts: all\n");
+    page.add("limit", directory.engine(&["plan", "-i", "hosts", "-l", "wbe1", "site.yaml"]));
+    page.add("no_inventory", directory.engine(&["plan", "site.yaml"]));
+    directory.file("hosts", "web1\nweb2\n");
+    directory.file("site.yaml", "- hosts: web1\n");
+    page.add(
+        "limit_elsewhere",
+        directory.engine(&["plan", "-i", "hosts", "-l", "web2", "site.yaml"]),
+    );
+    page.add(
+        "host_of_inventory",
+        directory.engine(&["inventory", "-i", "hosts", "--host", "web3"]),
+    );
     assert_snapshot!(page.0);
 }
 
 #[test]
 fn inventories() {
-    let mut page = Page::default();
-    let folder = Folder::with("site.yaml", "- hosts: all\n");
-    page.add("inventory_missing", folder.engine(&["plan", "-i", "hots", "site.yaml"]));
-    folder.file("bad.yaml", "all:\n  host:\n    a:\n");
-    page.add("inventory_unknown_key", folder.engine(&["plan", "-i", "bad.yaml", "site.yaml"]));
+    let mut page = Transcript::default();
+    let directory = Directory::with_file("site.yaml", "- hosts: all\n");
+    page.add("inventory_missing", directory.engine(&["plan", "-i", "hots", "site.yaml"]));
+    directory.file("bad.yaml", "all:\n  host:\n    a:\n");
+    page.add("inventory_unknown_key", directory.engine(&["plan", "-i", "bad.yaml", "site.yaml"]));
     for (name, text) in [
         ("fails", "#!/bin/sh\necho no network >&2\nexit 3\n"),
         ("no_json", "#!/bin/sh\necho hello\n"),
         ("no_interpreter", "#!/no/such/program\n"),
     ] {
-        let path = folder.file(name, text);
+        let path = directory.file(name, text);
         std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o755))
             .unwrap();
         page.add(
             &format!("inventory_script_{name}"),
-            folder.engine(&["plan", "-i", name, "site.yaml"]),
+            directory.engine(&["plan", "-i", name, "site.yaml"]),
         );
     }
     assert_snapshot!(page.0);
@@ -362,8 +376,8 @@ fn inventories() {
 
 #[test]
 fn options() {
-    let mut page = Page::default();
-    let folder = Folder::with("site.yaml", "- hosts: all\n");
+    let mut page = Transcript::default();
+    let directory = Directory::with_file("site.yaml", "- hosts: all\n");
     for (name, value) in [
         ("word", "a"),
         ("list", "[1]"),
@@ -374,19 +388,19 @@ fn options() {
     ] {
         page.add(
             &format!("extra_vars_{name}"),
-            folder.engine(&["plan", "-i", "hosts", "site.yaml", "-e", value]),
+            directory.engine(&["plan", "-i", "hosts", "site.yaml", "-e", value]),
         );
     }
-    page.add("unknown_option", folder.engine(&["plan", "--limt", "web1"]));
-    page.add("unknown_command", folder.engine(&["aply"]));
-    page.add("forks", folder.engine(&["plan", "-f", "many"]));
-    page.add("unknown_page", folder.engine(&["modules", "tempalte"]));
+    page.add("unknown_option", directory.engine(&["plan", "--limt", "web1"]));
+    page.add("unknown_command", directory.engine(&["aply"]));
+    page.add("forks", directory.engine(&["plan", "-f", "many"]));
+    page.add("unknown_page", directory.engine(&["modules", "tempalte"]));
     assert_snapshot!(page.0);
 }
 
 #[test]
 fn play_keywords() {
-    let mut page = Page::default();
+    let mut page = Transcript::default();
     for (name, line) in [
         ("serial", "serial: many"),
         ("serial_list", "serial: [1, {a: b}]"),
@@ -403,80 +417,85 @@ fn play_keywords() {
 
 #[test]
 fn connections() {
-    let mut page = Page::default();
-    let folder = Folder::with(
+    let mut page = Transcript::default();
+    let directory = Directory::with_file(
         "site.yaml",
         "- hosts: all\n  gather_facts: false\n  tasks:\n    - name: see\n      ping:\n",
     );
-    folder.file("hosts", "web1 ansible_connection=winrm\n");
-    page.add("connection_unsupported", folder.plan());
-    folder.file("hosts", "web1\n");
-    folder.file(
+    directory.file("hosts", "web1 ansible_connection=winrm\n");
+    page.add("connection_unsupported", directory.plan());
+    directory.file("hosts", "web1\n");
+    directory.file(
         "site.yaml",
         "- hosts: all\n  gather_facts: false\n  connection: winrm\n  tasks: [{ping: }]\n",
     );
-    page.add("connection_unsupported_in_play", folder.plan());
-    folder.file("site.yaml", play("- ping:\n  delegate_to: web2.invalid"));
-    folder.file("hosts", "web1 ansible_connection=local\n[others]\nweb2.example\n");
+    page.add("connection_unsupported_in_play", directory.plan());
+    directory.file("site.yaml", play("- ping:\n  delegate_to: web2.invalid"));
+    directory.file("hosts", "web1 ansible_connection=local\n[others]\nweb2.example\n");
     let resolver = regex::Regex::new("(web2.invalid): [A-Z].*").unwrap();
-    page.add("delegate_to_unknown", resolver.replace_all(&folder.plan(), "$1: [why]").into_owned());
+    page.add(
+        "delegate_to_unknown",
+        resolver.replace_all(&directory.plan(), "$1: [why]").into_owned(),
+    );
     assert_snapshot!(page.0);
 }
 
 #[test]
 fn names_that_look_like_options() {
-    let mut page = Page::default();
-    let folder =
-        Folder::with("site.yaml", "- hosts: all\n  gather_facts: false\n  tasks:\n    - ping:\n");
-    folder.file("hosts", "-oProxyCommand=touch${IFS}pwned ansible_connection=ssh\n");
-    page.add("option_as_host", folder.plan());
-    folder.file("hosts", "web1 ansible_host=-oProxyCommand=touch${IFS}pwned\n");
-    page.add("option_as_address", folder.plan());
-    folder.file("hosts", "web1 ansible_user=-oProxyCommand=touch${IFS}pwned\n");
-    page.add("option_as_user", folder.plan());
-    folder.file("hosts", "web1 ansible_connection=local\n");
-    folder.file("site.yaml", play("- ping:\n  delegate_to: -oProxyCommand=touch${IFS}pwned\n  vars: {ansible_connection: ssh}"));
-    page.add("option_as_delegate", folder.plan());
-    assert!(!folder.0.path().join("pwned").exists());
+    let mut page = Transcript::default();
+    let directory = Directory::with_file(
+        "site.yaml",
+        "- hosts: all\n  gather_facts: false\n  tasks:\n    - ping:\n",
+    );
+    directory.file("hosts", "-oProxyCommand=touch${IFS}pwned ansible_connection=ssh\n");
+    page.add("option_as_host", directory.plan());
+    directory.file("hosts", "web1 ansible_host=-oProxyCommand=touch${IFS}pwned\n");
+    page.add("option_as_address", directory.plan());
+    directory.file("hosts", "web1 ansible_user=-oProxyCommand=touch${IFS}pwned\n");
+    page.add("option_as_user", directory.plan());
+    directory.file("hosts", "web1 ansible_connection=local\n");
+    directory.file("site.yaml", play("- ping:\n  delegate_to: -oProxyCommand=touch${IFS}pwned\n  vars: {ansible_connection: ssh}"));
+    page.add("option_as_delegate", directory.plan());
+    assert!(!directory.0.path().join("pwned").exists());
     assert_snapshot!(page.0);
 }
 
 #[test]
 fn unreachable_hosts() {
-    let mut page = Page::default();
-    let folder = Folder::with(
+    let mut page = Transcript::default();
+    let directory = Directory::with_file(
         "site.yaml",
         "- hosts: all\n  gather_facts: false\n  tasks:\n    - name: see\n      ping:\n",
     );
     let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
-    folder.file(
+    directory.file(
         "hosts",
         format!("web1 ansible_host=127.0.0.1 ansible_port={port}\nweb2 ansible_connection=local\n"),
     );
-    page.add("applied", folder.apply().replace(&port.to_string(), "[port]"));
-    page.add("planned", folder.plan().replace(&port.to_string(), "[port]"));
+    page.add("applied", directory.apply().replace(&port.to_string(), "[port]"));
+    page.add("planned", directory.plan().replace(&port.to_string(), "[port]"));
     assert_snapshot!(page.0);
 }
 
 #[test]
 fn logins_that_are_refused() {
-    let Some(server) = Server::start() else { return };
-    let mut page = Page::default();
-    let folder = Folder::with(
+    let Some(server) = SshServer::start() else { return };
+    let mut page = Transcript::default();
+    let directory = Directory::with_file(
         "site.yaml",
         "- hosts: all\n  gather_facts: false\n  tasks:\n    - name: see\n      ping:\n",
     );
-    let hosts = |key: &str, known: &str| {
+    let hosts = |key: &str, known_hosts: &str| {
         format!(
             "web1 ansible_host=127.0.0.1 ansible_port={} ansible_user=me ansible_ssh_private_key_file={} ansible_ssh_common_args='-F none -o IdentitiesOnly=yes -o UserKnownHostsFile={}'\n",
             server.port,
             server.path(key).display(),
-            server.path(known).display(),
+            server.path(known_hosts).display(),
         )
     };
-    let output = |key: &str, known: &str| {
-        folder.file("hosts", hosts(key, known));
-        let output = folder
+    let output = |key: &str, known_hosts: &str| {
+        directory.file("hosts", hosts(key, known_hosts));
+        let output = directory
             .plan()
             .replace(&server.port.to_string(), "[port]")
             .replace(&server.dir.path().display().to_string(), "[keys]");
@@ -493,81 +512,92 @@ fn logins_that_are_refused() {
 
 #[test]
 fn failing_tasks() {
-    let mut page = Page::default();
+    let mut page = Transcript::default();
     page.add(
         "command",
-        Folder::with("site.yaml", play("- name: list\n  shell: echo one; echo two >&2; exit 3"))
-            .apply(),
+        Directory::with_file(
+            "site.yaml",
+            play("- name: list\n  shell: echo one; echo two >&2; exit 3"),
+        )
+        .apply(),
     );
     page.add(
         "no_program",
-        Folder::with("site.yaml", play("- command: no-such-program --now")).apply(),
+        Directory::with_file("site.yaml", play("- command: no-such-program --now")).apply(),
     );
-    page.add("assertion", tasks("- assert: {that: [sizes | length == 2, package_name == 'x']}"));
+    page.add(
+        "assertion",
+        plan_tasks("- assert: {that: [sizes | length == 2, package_name == 'x']}"),
+    );
     page.add(
         "no_folder",
-        Folder::with("site.yaml", play("- copy: {content: x, dest: \"{{ playbook_dir }}/a/b\"}"))
-            .apply(),
+        Directory::with_file(
+            "site.yaml",
+            play("- copy: {content: x, dest: \"{{ playbook_dir }}/a/b\"}"),
+        )
+        .apply(),
     );
     let gone = "- copy: {content: x, dest: \"{{ playbook_dir }}/a\"}\n- command: rm {{ playbook_dir }}/a\n- copy: {src: a, dest: b}";
-    page.add("vanished", Folder::with("site.yaml", play(gone)).apply());
+    page.add("vanished", Directory::with_file("site.yaml", play(gone)).apply());
     assert_snapshot!(page.0);
 }
 
 /// Runs `engine` without root's capability to bypass file permissions.
-fn run_unprivileged(folder: &Folder, args: &[&str]) -> String {
-    let drop = ["--bounding-set=-all", "--inh-caps=-all", "--", launcher::ENGINE];
+fn run_unprivileged(directory: &Directory, args: &[&str]) -> String {
+    let setpriv_args = ["--bounding-set=-all", "--inh-caps=-all", "--", launcher::ENGINE];
     match rustix::process::geteuid().is_root() {
-        true => folder.run(Command::new("setpriv").args(drop).args(args)),
-        false => folder.engine(args),
+        true => directory.run(Command::new("setpriv").args(setpriv_args).args(args)),
+        false => directory.engine(args),
     }
 }
 
 #[test]
 fn no_permission() {
-    let mut page = Page::default();
-    let folder = Folder::with(
+    let mut page = Transcript::default();
+    let directory = Directory::with_file(
         "site.yaml",
         play("- copy: {content: x, dest: \"{{ playbook_dir }}/closed/a\"}"),
     );
-    let mode = |path: &Path, mode| {
+    let set_mode = |path: &Path, mode| {
         std::fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(mode)).unwrap()
     };
-    let closed = folder.file("closed/b", "").parent().unwrap().to_owned();
-    mode(&closed, 0o555);
+    let closed = directory.file("closed/b", "").parent().unwrap().to_owned();
+    set_mode(&closed, 0o555);
     page.add(
         "no_permission_to_write",
-        run_unprivileged(&folder, &["apply", "--yes", "-i", "hosts", "site.yaml"]),
+        run_unprivileged(&directory, &["apply", "--yes", "-i", "hosts", "site.yaml"]),
     );
-    mode(&closed, 0o755);
-    mode(&folder.0.path().join("site.yaml"), 0);
+    set_mode(&closed, 0o755);
+    set_mode(&directory.0.path().join("site.yaml"), 0);
     page.add(
         "no_permission_to_read",
-        run_unprivileged(&folder, &["plan", "-i", "hosts", "site.yaml"]),
+        run_unprivileged(&directory, &["plan", "-i", "hosts", "site.yaml"]),
     );
     assert_snapshot!(page.0);
 }
 
 #[test]
 fn disk_full() {
-    let mounts = ["--user", "--map-root-user", "--mount"];
+    let unshare_args = ["--user", "--map-root-user", "--mount"];
     if !Command::new("unshare")
-        .args(mounts)
+        .args(unshare_args)
         .arg("true")
         .output()
         .is_ok_and(|out| out.status.success())
     {
         return skip_or_fail("`unshare --user --mount` is not allowed");
     }
-    let folder = Folder::with(
+    let directory = Directory::with_file(
         "site.yaml",
         play("- copy: {src: large, dest: \"{{ playbook_dir }}/small/copy\"}"),
     );
-    folder.file("large", vec![b'x'; 300_000]);
-    folder.file("small/.keep", "");
+    directory.file("large", vec![b'x'; 300_000]);
+    directory.file("small/.keep", "");
     let line = format!(
         "mount -t tmpfs -o size=64k tmpfs small && {{ {} apply --yes -i hosts site.yaml; code=$?; ls -A small; exit $code; }}",
         launcher::ENGINE
     );
-    assert_snapshot!(folder.run(Command::new("unshare").args(mounts).args(["sh", "-c", &line])));
+    assert_snapshot!(
+        directory.run(Command::new("unshare").args(unshare_args).args(["sh", "-c", &line]))
+    );
 }

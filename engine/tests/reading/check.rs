@@ -7,25 +7,25 @@ use crate::support::launcher;
 use insta::assert_snapshot;
 use std::path::Path;
 
-fn folder(files: &[(&str, &str)]) -> tempfile::TempDir {
-    let folder = tempfile::tempdir().unwrap();
+fn directory_with(files: &[(&str, &str)]) -> tempfile::TempDir {
+    let directory = tempfile::tempdir().unwrap();
     for (name, text) in files {
-        let path = folder.path().join(name);
+        let path = directory.path().join(name);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, text).unwrap();
     }
-    folder
+    directory
 }
 
-fn check(folder: &Path, args: &[&str]) -> String {
+fn check(directory: &Path, args: &[&str]) -> String {
     let mut command = launcher::engine();
-    command.arg("check").args(args).current_dir(folder).env_clear().env("HOME", "/dev/null");
+    command.arg("check").args(args).current_dir(directory).env_clear().env("HOME", "/dev/null");
     let output = command.output().unwrap();
     let printed = launcher::output_text(&output);
     format!(
         "exit {}\n{}",
         output.status.code().unwrap(),
-        printed.replace(&folder.display().to_string(), "[folder]")
+        printed.replace(&directory.display().to_string(), "[folder]")
     )
 }
 
@@ -62,15 +62,15 @@ const ROLE: &[(&str, &str)] = &[
 
 #[test]
 fn valid_project_has_no_findings() {
-    let folder = folder(ROLE);
-    assert_snapshot!(check(folder.path(), &["roles/shop"]), @r"
+    let directory = directory_with(ROLE);
+    assert_snapshot!(check(directory.path(), &["roles/shop"]), @r"
     exit 0
     9 tasks in 8 files: nothing wrong
     ");
     let site = "- hosts: all\n  roles:\n    - {role: shop, shop_owner: ann, shop_mode: open}\n";
-    std::fs::write(folder.path().join("site.yaml"), site).unwrap();
-    std::fs::write(folder.path().join("hosts"), "web1\n").unwrap();
-    assert_snapshot!(check(folder.path(), &["-i", "hosts"]), @r"
+    std::fs::write(directory.path().join("site.yaml"), site).unwrap();
+    std::fs::write(directory.path().join("hosts"), "web1\n").unwrap();
+    assert_snapshot!(check(directory.path(), &["-i", "hosts"]), @r"
     exit 0
     9 tasks in 9 files: nothing wrong
     ");
@@ -104,8 +104,8 @@ fn all_errors_are_reported_together() {
              \x20   - file: {path: /x, others: \"{{ maybe | default(omit) }}\"}\n",
         ),
     ]);
-    let folder = folder(&files);
-    assert_snapshot!(check(folder.path(), &["-i", "hosts"]));
+    let directory = directory_with(&files);
+    assert_snapshot!(check(directory.path(), &["-i", "hosts"]));
 }
 
 #[test]
@@ -115,13 +115,13 @@ fn undefined_names_are_errors_only_with_a_known_inventory() {
         ("hosts", "web1 port=80\n"),
         ("group_vars/web/colour.yml", "colour: red\n"),
     ];
-    let folder = folder(&files[..2]);
-    assert_snapshot!(check(folder.path(), &[]), @r"
+    let directory = directory_with(&files[..2]);
+    assert_snapshot!(check(directory.path(), &[]), @r"
     exit 0
     not defined here, so the caller must define: colour, port
     1 task in 1 file: nothing wrong
     ");
-    assert_snapshot!(check(folder.path(), &["-i", "hosts", "--format", "json"]), @r#"
+    assert_snapshot!(check(directory.path(), &["-i", "hosts", "--format", "json"]), @r#"
     exit 1
     {
       "version": 1,
@@ -143,22 +143,22 @@ fn undefined_names_are_errors_only_with_a_known_inventory() {
       "files": 1
     }
     "#);
-    assert!(check(folder.path(), &["-i", "hosts", "-e", "colour=red"]).starts_with("exit 0"));
+    assert!(check(directory.path(), &["-i", "hosts", "-e", "colour=red"]).starts_with("exit 0"));
     let site = "- hosts: all\n  tasks:\n    - block:\n        - debug: {msg: \"{{ colour }}\"}\n      when: port == 443\n";
-    std::fs::write(folder.path().join("site.yaml"), site).unwrap();
-    let output = check(folder.path(), &["-i", "hosts"]);
+    std::fs::write(directory.path().join("site.yaml"), site).unwrap();
+    let output = check(directory.path(), &["-i", "hosts"]);
     assert!(
         output.starts_with("exit 0\nwarning: the variable `colour` is not defined anywhere\n"),
         "{output}"
     );
-    let folder = self::folder(&files);
-    assert!(check(folder.path(), &["-i", "hosts"]).starts_with("exit 0"));
+    let directory = directory_with(&files);
+    assert!(check(directory.path(), &["-i", "hosts"]).starts_with("exit 0"));
 }
 
 #[test]
 fn installed_external_modules_are_no_findings() {
     let tasks = "- wave: {hand: left}\n- my.own.mine: {}\n- my.own.act: {}\n- merge: {}\n- raw: echo\n  args: {creates: /x}\n- import_role: {name: my.own.b}\n- nowhere: {}\n";
-    let folder = folder(&[
+    let directory = directory_with(&[
         ("galaxy.yml", "namespace: my\nname: own\nversion: 1.0.0\n"),
         ("plugins/modules/mine.py", ""),
         ("plugins/action/act.py", ""),
@@ -167,7 +167,7 @@ fn installed_external_modules_are_no_findings() {
         ("roles/a/tasks/main.yml", tasks),
         ("roles/b/tasks/main.yml", "- debug: {msg: b}\n"),
     ]);
-    assert_snapshot!(check(folder.path(), &["roles/a"]), @r"
+    assert_snapshot!(check(directory.path(), &["roles/a"]), @r"
     exit 0
     warning: `raw` always runs, whether or not the file exists
       --> roles/a/tasks/main.yml:6:19
@@ -189,7 +189,7 @@ fn installed_external_modules_are_no_findings() {
 #[test]
 fn standalone_role_may_rely_on_its_plays() {
     let tasks = "- template: {src: roles/b/templates/x.j2, dest: /x}\n  notify: later\n- fetch: {src: /x, dest: x, mode: '0600'}\n";
-    let folder = folder(&[
+    let directory = directory_with(&[
         (
             "filter_plugins/twice.py",
             "class FilterModule:\n    def filters(self):\n        return {'twice': lambda x: x * 2}\n",
@@ -198,7 +198,7 @@ fn standalone_role_may_rely_on_its_plays() {
         ("roles/a/tasks/templates/rules.json", "{}\n"),
         ("roles/b/templates/x.j2", "{{ 1 | twice }}\n"),
     ]);
-    assert_snapshot!(check(folder.path(), &["roles/a"]), @r"
+    assert_snapshot!(check(directory.path(), &["roles/a"]), @r"
     exit 0
     warning: no handler is named `later` or listens to it
       --> roles/a/tasks/main.yml:2:11
@@ -214,8 +214,9 @@ fn standalone_role_may_rely_on_its_plays() {
 
     2 tasks in 2 files: 0 errors, 2 warnings
     ");
-    std::fs::write(folder.path().join("ansible.cfg"), "[defaults]\ninventory = hosts\n").unwrap();
-    let output = check(folder.path(), &["roles/a"]);
+    std::fs::write(directory.path().join("ansible.cfg"), "[defaults]\ninventory = hosts\n")
+        .unwrap();
+    let output = check(directory.path(), &["roles/a"]);
     assert!(
         output.starts_with("exit 0\nwarning: the inventory `hosts` does not exist\n"),
         "{output}"
@@ -225,8 +226,8 @@ fn standalone_role_may_rely_on_its_plays() {
 #[test]
 fn filters_and_tests_must_exist() {
     let site = "- hosts: all\n  gather_facts: false\n  tasks:\n    - debug: msg=\"{{ 1 | too_json }} {{ 2 | some.where.else }}\"\n      when: 1 is ood\n";
-    let folder = folder(&[("site.yml", site)]);
-    assert_snapshot!(check(folder.path(), &["site.yml"]), @r#"
+    let directory = directory_with(&[("site.yml", site)]);
+    assert_snapshot!(check(directory.path(), &["site.yml"]), @r#"
     exit 1
     error: there is no filter `too_json`
       --> site.yml:4:14
@@ -252,7 +253,7 @@ fn filters_and_tests_must_exist() {
 
 #[test]
 fn controller_files_used_by_tasks_must_exist() {
-    let folder = folder(&[
+    let directory = directory_with(&[
         (
             "site.yaml",
             "- hosts: all\n  roles: [site]\n  handlers:\n    - {name: again, script: again.sh}\n  tasks:\n\
@@ -271,7 +272,7 @@ fn controller_files_used_by_tasks_must_exist() {
              - copy: {src: there.txt, dest: /srv}\n",
         ),
     ]);
-    let output = check(folder.path(), &["site.yaml"]);
+    let output = check(directory.path(), &["site.yaml"]);
     let missing: Vec<&str> = output
         .lines()
         .filter(|line| line.starts_with("error") && line.contains("does not exist"))
@@ -287,14 +288,14 @@ fn controller_files_used_by_tasks_must_exist() {
 
 #[test]
 fn roles_at_known_paths_are_checked_and_others_reported() {
-    let folder = folder(&[
+    let directory = directory_with(&[
         (
             "site.yaml",
             "- hosts: all\n  roles:\n    - role: \"{{ playbook_dir }}/shared/web\"\n    - role: \"{{ kind }}\"\n",
         ),
         ("shared/web/tasks/main.yml", "- copyy: {src: a, dest: /b}\n"),
     ]);
-    let output = check(folder.path(), &["site.yaml"]);
+    let output = check(directory.path(), &["site.yaml"]);
     assert!(output.contains("copyy"), "{output}");
     assert!(
         output
@@ -305,14 +306,14 @@ fn roles_at_known_paths_are_checked_and_others_reported() {
 
 #[test]
 fn default_covers_the_inputs_of_a_value() {
-    let files = |uses: &'static str| {
-        folder(&[
+    let files = |role_tasks: &'static str| {
+        directory_with(&[
             ("hosts", "web1\n"),
             (
                 "site.yaml",
                 "- hosts: all\n  tasks:\n    - include_role: {name: storage}\n      vars: {folder: \"{{ inner }}\", inner: \"{{ outer }}\"}\n",
             ),
-            ("roles/storage/tasks/main.yml", uses),
+            ("roles/storage/tasks/main.yml", role_tasks),
         ])
     };
     let covered = check(
@@ -326,7 +327,7 @@ fn default_covers_the_inputs_of_a_value() {
 
 #[test]
 fn valid_but_unintended_constructs_are_reported() {
-    let folder = folder(&[
+    let directory = directory_with(&[
         ("hosts", "[web]\nweb1\n"),
         (
             "site.yaml",
@@ -343,7 +344,7 @@ fn valid_but_unintended_constructs_are_reported() {
             "- hosts: localhost\n  tasks:\n    - add_host: {name: new, groups: fresh}\n- hosts: fresh\n  tasks: []\n",
         ),
     ]);
-    assert_snapshot!(check(folder.path(), &["-i", "hosts", "site.yaml"]), @r#"
+    assert_snapshot!(check(directory.path(), &["-i", "hosts", "site.yaml"]), @r#"
     exit 1
     warning: no host or group matches `wbe`
       --> site.yaml:1:10
@@ -375,7 +376,7 @@ fn valid_but_unintended_constructs_are_reported() {
 
     4 tasks in 1 file: 3 errors, 2 warnings
     "#);
-    assert_snapshot!(check(folder.path(), &["-i", "hosts", "cloud.yaml"]), @r#"
+    assert_snapshot!(check(directory.path(), &["-i", "hosts", "cloud.yaml"]), @r#"
     exit 0
     1 task in 1 file: nothing wrong
     "#);

@@ -7,22 +7,26 @@ use services::test_support::{serve, serve_with_headers};
 
 /// Lists an inventory file with only `variables` in the environment. Returns the JSON inventory and
 /// stderr.
-pub(crate) fn inventory(name: &str, text: &str, variables: &[(&str, &str)]) -> (Value, String) {
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join(name), text).unwrap();
+pub(crate) fn list_inventory(
+    name: &str,
+    text: &str,
+    variables: &[(&str, &str)],
+) -> (Value, String) {
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join(name), text).unwrap();
     let mut command = launcher::engine();
     command
         .args(["inventory", "--list", "-i", name])
-        .current_dir(folder.path())
+        .current_dir(directory.path())
         .env_clear()
-        .env("HOME", folder.path());
+        .env("HOME", directory.path());
     let output = command.envs(variables.iter().copied()).output().unwrap();
-    let words = String::from_utf8_lossy(&output.stderr).into_owned();
-    (serde_json::from_slice(&output.stdout).unwrap_or_default(), words)
+    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+    (serde_json::from_slice(&output.stdout).unwrap_or_default(), stderr)
 }
 
 /// The variables of a host.
-pub(crate) fn host<'a>(inventory: &'a Value, name: &str) -> &'a Value {
+pub(crate) fn host_vars<'a>(inventory: &'a Value, name: &str) -> &'a Value {
     inventory
         .pointer(&format!("/_meta/hostvars/{name}"))
         .unwrap_or_else(|| panic!("no {name} in {inventory:#}"))
@@ -33,12 +37,12 @@ fn google_instances() {
     let network = |of: &str| {
         format!("https://www.googleapis.com/compute/v1/projects/p/regions/eu/subnetworks/{of}")
     };
-    let (url, asked) = serve(move |target, _| {
+    let (url, requests) = serve(move |target, _| {
         let zone = "https://www.googleapis.com/compute/v1/projects/p/zones/eu-a";
-        let instance = |name: &str, more: Value| {
-            let cards = json!([{"networkIP": "10.0.0.1", "subnetwork": network("inner"), "accessConfigs": more}]);
+        let instance = |name: &str, access_configs: Value| {
+            let interfaces = json!([{"networkIP": "10.0.0.1", "subnetwork": network("inner"), "accessConfigs": access_configs}]);
             let metadata = json!({"items": [{"key": "role", "value": "web"}]});
-            json!({"name": name, "zone": zone, "status": "RUNNING", "labels": {"env": "prod"}, "metadata": metadata, "networkInterfaces": cards,
+            json!({"name": name, "zone": zone, "status": "RUNNING", "labels": {"env": "prod"}, "metadata": metadata, "networkInterfaces": interfaces,
                    "disks": [{"source": format!("{zone}/disks/{name}")}]})
         };
         let body = match target {
@@ -63,54 +67,57 @@ fn google_instances() {
         };
         (200, body.to_string())
     });
-    let around = [("CLOUDSDK_API_ENDPOINT_OVERRIDES_COMPUTE", format!("{url}/v1/"))];
-    let around: Vec<(&str, &str)> =
-        around.iter().map(|(name, value)| (*name, value.as_str())).collect();
+    let environment = [("CLOUDSDK_API_ENDPOINT_OVERRIDES_COMPUTE", format!("{url}/v1/"))];
+    let environment: Vec<(&str, &str)> =
+        environment.iter().map(|(name, value)| (*name, value.as_str())).collect();
     let text = "plugin: google.cloud.gcp_compute\nauth_kind: accesstoken\naccess_token: t\nprojects: [p]\nfilters: [status = RUNNING]\n\
                 retrieve_image_info: true\nkeyed_groups: [{key: labels, prefix: gcp}]\n";
-    let (found, words) = inventory("my.gcp.yml", text, &around);
-    assert_eq!(found["gcp_env_prod"]["hosts"], json!(["34.0.0.1", "10.0.0.1"]), "{words}");
-    let first = host(&found, "34.0.0.1");
+    let (found, stderr) = list_inventory("my.gcp.yml", text, &environment);
+    assert_eq!(found["gcp_env_prod"]["hosts"], json!(["34.0.0.1", "10.0.0.1"]), "{stderr}");
+    let first = host_vars(&found, "34.0.0.1");
     assert_eq!(
         (&first["zone"], &first["metadata"], &first["image"]),
         (&json!("eu-a"), &json!({"role": "web"}), &json!("debian-12"))
     );
     assert_eq!(first["networkInterfaces"][0]["subnetwork"]["region"], "eu");
-    assert_eq!(asked.lock().unwrap().len(), 3);
-    let (_, words) = inventory("my.gcp.yml", &text.replace("[p]", "[other]"), &around);
-    assert!(words.contains("403 Said") && words.contains("Not for you."), "{words}");
+    assert_eq!(requests.lock().unwrap().len(), 3);
+    let (_, stderr) = list_inventory("my.gcp.yml", &text.replace("[p]", "[other]"), &environment);
+    assert!(stderr.contains("403 Said") && stderr.contains("Not for you."), "{stderr}");
 }
 
 #[test]
 fn aws_databases_use_the_selected_profile() {
-    let (url, asked) = serve(|_, _| (200, "<DescribeDBInstancesResponse/>".into()));
+    let (url, requests) = serve(|_, _| (200, "<DescribeDBInstancesResponse/>".into()));
     let config = tempfile::NamedTempFile::new().unwrap();
     let keys = "aws_access_key_id = A\naws_secret_access_key = B";
     std::fs::write(&config, format!("[default]\nendpoint_url = {url}/usual\n[profile own]\nendpoint_url = {url}/own\n{keys}\n")).unwrap();
-    let around = [
+    let environment = [
         ("AWS_CONFIG_FILE", config.path().to_str().unwrap()),
         ("AWS_EC2_METADATA_DISABLED", "true"),
     ];
-    let (_, words) =
-        inventory("aws_rds.yml", "plugin: aws_rds\nprofile: own\nregions: [eu-west-1]\n", &around);
-    let asked = format!("{:?}", asked.lock().unwrap());
-    assert!(asked.contains("/own") && !asked.contains("/usual"), "{asked} {words}");
+    let (_, stderr) = list_inventory(
+        "aws_rds.yml",
+        "plugin: aws_rds\nprofile: own\nregions: [eu-west-1]\n",
+        &environment,
+    );
+    let requests = format!("{:?}", requests.lock().unwrap());
+    assert!(requests.contains("/own") && !requests.contains("/usual"), "{requests} {stderr}");
 }
 
 #[test]
 fn azure_machines() {
-    let (url, asked) = serve_with_headers(|own, target, body| {
+    let (url, requests) = serve_with_headers(|base_url, target, body| {
         let group = "/subscriptions/s/resourceGroups/RG/providers";
         let machine = |name: &str, system: &str| {
             let disk = json!({"osDisk": {"osType": system, "managedDisk": {"id": "/d"}}});
-            let cards = json!({"networkInterfaces": [{"id": format!("{group}/Microsoft.Network/networkInterfaces/{name}")}]});
+            let interfaces = json!({"networkInterfaces": [{"id": format!("{group}/Microsoft.Network/networkInterfaces/{name}")}]});
             json!({"id": format!("{group}/Microsoft.Compute/virtualMachines/{name}"), "name": name, "location": "eu", "tags": {"role": name},
-                   "properties": {"provisioningState": "Succeeded", "storageProfile": disk, "networkProfile": cards}})
+                   "properties": {"provisioningState": "Succeeded", "storageProfile": disk, "networkProfile": interfaces}})
         };
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let output = match path {
             "/metadata/endpoints" => {
-                json!({"authentication": {"loginEndpoint": own}, "resourceManager": own})
+                json!({"authentication": {"loginEndpoint": base_url}, "resourceManager": base_url})
             }
             "/t/oauth2/v2.0/token"
                 if body.contains("client_secret=s&") || body.ends_with("client_secret=s") =>
@@ -136,7 +143,7 @@ fn azure_machines() {
                 json!({"value": [machine("b", "Linux")]})
             }
             "/subscriptions/s/providers/Microsoft.Compute/virtualMachines" => {
-                json!({"value": [machine("a", "Linux"), machine("off", "Linux")], "nextLink": format!("{own}{path}?page=2")})
+                json!({"value": [machine("a", "Linux"), machine("off", "Linux")], "nextLink": format!("{base_url}{path}?page=2")})
             }
             path if path.ends_with("/off/instanceView") => {
                 json!({"statuses": [{"code": "PowerState/deallocated"}]})
@@ -164,31 +171,32 @@ fn azure_machines() {
          hostnames: [tags.none, \"tags.role ~ '.x'\", default]\nconditional_groups: {{linux: os_profile.system == 'linux'}}\n\
          hostvar_expressions: {{inner: computer_name}}\nkeyed_groups: [{{key: location, prefix: loc}}]\n"
     );
-    let (found, words) = inventory("a.azure_rm.yml", &text, &[]);
+    let (found, stderr) = list_inventory("a.azure_rm.yml", &text, &[]);
     assert_eq!(
         (&found["linux"]["hosts"], &found["loc_eu"]["hosts"]),
         (&json!(["a.x", "b.x"]), &json!(["a.x", "b.x"])),
-        "{words}"
+        "{stderr}"
     );
-    let first = host(&found, "a.x");
+    let first = host_vars(&found, "a.x");
     assert_eq!(
         (&first["ansible_host"], &first["inner"], &first["resource_group"]),
         (&json!("20.0.0.1"), &json!("inner"), &json!("rg"))
     );
-    assert_eq!(host(&found, "b.x")["ansible_host"], "10.0.0.2");
-    assert!(asked.lock().unwrap().len() < 20);
-    let (_, words) = inventory("a.azure_rm.yml", &text.replace("secret: s", "secret: x"), &[]);
+    assert_eq!(host_vars(&found, "b.x")["ansible_host"], "10.0.0.2");
+    assert!(requests.lock().unwrap().len() < 20);
+    let (_, stderr) =
+        list_inventory("a.azure_rm.yml", &text.replace("secret: s", "secret: x"), &[]);
     assert!(
-        words.contains("Azure returned no token: invalid_client")
-            && words.contains("AADSTS7000215"),
-        "{words}"
+        stderr.contains("Azure returned no token: invalid_client")
+            && stderr.contains("AADSTS7000215"),
+        "{stderr}"
     );
-    let (_, words) = inventory(
+    let (_, stderr) = list_inventory(
         "a.azure_rm.yml",
         &text.replace("tags.none", "default").replace("computer_name", "nothing"),
         &[],
     );
-    assert!(words.contains("nothing"), "{words}");
+    assert!(stderr.contains("nothing"), "{stderr}");
 }
 
 #[test]
@@ -217,19 +225,19 @@ fn digitalocean_droplets() {
         "plugin: community.digitalocean.digitalocean\nbaseurl: {url}/v2\npagination: 2\nattributes: [id, tags, region, none]\nvar_prefix: x_\n\
          filters: [\"'web' in x_tags\"]\nkeyed_groups: [{{key: x_region.slug, prefix: r}}]\n"
     );
-    let (found, words) = inventory("a.digitalocean.yml", &text, &[("DO_API_TOKEN", "t")]);
-    assert_eq!(found["r_fra1"]["hosts"], json!(["d1", "d3"]), "{words}");
+    let (found, stderr) = list_inventory("a.digitalocean.yml", &text, &[("DO_API_TOKEN", "t")]);
+    assert_eq!(found["r_fra1"]["hosts"], json!(["d1", "d3"]), "{stderr}");
     assert_eq!(
-        host(&found, "d3"),
+        host_vars(&found, "d3"),
         &json!({"x_id": 3, "x_tags": ["web"], "x_region": {"slug": "fra1"}})
     );
-    let (_, words) = inventory("a.digitalocean.yml", &text, &[]);
-    assert!(words.contains("DigitalOcean cannot be queried without `oauth_token`"), "{words}");
+    let (_, stderr) = list_inventory("a.digitalocean.yml", &text, &[]);
+    assert!(stderr.contains("DigitalOcean cannot be queried without `oauth_token`"), "{stderr}");
 }
 
 #[test]
 fn proxmox_guests() {
-    let (url, asked) = serve(|target, body| {
+    let (url, requests) = serve(|target, body| {
         let data = match target {
             "/api2/json/access/ticket" if body == "username=me%40pve&password=p%26w" => {
                 json!({"ticket": "T"})
@@ -264,7 +272,7 @@ fn proxmox_guests() {
         "plugin: community.general.proxmox\nurl: {url}\nuser: me@pve\npassword: p&w\nwant_facts: true\nqemu_extended_statuses: true\n\
          want_proxmox_nodes_ansible_host: true\n"
     );
-    let (found, words) = inventory("a.proxmox.yml", &text, &[]);
+    let (found, stderr) = list_inventory("a.proxmox.yml", &text, &[]);
     for (group, hosts) in [
         ("proxmox_all_qemu", json!(["vm"])),
         ("proxmox_all_paused", json!(["vm"])),
@@ -273,19 +281,20 @@ fn proxmox_guests() {
         ("proxmox_pool_mypool", json!(["vm"])),
         ("proxmox_nodes", json!(["n1", "n2"])),
     ] {
-        assert_eq!(found[group]["hosts"], hosts, "{group}: {words}");
+        assert_eq!(found[group]["hosts"], hosts, "{group}: {stderr}");
     }
-    let known = host(&found, "vm");
+    let vm = host_vars(&found, "vm");
     assert_eq!(
-        (&known["proxmox_tags_parsed"], &known["proxmox_description"]),
+        (&vm["proxmox_tags_parsed"], &vm["proxmox_description"]),
         (&json!(["web", "prod"]), &json!("a=b, c"))
     );
-    assert_eq!(known["proxmox_scsi0"], json!({"disk_image": "local:disk", "size": "8G"}));
-    assert_eq!(host(&found, "n1")["ansible_host"], "10.1.0.1");
-    let agent = asked.lock().unwrap().iter().filter(|asked| asked.contains("/agent/")).count();
-    assert_eq!(agent, 1, "the request is not retried");
-    let (_, words) = inventory("a.proxmox.yml", &text.replace("p&w", "x"), &[]);
-    assert!(words.contains("Proxmox rejected the login of `me@pve`"), "{words}");
+    assert_eq!(vm["proxmox_scsi0"], json!({"disk_image": "local:disk", "size": "8G"}));
+    assert_eq!(host_vars(&found, "n1")["ansible_host"], "10.1.0.1");
+    let agent_requests =
+        requests.lock().unwrap().iter().filter(|request| request.contains("/agent/")).count();
+    assert_eq!(agent_requests, 1, "the request is not retried");
+    let (_, stderr) = list_inventory("a.proxmox.yml", &text.replace("p&w", "x"), &[]);
+    assert!(stderr.contains("Proxmox rejected the login of `me@pve`"), "{stderr}");
 }
 
 #[test]
@@ -308,25 +317,31 @@ fn vultr_and_linode_instances() {
         };
         (200, body.to_string())
     });
-    let (found, words) = inventory(
+    let (found, stderr) = list_inventory(
         "a.vultr.yml",
         &format!("plugin: vultr.cloud.vultr\napi_key: k\napi_endpoint: {url}/vu\n"),
         &[],
     );
     assert_eq!(
-        (host(&found, "a")["vultr_main_ip"].as_str(), host(&found, "b")["vultr_id"].as_str()),
+        (
+            host_vars(&found, "a")["vultr_main_ip"].as_str(),
+            host_vars(&found, "b")["vultr_id"].as_str()
+        ),
         (Some("1.1.1.1"), Some("2")),
-        "{words}"
+        "{stderr}"
     );
-    let place = url.trim_start_matches("http://");
-    let around = [
-        ("LINODE_CLI_API_HOST", place),
+    let api_host = url.trim_start_matches("http://");
+    let environment = [
+        ("LINODE_CLI_API_HOST", api_host),
         ("LINODE_CLI_API_SCHEME", "http"),
         ("LINODE_ACCESS_TOKEN", "t"),
     ];
-    let (found, words) =
-        inventory("linode.yml", "plugin: community.general.linode\nregions: [eu]\n", &around);
-    assert_eq!(found["shop"]["hosts"], json!(["l7"]), "{words}");
+    let (found, stderr) = list_inventory(
+        "linode.yml",
+        "plugin: community.general.linode\nregions: [eu]\n",
+        &environment,
+    );
+    assert_eq!(found["shop"]["hosts"], json!(["l7"]), "{stderr}");
     assert_eq!(
         found.pointer("/_meta/hostvars").and_then(Value::as_object).map(serde_json::Map::len),
         Some(1)
@@ -336,7 +351,7 @@ fn vultr_and_linode_instances() {
 /// The secret is used in a variable name, because it is not visible anywhere else.
 #[test]
 fn google_secrets() {
-    let (url, asked) = serve(|target, _| match target {
+    let (url, requests) = serve(|target, _| match target {
         "/v1/projects/p/secrets/word/versions/latest:access" => {
             (200, json!({"payload": {"data": "c2VjcmV0Xw=="}}).to_string())
         }
@@ -353,15 +368,15 @@ fn google_secrets() {
             "plugin: vultr\napi_key: k\napi_endpoint: {url}/vu\nvariable_prefix: \"{secret}\"\n"
         )
     };
-    let around = [("CLOUDSDK_API_ENDPOINT_OVERRIDES_SECRETMANAGER", format!("{url}/v1"))];
-    let around: Vec<(&str, &str)> =
-        around.iter().map(|(name, value)| (*name, value.as_str())).collect();
-    let (found, words) = inventory("a.vultr.yml", &text("word"), &around);
-    assert_eq!(host(&found, "a")["secret_id"], "1", "{words}");
-    let (_, words) = inventory("a.vultr.yml", &text("none"), &around);
+    let environment = [("CLOUDSDK_API_ENDPOINT_OVERRIDES_SECRETMANAGER", format!("{url}/v1"))];
+    let environment: Vec<(&str, &str)> =
+        environment.iter().map(|(name, value)| (*name, value.as_str())).collect();
+    let (found, stderr) = list_inventory("a.vultr.yml", &text("word"), &environment);
+    assert_eq!(host_vars(&found, "a")["secret_id"], "1", "{stderr}");
+    let (_, stderr) = list_inventory("a.vultr.yml", &text("none"), &environment);
     assert!(
-        words.contains("Google Secret Manager rejected") && words.contains("Secret not found."),
-        "{words}"
+        stderr.contains("Google Secret Manager rejected") && stderr.contains("Secret not found."),
+        "{stderr}"
     );
-    assert!(asked.lock().unwrap().len() >= 3);
+    assert!(requests.lock().unwrap().len() >= 3);
 }

@@ -57,9 +57,13 @@ fn items(list: &Json) -> &[Json] {
 
 /// Returns each definition as `STATUS FILE:LINE PRECEDENCE WRITTEN`.
 fn definitions(variable: &Json) -> Vec<String> {
-    let describe = |one: &Json| {
-        let (status, file) = (one["status"].as_str().unwrap(), one["file"].as_str().unwrap_or("-"));
-        format!("{status} {file}:{} {} {}", one["line"], one["precedence"], one["written"])
+    let describe = |definition: &Json| {
+        let (status, file) =
+            (definition["status"].as_str().unwrap(), definition["file"].as_str().unwrap_or("-"));
+        format!(
+            "{status} {file}:{} {} {}",
+            definition["line"], definition["precedence"], definition["written"]
+        )
     };
     items(&variable["definitions"]).iter().map(describe).collect()
 }
@@ -204,21 +208,24 @@ fn a_path_selects_the_definitions_of_one_key() {
         ("group_vars/all.yaml", "nginx:\n  port: 80\n  sites:\n    - name: shop\n"),
         ("host_vars/web-1.yaml", "# Only the port\nnginx:\n  port: 81\n"),
     ]);
-    let of = |name: &str| explain(&project, &["web-1", name])["values"][0].clone();
+    let explain_value = |name: &str| explain(&project, &["web-1", name])["values"][0].clone();
     assert_eq!(
-        definitions(&of("nginx.port")),
+        definitions(&explain_value("nginx.port")),
         ["wins host_vars/web-1.yaml:3 10 81", "overridden group_vars/all.yaml:2 5 80"]
     );
-    assert_eq!(of("nginx.sites.0.name")["state"], "undefined");
+    assert_eq!(explain_value("nginx.sites.0.name")["state"], "undefined");
     assert_eq!(
-        definitions(&of("nginx.sites[0]['name']")),
+        definitions(&explain_value("nginx.sites[0]['name']")),
         ["wins host_vars/web-1.yaml:2 10 null", "overridden group_vars/all.yaml:4 5 \"shop\""]
     );
 
     project.write("ansible.cfg", "[defaults]\nhash_behaviour = merge\n");
-    assert_eq!(of("nginx.sites.0.name")["value"], "shop");
-    assert_eq!(definitions(&of("nginx.sites.0.name")), ["wins group_vars/all.yaml:4 5 \"shop\""]);
-    assert!(definitions(&of("nginx"))[1].starts_with("merged group_vars/all.yaml:1 5"));
+    assert_eq!(explain_value("nginx.sites.0.name")["value"], "shop");
+    assert_eq!(
+        definitions(&explain_value("nginx.sites.0.name")),
+        ["wins group_vars/all.yaml:4 5 \"shop\""]
+    );
+    assert!(definitions(&explain_value("nginx"))[1].starts_with("merged group_vars/all.yaml:1 5"));
 }
 
 #[test]

@@ -14,7 +14,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use crate::support::{launcher, owned_by};
+use crate::support::{launcher, replace_owner};
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -61,9 +61,9 @@ fn write_files(dir: &Path, files: &BTreeMap<String, String>) {
     }
 }
 
-/// Runs `engine` and returns its stderr and exit code. If `far` is set, hosts are treated as
+/// Runs `engine` and returns its stderr and exit code. If `as_remote` is set, hosts are treated as
 /// remote.
-fn run(dir: &Path, args: &[&str], far: bool) -> (String, Option<i32>) {
+fn run(dir: &Path, args: &[&str], as_remote: bool) -> (String, Option<i32>) {
     let output = std::fs::File::create(dir.join("said")).unwrap();
     let mut command = launcher::engine();
     command
@@ -76,7 +76,7 @@ fn run(dir: &Path, args: &[&str], far: bool) -> (String, Option<i32>) {
         .env("NO_COLOR", "1")
         .env("XDG_CACHE_HOME", dir.join("cache"))
         .env("XDG_STATE_HOME", dir.join("state"))
-        .envs(far.then_some(("ENGINE_ASSUME_FAR", "1")));
+        .envs(as_remote.then_some(("ENGINE_ASSUME_FAR", "1")));
     let mut child = command.spawn().unwrap();
     let started = Instant::now();
     while child.try_wait().unwrap().is_none() {
@@ -92,7 +92,7 @@ fn run(dir: &Path, args: &[&str], far: bool) -> (String, Option<i32>) {
 
 /// Splits a task's result line into status, host and remainder.
 fn parse_result_line(line: &str) -> Option<(&str, &str, &str)> {
-    let known = [
+    let statuses = [
         "ok",
         "changed",
         "skipped",
@@ -106,12 +106,12 @@ fn parse_result_line(line: &str) -> Option<(&str, &str, &str)> {
     ];
     let (status, rest) = line.trim_start().split_once("  ")?;
     let (host, rest) = rest.split_once("  ")?;
-    (known.contains(&status) && line.find(status) == Some(11 - status.len()))
+    (statuses.contains(&status) && line.find(status) == Some(11 - status.len()))
         .then_some((status, host, rest))
 }
 
 /// Whether a task is an include or `meta`, which Ansible reports differently.
-fn is_silent(task: &str) -> bool {
+fn is_include_or_meta(task: &str) -> bool {
     let bare = task.rsplit(" : ").next().unwrap_or(task);
     let silent = ["inc", "ansible.builtin.inc", "meta"];
     let includes_role = task.split(" : ").any(|part| part.ends_with("include_role"));
@@ -120,18 +120,18 @@ fn is_silent(task: &str) -> bool {
 }
 
 /// Converts the output into the format of `expect`, grouped by host.
-fn observed(output: &str, code: Option<i32>) -> String {
+fn to_expect_format(output: &str, code: Option<i32>) -> String {
     let mut hosts: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    let (mut host, mut speaks) = (None, false);
+    let (mut host, mut in_task_output) = (None, false);
     for line in output.lines() {
         if line.starts_with("failed: ") || line.starts_with("unreachable: ") {
             break;
         }
         if !line.starts_with(' ') {
-            speaks = false;
+            in_task_output = false;
         }
         if let Some((status, name, rest)) = parse_result_line(line) {
-            speaks = matches!(status, "ok" | "changed" | "item");
+            in_task_output = matches!(status, "ok" | "changed" | "item");
             host = Some(name.to_string());
             if matches!(status, "item" | "again") {
                 continue;
@@ -140,10 +140,12 @@ fn observed(output: &str, code: Option<i32>) -> String {
             let task = task.split(" (on ").next().unwrap_or(task);
             let status = if status == "rescued" { "failed" } else { status };
             let lines = hosts.entry(name.to_string()).or_default();
-            if !is_silent(task) || !matches!(status, "ok" | "changed") {
+            if !is_include_or_meta(task) || !matches!(status, "ok" | "changed") {
                 lines.push(format!("{name}|{status}|{task}"));
             }
-        } else if let (Some(text), Some(host), true) = (line.strip_prefix("    "), &host, speaks) {
+        } else if let (Some(text), Some(host), true) =
+            (line.strip_prefix("    "), &host, in_task_output)
+        {
             let detail = ["! ", "+ ", "~ ", "- "]
                 .iter()
                 .any(|sign| text.strip_prefix("         ").is_some_and(|t| t.starts_with(sign)));
@@ -160,64 +162,64 @@ fn observed(output: &str, code: Option<i32>) -> String {
     out
 }
 
-fn check_case(name: &str, files: &BTreeMap<String, String>, far: bool) -> Option<String> {
+fn check_case(name: &str, files: &BTreeMap<String, String>, as_remote: bool) -> Option<String> {
     let dir = tempfile::tempdir().unwrap();
     write_files(dir.path(), files);
     let more: Vec<&str> =
         files.get("args").map(|a| a.split_whitespace().collect()).unwrap_or_default();
-    let (output, code) = run(dir.path(), &[&["apply", "-y", "-v"][..], &more].concat(), far);
-    let (seen, expected) = (observed(&output, code), &files["expect"]);
-    if seen == *expected {
+    let (output, code) = run(dir.path(), &[&["apply", "-y", "-v"][..], &more].concat(), as_remote);
+    let (actual, expected) = (to_expect_format(&output, code), &files["expect"]);
+    if actual == *expected {
         return None;
     }
-    let diff = similar::TextDiff::from_lines(expected.as_str(), &seen);
+    let diff = similar::TextDiff::from_lines(expected.as_str(), &actual);
     let tail: Vec<&str> = output.lines().filter(|l| !l.is_empty()).collect();
     let tail = tail[tail.len().saturating_sub(40)..].join("\n");
-    let name = if far { format!("{name}, far away") } else { name.to_owned() };
+    let name = if as_remote { format!("{name}, far away") } else { name.to_owned() };
     Some(format!("== {name}\n{}\n-- stderr\n{tail}\n", diff.unified_diff().context_radius(2)))
 }
 
 /// Lists the files in `tests/reading/language` with this extension.
-fn files(ending: &str) -> Vec<PathBuf> {
+fn fixture_files(extension: &str) -> Vec<PathBuf> {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/reading/language");
     let mut paths: Vec<PathBuf> =
         std::fs::read_dir(dir).unwrap().map(|e| e.unwrap().path()).collect();
-    paths.retain(|path| path.extension().is_some_and(|e| e == ending));
+    paths.retain(|path| path.extension().is_some_and(|e| e == extension));
     paths.sort();
     paths
 }
 
 /// Returns the last command's stdout, with the directory's path masked.
 fn read_stdout(dir: &Path) -> String {
-    let whole = dir.canonicalize().unwrap();
-    owned_by("root", &std::fs::read_to_string(dir.join("told")).unwrap())
-        .replace(&whole.display().to_string(), "DIR")
+    let canonical = dir.canonicalize().unwrap();
+    replace_owner("root", &std::fs::read_to_string(dir.join("told")).unwrap())
+        .replace(&canonical.display().to_string(), "DIR")
 }
 
 #[test]
 fn playbook_results_match_ansible() {
     let only = std::env::var("CASE").ok();
-    let mut ways = Vec::new();
-    for path in files("case") {
+    let mut runs = Vec::new();
+    for path in fixture_files("case") {
         let name = path.file_stem().unwrap().to_string_lossy().into_owned();
         if only.as_ref().is_none_or(|o| name.contains(o.as_str())) {
             let files = Arc::new(sections(&std::fs::read_to_string(&path).unwrap()));
             if !files.contains_key("here") {
-                ways.push((name.clone(), files.clone(), true));
+                runs.push((name.clone(), files.clone(), true));
             }
-            ways.push((name, files, false));
+            runs.push((name, files, false));
         }
     }
-    assert!(!ways.is_empty(), "no case has this name");
+    assert!(!runs.is_empty(), "no case has this name");
     // Run cases in parallel, because they spend most of their time waiting.
-    let ways = Mutex::new(ways);
-    let next = || ways.lock().unwrap().pop();
+    let runs = Mutex::new(runs);
+    let next = || runs.lock().unwrap().pop();
     let problems = Mutex::new(Vec::new());
     std::thread::scope(|threads| {
         for _ in 0..4 {
             threads.spawn(|| {
-                while let Some((name, files, far)) = next() {
-                    let found = check_case(&name, &files, far);
+                while let Some((name, files, as_remote)) = next() {
+                    let found = check_case(&name, &files, as_remote);
                     problems.lock().unwrap().extend(found);
                 }
             });
@@ -230,22 +232,22 @@ fn playbook_results_match_ansible() {
 /// A plan with unknown values runs to the end and shows what each task depends on.
 #[test]
 fn plans_do_not_fail_for_what_they_cannot_know() {
-    for path in files("plan") {
+    for path in fixture_files("plan") {
         let sections = sections(&std::fs::read_to_string(&path).unwrap());
         let Some(expected) = sections.get("expect") else { continue };
         let dir = tempfile::tempdir().unwrap();
         write_files(dir.path(), &sections);
         let (output, code) = run(dir.path(), &["plan"], false);
-        let seen = format!("{}exit {}\n", read_stdout(dir.path()), code.unwrap());
+        let actual = format!("{}exit {}\n", read_stdout(dir.path()), code.unwrap());
         // Update the expected output in the same way as other snapshots.
         if std::env::var("INSTA_UPDATE").is_ok_and(|update| update == "always") {
             let text = std::fs::read_to_string(&path).unwrap();
-            let (given, _) = text.split_once("-- expect --\n").unwrap();
-            std::fs::write(&path, format!("{given}-- expect --\n{seen}")).unwrap();
+            let (inputs, _) = text.split_once("-- expect --\n").unwrap();
+            std::fs::write(&path, format!("{inputs}-- expect --\n{actual}")).unwrap();
             continue;
         }
-        let diff = similar::TextDiff::from_lines(expected.as_str(), &seen);
-        assert!(seen == *expected, "{}:\n{}\n{output}", path.display(), diff.unified_diff());
+        let diff = similar::TextDiff::from_lines(expected.as_str(), &actual);
+        assert!(actual == *expected, "{}:\n{}\n{output}", path.display(), diff.unified_diff());
     }
 }
 

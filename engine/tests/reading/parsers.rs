@@ -6,8 +6,8 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use engine::inventory::Inventory;
-use engine::plan::saved::{self, Saved};
-use language::source::{Place, Source};
+use engine::plan::saved::{self, SavedPlan};
+use language::source::{Source, SourceLocation};
 use language::template::{Binding, Scope, Templates};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
@@ -18,17 +18,17 @@ use std::time::{Duration, Instant};
 struct Rng(u64);
 
 impl Rng {
-    fn below(&mut self, most: usize) -> usize {
+    fn below(&mut self, limit: usize) -> usize {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.0;
         z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        ((z ^ (z >> 31)) % most.max(1) as u64) as usize
+        ((z ^ (z >> 31)) % limit.max(1) as u64) as usize
     }
 }
 
 /// Fragments with special meaning to at least one parser.
-const PIECES: [&str; 72] = [
+const SPECIAL_FRAGMENTS: [&str; 72] = [
     "\n",
     "\r",
     "\r\n",
@@ -112,16 +112,18 @@ fn mutate(rng: &mut Rng, text: &str) -> String {
         match rng.below(4) {
             0 => drop(chars.drain(from..to)),
             1 => drop(chars.splice(at..at, chars[from..to].to_vec())),
-            _ => drop(chars.splice(at..at, PIECES[rng.below(PIECES.len())].chars())),
+            _ => drop(
+                chars.splice(at..at, SPECIAL_FRAGMENTS[rng.below(SPECIAL_FRAGMENTS.len())].chars()),
+            ),
         }
     }
     chars.into_iter().collect()
 }
 
 /// A scope with a few variables.
-struct Names;
+struct SampleScope;
 
-impl Scope for Names {
+impl Scope for SampleScope {
     fn lookup(&self, name: &str) -> Option<Binding> {
         let value = match name {
             "x" => serde_json::json!([1, "two", null, {"a": {"b": 3}}]),
@@ -153,15 +155,15 @@ const TARGETS: [Target; 7] = [
     ),
     (
         "an inventory",
-        |text, folder| {
+        |text, directory| {
             // A file extension selects the format; without one, the format is detected from the
             // content.
             for name in ["hosts.ini", "hosts.yaml", "hosts"] {
-                let file = folder.join(name);
+                let file = directory.join(name);
                 std::fs::write(&file, text).unwrap();
                 if let Ok(inventory) = Inventory::read(&[file.display().to_string()]) {
                     for host in inventory.hosts_of("all") {
-                        drop(inventory.variables(&host, None));
+                        drop(inventory.variable_layers(&host, None));
                     }
                 }
             }
@@ -176,14 +178,14 @@ const TARGETS: [Target; 7] = [
         |text, _| {
             let inventory = Inventory::read(&["web-1,web-2,db,".to_owned()]).unwrap();
             drop(inventory.select(text));
-            drop(inventory.warnings_for(text));
+            drop(inventory.unmatched_pattern_warnings(text));
         },
         &["web-*:!web-1:&all", "~web-[0-9]+,db", "web[0:1]", "all[-1]"],
     ),
     (
         "extra variables",
         |text, _| {
-            drop(engine::vars::extra_vars(
+            drop(engine::vars::parse_extra_vars(
                 text.trim_start_matches('@'),
                 &language::vault::Vault::default(),
             ))
@@ -194,7 +196,7 @@ const TARGETS: [Target; 7] = [
         "a free-form task",
         |text, _| {
             let source = Source::new("site.yaml", "");
-            drop(engine::playbook::key_values(text, &source));
+            drop(engine::playbook::parse_key_values(text, &source));
         },
         &["chdir=/x creates='a b' mv \"c d\" {{ x | join(' ') }}", "src=a dest=\"/x y\" mode=0644"],
     ),
@@ -202,10 +204,14 @@ const TARGETS: [Target; 7] = [
         "a template",
         |text, _| {
             let templates = Templates::new();
-            let place =
-                Place { source: Source::new("page.j2", text), line: 1, column: 1, length: 0 };
-            drop(templates.names(text, &place, false));
-            drop(templates.text(text, &place, &(Arc::new(Names) as Arc<dyn Scope>)));
+            let place = SourceLocation {
+                source: Source::new("page.j2", text),
+                line: 1,
+                column: 1,
+                length: 0,
+            };
+            drop(templates.variables_read(text, &place, false));
+            drop(templates.render_text(text, &place, &(Arc::new(SampleScope) as Arc<dyn Scope>)));
         },
         &[
             "{% for i in x if i %}{{ loop.index }}: {{ i | default('none', true) | string | upper }}\n{% else %}none{% endfor %}",
@@ -215,11 +221,11 @@ const TARGETS: [Target; 7] = [
     ),
     (
         "a saved plan",
-        |text, folder| {
-            let file = folder.join("plan.json");
+        |text, directory| {
+            let file = directory.join("plan.json");
             std::fs::write(&file, text).unwrap();
-            let _ = saved::is_saved(&file);
-            drop(Saved::read(&file));
+            let _ = saved::is_saved_plan(&file);
+            drop(SavedPlan::read(&file));
         },
         &[
             "{\"format\": 1, \"engine\": \"0.1.0\", \"created\": \"2026-01-01T00:00:00Z\", \"hosts\": [], \"tasks\": [], \"inputs\": {}}",
@@ -234,13 +240,13 @@ fn thread_cpu_time() -> Duration {
 }
 
 /// Tests one input, and fails if the parser panics or uses more than twenty seconds.
-fn fuzz_once(target: &Target, seed: u64, folder: &Path) {
+fn fuzz_once(target: &Target, seed: u64, directory: &Path) {
     let (name, parse, texts) = target;
     let mut rng = Rng(seed);
     let text = texts[rng.below(texts.len())];
     let text = mutate(&mut rng, text);
     let began = thread_cpu_time();
-    let result = catch_unwind(AssertUnwindSafe(|| parse(&text, folder)));
+    let result = catch_unwind(AssertUnwindSafe(|| parse(&text, directory)));
     assert!(result.is_ok(), "{name}, seed {seed}: panicked at {text:?}");
     let took = thread_cpu_time() - began;
     assert!(took < Duration::from_secs(20), "{name}, seed {seed}: took {took:?} for {text:?}");
@@ -248,7 +254,7 @@ fn fuzz_once(target: &Target, seed: u64, folder: &Path) {
 
 #[test]
 fn parsers_survive_malformed_input() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let seconds = std::env::var("ENGINE_FUZZ_SECONDS")
         .ok()
         .and_then(|s| s.parse().ok())
@@ -256,7 +262,7 @@ fn parsers_survive_malformed_input() {
     let started = Instant::now();
     let mut seed = 0;
     while seed < 400 || seconds.is_some_and(|s| started.elapsed() < s) {
-        TARGETS.iter().for_each(|target| fuzz_once(target, seed, folder.path()));
+        TARGETS.iter().for_each(|target| fuzz_once(target, seed, directory.path()));
         seed += 1;
     }
     println!("{seed} inputs for each of {} parsers", TARGETS.len());

@@ -1,14 +1,14 @@
 //! Inventory plugins such as NetBox, Consul, OpenStack, SSH config and Terraform state. The
 //! services are local mocks built from the documented responses.
 
-use super::clouds::{host, inventory};
+use super::clouds::{host_vars, list_inventory};
 use crate::support::launcher;
 use serde_json::json;
 use services::test_support::{serve, serve_with_headers};
 
 #[test]
 fn netbox_devices() {
-    let (url, asked) = serve(|target, _| {
+    let (url, requests) = serve(|target, _| {
         let nested =
             |id: u32, slug: &str| json!({"id": id, "name": slug.to_uppercase(), "slug": slug});
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
@@ -52,7 +52,7 @@ fn netbox_devices() {
         "plugin: netbox.netbox.nb_inventory\napi_endpoint: {url}\ntoken: t\nquery_filters: [{{role: server}}]\ngroup_by: [region, sites, location, tags, services]\n\
          keyed_groups: [{{key: status.value, prefix: st}}]\ncompose: {{kind: device_type.slug}}\n"
     );
-    let (found, words) = inventory("nb.yml", &text, &[]);
+    let (found, stderr) = list_inventory("nb.yml", &text, &[]);
     for (group, key, members) in [
         ("region_europe", "children", json!(["region_nl"])),
         ("region_nl", "children", json!(["sites_ams"])),
@@ -62,21 +62,23 @@ fn netbox_devices() {
         ("service_ssh", "hosts", json!(["sw1"])),
         ("st_active", "hosts", json!(["sw1", "device-2"])),
     ] {
-        assert_eq!(found[group][key], members, "{group}: {words}");
+        assert_eq!(found[group][key], members, "{group}: {stderr}");
     }
-    let known = host(&found, "sw1");
+    let variables = host_vars(&found, "sw1");
     assert_eq!(
-        (&known["ansible_host"], &known["device_roles"], &known["kind"]),
+        (&variables["ansible_host"], &variables["device_roles"], &variables["kind"]),
         (&json!("10.0.0.1"), &json!(["web"]), &json!("r640"))
     );
     assert_eq!(
-        (&known["custom_fields"], &known["regions"]),
+        (&variables["custom_fields"], &variables["regions"]),
         (&json!({"owner": "me"}), &json!(["nl", "europe"]))
     );
-    let asked = asked.lock().unwrap();
+    let requests = requests.lock().unwrap();
     assert!(
-        asked.iter().any(|asked| asked.trim() == "/api/dcim/devices/?limit=1&offset=1&role=server"),
-        "{asked:?}"
+        requests
+            .iter()
+            .any(|request| request.trim() == "/api/dcim/devices/?limit=1&offset=1&role=server"),
+        "{requests:?}"
     );
 }
 
@@ -93,7 +95,7 @@ fn consul_nodes() {
         };
         (200, body.to_string())
     });
-    let (found, words) = inventory(
+    let (found, stderr) = list_inventory(
         "c.yml",
         "plugin: consul\ndatacenter: dc1\nfilter: Meta.rack == a\n",
         &[("CONSUL_HTTP_ADDR", &url)],
@@ -101,20 +103,20 @@ fn consul_nodes() {
     assert_eq!(
         (&found["web_app"]["hosts"], &found["consul"]["hosts"]),
         (&json!(["n1"]), &json!(["n1"])),
-        "{words}"
+        "{stderr}"
     );
-    assert_eq!(host(&found, "n1")["consul_services"]["web-app"]["port"], 80);
-    let (_, words) = inventory("c.yml", "plugin: consul\n", &[("CONSUL_HTTP_ADDR", &url)]);
+    assert_eq!(host_vars(&found, "n1")["consul_services"]["web-app"]["port"], 80);
+    let (_, stderr) = list_inventory("c.yml", "plugin: consul\n", &[("CONSUL_HTTP_ADDR", &url)]);
     assert!(
-        words.contains("Consul rejected the request for /catalog/nodes: 403")
-            && words.contains("Permission denied"),
-        "{words}"
+        stderr.contains("Consul rejected the request for /catalog/nodes: 403")
+            && stderr.contains("Permission denied"),
+        "{stderr}"
     );
 }
 
 #[test]
 fn openstack_servers() {
-    let (url, asked) = serve_with_headers(|own, target, body| {
+    let (url, requests) = serve_with_headers(|base_url, target, body| {
         let server = |id: &str, name: &str, kind: &str| {
             let addresses = json!({"net": [{"version": 4, "addr": format!("10.0.0.{id}"), "OS-EXT-IPS:type": kind}]});
             json!({"id": id, "name": name, "status": "ACTIVE", "addresses": addresses, "metadata": {"group": "shop"}, "OS-EXT-AZ:availability_zone": "z",
@@ -125,7 +127,7 @@ fn openstack_servers() {
                 return (401, String::new(), json!({"error": {"message": "No."}}).to_string());
             }
             "/v3/auth/tokens" => {
-                let endpoints = json!([{"interface": "admin", "url": "x"}, {"interface": "public", "region_id": "r", "url": format!("{own}/nova")}]);
+                let endpoints = json!([{"interface": "admin", "url": "x"}, {"interface": "public", "region_id": "r", "url": format!("{base_url}/nova")}]);
                 let token =
                     json!({"token": {"catalog": [{"type": "compute", "endpoints": endpoints}]}});
                 return (201, "X-Subject-Token: t\r\n".into(), token.to_string());
@@ -142,46 +144,46 @@ fn openstack_servers() {
         };
         (200, String::new(), output.to_string())
     });
-    let folder = tempfile::tempdir().unwrap();
-    let clouds = |password: &str| {
+    let directory = tempfile::tempdir().unwrap();
+    let write_clouds_yaml = |password: &str| {
         let auth =
             format!("{{auth_url: '{url}', username: u, password: {password}, project_name: q}}");
         std::fs::write(
-            folder.path().join("clouds.yaml"),
+            directory.path().join("clouds.yaml"),
             format!("clouds: {{dev: {{region_name: r, auth: {auth}}}}}\n"),
         )
         .unwrap();
     };
     let text = format!(
         "plugin: openstack.cloud.openstack\nclouds_yaml_path: ['{}/clouds.yaml']\nserver_filters: {{status: ACTIVE}}\n",
-        folder.path().display()
+        directory.path().display()
     );
-    clouds("p");
-    let (found, words) = inventory("openstack.yml", &text, &[]);
+    write_clouds_yaml("p");
+    let (found, stderr) = list_inventory("openstack.yml", &text, &[]);
     assert_eq!(
         found["dev_r_z"]["hosts"],
         json!(["a", "2", "3"]),
-        "hosts with the same name are identified by number: {words}"
+        "hosts with the same name are identified by number: {stderr}"
     );
-    let known = host(&found, "a");
+    let variables = host_vars(&found, "a");
     assert_eq!(
-        (&known["ansible_host"], &known["openstack"]["flavor"]["name"]),
+        (&variables["ansible_host"], &variables["openstack"]["flavor"]["name"]),
         (&json!("10.0.0.1"), &json!("tiny"))
     );
-    assert_eq!(asked.lock().unwrap().len(), 4);
-    clouds("x");
-    let (_, words) = inventory("openstack.yml", &text, &[]);
+    assert_eq!(requests.lock().unwrap().len(), 4);
+    write_clouds_yaml("x");
+    let (_, stderr) = list_inventory("openstack.yml", &text, &[]);
     assert!(
-        words.contains("OpenStack rejected the request for /auth/tokens: 401")
-            && words.contains("the cloud is `dev`"),
-        "{words}"
+        stderr.contains("OpenStack rejected the request for /auth/tokens: 401")
+            && stderr.contains("the cloud is `dev`"),
+        "{stderr}"
     );
 }
 
 #[test]
 fn ssh_config_hosts() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("my config");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("my config");
     std::fs::write(
         &path,
         "User ann\nHost web-1 web-2 !x\n  HostName 10.0.0.1\n  Port=2222\n  Port 23\nHost *.example\n  User bob\nMatch all\n  Port 9\n",
@@ -191,47 +193,50 @@ fn ssh_config_hosts() {
         "plugin: ssh_config\npath: '{}'\nkeyed_groups: [{{key: ssh_config.port, prefix: port}}]\n",
         path.display()
     );
-    let (found, words) = inventory("s.yml", &text, &[]);
-    assert_eq!(found["port_2222"]["hosts"], json!(["web-1", "web-2"]), "{words}");
-    let known = host(&found, "web-1");
-    assert_eq!(known["ssh_config"], json!({"hostname": "10.0.0.1", "port": "2222"}));
-    assert_eq!(known["ansible_ssh_common_args"], format!("-F '{}'", path.display()));
+    let (found, stderr) = list_inventory("s.yml", &text, &[]);
+    assert_eq!(found["port_2222"]["hosts"], json!(["web-1", "web-2"]), "{stderr}");
+    let variables = host_vars(&found, "web-1");
+    assert_eq!(variables["ssh_config"], json!({"hostname": "10.0.0.1", "port": "2222"}));
+    assert_eq!(variables["ansible_ssh_common_args"], format!("-F '{}'", path.display()));
 }
 
 #[test]
 fn terraform_outputs() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let state = json!({"version": 4, "outputs": {"vpc": {"value": "vpc-1", "type": "string"}, "key": {"value": "hidden", "sensitive": true}}, "resources": [
         {"mode": "managed", "type": "aws_instance", "name": "web", "provider": "provider[\"registry.terraform.io/hashicorp/aws\"]", "instances": [{"attributes": {}}]}]});
-    std::fs::write(folder.path().join("s.tfstate"), state.to_string()).unwrap();
+    std::fs::write(directory.path().join("s.tfstate"), state.to_string()).unwrap();
     let config = format!(
         "backend_type: local\nbackend_config: {{path: '{}/s.tfstate'}}\n",
-        folder.path().display()
+        directory.path().display()
     );
-    let (found, words) = inventory(
+    let (found, stderr) = list_inventory(
         "a.terraform_state.yml",
         &format!("plugin: terraform_state\n{config}outputs: terraform\n"),
         &[],
     );
     assert_eq!(
-        host(&found, "aws_instance_web")["terraform"],
+        host_vars(&found, "aws_instance_web")["terraform"],
         json!({"vpc": "vpc-1", "key": "(sensitive)"}),
-        "{words}"
+        "{stderr}"
     );
 }
 
 #[test]
 fn parents_of_groups_may_be_templates() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     std::fs::write(
-        folder.path().join("a.yml"),
+        directory.path().join("a.yml"),
         "web: {hosts: {w1: {region: eu, role: a}, w2: {role: b}}}\n",
     )
     .unwrap();
     let text = "plugin: constructed\nkeyed_groups: [{key: role, prefix: \"{{ x }}\", parent_group: \"in_{{ region }}\"}]\n";
-    std::fs::write(folder.path().join("b.yml"), text).unwrap();
-    let command =
-        launcher::engine().args(["inventory", "--list", "-i"]).arg(folder.path()).output().unwrap();
+    std::fs::write(directory.path().join("b.yml"), text).unwrap();
+    let command = launcher::engine()
+        .args(["inventory", "--list", "-i"])
+        .arg(directory.path())
+        .output()
+        .unwrap();
     let found: serde_json::Value = serde_json::from_slice(&command.stdout).unwrap();
     assert_eq!(found["in_eu"]["children"], json!(["___x____a"]), "{found:#}");
     assert_eq!(found["in_"], json!(null));

@@ -23,19 +23,19 @@ const SITE: &str = r#"
 "#;
 
 fn site() -> tempfile::TempDir {
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("site.yaml"), SITE).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("site.yaml"), SITE).unwrap();
     std::fs::write(
-        folder.path().join("hosts"),
+        directory.path().join("hosts"),
         "[all]\na\nb\n[all:vars]\nansible_connection=local\n",
     )
     .unwrap();
-    folder
+    directory
 }
 
 /// Runs an apply and returns its output and exit code.
-fn apply(folder: &Path, args: &[&str], settings: &[(&str, &str)]) -> (String, Option<i32>) {
-    let mut command = launcher::isolated(folder, folder, folder.join("state"));
+fn apply(directory: &Path, args: &[&str], settings: &[(&str, &str)]) -> (String, Option<i32>) {
+    let mut command = launcher::isolated(directory, directory, directory.join("state"));
     command
         .args(["apply", "--yes", "-vv", "-i", "hosts", "site.yaml"])
         .args(args)
@@ -47,54 +47,54 @@ fn apply(folder: &Path, args: &[&str], settings: &[(&str, &str)]) -> (String, Op
 
 #[test]
 fn results_are_hidden_if_configured() {
-    let folder = site();
+    let directory = site();
     assert!(
-        apply(folder.path(), &[], &[]).0.contains("\"stdout\": \"c4nary\""),
+        apply(directory.path(), &[], &[]).0.contains("\"stdout\": \"c4nary\""),
         "otherwise the test could not fail"
     );
-    let (output, code) = apply(folder.path(), &[], &[("ANSIBLE_NO_LOG", "1")]);
+    let (output, code) = apply(directory.path(), &[], &[("ANSIBLE_NO_LOG", "1")]);
     assert!(code == Some(0) && !output.contains("\"stdout\": \"c4nary\""), "{output}");
 }
 
 #[test]
 fn tags_come_from_the_configuration_unless_given() {
-    let folder = site();
+    let directory = site();
     let ran = |output: &str, name: &str| {
         output.lines().any(|line| line.contains(name) && line.contains("changed"))
     };
-    let (output, _) = apply(folder.path(), &[], &[("ANSIBLE_RUN_TAGS", "loud")]);
+    let (output, _) = apply(directory.path(), &[], &[("ANSIBLE_RUN_TAGS", "loud")]);
     assert!(ran(&output, "Speak") && !ran(&output, "Go on"), "{output}");
-    let (output, _) = apply(folder.path(), &[], &[("ANSIBLE_SKIP_TAGS", "quiet, loud")]);
+    let (output, _) = apply(directory.path(), &[], &[("ANSIBLE_SKIP_TAGS", "quiet, loud")]);
     assert!(!ran(&output, "Speak") && ran(&output, "Go on"), "{output}");
-    let (output, _) = apply(folder.path(), &["--tags", "all"], &[("ANSIBLE_RUN_TAGS", "loud")]);
+    let (output, _) = apply(directory.path(), &["--tags", "all"], &[("ANSIBLE_RUN_TAGS", "loud")]);
     assert!(ran(&output, "Speak") && ran(&output, "Go on"), "{output}");
-    std::fs::write(folder.path().join("ansible.cfg"), "[tags]\nskip = loud\n").unwrap();
-    assert!(!ran(&apply(folder.path(), &[], &[]).0, "Speak"));
+    std::fs::write(directory.path().join("ansible.cfg"), "[tags]\nskip = loud\n").unwrap();
+    assert!(!ran(&apply(directory.path(), &[], &[]).0, "Speak"));
 }
 
 #[test]
 fn any_error_is_fatal_if_configured() {
-    let folder = site();
-    let on = |output: &str| {
+    let directory = site();
+    let count_continued = |output: &str| {
         output.lines().filter(|line| line.contains("Go on") && line.contains("changed")).count()
     };
     let breaks = ["-e", "breaks=true"];
-    let (output, code) = apply(folder.path(), &breaks, &[]);
-    assert_eq!((on(&output), code), (1, Some(3)), "{output}");
-    let (output, code) = apply(folder.path(), &breaks, &[("ANSIBLE_ANY_ERRORS_FATAL", "1")]);
-    assert_eq!((on(&output), code), (0, Some(3)), "{output}");
+    let (output, code) = apply(directory.path(), &breaks, &[]);
+    assert_eq!((count_continued(&output), code), (1, Some(3)), "{output}");
+    let (output, code) = apply(directory.path(), &breaks, &[("ANSIBLE_ANY_ERRORS_FATAL", "1")]);
+    assert_eq!((count_continued(&output), code), (0, Some(3)), "{output}");
 }
 
 #[test]
 fn role_variables_are_private_if_configured() {
-    let folder = site();
+    let directory = site();
     for role in ["a", "b", "c"] {
         for (kind, text) in [
             ("defaults", format!("{role}_port: 80\n")),
             ("tasks", "- debug: {msg: in}\n".to_owned()),
         ] {
-            std::fs::create_dir_all(folder.path().join(format!("roles/{role}/{kind}"))).unwrap();
-            std::fs::write(folder.path().join(format!("roles/{role}/{kind}/main.yml")), text)
+            std::fs::create_dir_all(directory.path().join(format!("roles/{role}/{kind}"))).unwrap();
+            std::fs::write(directory.path().join(format!("roles/{role}/{kind}/main.yml")), text)
                 .unwrap();
         }
     }
@@ -103,17 +103,17 @@ fn role_variables_are_private_if_configured() {
         "    - import_role: {{name: b}}\n    - import_role: {{name: c, public: true}}\n    - debug: {{msg: 'sees {sees}'}}\n"
     );
     let site = format!("- hosts: a\n  gather_facts: false\n  roles: [a]\n  tasks:\n{tasks}");
-    std::fs::write(folder.path().join("site.yaml"), site).unwrap();
-    assert!(apply(folder.path(), &[], &[]).0.contains("sees True True True"));
-    let (output, code) = apply(folder.path(), &[], &[("ANSIBLE_PRIVATE_ROLE_VARS", "1")]);
+    std::fs::write(directory.path().join("site.yaml"), site).unwrap();
+    assert!(apply(directory.path(), &[], &[]).0.contains("sees True True True"));
+    let (output, code) = apply(directory.path(), &[], &[("ANSIBLE_PRIVATE_ROLE_VARS", "1")]);
     assert!(code == Some(0) && output.contains("sees False False True"), "{output}");
 }
 
 #[test]
 fn an_installed_ansible_runs_inventory_plugins() {
     use std::os::unix::fs::PermissionsExt;
-    let folder = site();
-    let path = |name: &str| folder.path().join(name);
+    let directory = site();
+    let path = |name: &str| directory.path().join(name);
     // A fake of ansible-core's Python interpreter, which prints either the package's location or an
     // inventory. The inventory is started with a `-c` script that removes the current directory
     // from the module search path.
@@ -131,8 +131,8 @@ fn an_installed_ansible_runs_inventory_plugins() {
         std::fs::set_permissions(path(name), std::fs::Permissions::from_mode(0o755)).unwrap();
     }
     std::fs::write(path("cloud.yaml"), "plugin: some.cloud.machines\n").unwrap();
-    let search = format!("{}:/usr/bin:/bin", folder.path().display());
-    let (output, code) = apply(folder.path(), &["-i", "cloud.yaml"], &[("PATH", &search)]);
+    let search = format!("{}:/usr/bin:/bin", directory.path().display());
+    let (output, code) = apply(directory.path(), &["-i", "cloud.yaml"], &[("PATH", &search)]);
     assert_eq!(code, Some(0), "{output}");
     assert!(output.lines().any(|line| line.contains("changed") && line.contains("w1")), "{output}");
     assert_eq!(
@@ -143,15 +143,15 @@ fn an_installed_ansible_runs_inventory_plugins() {
 
 #[test]
 fn unmatched_patterns_follow_the_configuration() {
-    let folder = site();
-    let with = |judgement: &str| {
-        apply(folder.path(), &["-l", "a,nobody"], &[("ANSIBLE_HOST_PATTERN_MISMATCH", judgement)])
+    let directory = site();
+    let apply_with = |policy: &str| {
+        apply(directory.path(), &["-l", "a,nobody"], &[("ANSIBLE_HOST_PATTERN_MISMATCH", policy)])
     };
-    let (output, code) = with("warning");
+    let (output, code) = apply_with("warning");
     assert!(code == Some(0) && output.contains("no host or group matches `nobody`"), "{output}");
-    let (output, code) = with("ignore");
+    let (output, code) = apply_with("ignore");
     assert!(code == Some(0) && !output.contains("nobody"), "{output}");
-    let (output, code) = with("error");
+    let (output, code) = apply_with("error");
     assert!(
         code == Some(1)
             && output.contains("error: no host or group matches `nobody`")
@@ -161,31 +161,30 @@ fn unmatched_patterns_follow_the_configuration() {
     // An earlier play may create the group.
     let playbook = "- hosts: all\n  gather_facts: false\n  tasks: [{group_by: {key: made}}]\n\
                     - hosts: made\n  gather_facts: false\n  tasks: [{debug: {msg: it is there}}]\n";
-    std::fs::write(folder.path().join("made.yaml"), playbook).unwrap();
+    std::fs::write(directory.path().join("made.yaml"), playbook).unwrap();
     let mut command = launcher::engine();
     command
         .arg0("ansible-playbook")
         .args(["-i", "a,", "-c", "local", "made.yaml"])
-        .current_dir(folder.path());
-    let reported = command
-        .env("HOME", folder.path())
+        .current_dir(directory.path());
+    let output = command
+        .env("HOME", directory.path())
         .env("ANSIBLE_HOST_PATTERN_MISMATCH", "error")
         .output()
         .unwrap();
     assert!(
-        reported.status.success()
-            && String::from_utf8_lossy(&reported.stdout).contains("it is there"),
-        "{reported:?}"
+        output.status.success() && String::from_utf8_lossy(&output.stdout).contains("it is there"),
+        "{output:?}"
     );
 }
 
 #[test]
 fn files_beside_inventories_are_left_out_by_name() {
-    let folder = site();
-    std::fs::create_dir(folder.path().join("inventory")).unwrap();
+    let directory = site();
+    std::fs::create_dir(directory.path().join("inventory")).unwrap();
     for (file, host) in [("one", "a"), ("two.old", "b"), ("three-draft", "c"), ("four.cfg", "d")] {
         std::fs::write(
-            folder.path().join("inventory").join(file),
+            directory.path().join("inventory").join(file),
             format!("{host} ansible_connection=local\n"),
         )
         .unwrap();
@@ -194,8 +193,8 @@ fn files_beside_inventories_are_left_out_by_name() {
         let mut command = launcher::engine();
         command
             .args(["inventory", "-i", "inventory", "--list"])
-            .current_dir(folder.path())
-            .env("HOME", folder.path());
+            .current_dir(directory.path())
+            .env("HOME", directory.path());
         let output = command.envs(settings.iter().copied()).output().unwrap().stdout;
         let output = String::from_utf8_lossy(&output).into_owned();
         ["a", "b", "c", "d"]
@@ -216,18 +215,18 @@ fn files_beside_inventories_are_left_out_by_name() {
 #[test]
 fn inventory_groups_and_scripts_follow_the_configuration() {
     use std::os::unix::fs::PermissionsExt;
-    let folder = site();
-    let script = folder.path().join("script");
+    let directory = site();
+    let script = directory.path().join("script");
     std::fs::write(&script, "#!/bin/sh\necho '{\"eu-west\": {\"hosts\": [\"h\"]}}'\n").unwrap();
     std::fs::set_permissions(&script, std::fs::Permissions::from_mode(0o755)).unwrap();
     let list = |setting: (&str, &str)| {
         let mut command = launcher::engine();
         command
             .args(["inventory", "-i", "script", "--list"])
-            .current_dir(folder.path())
-            .env("HOME", folder.path());
-        let reported = command.envs([setting]).output().unwrap();
-        launcher::output_text(&reported)
+            .current_dir(directory.path())
+            .env("HOME", directory.path());
+        let output = command.envs([setting]).output().unwrap();
+        launcher::output_text(&output)
     };
     assert!(list(("X", "")).contains("\"eu-west\""));
     assert!(list(("ANSIBLE_TRANSFORM_INVALID_GROUP_CHARS", "silently")).contains("\"eu_west\""));
@@ -238,42 +237,43 @@ fn inventory_groups_and_scripts_follow_the_configuration() {
 
 #[test]
 fn ineffective_settings_are_reported_on_errors() {
-    let folder = site();
-    let reported = |setting: (&str, &str)| {
-        apply(folder.path(), &[], &[setting]).0.contains("has no effect here")
+    let directory = site();
+    let warns_about = |setting: (&str, &str)| {
+        apply(directory.path(), &[], &[setting]).0.contains("has no effect here")
     };
-    assert!(reported(("ANSIBLE_JINJA2_EXTENSIONS", "jinja2.ext.debug")));
-    assert!(!reported(("ANSIBLE_JINJA2_EXTENSIONS", "jinja2.ext.do,jinja2.ext.loopcontrols")));
-    assert!(!reported(("ANSIBLE_ERROR_ON_UNDEFINED_VARS", "True")));
-    assert!(reported(("ANSIBLE_CACHE_PLUGIN", "community.general.redis")));
-    assert!(!reported(("ANSIBLE_CACHE_PLUGIN", "memory")));
+    assert!(warns_about(("ANSIBLE_JINJA2_EXTENSIONS", "jinja2.ext.debug")));
+    assert!(!warns_about(("ANSIBLE_JINJA2_EXTENSIONS", "jinja2.ext.do,jinja2.ext.loopcontrols")));
+    assert!(!warns_about(("ANSIBLE_ERROR_ON_UNDEFINED_VARS", "True")));
+    assert!(warns_about(("ANSIBLE_CACHE_PLUGIN", "community.general.redis")));
+    assert!(!warns_about(("ANSIBLE_CACHE_PLUGIN", "memory")));
 }
 
 #[test]
 fn facts_are_gathered_by_configured_modules() {
-    let folder = site();
+    let directory = site();
     let module = "#!/bin/sh\necho '{\"changed\": false, \"ansible_facts\": {\"own\": \"mine\"}}'\n";
-    std::fs::create_dir(folder.path().join("library")).unwrap();
-    std::fs::write(folder.path().join("library/own_facts"), module).unwrap();
+    std::fs::create_dir(directory.path().join("library")).unwrap();
+    std::fs::write(directory.path().join("library/own_facts"), module).unwrap();
     let playbook = "- hosts: all\n  gather_facts: true\n  tasks: [{debug: {msg: \"{{ own }} {{ ansible_facts.system is defined }}\"}}]\n";
-    std::fs::write(folder.path().join("site.yaml"), playbook).unwrap();
-    let (output, _) = apply(folder.path(), &[], &[("ANSIBLE_FACTS_MODULES", "own_facts")]);
+    std::fs::write(directory.path().join("site.yaml"), playbook).unwrap();
+    let (output, _) = apply(directory.path(), &[], &[("ANSIBLE_FACTS_MODULES", "own_facts")]);
     assert!(output.contains("mine False"), "{output}");
-    let (output, _) = apply(folder.path(), &[], &[("ANSIBLE_FACTS_MODULES", "smart, own_facts")]);
+    let (output, _) =
+        apply(directory.path(), &[], &[("ANSIBLE_FACTS_MODULES", "smart, own_facts")]);
     assert!(output.contains("mine True"), "{output}");
 }
 
 #[test]
 fn variables_show_the_login_user() {
-    let folder = site();
+    let directory = site();
     let shown = "{{ ansible_user | default('nobody') }} by {{ ansible_ssh_private_key_file | default('no key') }}";
     let playbook =
         format!("- hosts: a\n  gather_facts: false\n  tasks: [{{debug: {{msg: \"{shown}\"}}}}]\n");
-    std::fs::write(folder.path().join("site.yaml"), playbook).unwrap();
-    assert!(apply(folder.path(), &[], &[]).0.contains("nobody by no key"));
-    let (output, _) = apply(folder.path(), &["-u", "joe", "--private-key", "/srv/key"], &[]);
+    std::fs::write(directory.path().join("site.yaml"), playbook).unwrap();
+    assert!(apply(directory.path(), &[], &[]).0.contains("nobody by no key"));
+    let (output, _) = apply(directory.path(), &["-u", "joe", "--private-key", "/srv/key"], &[]);
     assert!(output.contains("joe by /srv/key"), "{output}");
     assert!(
-        apply(folder.path(), &[], &[("ANSIBLE_REMOTE_USER", "ann")]).0.contains("ann by no key")
+        apply(directory.path(), &[], &[("ANSIBLE_REMOTE_USER", "ann")]).0.contains("ann by no key")
     );
 }

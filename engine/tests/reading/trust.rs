@@ -100,12 +100,12 @@ fn facts_cannot_redirect_tasks() {
     ]);
     let RunOutput(output, code) = project.apply();
     assert_eq!(code, Some(0), "{output}");
-    for words in [
+    for expected in [
         "omit True, groups 2, kernel theirs",
         "127.0.0.1 AAAA nobody-4711",
         "the user says 127.0.0.1",
     ] {
-        assert!(output.contains(words), "no {words}:\n{output}");
+        assert!(output.contains(expected), "no {expected}:\n{output}");
     }
     assert!(output.contains("the fact `ansible_host` of host `web` is not available"), "{output}");
     assert!(
@@ -150,11 +150,11 @@ fn host_cannot_choose_controller_files() {
         .current_dir(project.0.path())
         .output()
         .unwrap();
-    let place = format!("./got/web{}/f", project.0.path().display());
+    let fetched_path = format!("./got/web{}/f", project.0.path().display());
     let mut found: Vec<String> =
         String::from_utf8(found.stdout).unwrap().lines().map(str::to_owned).collect();
     found.sort();
-    assert_eq!(found, ["./f".to_owned(), place]);
+    assert_eq!(found, ["./f".to_owned(), fetched_path]);
 }
 
 /// Python plugins do not import modules from the current directory.
@@ -163,12 +163,12 @@ fn python_modules_are_not_imported_from_the_working_directory() {
     let plugin = "class FilterModule:\n    def filters(self):\n        return {'mine': lambda text: text + '!'}\n";
     let site =
         "- hosts: web\n  gather_facts: false\n  tasks: [{debug: {msg: \"{{ 'a' | mine }}\"}}]\n";
-    let theirs = "open('ran', 'w')\nraise SystemExit\n";
+    let shadowing_module = "open('ran', 'w')\nraise SystemExit\n";
     let project = Project::new(&[
         ("site.yml", site),
         ("filter_plugins/mine.py", plugin),
-        ("json.py", theirs),
-        ("ansible/__init__.py", theirs),
+        ("json.py", shadowing_module),
+        ("ansible/__init__.py", shadowing_module),
     ]);
     for args in [&["check"][..], &["plan", "-vv"], &["apply", "-y", "-vv"]] {
         let RunOutput(output, code) =
@@ -341,14 +341,14 @@ fn items_notify_handlers() {
     let project = Project::new(&[("site.yml", site)]);
     let RunOutput(output, code) = project.apply();
     assert_eq!(code, Some(3), "{output}");
-    for (words, times) in [
+    for (expected, times) in [
         ("    web restarted\n", 1),
         ("    db restarted\n", 1),
         ("    told\n", 1),
         ("    goes on\n", 1),
         ("'gone' is undefined", 1),
     ] {
-        assert!(output.matches(words).count() >= times, "{words}: {output}");
+        assert!(output.matches(expected).count() >= times, "{expected}: {output}");
     }
     let RunOutput(output, code) = project.run("engine", &["plan", "-i", "hosts", "site.yml"]);
     assert!(matches!(code, Some(0 | 3)), "{output}");
@@ -374,7 +374,7 @@ fn encrypted_strings_stay_encrypted() {
     - debug: {msg: \"{{ settings | to_yaml(vault_behavior='keep') }}\"}
 ";
     let project = Project::new(&[("site.yml", site), ("pass", "pw\n")]);
-    let made = project
+    let encrypted = project
         .run(
             "engine",
             &[
@@ -388,7 +388,10 @@ fn encrypted_strings_stay_encrypted() {
             ],
         )
         .0;
-    project.put("vars.yml", &made[..made.rfind("\n\n").map_or(made.len(), |end| end + 1)]);
+    project.put(
+        "vars.yml",
+        &encrypted[..encrypted.rfind("\n\n").map_or(encrypted.len(), |end| end + 1)],
+    );
     let RunOutput(output, code) = project.run(
         "engine",
         &["apply", "-y", "-i", "hosts", "--vault-password-file", "pass", "site.yml"],
@@ -409,11 +412,22 @@ fn encrypted_strings_stay_encrypted() {
                 && text.contains("$ANSIBLE_VAULT;1.1;AES256\n"),
             "{text}"
         );
-        let RunOutput(back, _) = project.run(
-            "engine",
-            &["vault", "decrypt", "--vault-password-file", "pass", "--output", "-", name],
+        project.put(
+            "verify.yml",
+            &format!(
+                "- hosts: web
+  gather_facts: false
+  vars_files: [{name}]
+  tasks:
+    - assert: {{that: token == 's3cret-4711'}}
+"
+            ),
         );
-        assert!(!back.is_empty());
+        let RunOutput(output, code) = project.run(
+            "engine",
+            &["apply", "-y", "-i", "hosts", "--vault-password-file", "pass", "verify.yml"],
+        );
+        assert_eq!(code, 0, "{output}");
     }
     assert!(
         project.text("kept.yml").starts_with("all:\n- !vault |\n    $ANSIBLE_VAULT"),

@@ -2,7 +2,7 @@
 
 use crate::support::project::Project;
 
-const LOCKED: &str = "no vault password was given";
+const NO_PASSWORD_ERROR: &str = "no vault password was given";
 
 /// Creates a project with encrypted `production` variables in `directory`, which is next to either
 /// the playbook or the inventory.
@@ -33,11 +33,11 @@ fn project(directory: &str, task: &str) -> Project {
 fn files_of_other_hosts_are_not_needed() {
     for directory in [".", "inventory"] {
         let project = project(directory, "{debug: {var: \"groups['production']\"}}");
-        assert!(project.run(1, "apply --yes -i inventory/hosts").contains(LOCKED));
+        assert!(project.run(1, "apply --yes -i inventory/hosts").contains(NO_PASSWORD_ERROR));
         assert!(!project.path("first").exists(), "a task ran before the error was reported");
         project.run(0, "apply --yes -i inventory/hosts --limit staging");
         project.run(0, "inventory -i inventory/hosts --host test");
-        assert!(project.run(1, "inventory -i inventory/hosts").contains(LOCKED));
+        assert!(project.run(1, "inventory -i inventory/hosts").contains(NO_PASSWORD_ERROR));
     }
 }
 
@@ -55,7 +55,10 @@ fn a_host_with_incomplete_variables_is_never_used() {
         ] {
             let project = project(directory, task);
             let output = project.run(code, "apply --yes -i inventory/hosts --limit staging");
-            assert!(output.contains(LOCKED) && !project.path("last").exists(), "{task}: {output}");
+            assert!(
+                output.contains(NO_PASSWORD_ERROR) && !project.path("last").exists(),
+                "{task}: {output}"
+            );
         }
     }
 }

@@ -9,14 +9,14 @@ use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
 /// A temporary working directory with password files.
-struct Folder(tempfile::TempDir);
+struct Directory(tempfile::TempDir);
 
-impl Folder {
-    fn new() -> Folder {
-        let folder = Folder(tempfile::tempdir().unwrap());
-        folder.put("pass", "geheim\n");
-        folder.put("prod", "anders\n");
-        folder
+impl Directory {
+    fn new() -> Directory {
+        let directory = Directory(tempfile::tempdir().unwrap());
+        directory.put("pass", "geheim\n");
+        directory.put("prod", "anders\n");
+        directory
     }
     fn path(&self, name: &str) -> std::path::PathBuf {
         self.0.path().join(name)
@@ -80,30 +80,30 @@ fn mode(path: &Path) -> u32 {
 
 #[test]
 fn files_round_trip() {
-    let folder = Folder::new();
-    folder.put("a.yml", "a: 1\n");
-    folder.put("b.yml", "b: 2\n");
-    let mode_before = mode(&folder.path("a.yml"));
-    folder.succeeds(&["vault", "encrypt", "--vault-password-file", "pass", "a.yml", "b.yml"]);
-    assert!(folder.text("a.yml").starts_with("$ANSIBLE_VAULT;1.1;AES256\n"));
-    assert_eq!(mode(&folder.path("a.yml")), mode_before);
+    let directory = Directory::new();
+    directory.put("a.yml", "a: 1\n");
+    directory.put("b.yml", "b: 2\n");
+    let mode_before = mode(&directory.path("a.yml"));
+    directory.succeeds(&["vault", "encrypt", "--vault-password-file", "pass", "a.yml", "b.yml"]);
+    assert!(directory.text("a.yml").starts_with("$ANSIBLE_VAULT;1.1;AES256\n"));
+    assert_eq!(mode(&directory.path("a.yml")), mode_before);
     assert_eq!(
-        folder.succeeds(&["vault", "view", "--vault-password-file", "pass", "a.yml", "b.yml"]),
+        directory.succeeds(&["vault", "view", "--vault-password-file", "pass", "a.yml", "b.yml"]),
         "a: 1\nb: 2\n"
     );
     assert!(
-        folder
+        directory
             .fails(&["vault", "encrypt", "--vault-password-file", "pass", "a.yml"])
             .contains("already encrypted")
     );
     assert!(
-        folder
+        directory
             .fails(&["vault", "view", "--vault-password-file", "prod", "a.yml"])
             .contains("none of the vault passwords can decrypt this")
     );
     // If one file cannot be decrypted, no file is changed.
-    let before = folder.text("a.yml");
-    folder.fails(&[
+    let before = directory.text("a.yml");
+    directory.fails(&[
         "vault",
         "rekey",
         "--vault-password-file",
@@ -113,8 +113,8 @@ fn files_round_trip() {
         "a.yml",
         "pass",
     ]);
-    assert_eq!(folder.text("a.yml"), before);
-    folder.succeeds(&[
+    assert_eq!(directory.text("a.yml"), before);
+    directory.succeeds(&[
         "vault",
         "rekey",
         "--vault-password-file",
@@ -123,34 +123,45 @@ fn files_round_trip() {
         "prod@prod",
         "a.yml",
     ]);
-    assert!(folder.text("a.yml").starts_with("$ANSIBLE_VAULT;1.2;AES256;prod\n"));
-    folder.succeeds(&["vault", "decrypt", "--vault-id", "prod@prod", "--output", "plain", "a.yml"]);
-    assert_eq!((folder.text("plain").as_str(), mode(&folder.path("plain"))), ("a: 1\n", 0o600));
-    folder.succeeds(&["vault", "decrypt", "--vault-id", "prod@prod", "a.yml"]);
-    assert_eq!(folder.text("a.yml"), "a: 1\n");
+    assert!(directory.text("a.yml").starts_with("$ANSIBLE_VAULT;1.2;AES256;prod\n"));
+    directory.succeeds(&[
+        "vault",
+        "decrypt",
+        "--vault-id",
+        "prod@prod",
+        "--output",
+        "plain",
+        "a.yml",
+    ]);
+    assert_eq!(
+        (directory.text("plain").as_str(), mode(&directory.path("plain"))),
+        ("a: 1\n", 0o600)
+    );
+    directory.succeeds(&["vault", "decrypt", "--vault-id", "prod@prod", "a.yml"]);
+    assert_eq!(directory.text("a.yml"), "a: 1\n");
     assert!(
-        folder
+        directory
             .fails(&["vault", "decrypt", "--vault-id", "prod@prod", "a.yml"])
             .contains("is not encrypted")
     );
     let ids = ["--vault-id", "dev@pass", "--vault-id", "prod@prod"];
     assert!(
-        folder
+        directory
             .fails(&[&["vault", "encrypt", "a.yml"], &ids[..]].concat())
             .contains("several passwords")
     );
-    folder.succeeds(
+    directory.succeeds(
         &[&["vault", "encrypt", "a.yml", "--encrypt-vault-id", "prod"], &ids[..]].concat(),
     );
-    assert!(folder.text("a.yml").contains(";prod\n"));
+    assert!(directory.text("a.yml").contains(";prod\n"));
 }
 
 #[test]
 fn passwords_are_prompted_and_configured() {
-    let folder = Folder::new();
-    folder.put("a", "secret\n");
-    let ask = |args: &[&str], answers: &str| {
-        let mut child = folder
+    let directory = Directory::new();
+    directory.put("a", "secret\n");
+    let run_with_input = |args: &[&str], answers: &str| {
+        let mut child = directory
             .command(args)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -161,15 +172,15 @@ fn passwords_are_prompted_and_configured() {
         child.wait_with_output().unwrap()
     };
     assert!(
-        combined_output(&ask(&["vault", "encrypt", "a"], "one\ntwo\n"))
+        combined_output(&run_with_input(&["vault", "encrypt", "a"], "one\ntwo\n"))
             .contains("the two passwords differ")
     );
-    assert!(ask(&["vault", "encrypt", "a"], "geheim\ngeheim\n").status.success());
-    assert_eq!(ask(&["vault", "view", "a"], "geheim\n").stdout, b"secret\n");
-    folder.put("ansible.cfg", "[defaults]\nvault_password_file = pass\n");
-    assert_eq!(folder.succeeds(&["vault", "view", "a"]), "secret\n");
-    folder.put("ansible.cfg", "[defaults]\nvault_identity_list = dev@missing, prod@pass\n");
-    let output = folder.run(&["vault", "view", "a"]);
+    assert!(run_with_input(&["vault", "encrypt", "a"], "geheim\ngeheim\n").status.success());
+    assert_eq!(run_with_input(&["vault", "view", "a"], "geheim\n").stdout, b"secret\n");
+    directory.put("ansible.cfg", "[defaults]\nvault_password_file = pass\n");
+    assert_eq!(directory.succeeds(&["vault", "view", "a"]), "secret\n");
+    directory.put("ansible.cfg", "[defaults]\nvault_identity_list = dev@missing, prod@pass\n");
+    let output = directory.run(&["vault", "view", "a"]);
     assert_eq!(output.stdout, b"secret\n");
     assert!(combined_output(&output).contains("missing"), "{}", combined_output(&output));
 }
@@ -177,17 +188,17 @@ fn passwords_are_prompted_and_configured() {
 #[test]
 fn an_editor_sees_the_text_in_memory_only() {
     use std::os::unix::fs::PermissionsExt;
-    let folder = Folder::new();
-    folder.put("a.yml", "a: 1\n");
-    folder.succeeds(&["vault", "encrypt", "--vault-id", "prod@prod", "a.yml"]);
-    folder.put(
+    let directory = Directory::new();
+    directory.put("a.yml", "a: 1\n");
+    directory.succeeds(&["vault", "encrypt", "--vault-id", "prod@prod", "a.yml"]);
+    directory.put(
         "editor",
         "#!/bin/sh\nstat -c '%a %n' \"$1\" > seen\ncat \"$1\" >> seen\necho 'b: 2' >> \"$1\"\n",
     );
-    std::fs::set_permissions(folder.path("editor"), std::fs::Permissions::from_mode(0o700))
+    std::fs::set_permissions(directory.path("editor"), std::fs::Permissions::from_mode(0o700))
         .unwrap();
     let edit = |args: &[&str]| {
-        folder
+        directory
             .command(args)
             .env("EDITOR", "./editor")
             .env_remove("XDG_RUNTIME_DIR")
@@ -196,40 +207,43 @@ fn an_editor_sees_the_text_in_memory_only() {
     };
     let output = edit(&["vault", "edit", "--vault-id", "prod@prod", "a.yml"]);
     assert!(output.status.success(), "{}", combined_output(&output));
-    let seen = folder.text("seen");
+    let seen = directory.text("seen");
     let (line, text) = seen.split_once('\n').unwrap();
-    let shown = line.strip_prefix("600 ").unwrap();
-    assert!(shown.starts_with("/dev/shm/vault-") && shown.ends_with("/a.yml"), "{shown}");
-    assert!(!Path::new(shown).parent().unwrap().exists(), "the text is gone");
+    let temp_path = line.strip_prefix("600 ").unwrap();
+    assert!(
+        temp_path.starts_with("/dev/shm/vault-") && temp_path.ends_with("/a.yml"),
+        "{temp_path}"
+    );
+    assert!(!Path::new(temp_path).parent().unwrap().exists(), "the text is gone");
     assert_eq!(text, "a: 1\n");
-    assert!(folder.text("a.yml").starts_with("$ANSIBLE_VAULT;1.2;AES256;prod\n"));
+    assert!(directory.text("a.yml").starts_with("$ANSIBLE_VAULT;1.2;AES256;prod\n"));
     assert_eq!(
-        folder.succeeds(&["vault", "view", "--vault-id", "prod@prod", "a.yml"]),
+        directory.succeeds(&["vault", "view", "--vault-id", "prod@prod", "a.yml"]),
         "a: 1\nb: 2\n"
     );
     // An unchanged file is not rewritten.
-    let before = folder.text("a.yml");
-    let output = folder
+    let before = directory.text("a.yml");
+    let output = directory
         .command(&["vault", "edit", "--vault-id", "prod@prod", "a.yml"])
         .env("EDITOR", "true")
         .output()
         .unwrap();
     assert!(output.status.success(), "{}", combined_output(&output));
-    assert_eq!(folder.text("a.yml"), before);
+    assert_eq!(directory.text("a.yml"), before);
     assert!(edit(&["vault", "create", "--vault-password-file", "pass", "new"]).status.success());
     assert_eq!(
-        folder.succeeds(&["vault", "view", "--vault-password-file", "pass", "new"]),
+        directory.succeeds(&["vault", "view", "--vault-password-file", "pass", "new"]),
         "b: 2\n"
     );
-    assert_eq!(mode(&folder.path("new")), 0o600);
+    assert_eq!(mode(&directory.path("new")), 0o600);
 }
 
 #[test]
 fn a_run_uses_secrets_and_shows_none() {
-    let folder = Folder::new();
-    let out = folder.path("out").display().to_string();
+    let directory = Directory::new();
+    let out = directory.path("out").display().to_string();
     std::fs::create_dir(&out).unwrap();
-    let value = folder.succeeds(&[
+    let value = directory.succeeds(&[
         "vault",
         "encrypt-string",
         "--vault-id",
@@ -239,20 +253,20 @@ fn a_run_uses_secrets_and_shows_none() {
         "inl1ne-s3cret",
     ]);
     assert!(value.starts_with("inline: !vault |\n          $ANSIBLE_VAULT;1.2;AES256;prod\n"));
-    folder.put("group_vars/all/plain.yml", &format!("{value}who: '{{{{ inline }}}}'\n"));
-    folder.put(
+    directory.put("group_vars/all/plain.yml", &format!("{value}who: '{{{{ inline }}}}'\n"));
+    directory.put(
         "group_vars/all/vault.yml",
         "filed: f1led-s3cret\nport: 8443\nflag: true\ntemplated: 'x-{{ filed }}'\nwords: [w0rd-one-s3cret, w0rd-two-s3cret]\n",
     );
-    folder.put("vars.yml", "more: m0re-s3cret\n");
-    folder.put("key.pem", "k3y-s3cret\n");
-    folder.put("t.j2", "{{ inline }} {{ filed }} {{ port }}\n");
-    folder.put(
+    directory.put("vars.yml", "more: m0re-s3cret\n");
+    directory.put("key.pem", "k3y-s3cret\n");
+    directory.put("t.j2", "{{ inline }} {{ filed }} {{ port }}\n");
+    directory.put(
         "more.yml",
         "- name: Included\n  copy: {content: '{{ more }}', dest: '{{ out }}/more'}\n  when: flag\n",
     );
-    folder.put("hosts", "localhost ansible_connection=local\n");
-    folder.put(
+    directory.put("hosts", "localhost ansible_connection=local\n");
+    directory.put(
         "site.yml",
         r"
 - hosts: all
@@ -284,7 +298,7 @@ fn a_run_uses_secrets_and_shows_none() {
 ",
     );
     for file in ["group_vars/all/vault.yml", "vars.yml", "key.pem", "t.j2", "more.yml"] {
-        folder.succeeds(&["vault", "encrypt", "--vault-password-file", "pass", file]);
+        directory.succeeds(&["vault", "encrypt", "--vault-password-file", "pass", file]);
     }
     let passwords = ["--vault-password-file", "pass", "--vault-id", "prod@prod"];
     let extra = format!("out={out}");
@@ -295,24 +309,24 @@ fn a_run_uses_secrets_and_shows_none() {
         assert!(!printed.to_lowercase().contains("s3cret"), "{what} shows a secret:\n{printed}");
         assert!(printed.contains("(sensitive)"), "{what}: {printed}");
     };
-    check(&folder.run(&[&["plan"], &common[..], &passwords[..]].concat()), "plan");
+    check(&directory.run(&[&["plan"], &common[..], &passwords[..]].concat()), "plan");
     check(
-        &folder.run(&[&["apply", "-y", "--diff"], &common[..], &passwords[..]].concat()),
+        &directory.run(&[&["apply", "-y", "--diff"], &common[..], &passwords[..]].concat()),
         "apply",
     );
-    assert_eq!(folder.text("out/t"), "inl1ne-s3cret f1led-s3cret 8443\n");
-    assert_eq!(folder.text("out/key"), "k3y-s3cret\n");
-    assert_eq!(folder.text("out/content"), "pw=inl1ne-s3cret");
-    assert_eq!(folder.text("out/line"), "pw=f1led-s3cret\n");
-    assert_eq!(folder.text("out/echoed"), "inl1ne-s3cret x-f1led-s3cret");
-    assert_eq!(folder.text("out/more"), "m0re-s3cret");
-    let refused = folder.fails(&[&["plan"], &common[..]].concat());
+    assert_eq!(directory.text("out/t"), "inl1ne-s3cret f1led-s3cret 8443\n");
+    assert_eq!(directory.text("out/key"), "k3y-s3cret\n");
+    assert_eq!(directory.text("out/content"), "pw=inl1ne-s3cret");
+    assert_eq!(directory.text("out/line"), "pw=f1led-s3cret\n");
+    assert_eq!(directory.text("out/echoed"), "inl1ne-s3cret x-f1led-s3cret");
+    assert_eq!(directory.text("out/more"), "m0re-s3cret");
+    let refused = directory.fails(&[&["plan"], &common[..]].concat());
     assert!(
         refused.contains("this is encrypted, and no vault password was given")
             && refused.contains("vault.yml"),
         "{refused}"
     );
-    let shown = folder.succeeds(&[
+    let shown = directory.succeeds(&[
         "inventory",
         "-i",
         "hosts",
@@ -326,22 +340,22 @@ fn a_run_uses_secrets_and_shows_none() {
 
 #[test]
 fn messages_do_not_quote_encrypted_files() {
-    let folder = Folder::new();
-    folder.put("hosts", "localhost ansible_connection=local\n");
-    folder.put("host_vars/localhost.yml", "a: s3cret: s3cret\n");
-    folder.succeeds(&[
+    let directory = Directory::new();
+    directory.put("hosts", "localhost ansible_connection=local\n");
+    directory.put("host_vars/localhost.yml", "a: s3cret: s3cret\n");
+    directory.succeeds(&[
         "vault",
         "encrypt",
         "--vault-password-file",
         "pass",
         "host_vars/localhost.yml",
     ]);
-    let refused = folder.fails(&["inventory", "-i", "hosts", "--vault-password-file", "pass"]);
+    let refused = directory.fails(&["inventory", "-i", "hosts", "--vault-password-file", "pass"]);
     assert!(refused.contains("localhost.yml:1:") && !refused.contains("s3cret"), "{refused}");
-    folder.put("wrong.yml", "only-s3cret\n");
-    folder.put("site.yml", "- hosts: all\n  gather_facts: false\n  tasks: [ping:]\n");
-    folder.succeeds(&["vault", "encrypt", "--vault-password-file", "pass", "wrong.yml"]);
-    let mut familiar = folder.command(&[
+    directory.put("wrong.yml", "only-s3cret\n");
+    directory.put("site.yml", "- hosts: all\n  gather_facts: false\n  tasks: [ping:]\n");
+    directory.succeeds(&["vault", "encrypt", "--vault-password-file", "pass", "wrong.yml"]);
+    let mut command = directory.command(&[
         "-i",
         "localhost,",
         "site.yml",
@@ -350,7 +364,7 @@ fn messages_do_not_quote_encrypted_files() {
         "--vault-password-file",
         "pass",
     ]);
-    let output = familiar.arg0("ansible-playbook").output().unwrap();
+    let output = command.arg0("ansible-playbook").output().unwrap();
     let refused = combined_output(&output);
     assert!(
         !output.status.success() && refused.contains("wrong.yml:1:") && !refused.contains("s3cret"),

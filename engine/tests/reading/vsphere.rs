@@ -1,7 +1,7 @@
 //! vSphere inventory plugins, against a local mock built from the documented responses. The
 //! original plugins produce the same hosts from a simulated vCenter.
 
-use super::clouds::{host, inventory};
+use super::clouds::{host_vars, list_inventory};
 use serde_json::json;
 use services::test_support::serve_with_headers;
 
@@ -31,7 +31,7 @@ fn object(kind: &str, id: &str, properties: &[(&str, &str, &str)]) -> String {
 
 /// Builds a virtual machine object located in a datacenter's folder.
 fn machine(id: &str, name: &str, address: &str) -> String {
-    let card = format!(
+    let nic = format!(
         "<GuestNicInfo><ipAddress>{address}</ipAddress><connected>true</connected><deviceConfigId>4000</deviceConfigId></GuestNicInfo>"
     );
     object(
@@ -42,7 +42,7 @@ fn machine(id: &str, name: &str, address: &str) -> String {
             ("config.guestId", "xsd:string", "debian12_64Guest"),
             ("config.hardware.numCPU", "xsd:int", "2"),
             ("guest.ipAddress", "xsd:string", address),
-            ("guest.net", "ArrayOfGuestNicInfo", &card),
+            ("guest.net", "ArrayOfGuestNicInfo", &nic),
             ("summary.runtime.powerState", "VirtualMachinePowerState", "poweredOn"),
             (
                 "customValue",
@@ -54,7 +54,7 @@ fn machine(id: &str, name: &str, address: &str) -> String {
     )
 }
 
-fn answer(target: &str, body: &str) -> (u16, String, String) {
+fn mock_vsphere(target: &str, body: &str) -> (u16, String, String) {
     let method = body
         .split_once("Body><")
         .and_then(|(_, rest)| rest.split([' ', '>']).next())
@@ -88,9 +88,9 @@ fn answer(target: &str, body: &str) -> (u16, String, String) {
             output(&format!("<returnval>{}{}</returnval>", machine("vm-2", "db", "10.0.0.2"), machine("vm-3", "web", "10.0.0.3")))
         }
         "RetrievePropertiesEx" if has("of-Folder") => {
-            let folder =
-                |id: &str, name: &str, above: &str| object("Folder", id, &[("name", "xsd:string", name), ("parent", "ref:Folder", above)]);
-            output(&format!("<returnval>{}{}</returnval>", folder("group-v3", "shop", "group-v2"), folder("group-v2", "vm", "dc-1")))
+            let directory =
+                |id: &str, name: &str, parent: &str| object("Folder", id, &[("name", "xsd:string", name), ("parent", "ref:Folder", parent)]);
+            output(&format!("<returnval>{}{}</returnval>", directory("group-v3", "shop", "group-v2"), directory("group-v2", "vm", "dc-1")))
         }
         "RetrievePropertiesEx" if has("of-Datacenter") => {
             let datacenter = object("Datacenter", "dc-1", &[("name", "xsd:string", "DC-1"), ("parent", "ref:Folder", "group-d1")]);
@@ -118,17 +118,17 @@ fn answer(target: &str, body: &str) -> (u16, String, String) {
 
 #[test]
 fn machines_are_paginated_with_folders_and_tags() {
-    let (url, asked) = serve_with_headers(|_, target, body| answer(target, body));
+    let (url, requests) = serve_with_headers(|_, target, body| mock_vsphere(target, body));
     let text = format!(
         "plugin: vmware.vmware.vms\nhostname: {url}\nusername: me@vsphere.local\npassword: p<w\n"
     );
     let more = "gather_tags: true\ngroup_by_paths: true\nproperties: [name, config.hardware.numCPU, guest.net, customValue]\n";
-    let (found, words) = inventory("a.vms.yml", &format!("{text}{more}"), &[]);
-    let web = host(&found, "web");
+    let (found, stderr) = list_inventory("a.vms.yml", &format!("{text}{more}"), &[]);
+    let web = host_vars(&found, "web");
     assert_eq!(
         (&web["ansible_host"], &web["path"]),
         (&json!("10.0.0.1"), &json!("/DC-1/vm/shop")),
-        "{words}"
+        "{stderr}"
     );
     assert_eq!(
         (&web["config"]["hardware"]["numCPU"], &web["customValue"]),
@@ -139,58 +139,58 @@ fn machines_are_paginated_with_folders_and_tags() {
         json!(["10.0.0.1"]),
         "a list, though it has one item"
     );
-    assert_eq!(host(&found, "db")["tags_by_category"], json!({"role": [{"t:1": "postgres"}]}));
+    assert_eq!(host_vars(&found, "db")["tags_by_category"], json!({"role": [{"t:1": "postgres"}]}));
     assert_eq!(
         (&found["DC_1"]["children"], &found["DC_1_vm_shop"]["hosts"]),
         (&json!(["DC_1_vm"]), &json!(["web", "db"]))
     );
     assert_eq!(found["poweredOn"]["hosts"], json!(["web", "db"]));
-    assert!(words.contains("several vSphere objects are called `web`"), "{words}");
+    assert!(stderr.contains("several vSphere objects are called `web`"), "{stderr}");
     assert!(
-        asked.lock().unwrap().iter().any(|asked| asked.contains("Logout")),
+        requests.lock().unwrap().iter().any(|request| request.contains("Logout")),
         "the session is ended"
     );
 
-    let spelled = "sanitize_property_names: true\nflatten_nested_properties: true\nhostnames: [moid]\nfilter_expressions: [name == 'db']\n";
-    let (found, words) = inventory("a.vms.yml", &format!("{text}{spelled}"), &[]);
-    assert_eq!(host(&found, "vm-3")["config.hardware.num_cpu"], 2, "{words}");
+    let naming_options = "sanitize_property_names: true\nflatten_nested_properties: true\nhostnames: [moid]\nfilter_expressions: [name == 'db']\n";
+    let (found, stderr) = list_inventory("a.vms.yml", &format!("{text}{naming_options}"), &[]);
+    assert_eq!(host_vars(&found, "vm-3")["config.hardware.num_cpu"], 2, "{stderr}");
     assert!(found.pointer("/_meta/hostvars/vm-2").is_none(), "it is filtered out");
 }
 
 #[test]
 fn the_older_plugin_has_its_own_names() {
-    let (url, _) = serve_with_headers(|_, target, body| answer(target, body));
+    let (url, _) = serve_with_headers(|_, target, body| mock_vsphere(target, body));
     let text = format!(
         "plugin: community.vmware.vmware_vm_inventory\nhostname: {url}\nusername: me@vsphere.local\npassword: p<w\nwith_tags: true\n\
          hostnames: [name ~ '.example.org']\nfilters: [name == 'db']\n"
     );
-    let (found, words) = inventory("a.vmware.yml", &text, &[]);
-    let known = host(&found, "db.example.org");
+    let (found, stderr) = list_inventory("a.vmware.yml", &text, &[]);
+    let variables = host_vars(&found, "db.example.org");
     assert_eq!(
-        (&known["tags"], &known["tag_category"]),
+        (&variables["tags"], &variables["tag_category"]),
         (&json!(["postgres"]), &json!({"role": ["postgres"]})),
-        "{words}"
+        "{stderr}"
     );
     assert_eq!(
-        (&known["owner"], &known["config.guestId"]),
+        (&variables["owner"], &variables["config.guestId"]),
         (&json!("a & b"), &json!("debian12_64Guest"))
     );
-    assert!(known.get("ansible_host").is_none());
+    assert!(variables.get("ansible_host").is_none());
 }
 
 #[test]
 fn vsphere_errors_are_explained() {
-    let (url, _) = serve_with_headers(|_, target, body| answer(target, body));
+    let (url, _) = serve_with_headers(|_, target, body| mock_vsphere(target, body));
     let text = format!("plugin: vmware.vmware.vms\nhostname: {url}\nusername: me@vsphere.local\n");
-    let (_, words) = inventory("a.vms.yml", &format!("{text}password: x\n"), &[]);
+    let (_, stderr) = list_inventory("a.vms.yml", &format!("{text}password: x\n"), &[]);
     assert!(
-        words.contains("vSphere rejected the login of `me@vsphere.local`")
-            && words.contains("Cannot complete login."),
-        "{words}"
+        stderr.contains("vSphere rejected the login of `me@vsphere.local`")
+            && stderr.contains("Cannot complete login."),
+        "{stderr}"
     );
-    let (_, words) =
-        inventory("a.vms.yml", &format!("{text}password: p<w\nsearch_paths: [/DC-2]\n"), &[]);
-    assert!(words.contains("vSphere has nothing at `/DC-2`"), "{words}");
-    let (_, words) = inventory("a.yml", &format!("{text}password: p<w\n"), &[]);
-    assert!(words.contains("the name must end with `vms.yml`"), "{words}");
+    let (_, stderr) =
+        list_inventory("a.vms.yml", &format!("{text}password: p<w\nsearch_paths: [/DC-2]\n"), &[]);
+    assert!(stderr.contains("vSphere has nothing at `/DC-2`"), "{stderr}");
+    let (_, stderr) = list_inventory("a.yml", &format!("{text}password: p<w\n"), &[]);
+    assert!(stderr.contains("the name must end with `vms.yml`"), "{stderr}");
 }

@@ -24,6 +24,7 @@ fn play(tasks: &str) -> String {
     format!("- hosts: all\n  gather_facts: false\n  tasks:{tasks}\n")
 }
 
+/// Returns the `MARK` texts that the hosts `a`, `b` and `c` have recorded, each joined by spaces.
 fn marks(project: &Project) -> [String; 3] {
     ["a", "b", "c"].map(|host| project.lines(host).join(" "))
 }

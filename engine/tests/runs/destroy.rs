@@ -1,6 +1,6 @@
 //! `engine destroy` removes what a project created, and nothing else.
 
-use super::local::Folder;
+use super::local::LocalProject;
 
 const SITE: &str = "\
 - hosts: all
@@ -23,8 +23,8 @@ const WEB: &str = "\
 ";
 
 /// Returns a project that has been applied to the hosts `a` and `b`.
-fn applied() -> Folder {
-    let site = Folder::new("a\nb", &[("site.yaml", SITE)]);
+fn applied_project() -> LocalProject {
+    let site = LocalProject::new("a\nb", &[("site.yaml", SITE)]);
     for directory in ["roles/base/tasks", "roles/web/tasks", "root/a", "root/b"] {
         std::fs::create_dir_all(site.path(directory)).unwrap();
     }
@@ -37,7 +37,7 @@ fn applied() -> Folder {
     site
 }
 
-fn files(site: &Folder, host: &str) -> String {
+fn file_names(site: &LocalProject, host: &str) -> String {
     let entries = std::fs::read_dir(site.path("root").join(host)).unwrap();
     let mut names: Vec<String> =
         entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
@@ -49,26 +49,26 @@ const ALL_FILES: &str = "base.conf both hosts optional shared";
 
 #[test]
 fn nothing_is_removed_without_confirmation() {
-    let site = applied();
+    let site = applied_project();
     for (code, arguments) in
         [(1, &["destroy"][..]), (0, &["destroy", "--check"]), (0, &["destroy", "-y", "--dry-run"])]
     {
         let output = site.engine(code, arguments);
         assert!(output.contains("base.conf") && output.contains("to remove"), "{output}");
         assert_eq!(output.contains("add `--yes`"), code == 1, "{output}");
-        assert_eq!(files(&site, "a"), ALL_FILES);
+        assert_eq!(file_names(&site, "a"), ALL_FILES);
     }
     assert!(site.engine(0, &["drift"]).contains("Drift: none"));
 }
 
 #[test]
 fn created_resources_are_removed_in_reverse_order() {
-    let site = applied();
+    let site = applied_project();
     let output = site.engine(0, &["destroy", "--yes"]);
     let position = |name: &str| output.find(name).unwrap_or_else(|| panic!("{name}: {output}"));
     assert!(position("/optional") < position("/web.conf"), "{output}");
     assert!(position("/web.conf") < position("/base.conf"), "{output}");
-    assert_eq!([files(&site, "a"), files(&site, "b")], ["hosts", "hosts"]);
+    assert_eq!([file_names(&site, "a"), file_names(&site, "b")], ["hosts", "hosts"]);
     assert_eq!(site.read("root/a/hosts"), "theirs\n");
     assert!(output.contains("the handler `Reload` does not run"), "{output}");
     assert!(!site.path("reloaded").exists());
@@ -78,14 +78,14 @@ fn created_resources_are_removed_in_reverse_order() {
 
 #[test]
 fn what_stays_is_listed_before_and_after_the_removals() {
-    let site = applied();
+    let site = applied_project();
     let other =
         "- {hosts: a, gather_facts: false, tasks: [copy: {dest: root/a/both, content: both}]}";
     site.write("other.yaml", other);
     site.engine(0, &["apply", "--yes", "--project", "other", "other.yaml"]);
     site.write("root/a/shared/web.conf", "edited");
     let output = site.engine(0, &["destroy", "--yes"]);
-    assert_eq!(files(&site, "a"), "both hosts shared");
+    assert_eq!(file_names(&site, "a"), "both hosts shared");
     for reason in ["web.conf is kept: it was changed since", "the project other declares it too"] {
         assert_eq!(output.matches(reason).count(), 2, "{reason}: {output}");
     }
@@ -93,9 +93,9 @@ fn what_stays_is_listed_before_and_after_the_removals() {
 
 #[test]
 fn a_limit_leaves_other_hosts_managed() {
-    let site = applied();
+    let site = applied_project();
     site.engine(0, &["destroy", "--yes", "--limit", "a"]);
-    assert_eq!([files(&site, "a"), files(&site, "b")], ["hosts", ALL_FILES]);
+    assert_eq!([file_names(&site, "a"), file_names(&site, "b")], ["hosts", ALL_FILES]);
     site.engine(0, &["drift"]);
     site.write("root/b/base.conf", "edited");
     site.engine(2, &["drift"]);
@@ -103,14 +103,14 @@ fn a_limit_leaves_other_hosts_managed() {
 
 #[test]
 fn a_role_leaves_what_other_roles_declare() {
-    let site = applied();
+    let site = applied_project();
     let output = site.engine(0, &["destroy", "--yes", "--role", "wbe"]);
     assert!(output.contains("these roles have resources: base, web"), "{output}");
     // The directory holds a file of `web`, which also declares `both`.
     site.engine(0, &["destroy", "--yes", "--role", "base", "--limit", "b"]);
-    assert_eq!(files(&site, "b"), "both hosts optional shared");
+    assert_eq!(file_names(&site, "b"), "both hosts optional shared");
     site.engine(0, &["destroy", "--yes", "--role", "web", "--limit", "a"]);
-    assert_eq!(files(&site, "a"), "base.conf both hosts shared");
+    assert_eq!(file_names(&site, "a"), "base.conf both hosts shared");
     assert!(!site.path("root/a/shared/web.conf").exists());
     assert!(site.engine(0, &["drift"]).contains("Drift: none"));
     site.write("root/a/base.conf", "edited");
@@ -119,7 +119,7 @@ fn a_role_leaves_what_other_roles_declare() {
 
 #[test]
 fn a_project_is_destroyed_by_name_if_its_playbook_is_broken_or_gone() {
-    let site = applied();
+    let site = applied_project();
     std::fs::remove_dir_all(site.path("roles")).unwrap();
     let error = site.engine(1, &["destroy", "--yes"]);
     let project = error.split("`--project ").nth(1).unwrap().split('`').next().unwrap();
@@ -127,9 +127,9 @@ fn a_project_is_destroyed_by_name_if_its_playbook_is_broken_or_gone() {
     assert!(site.engine(1, &["destroy", "--yes"]).contains("`--project NAME`"));
     let output = site.engine(0, &["destroy", "--yes", "--project", "unknown"]);
     assert!(output.contains(&format!("these projects have resources: {project}")), "{output}");
-    assert_eq!(files(&site, "a"), ALL_FILES);
+    assert_eq!(file_names(&site, "a"), ALL_FILES);
     site.engine(0, &["destroy", "--auto-approve", "--project", project]);
-    assert_eq!(files(&site, "a"), "hosts");
+    assert_eq!(file_names(&site, "a"), "hosts");
 }
 
 #[test]
@@ -140,7 +140,7 @@ fn the_hosts_of_later_plays_come_first() {
         )
     };
     let hosts = ["db", "localhost", "web"];
-    let site = Folder::new("web\ndb", &[("site.yaml", &hosts.map(play).concat())]);
+    let site = LocalProject::new("web\ndb", &[("site.yaml", &hosts.map(play).concat())]);
     site.engine(0, &["apply", "--yes"]);
     assert!(hosts.iter().all(|host| site.path(host).exists()));
     let output = site.engine(0, &["destroy", "--yes"]);

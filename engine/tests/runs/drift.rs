@@ -1,7 +1,7 @@
 //! `drift` compares the host with the state in which the last run left it, and `history` lists the
 //! runs.
 
-use super::orphans::{declare, site};
+use super::orphans::{site, write_playbook};
 use crate::support::launcher;
 use crate::support::project::Project;
 use std::process::Command;
@@ -156,10 +156,10 @@ fn a_project_that_declares_the_same_resource_differently_is_named() {
     ] {
         let project = site(&format!("\n  - {ours}"));
         project.run(0, APPLY);
-        declare(&project, &format!("\n  - {theirs}"));
+        write_playbook(&project, &format!("\n  - {theirs}"));
         project.run(0, "apply --yes -i hosts site.yaml --project mail");
         let their_plan = project.run(0, "plan -i hosts site.yaml --project mail");
-        declare(&project, &format!("\n  - {ours}"));
+        write_playbook(&project, &format!("\n  - {ours}"));
         let our_plan = project.run(0, "plan -i hosts site.yaml --project shop");
         let drift = project.run(if conflicts { 2 } else { 0 }, DRIFT);
         for (output, other) in [(their_plan, "shop"), (our_plan, "mail"), (drift, "mail")] {
@@ -235,7 +235,7 @@ fn ansible_playbook_keeps_a_ledger_on_request() {
     project.write("out/own", "by hand");
     project.run(2, DRIFT);
     apply();
-    declare(&project, "");
+    write_playbook(&project, "");
     project.run(0, "apply --yes -i hosts site.yaml --prune");
     assert!(!project.path("out/own").exists());
 }

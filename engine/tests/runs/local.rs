@@ -6,15 +6,15 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-pub(crate) struct Folder(pub(crate) tempfile::TempDir);
+pub(crate) struct LocalProject(pub(crate) tempfile::TempDir);
 
-impl Folder {
+impl LocalProject {
     /// Creates a project with these hosts, all local, and these files.
-    pub(crate) fn new(hosts: &str, files: &[(&str, &str)]) -> Folder {
-        let folder = Folder(tempfile::tempdir().unwrap());
-        folder.write("hosts", &format!("{hosts}\n[all:vars]\nansible_connection=local\n"));
-        files.iter().for_each(|(name, text)| folder.write(name, text));
-        folder
+    pub(crate) fn new(hosts: &str, files: &[(&str, &str)]) -> LocalProject {
+        let directory = LocalProject(tempfile::tempdir().unwrap());
+        directory.write("hosts", &format!("{hosts}\n[all:vars]\nansible_connection=local\n"));
+        files.iter().for_each(|(name, text)| directory.write(name, text));
+        directory
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
@@ -55,8 +55,8 @@ impl Folder {
 
     /// Runs `engine`, asserts its exit code and returns its output.
     pub(crate) fn engine(&self, code: i32, args: &[&str]) -> String {
-        let (wait_for_exit, output) = wait_for_exit(self.start(args));
-        assert_eq!(wait_for_exit, Some(code), "{args:?}: {output}");
+        let (exit_code, output) = wait_for_exit(self.start(args));
+        assert_eq!(exit_code, Some(code), "{args:?}: {output}");
         output
     }
 }
@@ -85,7 +85,7 @@ pub(crate) fn children_of(process: u32) -> Vec<u32> {
 }
 
 /// Sends a signal.
-pub(crate) fn send(signal: &str, process: u32) {
+pub(crate) fn send_signal(signal: &str, process: u32) {
     assert!(Command::new("kill").args([signal, &process.to_string()]).status().unwrap().success());
 }
 
@@ -93,8 +93,8 @@ pub(crate) fn send(signal: &str, process: u32) {
 fn large_files_are_fetched_in_pieces() {
     let dir = tempfile::tempdir().unwrap();
     let at = |name: &str| dir.path().join(name);
-    let much: Vec<u8> = (0..20 << 20).map(|at: u32| (at >> 6) as u8).collect();
-    std::fs::write(at("much"), &much).unwrap();
+    let large_content: Vec<u8> = (0..20 << 20).map(|at: u32| (at >> 6) as u8).collect();
+    std::fs::write(at("much"), &large_content).unwrap();
     std::fs::write(at("little"), "x").unwrap();
     let task = |name: &str| {
         format!(
@@ -124,7 +124,7 @@ fn large_files_are_fetched_in_pieces() {
     assert!(run(&["plan"]).contains("2 to create") && !at("got").exists());
     run(&["apply", "--yes"]);
     assert!(
-        std::fs::read(at("got/much")).unwrap() == much
+        std::fs::read(at("got/much")).unwrap() == large_content
             && std::fs::read_to_string(at("got/little")).unwrap() == "x"
     );
     assert!(run(&["apply", "--yes"]).contains("no changes"));
@@ -132,7 +132,7 @@ fn large_files_are_fetched_in_pieces() {
     std::fs::set_permissions(at("got/much"), std::os::unix::fs::PermissionsExt::from_mode(0o600))
         .unwrap();
     run(&["apply", "--yes"]);
-    assert!(std::fs::read(at("got/much")).unwrap() == much);
+    assert!(std::fs::read(at("got/much")).unwrap() == large_content);
     let mode = std::os::unix::fs::MetadataExt::mode(&std::fs::metadata(at("got/much")).unwrap());
     assert_eq!(mode & 0o777, 0o600, "the permissions are unchanged");
     assert_eq!(std::fs::read_dir(at("got")).unwrap().count(), 2, "nothing else is left there");
@@ -144,24 +144,24 @@ fn plan_waits_briefly_if_an_apply_would_wait() {
                  delay: 1\n      failed_when: not seen.stat.exists\n";
     let change = "    - copy: {content: x, dest: '{{ playbook_dir }}/new'}\n";
     let site = |tasks: &str| format!("- hosts: all\n  gather_facts: false\n  tasks:\n{tasks}");
-    let folder = Folder::new(
+    let directory = LocalProject::new(
         "here",
         &[("site.yaml", &site(until)), ("later.yaml", &site(&format!("{change}{until}")))],
     );
     // Waiting cannot produce the effects of a change that is only planned.
     let began = Instant::now();
-    folder.engine(3, &["plan", "later.yaml"]);
+    directory.engine(3, &["plan", "later.yaml"]);
     assert!(began.elapsed() < Duration::from_secs(8), "it waits");
 
     // The change is shown, even though a retry would see it as already made.
     let never = "    - copy: {content: x, dest: '{{ playbook_dir }}/new'}\n      register: made\n      until: made.size == 0\n      delay: 0\n";
-    folder.write("never.yaml", &site(never));
-    let output = folder.engine(0, &["plan", "never.yaml"]);
+    directory.write("never.yaml", &site(never));
+    let output = directory.engine(0, &["plan", "never.yaml"]);
     assert!(output.contains("1 to create"), "{output}");
 
-    let plan = folder.start(&["plan", "site.yaml"]);
+    let plan = directory.start(&["plan", "site.yaml"]);
     std::thread::sleep(Duration::from_secs(2));
-    folder.write("there", "");
+    directory.write("there", "");
     let (code, output) = wait_for_exit(plan);
     assert_eq!(code, Some(0), "{output}");
 }

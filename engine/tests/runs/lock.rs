@@ -1,6 +1,6 @@
 //! Only one run at a time changes a host. Other runs wait and report who holds the lock.
 
-use super::local::{Folder, children_of, send, wait_for_exit};
+use super::local::{LocalProject, children_of, send_signal, wait_for_exit};
 use std::process::Child;
 use std::time::Duration;
 
@@ -17,61 +17,62 @@ const SITE: &str = r#"
     - copy: {dest: "{{ playbook_dir }}/{{ inventory_hostname }}", content: "{{ who }}"}
 "#;
 
-fn site() -> Folder {
-    Folder::new("[nodes]\nweb\ndb", &[("site.yaml", SITE)])
+fn site() -> LocalProject {
+    LocalProject::new("[nodes]\nweb\ndb", &[("site.yaml", SITE)])
 }
 
 /// Starts a run and waits until it blocks at its gate.
-fn start_blocked_run(folder: &Folder) -> Child {
-    let first = folder.start(&["apply", "--yes", "--project", "shop", "-e", "who=first gate=open"]);
-    folder.wait_for("begun");
+fn start_blocked_run(directory: &LocalProject) -> Child {
+    let first =
+        directory.start(&["apply", "--yes", "--project", "shop", "-e", "who=first gate=open"]);
+    directory.wait_for("begun");
     first
 }
 
 #[test]
 fn a_second_run_waits_for_the_first() {
-    let folder = &site();
-    let first = start_blocked_run(folder);
+    let directory = &site();
+    let first = start_blocked_run(directory);
     let second = ["-e", "who=second gate=."];
     let (code, output) = wait_for_exit(
-        folder.start(&[&["apply", "--yes", "--lock-timeout", "0"], &second[..]].concat()),
+        directory.start(&[&["apply", "--yes", "--lock-timeout", "0"], &second[..]].concat()),
     );
     assert_eq!(code, Some(4), "{output}");
     assert!(
         output.contains("still being changed by me@") && output.contains("project shop"),
         "{output}"
     );
-    assert_ne!(folder.read("db"), "second");
-    let (code, output) = wait_for_exit(folder.start(&[&["plan"], &second[..]].concat()));
+    assert_ne!(directory.read("db"), "second");
+    let (code, output) = wait_for_exit(directory.start(&[&["plan"], &second[..]].concat()));
     assert_eq!(code, Some(0), "read-only commands do not wait for the lock:\n{output}");
 
-    let waiting = folder.start(&[&["apply", "--yes"], &second[..]].concat());
+    let waiting = directory.start(&[&["apply", "--yes"], &second[..]].concat());
     std::thread::sleep(Duration::from_millis(800));
-    folder.write("open", "");
+    directory.write("open", "");
     let (code, output) = wait_for_exit(waiting);
     assert_eq!(code, Some(0), "{output}");
     assert!(output.contains("waiting for web: me@"), "{output}");
     assert_eq!(wait_for_exit(first).0, Some(0));
-    assert_eq!(folder.read("log"), "first begins\nfirst ends\nsecond begins\nsecond ends\n");
-    assert!(!folder.path("state/engine/lock.json").exists(), "nothing is left behind");
+    assert_eq!(directory.read("log"), "first begins\nfirst ends\nsecond begins\nsecond ends\n");
+    assert!(!directory.path("state/engine/lock.json").exists(), "nothing is left behind");
 }
 
 #[test]
 fn lock_of_a_killed_run_is_released() {
-    let folder = &site();
-    let mut first = start_blocked_run(folder);
+    let directory = &site();
+    let mut first = start_blocked_run(directory);
     // Stop the controller first, so that it does not move on to the next host when its agent dies.
-    send("-STOP", first.id());
+    send_signal("-STOP", first.id());
     let agents = children_of(first.id());
     assert!(!agents.is_empty());
-    agents.into_iter().for_each(|agent| send("-KILL", agent));
+    agents.into_iter().for_each(|agent| send_signal("-KILL", agent));
     first.kill().unwrap();
     first.wait().unwrap();
     assert!(
-        folder.read("state/engine/lock.json").contains("shop"),
+        directory.read("state/engine/lock.json").contains("shop"),
         "the killed process could not clean up"
     );
-    let (code, output) = wait_for_exit(folder.start(&[
+    let (code, output) = wait_for_exit(directory.start(&[
         "apply",
         "--yes",
         "--lock-timeout",

@@ -2,18 +2,18 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod ahead;
-mod broken;
 mod control_flow;
 mod destroy;
 mod drift;
 mod generated;
-mod kept;
+mod host_state;
+mod interruptions;
 mod linear_order;
 mod local;
 mod lock;
 mod logging;
 mod orphans;
+mod pipelining;
 mod prune;
 mod python_library;
 mod schedule;

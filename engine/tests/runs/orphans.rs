@@ -9,13 +9,13 @@ const PRUNE: &str = "apply --yes -i hosts site.yaml --project shop --prune --pru
 pub(super) fn site(tasks: &str) -> Project {
     let project =
         Project::new(&[("hosts", "web ansible_connection=local\n"), ("out/theirs", "old\n")]);
-    declare(&project, tasks);
+    write_playbook(&project, tasks);
     project
 }
 
 /// Writes the playbook. `@` is the output directory, and `tasks` may continue with other keys of
 /// the play.
-pub(super) fn declare(project: &Project, tasks: &str) {
+pub(super) fn write_playbook(project: &Project, tasks: &str) {
     let tasks = tasks.replace('@', &project.path("out").display().to_string());
     project.write(
         "site.yaml",
@@ -28,7 +28,7 @@ pub(super) fn declare(project: &Project, tasks: &str) {
 
 /// Applies `before`, runs a shell command in the output directory, and prunes with `after`. Returns
 /// the output of the last step.
-fn prune(before: &str, by_hand: &str, after: &str) -> (Project, String) {
+fn apply_then_prune(before: &str, by_hand: &str, after: &str) -> (Project, String) {
     let project = site(before);
     project.run(0, APPLY);
     assert!(
@@ -43,7 +43,7 @@ fn prune(before: &str, by_hand: &str, after: &str) -> (Project, String) {
     if before.contains("force: false") || before.contains("touch") {
         project.run(0, APPLY);
     }
-    declare(&project, after);
+    write_playbook(&project, after);
     let output = project.run(0, PRUNE);
     (project, output)
 }
@@ -79,7 +79,7 @@ fn a_changed_resource_stays_and_is_named() {
             "setting \"[main]port\"",
         ),
     ] {
-        let (project, output) = prune(&format!("\n  - {task}"), by_hand, "");
+        let (project, output) = apply_then_prune(&format!("\n  - {task}"), by_hand, "");
         assert!(exists(&project, "own"), "{task}\n{output}");
         assert!(
             output
@@ -110,7 +110,7 @@ fn a_resource_that_is_declared_in_another_way_stays() {
         (line, "true", "lineinfile: {path: @/../out//theirs, line: vm.swappiness=1}"),
     ] {
         let (project, output) =
-            prune(&format!("\n  - {before}"), by_hand, &format!("\n  - {after}"));
+            apply_then_prune(&format!("\n  - {before}"), by_hand, &format!("\n  - {after}"));
         assert_eq!(project.lines("out/theirs"), ["old", "vm.swappiness=1"], "{after}\n{output}");
     }
     let file = "\n  - file: {path: @/a, state: directory}\n  - copy: {dest: @/a/own, content: x}";
@@ -125,7 +125,7 @@ fn a_resource_that_is_declared_in_another_way_stays() {
             "a/own",
         ),
     ] {
-        let (project, output) = prune(file, by_hand, &format!("\n  - {after}"));
+        let (project, output) = apply_then_prune(file, by_hand, &format!("\n  - {after}"));
         assert!(exists(&project, path), "{after}\n{output}");
     }
 }
@@ -141,7 +141,7 @@ fn a_task_that_was_not_evaluated_keeps_its_resources() {
         "\n  - name: Write {{ 1 + 1 }}\n    copy: {dest: @/own, content: y, validate: 'false %s'}\n    failed_when: false".to_owned(),
         format!("\n  - block: [ping: ]\n    rescue:{}", task.replace("\n  ", "\n    ")),
     ] {
-        let (project, output) = prune(task, "true", &after);
+        let (project, output) = apply_then_prune(task, "true", &after);
         assert!(exists(&project, "own") && output.contains("this run did not evaluate it"), "{after}\n{output}");
     }
 }
@@ -149,7 +149,7 @@ fn a_task_that_was_not_evaluated_keeps_its_resources() {
 #[test]
 fn a_task_that_is_delegated_to_the_same_machine_keeps_its_resources() {
     let task = "\n  - copy: {dest: @/own, content: x}\n    delegate_to: localhost";
-    let (project, output) = prune(task, "true", task);
+    let (project, output) = apply_then_prune(task, "true", task);
     assert!(exists(&project, "own"), "{output}");
 }
 
@@ -161,9 +161,10 @@ fn an_item_is_removed_only_if_it_has_left_its_loop() {
         )
     };
     let before = task("[[a, true], [b, true], [c, false]]");
-    let (project, output) = prune(&before, "true", &task("[[a, true], [c, false]]"));
+    let (project, output) = apply_then_prune(&before, "true", &task("[[a, true], [c, false]]"));
     assert!(exists(&project, "a") && !exists(&project, "b"), "{output}");
-    let (project, output) = prune(&before, "true", &task("[[a, true], [b, false], [c, false]]"));
+    let (project, output) =
+        apply_then_prune(&before, "true", &task("[[a, true], [b, false], [c, false]]"));
     assert!(exists(&project, "b"), "{output}");
 }
 
@@ -173,7 +174,8 @@ fn a_secret_key_is_removed_beside_another() {
         let key = "{user: \"{{ lookup('pipe', 'id -un') }}\", path: @/keys, manage_dir: false, key: 'ssh-ed25519 {{ item }}'}";
         format!("\n  - authorized_key: {key}\n    no_log: true\n    loop: {keys}")
     };
-    let (project, output) = prune(&task("[AAAAann, AAAAbob]"), "true", &task("[AAAAbob]"));
+    let (project, output) =
+        apply_then_prune(&task("[AAAAann, AAAAbob]"), "true", &task("[AAAAbob]"));
     assert_eq!(project.lines("out/keys"), ["ssh-ed25519 AAAAbob"], "{output}");
     assert!(
         !output.contains("AAAA")
@@ -185,7 +187,8 @@ fn a_secret_key_is_removed_beside_another() {
 #[test]
 fn what_cannot_be_removed_is_named_once() {
     let tasks = "\n  - lineinfile: {path: @/theirs, regexp: ^old, line: new}\n  - replace: {path: @/theirs, regexp: ^new$, replace: \"new\\nmore\"}";
-    let (project, output) = prune(tasks, "true", "\n  - lineinfile: {path: @/theirs, line: other}");
+    let (project, output) =
+        apply_then_prune(tasks, "true", "\n  - lineinfile: {path: @/theirs, line: other}");
     assert!(
         output.contains("it replaced a line that already existed")
             && output.contains("prune cannot undo the module `replace`"),
@@ -201,14 +204,14 @@ fn handlers_run_for_what_is_removed() {
     let before = format!(
         "\n  - copy: {{dest: @/own, content: x}}\n    notify: [Reload, Old]{handlers}\n  - {{name: Old, ping: }}"
     );
-    let (project, output) = prune(&before, "rm ../seen", &format!(" []{handlers}"));
+    let (project, output) = apply_then_prune(&before, "rm ../seen", &format!(" []{handlers}"));
     assert_eq!(project.lines("seen"), ["theirs"], "{output}");
     assert!(output.contains("the handler `Old` does not run"), "{output}");
     assert!(project.run(0, "drift -i hosts").contains("Drift: none"));
 
-    declare(&project, &before);
+    write_playbook(&project, &before);
     project.run(0, APPLY);
-    declare(&project, &format!(" []{handlers}"));
+    write_playbook(&project, &format!(" []{handlers}"));
     let plan = project.run(0, "plan -i hosts site.yaml --project shop --prune --out plan.json");
     assert!(plan.contains("1 to remove, 1 to run"), "{plan}");
     let output = project.run(0, "apply --yes plan.json");

@@ -1,6 +1,6 @@
 //! `--prune` removes what a project no longer declares, and nothing else.
 
-use super::local::Folder;
+use super::local::LocalProject;
 
 /// Builds a play from these tasks.
 fn play(tasks: &[&str]) -> String {
@@ -8,9 +8,9 @@ fn play(tasks: &[&str]) -> String {
     tasks.iter().fold(head.to_string(), |text, task| text + &format!("    - {task}\n"))
 }
 
-const KEPT: &str = "copy: {dest: \"{{ root }}/kept\", content: kept}";
-const ALL: [&str; 8] = [
-    KEPT,
+const KEPT_TASK: &str = "copy: {dest: \"{{ root }}/kept\", content: kept}";
+const ALL_TASKS: [&str; 8] = [
+    KEPT_TASK,
     "file: {path: \"{{ root }}/conf\", state: directory}",
     "copy: {dest: \"{{ root }}/conf/a\", content: a}",
     "copy: {dest: \"{{ root }}/conf/touched\", content: b}",
@@ -20,8 +20,11 @@ const ALL: [&str; 8] = [
     "copy: {dest: \"{{ root }}/shared\", content: both}",
 ];
 
-fn site() -> Folder {
-    let site = Folder::new("web", &[("site.yaml", &play(&ALL)), ("less.yaml", &play(&[KEPT]))]);
+fn site() -> LocalProject {
+    let site = LocalProject::new(
+        "web",
+        &[("site.yaml", &play(&ALL_TASKS)), ("less.yaml", &play(&[KEPT_TASK]))],
+    );
     std::fs::create_dir(site.path("root")).unwrap();
     site.write("root/there", "before");
     site.write("root/hosts", "theirs\n");
@@ -32,20 +35,21 @@ fn site() -> Folder {
 const PRUNE: [&str; 3] = ["--prune", "--prune-max", "9"];
 
 /// Adds a fixed project name, so that the full and the reduced playbook are the same project.
-fn args<'a>(command: &[&'a str], playbook: &'a str) -> Vec<&'a str> {
+fn project_args<'a>(command: &[&'a str], playbook: &'a str) -> Vec<&'a str> {
     [command, &["--project", "shop", playbook]].concat()
 }
 
 #[test]
 fn undeclared_resources_are_removed_and_modified_ones_kept() {
     let site = site();
-    site.engine(0, &args(&["apply", "--yes"], "site.yaml"));
-    site.write("other.yaml", &play(&[ALL[7]]));
+    site.engine(0, &project_args(&["apply", "--yes"], "site.yaml"));
+    site.write("other.yaml", &play(&[ALL_TASKS[7]]));
     site.engine(0, &["apply", "--yes", "--project", "other", "other.yaml"]);
     site.write("root/conf/touched", "by somebody");
 
     assert!(
-        site.engine(0, &args(&["plan", "--detailed-exitcode"], "less.yaml")).contains("no changes"),
+        site.engine(0, &project_args(&["plan", "--detailed-exitcode"], "less.yaml"))
+            .contains("no changes"),
         "only if asked"
     );
     for limited in [
@@ -54,13 +58,17 @@ fn undeclared_resources_are_removed_and_modified_ones_kept() {
         &["--skip-tags", "x"],
         &["--start-at-task", "x"],
     ] {
-        let output =
-            site.engine(1, &args(&[&["apply", "--yes", "--prune"], limited].concat(), "less.yaml"));
+        let output = site.engine(
+            1,
+            &project_args(&[&["apply", "--yes", "--prune"], limited].concat(), "less.yaml"),
+        );
         assert!(output.contains("`--prune` needs a run of the whole project"), "{output}");
     }
     let before = site.read("state/engine/ledger.json");
-    let plan = site
-        .engine(2, &args(&[&["plan", "--detailed-exitcode"], &PRUNE[..]].concat(), "less.yaml"));
+    let plan = site.engine(
+        2,
+        &project_args(&[&["plan", "--detailed-exitcode"], &PRUNE[..]].concat(), "less.yaml"),
+    );
     for part in [
         "no longer declared:",
         "- file ",
@@ -83,7 +91,10 @@ fn undeclared_resources_are_removed_and_modified_ones_kept() {
         "a plan changes nothing"
     );
     let format = |format: &str| {
-        site.engine(0, &args(&[&["plan", "--format", format], &PRUNE[..]].concat(), "less.yaml"))
+        site.engine(
+            0,
+            &project_args(&[&["plan", "--format", format], &PRUNE[..]].concat(), "less.yaml"),
+        )
     };
     let markdown = format("markdown");
     assert!(
@@ -93,19 +104,22 @@ fn undeclared_resources_are_removed_and_modified_ones_kept() {
     assert!(format("html").contains("\"u\":true"));
     assert!(format("junit").contains("<testsuite name=\"no longer declared\""));
 
-    let output = site.engine(0, &args(&[&["apply", "--yes"], &PRUNE[..]].concat(), "less.yaml"));
+    let output =
+        site.engine(0, &project_args(&[&["apply", "--yes"], &PRUNE[..]].concat(), "less.yaml"));
     assert!(
         output.contains("no longer declared") && output.contains("was changed since"),
         "{output}"
     );
-    let there = |name: &str| site.path("root").join(name).exists();
+    let exists = |name: &str| site.path("root").join(name).exists();
     assert_eq!(
-        ["conf/a", "key", "conf/touched", "there", "shared", "kept"].map(there),
+        ["conf/a", "key", "conf/touched", "there", "shared", "kept"].map(exists),
         [false, false, true, true, true, true]
     );
     assert_eq!(site.read("root/hosts"), "theirs\n");
-    let plan = site
-        .engine(0, &args(&[&["plan", "--detailed-exitcode"], &PRUNE[..]].concat(), "less.yaml"));
+    let plan = site.engine(
+        0,
+        &project_args(&[&["plan", "--detailed-exitcode"], &PRUNE[..]].concat(), "less.yaml"),
+    );
     assert!(
         plan.contains("no changes") && plan.contains("conf/touched"),
         "resources that can still be pruned are listed again:\n{plan}"
@@ -115,17 +129,20 @@ fn undeclared_resources_are_removed_and_modified_ones_kept() {
         "resources that can never be pruned are not listed again:\n{plan}"
     );
     std::fs::remove_file(site.path("root/conf/touched")).unwrap();
-    site.engine(0, &args(&[&["apply", "--yes"], &PRUNE[..]].concat(), "less.yaml"));
-    assert!(!there("conf"));
+    site.engine(0, &project_args(&[&["apply", "--yes"], &PRUNE[..]].concat(), "less.yaml"));
+    assert!(!exists("conf"));
     assert!(site.engine(0, &["drift"]).contains("Drift: none"));
 }
 
 #[test]
 fn a_saved_plan_removes_what_was_reviewed() {
     let site = site();
-    site.engine(0, &args(&["apply", "--yes"], "site.yaml"));
+    site.engine(0, &project_args(&["apply", "--yes"], "site.yaml"));
     for (touched, code) in [(true, 5), (false, 0)] {
-        site.engine(0, &args(&[&["plan", "--out", "plan.json"], &PRUNE[..]].concat(), "less.yaml"));
+        site.engine(
+            0,
+            &project_args(&[&["plan", "--out", "plan.json"], &PRUNE[..]].concat(), "less.yaml"),
+        );
         let json: serde_json::Value = serde_json::from_str(&site.read("plan.json")).unwrap();
         assert_eq!(
             (&json["plays"][1]["undeclared"], &json["command"]["prune"]),
@@ -159,19 +176,22 @@ fn a_saved_plan_removes_what_was_reviewed() {
 fn mass_removal_needs_confirmation() {
     let many: Vec<String> =
         (0..12).map(|n| format!("copy: {{dest: \"{{{{ root }}}}/f{n}\", content: x}}")).collect();
-    let many: Vec<&str> = many.iter().map(String::as_str).chain([KEPT]).collect();
-    let site = Folder::new("web", &[("site.yaml", &play(&many)), ("less.yaml", &play(&[KEPT]))]);
+    let many: Vec<&str> = many.iter().map(String::as_str).chain([KEPT_TASK]).collect();
+    let site = LocalProject::new(
+        "web",
+        &[("site.yaml", &play(&many)), ("less.yaml", &play(&[KEPT_TASK]))],
+    );
     std::fs::create_dir(site.path("root")).unwrap();
-    site.engine(0, &args(&["apply", "--yes"], "site.yaml"));
-    let output = site.engine(3, &args(&["plan", "--prune"], "less.yaml"));
+    site.engine(0, &project_args(&["apply", "--yes"], "site.yaml"));
+    let output = site.engine(3, &project_args(&["plan", "--prune"], "less.yaml"));
     assert!(
         output.contains("12 of 13 resources are no longer declared")
             && output.contains("--prune-max 12"),
         "{output}"
     );
-    site.engine(3, &args(&["apply", "--yes", "--prune", "--prune-max", "11"], "less.yaml"));
+    site.engine(3, &project_args(&["apply", "--yes", "--prune", "--prune-max", "11"], "less.yaml"));
     assert!(site.path("root/f0").exists());
-    site.engine(0, &args(&["apply", "--yes", "--prune", "--prune-max", "12"], "less.yaml"));
+    site.engine(0, &project_args(&["apply", "--yes", "--prune", "--prune-max", "12"], "less.yaml"));
     assert_eq!(std::fs::read_dir(site.path("root")).unwrap().count(), 1);
 }
 
@@ -181,52 +201,55 @@ fn possibly_declared_resources_are_not_removed() {
         "command: echo x\n      register: said",
         "copy: {dest: \"{{ root }}/{{ said.stdout }}\", content: x}",
     ];
-    let site = Folder::new(
+    let site = LocalProject::new(
         "web",
         &[
-            ("site.yaml", &play(&[&unknown[..], &[ALL[7]]].concat())),
+            ("site.yaml", &play(&[&unknown[..], &[ALL_TASKS[7]]].concat())),
             ("less.yaml", &play(&unknown)),
         ],
     );
     std::fs::create_dir(site.path("root")).unwrap();
-    site.engine(0, &args(&["apply", "--yes"], "site.yaml"));
-    let output = site.engine(0, &args(&["plan", "--prune"], "less.yaml"));
+    site.engine(0, &project_args(&["apply", "--yes"], "site.yaml"));
+    let output = site.engine(0, &project_args(&["plan", "--prune"], "less.yaml"));
     assert!(output.contains("the plan cannot show what is no longer declared"), "{output}");
-    site.engine(0, &args(&["apply", "--yes", "--prune"], "less.yaml"));
+    site.engine(0, &project_args(&["apply", "--yes", "--prune"], "less.yaml"));
     assert_eq!(["shared", "x"].map(|name| site.path("root").join(name).exists()), [false, true]);
 }
 
 #[test]
 fn skipped_tasks_still_declare_their_resources() {
-    let tasks = |then: &str| {
+    let tasks = |condition: &str| {
         play(&[
-            KEPT,
-            &format!("copy: {{dest: \"{{{{ root }}}}/once\", content: x}}\n      when: {then}"),
+            KEPT_TASK,
             &format!(
-                "copy: {{dest: \"{{{{ root }}}}/{{{{ item }}}}\", content: x}}\n      loop: [one]\n      when: {then}"
+                "copy: {{dest: \"{{{{ root }}}}/once\", content: x}}\n      when: {condition}"
+            ),
+            &format!(
+                "copy: {{dest: \"{{{{ root }}}}/{{{{ item }}}}\", content: x}}\n      loop: [one]\n      when: {condition}"
             ),
             "copy: {dest: \"{{ root }}/tagged\", content: x}\n      tags: [never, rare]",
-            &format!("include_tasks: more.yaml\n      when: {then}"),
+            &format!("include_tasks: more.yaml\n      when: {condition}"),
         ])
     };
     let more = "- copy: {dest: \"{{ root }}/more\", content: x}\n";
-    let site = Folder::new("web", &[("site.yaml", &tasks("true")), ("more.yaml", more)]);
+    let site = LocalProject::new("web", &[("site.yaml", &tasks("true")), ("more.yaml", more)]);
     std::fs::create_dir(site.path("root")).unwrap();
-    site.engine(0, &args(&["apply", "--yes", "--tags", "all,rare"], "site.yaml"));
+    site.engine(0, &project_args(&["apply", "--yes", "--tags", "all,rare"], "site.yaml"));
     site.write("site.yaml", &tasks("false"));
-    let output = site.engine(0, &args(&["plan", "--prune", "--prune-max", "9"], "site.yaml"));
-    let held = output
+    let output =
+        site.engine(0, &project_args(&["plan", "--prune", "--prune-max", "9"], "site.yaml"));
+    let unevaluated_line = output
         .lines()
         .find(|line| line.ends_with("this run did not evaluate it"))
         .unwrap_or_default();
-    assert_eq!(held.matches("file /").count(), 4, "{output}");
+    assert_eq!(unevaluated_line.matches("file /").count(), 4, "{output}");
     assert!(output.contains("no changes"), "{output}");
 
     let fails =
         play(&["copy: {dest: \"{{ root }}/no/folder\", content: x}\n      ignore_errors: true"]);
     site.write("site.yaml", &fails);
-    let output =
-        site.engine(0, &args(&["apply", "--yes", "--prune", "--prune-max", "9"], "site.yaml"));
+    let output = site
+        .engine(0, &project_args(&["apply", "--yes", "--prune", "--prune-max", "9"], "site.yaml"));
     assert!(output.contains("the run did not complete every task"), "{output}");
     assert_eq!(std::fs::read_dir(site.path("root")).unwrap().count(), 5);
 }
@@ -235,18 +258,20 @@ fn skipped_tasks_still_declare_their_resources() {
 fn connection_reset_does_not_change_declarations() {
     let mark = "shell: echo once >> {{ root }}/log";
     let tasks = [
-        KEPT,
+        KEPT_TASK,
         mark,
         "meta: reset_connection",
         "copy: {dest: \"{{ root }}/last\", content: last}",
         "command: test -e {{ root }}/there",
     ];
-    let site =
-        Folder::new("web", &[("site.yaml", &play(&tasks)), ("less.yaml", &play(&tasks[1..]))]);
+    let site = LocalProject::new(
+        "web",
+        &[("site.yaml", &play(&tasks)), ("less.yaml", &play(&tasks[1..]))],
+    );
     std::fs::create_dir(site.path("root")).unwrap();
-    site.engine(3, &args(&["apply", "--yes"], "site.yaml"));
+    site.engine(3, &project_args(&["apply", "--yes"], "site.yaml"));
     site.write("root/there", "");
-    site.engine(0, &args(&["apply", "--yes", "--resume"], "site.yaml"));
+    site.engine(0, &project_args(&["apply", "--yes", "--resume"], "site.yaml"));
     assert_eq!(site.read("root/log"), "once\n", "completed steps are not repeated");
     let ledger: serde_json::Value =
         serde_json::from_str(&site.read("state/engine/ledger.json")).unwrap();
@@ -257,12 +282,13 @@ fn connection_reset_does_not_change_declarations() {
     assert_eq!(names, ["kept", "last"], "each once");
     for _ in 0..2 {
         let output =
-            site.engine(0, &args(&[&["apply", "--yes"], &PRUNE[..]].concat(), "site.yaml"));
+            site.engine(0, &project_args(&[&["apply", "--yes"], &PRUNE[..]].concat(), "site.yaml"));
         assert!(
             !output.contains("no longer declared") && site.path("root/kept").exists(),
             "{output}"
         );
     }
-    let output = site.engine(0, &args(&[&["apply", "--yes"], &PRUNE[..]].concat(), "less.yaml"));
+    let output =
+        site.engine(0, &project_args(&[&["apply", "--yes"], &PRUNE[..]].concat(), "less.yaml"));
     assert!(output.contains("no longer declared") && !site.path("root/kept").exists(), "{output}");
 }

@@ -1,13 +1,13 @@
 //! A secret that is read back from a host, or is part of a path, appears in no output and no stored
 //! state.
 
-use super::orphans::{declare, site};
+use super::orphans::{site, write_playbook};
 use crate::support::project::Project;
 
 const SECRET: &str = "c4nary-4711";
 const OPTIONS: &str = "-i hosts site.yaml --project shop --sensitive token -e @token.yaml";
 
-fn with_token(tasks: &str) -> Project {
+fn project_with_token(tasks: &str) -> Project {
     let project = site(tasks);
     project.write("token.yaml", format!("token: {SECRET}\n"));
     project
@@ -34,7 +34,7 @@ fn values_next_to_a_secret_stay_visible() {
         "settings | dict2items | string",
         "[settings, 'unrelated'] | to_nice_yaml",
     ] {
-        let project = with_token(&format!(
+        let project = project_with_token(&format!(
             "\n  - copy: {{dest: @/settings, content: \"{{{{ {expression} }}}}\"}}\
              \n    vars: {{settings: {{directory: releases, url: 'db://{{{{ token }}}}'}}}}\
              \n  - file: {{path: @/releases, state: directory}}"
@@ -91,7 +91,7 @@ fn a_secret_stays_hidden_when_it_is_read_back() {
             true,
         ),
     ] {
-        let project = with_token(&format!("{write}{read}"));
+        let project = project_with_token(&format!("{write}{read}"));
         assert_hidden(&project, "");
         // Repeat with the writing task unchanged, and then with it removed.
         for tasks in [format!("{write}{read}"), read].into_iter().take(if needs_writing_task {
@@ -99,7 +99,7 @@ fn a_secret_stays_hidden_when_it_is_read_back() {
         } else {
             2
         }) {
-            declare(&project, &tasks);
+            write_playbook(&project, &tasks);
             std::fs::remove_file(project.path("out/copy")).unwrap();
             assert_hidden(&project, "");
             assert!(project.lines("out/copy").concat().contains(SECRET));
@@ -109,7 +109,7 @@ fn a_secret_stays_hidden_when_it_is_read_back() {
 
 #[test]
 fn a_path_with_a_secret_is_checked_and_pruned_without_showing_it() {
-    let project = with_token(
+    let project = project_with_token(
         "\n  - file: {path: '@/hook-{{ token }}/logs', state: directory}\n  - lineinfile: {path: '@/hook-{{ token }}/list', line: a, create: true}",
     );
     assert_hidden(&project, "");
@@ -117,7 +117,7 @@ fn a_path_with_a_secret_is_checked_and_pruned_without_showing_it() {
     let drift = project.run(2, "drift -i hosts");
     assert!(drift.contains("hook-(sensitive)/list") && !drift.contains(SECRET), "{drift}");
     assert_hidden(&project, "");
-    declare(&project, "");
+    write_playbook(&project, "");
     let plan = project
         .run(0, "plan -i hosts site.yaml --project shop --prune --prune-max 9 --out plan.json");
     let apply = project.run(0, "apply --yes -v plan.json");

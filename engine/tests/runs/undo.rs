@@ -14,7 +14,7 @@ fn project() -> Project {
 }
 
 /// Writes the playbook. `tasks` are YAML mappings, and `keywords` belong to the play.
-fn declare(project: &Project, keywords: &str, tasks: &[&str]) {
+fn write_playbook(project: &Project, keywords: &str, tasks: &[&str]) {
     let tasks = tasks.join(", ");
     project.write(
         "site.yaml",
@@ -22,16 +22,16 @@ fn declare(project: &Project, keywords: &str, tasks: &[&str]) {
     );
 }
 
-fn conf(content: &str) -> String {
+fn conf_task(content: &str) -> String {
     format!("{{copy: {{dest: '{{{{ root }}}}/conf', content: '{content}'}}}}")
 }
 
 fn apply_conf(project: &Project, content: &str, environment: &[(&str, &str)]) {
-    declare(project, "", &[&conf(content)]);
+    write_playbook(project, "", &[&conf_task(content)]);
     project.run_with(0, APPLY, environment);
 }
 
-fn confs(project: &Project) -> [String; 2] {
+fn conf_contents(project: &Project) -> [String; 2] {
     ["a/conf", "b/conf"].map(|name| project.lines(name).concat())
 }
 
@@ -40,7 +40,7 @@ fn mode(path: &Path) -> u32 {
 }
 
 /// Lists everything in the store of undo data.
-fn store(project: &Project) -> Vec<PathBuf> {
+fn undo_store_paths(project: &Project) -> Vec<PathBuf> {
     let mut all: Vec<PathBuf> = vec![project.path(".state/engine/undo")];
     all.retain(|root| root.exists());
     let mut next = 0;
@@ -54,11 +54,11 @@ fn store(project: &Project) -> Vec<PathBuf> {
 
 fn store_contains(project: &Project, text: &str) -> bool {
     let read = |path: &PathBuf| std::fs::read_to_string(path).unwrap_or_default();
-    store(project).iter().any(|path| read(path).contains(text))
+    undo_store_paths(project).iter().any(|path| read(path).contains(text))
 }
 
 /// Returns the IDs of the runs on the host `a`, oldest first.
-fn runs(project: &Project) -> Vec<String> {
+fn run_ids(project: &Project) -> Vec<String> {
     let history = project.run(0, "history -i hosts --json");
     let history: serde_json::Value = serde_json::from_str(&history).unwrap();
     let runs = history["a"].as_array().unwrap().iter();
@@ -72,7 +72,7 @@ fn paths_are_restored_after_confirmation_and_without_the_playbook() {
     let permissions = std::fs::Permissions::from_mode(0o640);
     std::fs::set_permissions(project.path("a/conf"), permissions).unwrap();
     std::os::unix::fs::symlink("conf", project.path("a/link")).unwrap();
-    declare(
+    write_playbook(
         &project,
         "",
         &[
@@ -87,17 +87,17 @@ fn paths_are_restored_after_confirmation_and_without_the_playbook() {
 
     assert!(project.run(1, "undo -i hosts --project shop").contains("add `--yes`"));
     assert!(project.run(0, "undo -i hosts --project shop --yes --check").contains("+by hand"));
-    assert_eq!(confs(&project), ["new", "new"]);
+    assert_eq!(conf_contents(&project), ["new", "new"]);
     let output = project.run(0, "undo -i hosts --project shop --yes");
     assert!(!output.contains("partial"), "{output}");
-    assert_eq!(confs(&project), ["by hand", "by hand"]);
+    assert_eq!(conf_contents(&project), ["by hand", "by hand"]);
     assert_eq!(mode(&project.path("a/conf")), 0o640);
     assert_eq!(project.lines("a/tree/deep/file"), ["deep"]);
     assert_eq!(std::fs::read_link(project.path("a/link")).unwrap(), Path::new("conf"));
     assert_eq!(project.path("b").read_dir().unwrap().count(), 1);
     assert!(project.run(0, "undo -i hosts --project shop --yes").contains("Nothing to undo"));
     assert!(project.run(0, "history -i hosts").contains("changed), undo"));
-    for path in store(&project) {
+    for path in undo_store_paths(&project) {
         assert_eq!(mode(&path) & 0o077, 0, "{}", path.display());
     }
 }
@@ -105,11 +105,11 @@ fn paths_are_restored_after_confirmation_and_without_the_playbook() {
 #[test]
 fn what_stays_is_listed_before_and_after() {
     let project = project();
-    declare(
+    write_playbook(
         &project,
         "",
         &[
-            &conf("new"),
+            &conf_task("new"),
             "{file: {path: '{{ root }}/data', state: directory}}",
             "{name: Migrate, command: 'true'}",
             "{name: Look, command: 'true', changed_when: false}",
@@ -125,7 +125,7 @@ fn what_stays_is_listed_before_and_after() {
     }
     assert!(output.contains("The undo is partial"), "{output}");
     assert!(output.contains("`Look`: these commands reported no change"), "{output}");
-    assert_eq!(confs(&project), ["edited", "by hand"]);
+    assert_eq!(conf_contents(&project), ["edited", "by hand"]);
     assert!(project.path("b/data/upload").exists() && !project.path("a/data").exists());
     assert!(project.run(2, UNDO).contains("Nothing more can be undone"));
 }
@@ -134,7 +134,7 @@ fn what_stays_is_listed_before_and_after() {
 fn a_directory_that_has_become_a_link_is_not_followed() {
     let project = project();
     project.write("a/own/file", "old");
-    declare(&project, "", &["{file: {path: '{{ root }}/own/file', state: absent}}"]);
+    write_playbook(&project, "", &["{file: {path: '{{ root }}/own/file', state: absent}}"]);
     project.run(0, APPLY);
     std::fs::remove_dir(project.path("a/own")).unwrap();
     std::os::unix::fs::symlink("../b", project.path("a/own")).unwrap();
@@ -147,19 +147,19 @@ fn the_last_apply_is_the_same_on_all_hosts_and_to_selects_another() {
     let project = project();
     apply_conf(&project, "1", &[]);
     apply_conf(&project, "2", &[]);
-    declare(&project, "", &[&conf("3")]);
+    write_playbook(&project, "", &[&conf_task("3")]);
     project.run(0, "apply -i hosts --yes --limit a");
-    let (before, ids) = (store(&project), runs(&project));
-    declare(&project, "", &[&conf("3"), "{command: 'true', changed_when: false}"]);
+    let (before, ids) = (undo_store_paths(&project), run_ids(&project));
+    write_playbook(&project, "", &[&conf_task("3"), "{command: 'true', changed_when: false}"]);
     project.run(0, "apply -i hosts --yes --limit a");
-    assert_eq!(store(&project), before, "an unchanged apply keeps nothing");
+    assert_eq!(undo_store_paths(&project), before, "an unchanged apply keeps nothing");
 
     project.run(0, UNDO);
-    assert_eq!(confs(&project), ["2", "2"]);
+    assert_eq!(conf_contents(&project), ["2", "2"]);
     project.run(0, &format!("{UNDO} --to {}", ids[0]));
-    assert_eq!(confs(&project), ["1", "1"]);
+    assert_eq!(conf_contents(&project), ["1", "1"]);
     project.run(0, &format!("{UNDO} --to {}", ids[2]));
-    assert_eq!(confs(&project), ["3", "2"]);
+    assert_eq!(conf_contents(&project), ["3", "2"]);
     assert!(
         project
             .run(1, &format!("{UNDO} --to yesterday"))
@@ -174,14 +174,19 @@ fn secrets_are_kept_only_on_request() {
         let environment = [("ENGINE_UNDO_SECRETS", opt_in)];
         project.write("a/key", "-----BEGIN PRIVATE KEY-----\nhand-made\n");
         for secret in ["first-secret", "second-secret"] {
-            let task = conf(secret).replace("{copy: {", "{no_log: true, copy: {backup: true, ");
-            declare(&project, "", &[&task, "{file: {path: '{{ root }}/key', state: absent}}"]);
+            let task =
+                conf_task(secret).replace("{copy: {", "{no_log: true, copy: {backup: true, ");
+            write_playbook(
+                &project,
+                "",
+                &[&task, "{file: {path: '{{ root }}/key', state: absent}}"],
+            );
             project.run_with(0, APPLY, &environment);
         }
         let output = project.run_with(code, UNDO, &environment);
         assert!(!output.contains("-secret"), "{output}");
         assert_eq!(output.contains("`undo_secrets`"), code == 2, "{output}");
-        assert_eq!(confs(&project), [restored, restored]);
+        assert_eq!(conf_contents(&project), [restored, restored]);
         for text in ["-secret", "hand-made"] {
             assert_eq!(store_contains(&project, text), code == 0, "{text}");
         }
@@ -193,7 +198,7 @@ fn a_public_key_stays_with_its_private_key_and_temporary_files_stay_gone() {
     let project = project();
     project.write("a/key", "-----BEGIN PRIVATE KEY-----\n");
     project.write("a/key.pub", "old");
-    declare(
+    write_playbook(
         &project,
         "",
         &[
@@ -220,17 +225,17 @@ fn limits_are_kept_and_missing_data_is_reported() {
         apply_conf(&project, content, &[("ENGINE_UNDO_RUNS", "1")]);
     }
     assert!(store_contains(&project, "two") && !store_contains(&project, "by hand"));
-    let output = project.run(2, &format!("{UNDO} --to {}", runs(&project)[0]));
+    let output = project.run(2, &format!("{UNDO} --to {}", run_ids(&project)[0]));
     assert!(output.contains("has expired"), "{output}");
-    assert_eq!(confs(&project), ["two", "two"]);
+    assert_eq!(conf_contents(&project), ["two", "two"]);
 
     project.write("a/conf", "x".repeat(2 << 20));
     apply_conf(&project, "small", &[("ENGINE_UNDO_MEGABYTES", "1")]);
     assert!(project.run(2, UNDO).contains("exceeded the size limit"));
-    assert_eq!(confs(&project), ["small", "two"]);
+    assert_eq!(conf_contents(&project), ["small", "two"]);
 
     apply_conf(&project, "unrecorded", &[("ENGINE_UNDO_RUNS", "0")]);
-    assert_eq!(store(&project).len(), 1);
+    assert_eq!(undo_store_paths(&project).len(), 1);
     assert!(project.run(2, UNDO).contains("has no undo data"));
     project.run_with(1, APPLY, &[("ENGINE_UNDO_RUNS", "none")]);
 }
@@ -239,9 +244,9 @@ fn limits_are_kept_and_missing_data_is_reported() {
 fn a_store_that_cannot_be_written_does_not_fail_the_apply() {
     let project = project();
     project.write(".state/engine/undo", "not a directory");
-    declare(&project, "", &[&conf("new")]);
+    write_playbook(&project, "", &[&conf_task("new")]);
     assert!(project.run(0, APPLY).contains("`engine undo` cannot revert"));
-    assert_eq!(confs(&project), ["new", "new"]);
+    assert_eq!(conf_contents(&project), ["new", "new"]);
     assert!(project.run(2, UNDO).contains("has no undo data"));
 }
 
@@ -250,18 +255,18 @@ fn a_saved_plan_is_reviewed_and_applied_like_any_other() {
     let project = project();
     project.write("a/authorized_keys", "ann\nbob\n");
     let revoke = "{lineinfile: {path: '{{ root }}/authorized_keys', line: bob, state: absent}}";
-    declare(&project, "", &[&conf("new"), revoke, "{name: Migrate, command: 'true'}"]);
+    write_playbook(&project, "", &[&conf_task("new"), revoke, "{name: Migrate, command: 'true'}"]);
     project.run(0, APPLY);
     project.run(0, "undo -i hosts --out undo.json");
     for format in ["text", "markdown"] {
         let shown = project.run(0, &format!("show undo.json --format {format}"));
         assert!(shown.contains("Migrate") && shown.contains("may restore access"), "{shown}");
     }
-    assert_eq!(confs(&project), ["new", "new"]);
+    assert_eq!(conf_contents(&project), ["new", "new"]);
     project.write("b/conf", "edited");
     let output = project.run(5, "apply undo.json");
     assert!(output.contains("The undo is partial"), "{output}");
-    assert_eq!(confs(&project), ["by hand", "edited"]);
+    assert_eq!(conf_contents(&project), ["by hand", "edited"]);
     project.run(5, "apply undo.json");
 }
 
@@ -273,29 +278,33 @@ fn a_failed_apply_is_undone_on_request() {
         ("--undo-on-failure=all", ["by hand", "by hand"]),
     ] {
         let project = project();
-        declare(
+        write_playbook(
             &project,
             "serial: 1",
-            &[&conf("new"), "{fail: , when: inventory_hostname == 'b'}"],
+            &[&conf_task("new"), "{fail: , when: inventory_hostname == 'b'}"],
         );
         project.run(3, &format!("{APPLY} {option}"));
-        assert_eq!(confs(&project), expected, "{option}");
+        assert_eq!(conf_contents(&project), expected, "{option}");
     }
 }
 
 #[test]
 fn a_resumed_apply_and_its_pruning_are_undone_as_a_whole() {
     let project = project();
-    declare(&project, "", &["{copy: {dest: '{{ root }}/old', content: old}}"]);
+    write_playbook(&project, "", &["{copy: {dest: '{{ root }}/old', content: old}}"]);
     project.run(0, APPLY);
     let gate = "{assert: {that: \"(playbook_dir ~ '/ready') is file\"}}";
-    declare(&project, "", &[&conf("new"), gate, "{copy: {dest: '{{ root }}/late', content: x}}"]);
+    write_playbook(
+        &project,
+        "",
+        &[&conf_task("new"), gate, "{copy: {dest: '{{ root }}/late', content: x}}"],
+    );
     project.run(3, APPLY);
     project.write("ready", "");
     project.run(0, &format!("{APPLY} --resume --prune"));
     assert!(project.path("a/late").exists() && !project.path("a/old").exists());
     project.run(0, UNDO);
-    assert_eq!(confs(&project), ["by hand", "by hand"]);
+    assert_eq!(conf_contents(&project), ["by hand", "by hand"]);
     assert!(!project.path("a/late").exists() && project.path("a/old").exists());
 }
 
@@ -303,23 +312,27 @@ fn a_resumed_apply_and_its_pruning_are_undone_as_a_whole() {
 fn resuming_an_undone_apply_makes_its_changes_again() {
     let project = project();
     let gate = "{assert: {that: \"(playbook_dir ~ '/ready') is file\"}}";
-    declare(&project, "", &[&conf("new"), gate]);
+    write_playbook(&project, "", &[&conf_task("new"), gate]);
     project.run(3, &format!("{APPLY} --undo-on-failure"));
     project.write("ready", "");
     project.run(0, &format!("{APPLY} --resume"));
-    assert_eq!(confs(&project), ["new", "new"]);
+    assert_eq!(conf_contents(&project), ["new", "new"]);
     project.run(0, UNDO);
-    assert_eq!(confs(&project), ["by hand", "by hand"]);
+    assert_eq!(conf_contents(&project), ["by hand", "by hand"]);
 }
 
 #[test]
 fn the_rules_of_the_inventory_apply() {
     let project = project();
-    declare(&project, "", &[&conf("new"), "{file: {path: '{{ root }}/data', state: directory}}"]);
+    write_playbook(
+        &project,
+        "",
+        &[&conf_task("new"), "{file: {path: '{{ root }}/data', state: directory}}"],
+    );
     project.run(0, APPLY);
     project.write("group_vars/all.yaml", "engine_require_plan: true");
     project.run(6, UNDO);
-    assert_eq!(confs(&project), ["new", "new"]);
+    assert_eq!(conf_contents(&project), ["new", "new"]);
     let protected = project.path("a/data");
     let pattern = format!("engine_protect: [directory {}]", protected.display());
     project.write("group_vars/all.yaml", pattern);

@@ -17,7 +17,7 @@ pub(crate) struct Browser {
 impl Drop for Browser {
     fn drop(&mut self) {
         // Deleting the session also closes the browser.
-        let _ = call(self.port, "DELETE", &self.session, &Value::Null);
+        let _ = webdriver_request(self.port, "DELETE", &self.session, &Value::Null);
         let _ = self.driver.kill();
         let _ = self.driver.wait();
     }
@@ -53,34 +53,36 @@ impl Browser {
             .map(String::from)
             .collect();
         args.push(format!("--user-data-dir={}", profile.path().display()));
-        let wanted =
+        let capabilities =
             json!({"capabilities": {"alwaysMatch": {"goog:chromeOptions": {"args": args}}}});
-        let session =
-            call(port, "POST", "/session", &wanted)["sessionId"].as_str().unwrap().to_string();
+        let session = webdriver_request(port, "POST", "/session", &capabilities)["sessionId"]
+            .as_str()
+            .unwrap()
+            .to_string();
         Some(Browser { driver, port, session: format!("/session/{session}"), _profile: profile })
     }
 
-    fn post(&self, what: &str, body: &Value) -> Value {
-        call(self.port, "POST", &format!("{}/{what}", self.session), body)
+    fn post(&self, endpoint: &str, body: &Value) -> Value {
+        webdriver_request(self.port, "POST", &format!("{}/{endpoint}", self.session), body)
     }
 
     /// Opens a file and returns its load time in milliseconds, as measured by the page.
     pub(crate) fn open(&self, path: &Path) -> u64 {
         self.post("url", &json!({"url": format!("file://{}", path.display())}));
-        self.until("return document.documentElement.dataset.ready === 'yes'");
+        self.wait_until("return document.documentElement.dataset.ready === 'yes'");
         let took = "const [n] = performance.getEntriesByType('navigation'); return Math.round(n.loadEventEnd)";
-        self.run(took).as_u64().unwrap()
+        self.run_script(took).as_u64().unwrap()
     }
 
     /// Runs a script and returns its result.
-    pub(crate) fn run(&self, script: &str) -> Value {
+    pub(crate) fn run_script(&self, script: &str) -> Value {
         self.post("execute/sync", &json!({"script": script, "args": []}))
     }
 
     /// Waits until a script returns true.
-    pub(crate) fn until(&self, script: &str) {
+    pub(crate) fn wait_until(&self, script: &str) {
         let start = Instant::now();
-        while self.run(script) != true {
+        while self.run_script(script) != true {
             assert!(start.elapsed() < Duration::from_secs(20), "timed out waiting for: {script}");
             std::thread::sleep(Duration::from_millis(40));
         }
@@ -100,7 +102,7 @@ impl Browser {
     }
 
     /// Sends key presses to the focused element.
-    pub(crate) fn keys(&self, keys: &str) {
+    pub(crate) fn press_keys(&self, keys: &str) {
         let actions: Vec<Value> = keys
             .chars()
             .flat_map(|key| {
@@ -114,23 +116,23 @@ impl Browser {
     }
 
     /// Emulates a phone screen with a light or dark colour scheme.
-    pub(crate) fn phone(&self, shade: &str) {
-        let report = |cmd: &str, params: Value| {
+    pub(crate) fn emulate_phone(&self, colour_scheme: &str) {
+        let devtools_command = |cmd: &str, params: Value| {
             self.post("goog/cdp/execute", &json!({"cmd": cmd, "params": params}))
         };
-        report(
+        devtools_command(
             "Emulation.setDeviceMetricsOverride",
             json!({"width": 390, "height": 844, "deviceScaleFactor": 2, "mobile": true}),
         );
-        report(
+        devtools_command(
             "Emulation.setEmulatedMedia",
-            json!({"features": [{"name": "prefers-color-scheme", "value": shade}]}),
+            json!({"features": [{"name": "prefers-color-scheme", "value": colour_scheme}]}),
         );
     }
 }
 
 /// Sends a WebDriver command and returns its value. Panics with the driver's message on an error.
-fn call(port: u16, method: &str, path: &str, body: &Value) -> Value {
+fn webdriver_request(port: u16, method: &str, path: &str, body: &Value) -> Value {
     let body = if body.is_null() { String::new() } else { body.to_string() };
     let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
     let length = body.len();

@@ -18,7 +18,7 @@ pub(crate) const IMPORT_ID: u128 = 0x0193_a1b2_c3d4_7e5f_8a6b_7c8d_9e0f_1a2b;
 
 /// A server's content and behaviour.
 #[derive(Default)]
-pub(crate) struct Site {
+pub(crate) struct GalaxyConfig {
     collections: BTreeMap<String, BTreeMap<String, Archive>>,
     roles: BTreeMap<String, Vec<(String, Vec<u8>)>>,
     /// If set, every request except downloads requires this token.
@@ -30,7 +30,7 @@ pub(crate) struct Site {
     /// The delay before each response.
     pub(crate) delay: Duration,
     /// Another server to which downloads are redirected.
-    pub(crate) downloads_at: Option<String>,
+    pub(crate) download_redirect: Option<String>,
     /// Overrides the archive URL reported for every collection.
     pub(crate) archive_url: Option<String>,
     /// Maps a collection version to the ansible-core versions that it requires.
@@ -46,10 +46,10 @@ struct Archive {
     dependencies: Json,
 }
 
-/// Writes files under `folder`.
-pub(crate) fn write(folder: &Path, files: &[(&str, &str)]) {
+/// Writes files under `directory`.
+pub(crate) fn write_files(directory: &Path, files: &[(&str, &str)]) {
     for (name, text) in files {
-        let path = folder.join(name);
+        let path = directory.join(name);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, text).unwrap();
     }
@@ -57,37 +57,37 @@ pub(crate) fn write(folder: &Path, files: &[(&str, &str)]) {
 
 /// Builds a role archive with a top-level directory, like a repository archive.
 pub(crate) fn role_archive(files: &[(&str, &str)]) -> Vec<u8> {
-    let folder = tempfile::tempdir().unwrap();
-    write(&folder.path().join("ansible-role-x-1"), files);
-    pack(&files_below(folder.path(), &|_| false).unwrap(), &[]).unwrap()
+    let directory = tempfile::tempdir().unwrap();
+    write_files(&directory.path().join("ansible-role-x-1"), files);
+    pack(&files_below(directory.path(), &|_| false).unwrap(), &[]).unwrap()
 }
 
-impl Site {
+impl GalaxyConfig {
     /// Adds a version of a collection with one module.
     pub(crate) fn collection(
         mut self,
         name: &str,
         version: &str,
         dependencies: &[(&str, &str)],
-    ) -> Site {
-        let folder = tempfile::tempdir().unwrap();
-        let (space, short) = name.split_once('.').unwrap();
+    ) -> GalaxyConfig {
+        let directory = tempfile::tempdir().unwrap();
+        let (namespace, short) = name.split_once('.').unwrap();
         let needs: String =
             dependencies.iter().map(|(name, range)| format!("  {name}: '{range}'\n")).collect();
-        let about = format!(
-            "namespace: {space}\nname: {short}\nversion: {version}\nlicense: [MIT]\ndependencies:\n{needs}"
+        let galaxy_yml = format!(
+            "namespace: {namespace}\nname: {short}\nversion: {version}\nlicense: [MIT]\ndependencies:\n{needs}"
         );
-        write(
-            folder.path(),
+        write_files(
+            directory.path(),
             &[
-                ("galaxy.yml", about.as_str()),
+                ("galaxy.yml", galaxy_yml.as_str()),
                 ("plugins/modules/hello.py", version),
                 ("README.md", "# Hello\n"),
             ],
         );
-        let info = manifest::source(folder.path()).unwrap().unwrap();
+        let info = manifest::read_galaxy_metadata(directory.path()).unwrap().unwrap();
         let archive = Archive {
-            bytes: manifest::build(folder.path(), &info).unwrap(),
+            bytes: manifest::build(directory.path(), &info).unwrap(),
             dependencies: json!(info.dependencies),
         };
         self.collections.entry(name.into()).or_default().insert(version.into(), archive);
@@ -95,7 +95,7 @@ impl Site {
     }
 
     /// Adds a version of a role with these dependencies.
-    pub(crate) fn role(mut self, name: &str, version: &str, dependencies: &[&str]) -> Site {
+    pub(crate) fn role(mut self, name: &str, version: &str, dependencies: &[&str]) -> GalaxyConfig {
         let meta = format!("dependencies: {}\ngalaxy_info: {{author: me}}\n", json!(dependencies));
         let tasks = format!("- debug: {{msg: {name} {version}}}\n");
         let bytes = role_archive(&[("meta/main.yml", &meta), ("tasks/main.yml", &tasks)]);
@@ -107,17 +107,18 @@ impl Site {
     pub(crate) fn start(self) -> Galaxy {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
-        let (site, asked, failed) = (
+        let (site, request_log, attempts) = (
             Arc::new(self),
             Arc::new(Mutex::new(Vec::new())),
             Arc::new(Mutex::new(HashMap::new())),
         );
-        let requests: Arc<Mutex<Vec<String>>> = asked.clone();
+        let requests: Arc<Mutex<Vec<String>>> = request_log.clone();
         std::thread::spawn(move || {
             for stream in listener.incoming().map_while(Result::ok) {
-                let (site, asked, failed) = (site.clone(), asked.clone(), failed.clone());
+                let (site, request_log, attempts) =
+                    (site.clone(), request_log.clone(), attempts.clone());
                 // Ignore errors from clients that disconnect early.
-                std::thread::spawn(move || drop(site.serve(stream, &asked, &failed)));
+                std::thread::spawn(move || drop(site.serve(stream, &request_log, &attempts)));
             }
         });
         Galaxy { url, requests }
@@ -126,12 +127,12 @@ impl Site {
     fn serve(
         &self,
         mut stream: TcpStream,
-        asked: &Mutex<Vec<String>>,
-        failed: &Mutex<HashMap<String, usize>>,
+        request_log: &Mutex<Vec<String>>,
+        attempts: &Mutex<HashMap<String, usize>>,
     ) -> std::io::Result<()> {
         let mut reader = BufReader::new(stream.try_clone()?);
-        let (mut first, mut authorization, mut length) = (String::new(), String::new(), 0);
-        reader.read_line(&mut first)?;
+        let (mut request_line, mut authorization, mut length) = (String::new(), String::new(), 0);
+        reader.read_line(&mut request_line)?;
         loop {
             let mut line = String::new();
             reader.read_line(&mut line)?;
@@ -144,18 +145,18 @@ impl Site {
         }
         let mut body = vec![0; length];
         reader.read_exact(&mut body)?;
-        let target = first.split(' ').nth(1).unwrap_or_default().to_owned();
-        asked.lock().unwrap().push(format!("{target} {authorization}").trim().to_owned());
+        let target = request_line.split(' ').nth(1).unwrap_or_default().to_owned();
+        request_log.lock().unwrap().push(format!("{target} {authorization}").trim().to_owned());
         std::thread::sleep(self.delay);
         let fails = {
-            let mut failed = failed.lock().unwrap();
-            let times = failed.entry(target.clone()).or_insert(0);
+            let mut attempts = attempts.lock().unwrap();
+            let times = attempts.entry(target.clone()).or_insert(0);
             *times += 1;
             *times <= self.failures
         };
         let is_download = target.starts_with("/download/");
         let scheme = if self.client_secret.is_some() { "Bearer" } else { "Token" };
-        let (status, more, content) = if target == "/token" {
+        let (status, extra_headers, content) = if target == "/token" {
             let form = String::from_utf8_lossy(&body);
             let secret =
                 format!("client_secret={}", self.client_secret.as_deref().unwrap_or_default());
@@ -179,10 +180,10 @@ impl Site {
                 String::new(),
                 json!({"errors": [{"detail": "Invalid token."}]}).to_string().into_bytes(),
             )
-        } else if let Some(other) = self.downloads_at.as_ref().filter(|_| is_download) {
+        } else if let Some(other) = self.download_redirect.as_ref().filter(|_| is_download) {
             ("302 Found", format!("Location: {other}{target}\r\n"), Vec::new())
         } else {
-            match self.answer(&target, &body) {
+            match self.response_body(&target, &body) {
                 Some(content) => ("200 OK", String::new(), content),
                 None => (
                     "404 Not Found",
@@ -192,7 +193,7 @@ impl Site {
             }
         };
         let mut head = format!(
-            "HTTP/1.1 {status}\r\nContent-Length: {}\r\nConnection: close\r\n{more}",
+            "HTTP/1.1 {status}\r\nContent-Length: {}\r\nConnection: close\r\n{extra_headers}",
             content.len()
         );
         if !is_download {
@@ -203,7 +204,7 @@ impl Site {
         stream.write_all(&content)
     }
 
-    fn answer(&self, target: &str, body: &[u8]) -> Option<Vec<u8>> {
+    fn response_body(&self, target: &str, body: &[u8]) -> Option<Vec<u8>> {
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let query: HashMap<&str, &str> =
             query.split('&').filter_map(|pair| pair.split_once('=')).collect();
@@ -212,13 +213,13 @@ impl Site {
             ["api"] => {
                 json!({ "available_versions": { "v3": "v3/", "v1": "v1/" }, "server_version": "4.9.0" })
             }
-            ["api", "v3", "collections", space, name] => {
-                let versions = self.collections.get(&format!("{space}.{name}"))?;
+            ["api", "v3", "collections", namespace, name] => {
+                let versions = self.collections.get(&format!("{namespace}.{name}"))?;
                 let newest = versions.keys().last()?;
-                json!({ "namespace": space, "name": name, "updated_at": "2026-01-01T00:00:00Z", "highest_version": { "version": newest } })
+                json!({ "namespace": namespace, "name": name, "updated_at": "2026-01-01T00:00:00Z", "highest_version": { "version": newest } })
             }
-            ["api", "v3", "collections", space, name, "versions"] => {
-                let versions = self.collections.get(&format!("{space}.{name}"))?;
+            ["api", "v3", "collections", namespace, name, "versions"] => {
+                let versions = self.collections.get(&format!("{namespace}.{name}"))?;
                 // Two versions per page, regardless of the requested limit.
                 let offset: usize =
                     query.get("offset").and_then(|offset| offset.parse().ok()).unwrap_or(0);
@@ -232,17 +233,18 @@ impl Site {
                     .then(|| format!("{path}?limit=2&offset={}", offset + 2));
                 json!({ "meta": { "count": versions.len() }, "links": { "next": next }, "data": list })
             }
-            ["api", "v3", "collections", space, name, "versions", version] => {
-                let archive = self.collections.get(&format!("{space}.{name}"))?.get(*version)?;
+            ["api", "v3", "collections", namespace, name, "versions", version] => {
+                let archive =
+                    self.collections.get(&format!("{namespace}.{name}"))?.get(*version)?;
                 let digest: String = Sha256::digest(&archive.bytes)
                     .iter()
                     .map(|byte| format!("{byte:02x}"))
                     .collect();
                 let digest = if self.wrong_digest { "0".repeat(64) } else { digest };
-                let file = format!("{space}-{name}-{version}.tar.gz");
+                let file = format!("{namespace}-{name}-{version}.tar.gz");
                 let url = self.archive_url.clone().unwrap_or_else(|| format!("/download/{file}"));
                 json!({
-                    "version": version, "href": path, "name": name, "namespace": { "name": space }, "collection": { "name": name }, "download_url": url,
+                    "version": version, "href": path, "name": name, "namespace": { "name": namespace }, "collection": { "name": name }, "download_url": url,
                     "artifact": { "filename": file, "sha256": digest, "size": archive.bytes.len() },
                     "metadata": { "dependencies": archive.dependencies }, "signatures": [],
                     "requires_ansible": self.requires_ansible.get(*version),
@@ -337,7 +339,7 @@ pub(crate) struct Galaxy {
 
 impl Galaxy {
     /// Returns the requests since the last call, each with its `Authorization` header.
-    pub(crate) fn requests(&self) -> Vec<String> {
+    pub(crate) fn take_requests(&self) -> Vec<String> {
         std::mem::take(&mut *self.requests.lock().unwrap())
     }
 }

@@ -11,7 +11,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 /// An sshd with its own keys.
-pub(crate) struct Server {
+pub(crate) struct SshServer {
     /// Holds the keys, the configuration and the hosts' caches.
     pub(crate) dir: tempfile::TempDir,
     /// The listening port on 127.0.0.1.
@@ -19,14 +19,14 @@ pub(crate) struct Server {
     sshd: Child,
 }
 
-impl Drop for Server {
+impl Drop for SshServer {
     fn drop(&mut self) {
         let _ = self.sshd.kill();
         let _ = self.sshd.wait();
     }
 }
 
-fn key(path: &Path) {
+fn generate_key(path: &Path) {
     let made = Command::new("ssh-keygen")
         .args(["-q", "-t", "ed25519", "-N", "", "-f"])
         .arg(path)
@@ -36,15 +36,17 @@ fn key(path: &Path) {
 }
 
 /// Replaces the current user with `owner` as the owner of new files in the output.
-pub(crate) fn owned_by(owner: &str, output: &str) -> String {
-    let own = |option: &str| {
+pub(crate) fn replace_owner(owner: &str, output: &str) -> String {
+    let current_id = |option: &str| {
         String::from_utf8(Command::new("id").arg(option).output().unwrap().stdout)
             .unwrap()
             .trim()
             .to_owned()
     };
-    output
-        .replace(&format!("owner {}:{}", own("-un"), own("-gn")), &format!("owner {owner}:{owner}"))
+    output.replace(
+        &format!("owner {}:{}", current_id("-un"), current_id("-gn")),
+        &format!("owner {owner}:{owner}"),
+    )
 }
 
 /// Reports that a test cannot run here. Panics unless `ENGINE_TESTS=local` allows skipping it.
@@ -54,9 +56,9 @@ pub(crate) fn skip_or_fail(why: &str) {
     eprintln!("not run: {why}");
 }
 
-impl Server {
+impl SshServer {
     /// Returns `None` if sshd is missing and `ENGINE_TESTS=local` allows skipping the test.
-    pub(crate) fn start() -> Option<Server> {
+    pub(crate) fn start() -> Option<SshServer> {
         let sshd = ["/usr/sbin/sshd", "/usr/bin/sshd", "/usr/lib/ssh/sshd"]
             .into_iter()
             .find(|path| Path::new(path).exists());
@@ -67,7 +69,7 @@ impl Server {
         let dir = tempfile::tempdir().unwrap();
         let at = |name: &str| dir.path().join(name);
         for name in ["host", "user", "stranger", "other_host"] {
-            key(&at(name));
+            generate_key(&at(name));
         }
         std::fs::copy(at("user.pub"), at("authorized")).unwrap();
         std::fs::create_dir(at("cache")).unwrap();
@@ -80,12 +82,12 @@ impl Server {
             dir.path().display()
         );
         std::fs::write(at("config"), config).unwrap();
-        let known = |name: &str| {
+        let known_hosts_line = |name: &str| {
             let public = std::fs::read_to_string(at(&format!("{name}.pub"))).unwrap();
             format!("[127.0.0.1]:{port} {public}")
         };
-        std::fs::write(at("known"), known("host")).unwrap();
-        std::fs::write(at("changed"), known("other_host")).unwrap();
+        std::fs::write(at("known"), known_hosts_line("host")).unwrap();
+        std::fs::write(at("changed"), known_hosts_line("other_host")).unwrap();
         let sshd = Command::new(sshd)
             .args(["-D", "-f"])
             .arg(at("config"))
@@ -93,7 +95,7 @@ impl Server {
             .stderr(Stdio::null())
             .spawn()
             .unwrap();
-        let server = Server { dir, port, sshd };
+        let server = SshServer { dir, port, sshd };
         for _ in 0..100 {
             if std::net::TcpStream::connect(("127.0.0.1", port)).is_ok() {
                 return Some(server);

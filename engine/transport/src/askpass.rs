@@ -10,6 +10,9 @@ use std::process::ExitCode;
 use tokio::io::AsyncWriteExt;
 use tokio::net::UnixListener;
 
+#[doc(hidden)]
+pub use crate::compat::askpass::*;
+
 /// The environment variable that passes the socket's path to the helper.
 const SOCKET_VARIABLE: &str = "ENGINE_ASKPASS";
 
@@ -59,10 +62,10 @@ impl Drop for AskpassServer {
 
 /// Acts as ssh's askpass helper if this process was started as one: prints the password and returns
 /// the exit code. Returns `None` otherwise. Must be called before anything else.
-pub fn answer() -> Option<ExitCode> {
+pub fn run_if_helper() -> Option<ExitCode> {
     let socket = std::env::var_os(SOCKET_VARIABLE)?;
     let prompt = std::env::args().nth(1).unwrap_or_default();
-    if !asks_password(&prompt) {
+    if !is_password_prompt(&prompt) {
         return Some(ExitCode::FAILURE);
     }
     let fetch = || -> io::Result<()> {
@@ -76,7 +79,7 @@ pub fn answer() -> Option<ExitCode> {
 
 /// Returns true if an ssh prompt asks for the login password, rather than a key's passphrase or
 /// confirmation of a host key.
-fn asks_password(prompt: &str) -> bool {
+fn is_password_prompt(prompt: &str) -> bool {
     let prompt = prompt.to_lowercase();
     !["(yes/no", "passphrase", "fingerprint", "pin for", "confirm user presence"]
         .iter()
@@ -89,10 +92,10 @@ mod tests {
 
     #[test]
     fn only_password_prompts_are_answered() {
-        assert!(asks_password("deploy@web1's password: "));
-        assert!(asks_password("(deploy@web1) Password: "));
-        assert!(!asks_password("Enter passphrase for key '/home/me/.ssh/id': "));
-        assert!(!asks_password(
+        assert!(is_password_prompt("deploy@web1's password: "));
+        assert!(is_password_prompt("(deploy@web1) Password: "));
+        assert!(!is_password_prompt("Enter passphrase for key '/home/me/.ssh/id': "));
+        assert!(!is_password_prompt(
             "Are you sure you want to continue connecting (yes/no/[fingerprint])? "
         ));
     }

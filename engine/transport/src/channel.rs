@@ -9,7 +9,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::sync::watch;
 
 /// The number of trailing stderr bytes kept for error messages.
-pub const TAIL: usize = 16 << 10;
+pub const STDERR_TAIL_BYTES: usize = 16 << 10;
 
 /// The open files needed per host connection, and by the rest of this process.
 const OPEN_FILE_BUDGET: (u64, u64) = (8, 512);
@@ -46,7 +46,7 @@ fn set_open_file_limit(_process: u32, _limit: Rlimit) {}
 
 /// A process's exit code: 128 + the signal number if it was killed, or 255 if the connection was
 /// lost.
-pub type Ending = BoxFuture<'static, i32>;
+pub type ExitCodeFuture = BoxFuture<'static, i32>;
 
 /// A running command on a host.
 pub struct Channel {
@@ -57,13 +57,13 @@ pub struct Channel {
     /// Its standard error.
     pub stderr: Box<dyn AsyncRead + Send + Unpin>,
     /// Resolves to its exit code.
-    pub ending: Ending,
+    pub exit_code: ExitCodeFuture,
 }
 
 impl Channel {
     /// Starts a local program with `name` as `argv[0]`, in its own process group so that Ctrl-C
     /// reaches only `engine`.
-    pub fn local(program: &Path, name: &Path, args: &[&str]) -> std::io::Result<Channel> {
+    pub fn spawn_local(program: &Path, name: &Path, args: &[&str]) -> std::io::Result<Channel> {
         let mut command = tokio::process::Command::new(program);
         command
             .arg0(name)
@@ -81,7 +81,7 @@ impl Channel {
             stdin: Box::new(child.stdin.take().ok_or_else(missing_pipe_error)?),
             stdout: Box::new(child.stdout.take().ok_or_else(missing_pipe_error)?),
             stderr: Box::new(child.stderr.take().ok_or_else(missing_pipe_error)?),
-            ending: Box::pin(async move { child.wait().await.map_or(255, shell_exit_code) }),
+            exit_code: Box::pin(async move { child.wait().await.map_or(255, shell_exit_code) }),
         })
     }
 }
@@ -150,7 +150,7 @@ impl Tail {
             if text.matches(needle).count() >= occurrences {
                 return;
             }
-            if text.len() > TAIL || updates.changed().await.is_err() {
+            if text.len() > STDERR_TAIL_BYTES || updates.changed().await.is_err() {
                 std::future::pending::<()>().await;
             }
         }
@@ -162,7 +162,7 @@ impl Tail {
     }
 
     /// Waits for the stream to end, but only briefly, since a background process may hold it open.
-    pub async fn end(&self) {
+    pub async fn wait_for_eof(&self) {
         let mut updates = self.updates.clone();
         let stream_closed = async { while updates.changed().await.is_ok() {} };
         let _ = tokio::time::timeout(std::time::Duration::from_millis(500), stream_closed).await;

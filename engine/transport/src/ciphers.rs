@@ -26,7 +26,7 @@ pub(super) async fn preferred(args: &[String]) -> Option<&'static str> {
         return None;
     }
     let find = async || {
-        if has_aes_instructions() && !is_configured(&config_files()) {
+        if has_aes_instructions() && !may_configure_ciphers(&config_files()) {
             ordered_ciphers(&supported_ciphers().await)
         } else {
             None
@@ -78,7 +78,7 @@ fn config_files() -> Vec<PathBuf> {
 
 /// Returns true if one of these ssh configuration files sets `Ciphers`, or includes further files
 /// that may.
-fn is_configured(files: &[PathBuf]) -> bool {
+fn may_configure_ciphers(files: &[PathBuf]) -> bool {
     let is_match = |line: &str| {
         let line = line.trim_start().to_ascii_lowercase();
         line.starts_with("ciphers")
@@ -106,11 +106,11 @@ mod tests {
 
     #[test]
     fn user_configuration_takes_precedence() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("config");
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("config");
         let says = |text: &str| {
             std::fs::write(&file, text).unwrap();
-            is_configured(&[folder.path().join("none"), file.clone()])
+            may_configure_ciphers(&[directory.path().join("none"), file.clone()])
         };
         assert!(!says(
             "Include /etc/ssh/ssh_config.d/*.conf\nHost *\n#   Ciphers aes128-ctr\n    SendEnv LANG\n"

@@ -5,15 +5,22 @@
 
 mod methods;
 
-pub use crate::AgentSocket as Listening;
-pub use crate::BusHost as Outward;
-pub use crate::container as inside;
 pub use crate::container::ContainerConnection as Inside;
+pub use crate::{
+    AgentSocket as Listening, BusHost as Outward, container as inside,
+    validate_host_or_user_name as refuse_option_like, validate_user_name as refuse_user,
+};
 
 pub(crate) mod container {
-    pub use crate::container::{ContainerConnection as Inside, ContainerVariables as Told};
+    pub use crate::container::{
+        ContainerConnection as Inside, ContainerVariables as Told, option_variable_names as names,
+    };
 }
 
 pub(crate) mod bus {
-    pub use crate::bus::ServedHosts as Reach;
+    pub use crate::bus::{BusDirectory as BusFolder, NamedKey as KeyLine, ServedHosts as Reach};
+}
+
+pub(crate) mod askpass {
+    pub use crate::askpass::run_if_helper as answer;
 }

@@ -1,6 +1,6 @@
 //! Connections to containers, pods and chroots, through a local program that runs commands in them.
 
-use super::refuse_option_like;
+use super::validate_host_or_user_name;
 use language::diagnostic::{Diagnostic, Result};
 use serde::{Deserialize, Serialize};
 
@@ -51,7 +51,7 @@ const KUBECTL_OPTION_ALIASES: [(&str, &[&str], &[&str]); 14] = [
 
 /// Returns the inventory variables and the environment variables that set the option `option_name`
 /// of a connection `kind`.
-pub fn names(kind: &str, option_name: &str) -> (Vec<String>, Vec<String>) {
+pub fn option_variable_names(kind: &str, option_name: &str) -> (Vec<String>, Vec<String>) {
     let alias_entry = KUBECTL_OPTION_ALIASES
         .iter()
         .find(|(canonical, ..)| kind == "kubectl" && *canonical == option_name);
@@ -116,19 +116,19 @@ impl ContainerConnection {
     /// chroot's path is relative, or an option cannot be read.
     pub fn new(kind: &str, variables: ContainerVariables<'_>) -> Result<ContainerConnection> {
         let ContainerVariables { name, user, option } = variables;
-        refuse_option_like(name)?;
-        user.as_deref().map_or(Ok(()), refuse_option_like)?;
-        let mut words = vec![
+        validate_host_or_user_name(name)?;
+        user.as_deref().map_or(Ok(()), validate_host_or_user_name)?;
+        let mut argv = vec![
             option("executable")?
                 .or(option("exe")?)
                 .unwrap_or_else(|| if kind == "lxd" { "lxc" } else { kind }.into()),
         ];
-        let push_flag = |words: &mut Vec<String>,
+        let push_flag = |argv: &mut Vec<String>,
                          option: &mut dyn FnMut(&str) -> Result<Option<String>>,
                          flag: &str,
                          option_name: &str|
          -> Result<()> {
-            words.extend(
+            argv.extend(
                 option(option_name)?.into_iter().flat_map(|value| [flag.to_owned(), value]),
             );
             Ok(())
@@ -136,12 +136,12 @@ impl ContainerConnection {
         match kind {
             "docker" | "podman" => {
                 if kind == "docker" {
-                    push_flag(&mut words, option, "-H", "docker_host")?;
+                    push_flag(&mut argv, option, "-H", "docker_host")?;
                 }
-                words.extend(super::split_args(&option("extra_args")?.unwrap_or_default())?);
-                words.extend(["exec", "-i"].map(String::from));
-                words.extend(user.iter().flat_map(|user| ["-u".to_owned(), user.clone()]));
-                words.push(option("host")?.unwrap_or_else(|| name.into()));
+                argv.extend(super::split_args(&option("extra_args")?.unwrap_or_default())?);
+                argv.extend(["exec", "-i"].map(String::from));
+                argv.extend(user.iter().flat_map(|user| ["-u".to_owned(), user.clone()]));
+                argv.push(option("host")?.unwrap_or_else(|| name.into()));
             }
             "kubectl" => {
                 if let Some(option_name) = find_credential_option(option)? {
@@ -155,9 +155,9 @@ impl ContainerConnection {
                 match option("kubeconfig")? {
                     // `--kubeconfig` takes one file, while `KUBECONFIG` takes several.
                     Some(paths) if paths.contains(':') => {
-                        drop(words.splice(0..0, ["env".to_owned(), format!("KUBECONFIG={paths}")]))
+                        drop(argv.splice(0..0, ["env".to_owned(), format!("KUBECONFIG={paths}")]))
                     }
-                    path => words.extend(
+                    path => argv.extend(
                         path.into_iter().flat_map(|path| ["--kubeconfig".to_owned(), path]),
                     ),
                 }
@@ -169,29 +169,29 @@ impl ContainerConnection {
                     ("--certificate-authority", "ssl_ca_cert"),
                     ("-n", "namespace"),
                 ] {
-                    push_flag(&mut words, option, flag, option_name)?;
+                    push_flag(&mut argv, option, flag, option_name)?;
                 }
                 let is_false = |word: &String| {
                     ["0", "n", "no", "f", "false", "off"].contains(&word.to_lowercase().as_str())
                 };
-                words.extend(
+                argv.extend(
                     option("verify_ssl")?
                         .filter(is_false)
                         .map(|_| "--insecure-skip-tls-verify=true".to_owned()),
                 );
-                words.extend(super::split_args(&option("extra_args")?.unwrap_or_default())?);
-                words.extend(["exec", "-i"].map(String::from));
-                push_flag(&mut words, option, "-c", "container")?;
-                words.extend([option("pod")?.unwrap_or_else(|| name.into()), "--".into()]);
+                argv.extend(super::split_args(&option("extra_args")?.unwrap_or_default())?);
+                argv.extend(["exec", "-i"].map(String::from));
+                push_flag(&mut argv, option, "-c", "container")?;
+                argv.extend([option("pod")?.unwrap_or_else(|| name.into()), "--".into()]);
             }
             "lxd" | "incus" => {
-                push_flag(&mut words, option, "--project", "project")?;
+                push_flag(&mut argv, option, "--project", "project")?;
                 let remote =
                     option("remote")?.map(|remote| format!("{remote}:")).unwrap_or_default();
-                words.extend(["exec".into(), format!("{remote}{name}"), "--".into()]);
+                argv.extend(["exec".into(), format!("{remote}{name}"), "--".into()]);
             }
-            "lxc" => words = vec!["lxc-attach".into(), "-n".into(), name.into(), "--".into()],
-            _ if name.starts_with('/') => words.push(name.into()),
+            "lxc" => argv = vec!["lxc-attach".into(), "-n".into(), name.into(), "--".into()],
+            _ if name.starts_with('/') => argv.push(name.into()),
             _ => {
                 let error = Diagnostic::input(format!(
                     "the connection `{kind}` needs the absolute path of a directory, not `{name}`"
@@ -204,7 +204,7 @@ impl ContainerConnection {
             "kubectl" => None,
             _ => Some("root".into()),
         };
-        Ok(ContainerConnection { words, user })
+        Ok(ContainerConnection { words: argv, user })
     }
 }
 
@@ -290,7 +290,7 @@ mod tests {
             line("kubectl", "web", &[("token", "t")]).is_err(),
             "others would see it, and the kubeconfig's certificate would count"
         );
-        let (inventory, environment) = names("kubectl", "kubeconfig");
+        let (inventory, environment) = option_variable_names("kubectl", "kubeconfig");
         assert_eq!(
             (inventory.join(" "), environment.join(" ")),
             (

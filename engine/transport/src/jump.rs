@@ -23,25 +23,25 @@ static UNSHAREABLE_SOCKETS: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new(
 
 /// A jump host found in ssh's arguments.
 #[derive(Debug, PartialEq, Eq)]
-struct Jump {
+struct JumpHost {
     /// The arguments that specify the jump host.
     arg_range: Range<usize>,
     /// The program that connects to the jump host, in shell syntax.
     program: String,
     /// The program's arguments, including the forwarding to the target.
-    rest: String,
+    args_with_forward: String,
     /// The same arguments without the forwarding, for logging in to the jump host.
     args_without_forward: String,
 }
 
-impl Jump {
+impl JumpHost {
     /// Finds the jump host in ssh's arguments (`-J`, `ProxyJump`, `ProxyCommand`). Returns `None`
     /// if there is none, or if it is not a plain `ssh -W` whose connection can be shared.
-    fn find(args: &[String], client: &str) -> Option<Jump> {
+    fn find(args: &[String], client: &str) -> Option<JumpHost> {
         let config_file =
-            options(args).find(|(option, ..)| *option == 'F').map(|(_, file, _)| file);
+            parse_ssh_options(args).find(|(option, ..)| *option == 'F').map(|(_, file, _)| file);
         let (line, arg_range) =
-            options(args).find_map(|(option, value, arg_range)| match option {
+            parse_ssh_options(args).find_map(|(option, value, arg_range)| match option {
                 'J' => Some((proxy_command(value, client, config_file), arg_range)),
                 'o' => {
                     let (name, value) = value.trim_start().split_once(['=', ' '])?;
@@ -66,10 +66,10 @@ impl Jump {
             || args_without_forward.contains("Control")
             || args_without_forward.contains(" -S");
         let is_ssh = program.rsplit('/').next() == Some("ssh");
-        (is_ssh && !is_unshareable).then(|| Jump {
+        (is_ssh && !is_unshareable).then(|| JumpHost {
             arg_range,
             program: program.to_owned(),
-            rest,
+            args_with_forward: rest,
             args_without_forward,
         })
     }
@@ -87,15 +87,17 @@ impl Jump {
     /// master at `socket`.
     fn args_via_master(&self, args: &[String], socket: &Path) -> Vec<String> {
         let socket = quote(&socket.to_string_lossy()).replace('%', "%%");
-        let command =
-            format!("ProxyCommand={} -S {socket} -o ControlMaster=no{}", self.program, self.rest);
+        let command = format!(
+            "ProxyCommand={} -S {socket} -o ControlMaster=no{}",
+            self.program, self.args_with_forward
+        );
         [&args[..self.arg_range.start], &["-o".to_owned(), command], &args[self.arg_range.end..]]
             .concat()
     }
 }
 
 /// Returns the options in ssh's arguments, each with its value and its range of arguments.
-fn options(args: &[String]) -> impl Iterator<Item = (char, &str, Range<usize>)> {
+fn parse_ssh_options(args: &[String]) -> impl Iterator<Item = (char, &str, Range<usize>)> {
     let mut cursor = 0;
     std::iter::from_fn(move || {
         while let Some(word) = args.get(cursor) {
@@ -108,12 +110,12 @@ fn options(args: &[String]) -> impl Iterator<Item = (char, &str, Range<usize>)> 
                 let value = &letters[index + 1..];
                 // Skip an option bundled with other flags, since replacing the argument would drop
                 // them.
-                let arg_range = if index == 0 { start } else { usize::MAX };
+                let range_start = if index == 0 { start } else { usize::MAX };
                 if !value.is_empty() {
-                    return Some((option, value, arg_range..cursor));
+                    return Some((option, value, range_start..cursor));
                 }
                 cursor += 1;
-                return Some((option, args.get(start + 1)?, arg_range..cursor));
+                return Some((option, args.get(start + 1)?, range_start..cursor));
             }
         }
         None
@@ -124,7 +126,7 @@ fn options(args: &[String]) -> impl Iterator<Item = (char, &str, Range<usize>)> 
 /// Converts a `ProxyJump` value to the equivalent `ProxyCommand` (ssh_config(5)), in which the last
 /// host forwards to the target. Returns `none` for `none` and for values with `%` or spaces.
 fn proxy_command(hosts: &str, client: &str, config_file: Option<&str>) -> String {
-    let (before, last) =
+    let (earlier_hops, last) =
         hosts.rsplit_once(',').map_or((None, hosts), |(before, last)| (Some(before), last));
     if last.eq_ignore_ascii_case("none") || hosts.contains(['%', ' ']) {
         return "none".to_owned();
@@ -140,7 +142,7 @@ fn proxy_command(hosts: &str, client: &str, config_file: Option<&str>) -> String
                 _ => (address, None),
             },
         };
-    let options = [("-F", config_file), ("-J", before), ("-l", user), ("-p", port)];
+    let options = [("-F", config_file), ("-J", earlier_hops), ("-l", user), ("-p", port)];
     let options = options
         .into_iter()
         .filter_map(|(option, value)| Some(format!("{option} {} ", quote(value?))));
@@ -181,26 +183,26 @@ async fn configured_proxy(ssh: &Ssh, client: &str) -> Option<String> {
 
 /// Returns the ssh arguments that reach a host over a shared connection to its jump host; `None` if
 /// there is no jump host or the connection cannot be shared.
-pub(super) async fn share(
+pub(super) async fn shared_connection_args(
     ssh: &Ssh,
     client: &str,
-    folder: &Path,
+    socket_dir: &Path,
     timeout: Duration,
 ) -> Option<Vec<String>> {
     let mut args = Cow::Borrowed(&ssh.args);
-    if !options(&args).any(|(option, value, _)| {
+    if !parse_ssh_options(&args).any(|(option, value, _)| {
         option == 'J'
             || option == 'o' && value.trim_start().to_ascii_lowercase().starts_with("proxy")
     }) {
         // Arguments take precedence, so only consult the configuration if they set no proxy.
         args.to_mut().extend(["-o".to_owned(), configured_proxy(ssh, client).await?]);
     }
-    let jump = Jump::find(&args, client)?;
-    let digest = Sha256::digest(format!("{}{}", jump.program, jump.rest));
+    let jump = JumpHost::find(&args, client)?;
+    let digest = Sha256::digest(format!("{}{}", jump.program, jump.args_with_forward));
     let name: String = digest.iter().take(10).map(|byte| format!("{byte:02x}")).collect();
-    let socket = folder.join(name);
+    let socket = socket_dir.join(name);
     let unshareable_sockets = || UNSHAREABLE_SOCKETS.lock().unwrap_or_else(PoisonError::into_inner);
-    let _lock = super::ssh::lock(socket.with_extension("lock")).await.ok()?;
+    let _lock = super::ssh::lock_file(socket.with_extension("lock")).await.ok()?;
     if unshareable_sockets().contains(&socket) {
         return None;
     }
@@ -239,7 +241,7 @@ mod tests {
     fn jump_host_routes_are_detected() {
         let found = |line: &str| {
             let args = super::super::split_args(line).unwrap();
-            Jump::find(&args, "ssh").map(|jump| {
+            JumpHost::find(&args, "ssh").map(|jump| {
                 (
                     jump.master_command(Path::new("/s")),
                     jump.args_via_master(&args, Path::new("/s")).join(" "),

@@ -22,18 +22,18 @@ mod start_error;
 pub use crate::compat::*;
 
 pub use channel::Channel;
-pub use channel::Ending;
-pub use channel::TAIL;
+pub use channel::ExitCodeFuture;
+pub use channel::STDERR_TAIL_BYTES;
 pub use channel::Tail;
 pub use channel::last_lines;
 pub use channel::raise_open_file_limit;
 pub use container::ContainerConnection;
 use futures::future::BoxFuture;
 pub use shell_words::{quote, split_args};
-use ssh::Master;
-pub use ssh::lost;
-pub use ssh::remote_shell;
-pub use ssh_errors::REFUSED;
+use ssh::ControlMaster;
+pub use ssh::connection_lost_error;
+pub use ssh::remote_shell_command;
+pub use ssh_errors::LOGIN_REFUSED_MESSAGE;
 pub use start_error::StartError;
 
 use language::diagnostic::{Diagnostic, Kind, Result};
@@ -190,7 +190,7 @@ pub struct Become {
 /// # Errors
 /// Kind `Input` if the name is empty, starts with `-`, or contains whitespace, control characters
 /// or shell syntax.
-pub fn refuse_option_like(name: &str) -> Result<()> {
+pub fn validate_host_or_user_name(name: &str) -> Result<()> {
     let is_forbidden =
         |c: char| c.is_whitespace() || c.is_control() || "'\"`$\\;&|<>(){}".contains(c);
     let why = if name.is_empty() {
@@ -214,7 +214,7 @@ pub fn refuse_option_like(name: &str) -> Result<()> {
 /// # Errors
 /// Kind `Input` if the name is empty, starts with `-`, or contains characters that ssh itself
 /// rejects in names that it passes to a shell.
-pub fn refuse_user(name: &str) -> Result<()> {
+pub fn validate_user_name(name: &str) -> Result<()> {
     let is_forbidden = |c: char| c.is_control() || "'\"`;&<>|(){}".contains(c);
     let why = if name.is_empty() {
         "it is empty".to_owned()
@@ -239,9 +239,9 @@ pub enum Transport {
     /// Local processes.
     Local,
     /// A running ssh master.
-    Ssh(Master),
+    Ssh(ControlMaster),
     /// The command prefix that enters a container.
-    Inside(Vec<String>),
+    Container(Vec<String>),
     /// The socket on which an agent listens.
     Socket(PathBuf),
     /// A worker that holds the connection.
@@ -252,17 +252,24 @@ impl Transport {
     /// Opens the connection, or reuses one from an earlier run.
     pub fn open<'a>(
         connection: &'a Connection,
-        program: &'a Path,
+        askpass_program: &'a Path,
     ) -> BoxFuture<'a, Result<Transport>> {
         Box::pin(async move {
             match &connection.kind {
                 ConnectionKind::Local => Ok(Transport::Local),
-                ConnectionKind::Inside(container) => Ok(Transport::Inside(container.words.clone())),
+                ConnectionKind::Inside(container) => {
+                    Ok(Transport::Container(container.words.clone()))
+                }
                 ConnectionKind::Socket(socket) => Ok(Transport::Socket(socket.path.clone())),
                 ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => {
-                    Master::open(&connection.host, ssh, connection.kind.ssh_program(), program)
-                        .await
-                        .map(Transport::Ssh)
+                    ControlMaster::open(
+                        &connection.host,
+                        ssh,
+                        connection.kind.ssh_program(),
+                        askpass_program,
+                    )
+                    .await
+                    .map(Transport::Ssh)
                 }
                 ConnectionKind::Bus(_) => {
                     let error = Diagnostic::input(format!(
@@ -286,21 +293,23 @@ impl Transport {
         Box::pin(async move {
             match self {
                 Transport::Local => {
-                    Ok(Channel::local("/bin/sh".as_ref(), "sh".as_ref(), &["-c", script])
-                        .map_err(|e| cannot_start("/bin/sh", &e))?)
+                    Ok(Channel::spawn_local("/bin/sh".as_ref(), "sh".as_ref(), &["-c", script])
+                        .map_err(|e| cannot_start_error("/bin/sh", &e))?)
                 }
                 Transport::Ssh(master) => {
                     master.start(host, &format!("sh -c {}", quote(script))).await
                 }
                 Transport::Bus(route) => route.start(host, script).await,
-                Transport::Inside(words) => {
-                    let (program, args) = words
+                Transport::Container(command_prefix) => {
+                    let (program, args) = command_prefix
                         .split_first()
-                        .map_or(("", words.as_slice()), |(program, args)| (program.as_str(), args));
+                        .map_or(("", command_prefix.as_slice()), |(program, args)| {
+                            (program.as_str(), args)
+                        });
                     let args: Vec<&str> =
                         args.iter().map(String::as_str).chain(["sh", "-c", script]).collect();
-                    Ok(Channel::local(program.as_ref(), program.as_ref(), &args)
-                        .map_err(|e| cannot_start(program, &e))?)
+                    Ok(Channel::spawn_local(program.as_ref(), program.as_ref(), &args)
+                        .map_err(|e| cannot_start_error(program, &e))?)
                 }
                 Transport::Socket(path) => {
                     let error = Diagnostic::new(
@@ -321,23 +330,23 @@ impl Transport {
     }
 
     /// Returns true if commands can still be started.
-    pub async fn alive(&self) -> bool {
+    pub async fn is_alive(&self) -> bool {
         match self {
-            Transport::Local | Transport::Inside(_) | Transport::Socket(_) => true,
-            Transport::Ssh(master) => master.alive().await,
-            Transport::Bus(route) => route.alive(),
+            Transport::Local | Transport::Container(_) | Transport::Socket(_) => true,
+            Transport::Ssh(master) => master.is_alive().await,
+            Transport::Bus(route) => route.is_alive(),
         }
     }
 
     /// Waits until the host stops responding for as long as the connection timeout. Never returns
     /// for local, container and socket transports.
-    pub async fn silence(&self) {
+    pub async fn wait_until_unresponsive(&self) {
         match self {
-            Transport::Local | Transport::Inside(_) | Transport::Socket(_) => {
+            Transport::Local | Transport::Container(_) | Transport::Socket(_) => {
                 std::future::pending().await
             }
-            Transport::Ssh(master) => master.silence().await,
-            Transport::Bus(route) => route.silence().await,
+            Transport::Ssh(master) => master.wait_until_unresponsive().await,
+            Transport::Bus(route) => route.wait_until_lost().await,
         }
     }
 
@@ -346,13 +355,13 @@ impl Transport {
         match self {
             Transport::Ssh(master) => master.disconnect().await,
             Transport::Bus(route) => route.disconnect().await,
-            Transport::Local | Transport::Inside(_) | Transport::Socket(_) => {}
+            Transport::Local | Transport::Container(_) | Transport::Socket(_) => {}
         }
     }
 }
 
 /// Returns the error for a local program that fails to start.
-pub fn cannot_start(program: &str, error: &std::io::Error) -> Box<Diagnostic> {
+pub fn cannot_start_error(program: &str, error: &std::io::Error) -> Box<Diagnostic> {
     Box::new(
         Diagnostic::new(Kind::System, format!("cannot start `{program}`")).note(error.to_string()),
     )
@@ -365,17 +374,17 @@ mod tests {
     #[test]
     fn names_that_look_like_options_or_shell_are_refused() {
         for good in ["web1", "10.0.0.1", "fe80::1%eth0", "deploy@web1", "höst", "_x", "a-b"] {
-            assert!(refuse_option_like(good).is_ok(), "{good}");
+            assert!(validate_host_or_user_name(good).is_ok(), "{good}");
         }
         for good in ["CORP\\web", "web@corp.example.org", "Jane Doe", "host$"] {
-            assert!(refuse_user(good).is_ok(), "{good}");
+            assert!(validate_user_name(good).is_ok(), "{good}");
         }
         for bad in ["", "-x", "a\nb", "$(id)", "a;b", "`id`", "web\\"] {
-            assert!(refuse_user(bad).is_err(), "{bad}");
+            assert!(validate_user_name(bad).is_err(), "{bad}");
         }
         for bad in ["", "-oProxyCommand=x", "a b", "a\nb", "$(id)", "a;b", "`id`", "a|b", "a\u{7f}"]
         {
-            assert!(refuse_option_like(bad).is_err(), "{bad}");
+            assert!(validate_host_or_user_name(bad).is_err(), "{bad}");
         }
     }
 }

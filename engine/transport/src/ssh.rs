@@ -2,9 +2,10 @@
 //! next run.
 
 use super::askpass::AskpassServer;
-use super::channel::{Channel, Ending};
+use super::channel::{Channel, ExitCodeFuture};
 use super::{
-    Ssh, StartError, cannot_start, ciphers, jump, refuse_option_like, refuse_user, ssh_errors,
+    Ssh, StartError, cannot_start_error, ciphers, jump, ssh_errors, validate_host_or_user_name,
+    validate_user_name,
 };
 use language::diagnostic::{Diagnostic, Kind, Result};
 use sha2::{Digest, Sha256};
@@ -36,7 +37,7 @@ const MAX_SOCKET_DIR_LEN: usize = 64;
 
 /// A running ssh master.
 #[derive(Debug, Clone)]
-pub struct Master {
+pub struct ControlMaster {
     session: Arc<openssh::Session>,
     socket: PathBuf,
     ssh: Arc<Ssh>,
@@ -48,22 +49,22 @@ pub struct Master {
     has_opened_channel: Arc<AtomicBool>,
 }
 
-impl Master {
+impl ControlMaster {
     /// Reuses the master of an earlier run, or starts one.
     pub(crate) async fn open(
         host: &str,
         ssh: &Ssh,
         client: &str,
-        program: &Path,
-    ) -> Result<Master> {
-        refuse_option_like(&ssh.address)?;
+        askpass_program: &Path,
+    ) -> Result<ControlMaster> {
+        validate_host_or_user_name(&ssh.address)?;
         if let Some(user) = &ssh.user {
-            refuse_user(user)?;
+            validate_user_name(user)?;
         }
-        let folder = control_socket_dir()?;
-        let socket = folder.join(name(host, ssh, client));
-        let lock = lock(socket.with_extension("lock")).await?;
-        let mut master = Master {
+        let directory = control_socket_dir()?;
+        let socket = directory.join(control_socket_name(host, ssh, client));
+        let lock = lock_file(socket.with_extension("lock")).await?;
+        let mut master = ControlMaster {
             session: Arc::new(openssh::Session::resume_mux(socket.clone().into(), None)),
             socket,
             ssh: Arc::new(ssh.clone()),
@@ -71,9 +72,9 @@ impl Master {
             reused: true,
             has_opened_channel: Arc::default(),
         };
-        if !master.alive().await {
+        if !master.is_alive().await {
             let _ = std::fs::remove_file(&master.socket);
-            master.dial_with_retries(host, program).await?;
+            master.dial_with_retries(host, askpass_program).await?;
             master.reused = false;
         }
         tracing::debug!(host, reused = master.reused, "SSH connection is open");
@@ -82,7 +83,7 @@ impl Master {
     }
 
     /// Returns true if the master responds on its socket.
-    pub(crate) async fn alive(&self) -> bool {
+    pub(crate) async fn is_alive(&self) -> bool {
         self.socket.exists()
             && matches!(
                 tokio::time::timeout(Duration::from_secs(5), self.session.check()).await,
@@ -92,10 +93,10 @@ impl Master {
 
     /// Connects, retrying while the host or its jump host drops connections before authentication.
     /// sshd does this if many arrive at once (`MaxStartups`).
-    async fn dial_with_retries(&self, host: &str, program: &Path) -> Result<()> {
+    async fn dial_with_retries(&self, host: &str, askpass_program: &Path) -> Result<()> {
         let mut permit = None;
         for delay_ms in RETRY_DELAYS_MS {
-            match self.dial(host, program).await {
+            match self.dial(host, askpass_program).await {
                 Err(error)
                     if error.notes.iter().any(|line| {
                         DROPPED_BEFORE_LOGIN.iter().any(|pattern| line.contains(pattern))
@@ -113,11 +114,11 @@ impl Master {
                 other => return other,
             }
         }
-        self.dial(host, program).await
+        self.dial(host, askpass_program).await
     }
 
     /// Runs ssh until it has logged in and gone to the background.
-    async fn dial(&self, host: &str, program: &Path) -> Result<()> {
+    async fn dial(&self, host: &str, askpass_program: &Path) -> Result<()> {
         let spawn_error = |e: std::io::Error| {
             Box::new(Diagnostic::new(Kind::System, "cannot start ssh").note(e.to_string()))
         };
@@ -126,14 +127,18 @@ impl Master {
         let mut stderr_file = tempfile::tempfile().map_err(spawn_error)?;
         let mut command = tokio::process::Command::new(&*self.client);
         let ciphers = ciphers::preferred(&self.ssh.args).await;
-        let folder = self.socket.parent().unwrap_or(Path::new("/"));
-        let jump_args =
-            jump::share(&self.ssh, &self.client, folder, self.ssh.timeout + AUTHENTICATION_TIMEOUT)
-                .await;
+        let directory = self.socket.parent().unwrap_or(Path::new("/"));
+        let jump_args = jump::shared_connection_args(
+            &self.ssh,
+            &self.client,
+            directory,
+            self.ssh.timeout + AUTHENTICATION_TIMEOUT,
+        )
+        .await;
         let ssh =
             Ssh { args: jump_args.unwrap_or_else(|| self.ssh.args.clone()), ..(*self.ssh).clone() };
         command
-            .args(arguments(&ssh, &self.socket, ciphers))
+            .args(master_arguments(&ssh, &self.socket, ciphers))
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .kill_on_drop(true);
@@ -145,7 +150,7 @@ impl Master {
             ),
             None => None,
         };
-        command.envs(askpass.iter().flat_map(|askpass| askpass.environment(program)));
+        command.envs(askpass.iter().flat_map(|askpass| askpass.environment(askpass_program)));
         tracing::debug!(
             host,
             address = self.ssh.address,
@@ -154,7 +159,7 @@ impl Master {
             "connecting over SSH"
         );
         let mut child = command.spawn().map_err(|e| {
-            let error = cannot_start(&self.client, &e);
+            let error = cannot_start_error(&self.client, &e);
             if e.kind() == std::io::ErrorKind::NotFound && &*self.client == "ssh" {
                 Box::new(error.hint("install the package openssh-client"))
             } else {
@@ -169,21 +174,21 @@ impl Master {
             text = format!("ssh logged in but does not respond at {}", self.socket.display());
         }
         match wait_result {
-            _ if success && self.alive().await => Ok(()),
+            _ if success && self.is_alive().await => Ok(()),
             Err(_) => {
                 let timeout_seconds = (self.ssh.timeout + AUTHENTICATION_TIMEOUT).as_secs();
-                Err(Box::new(ssh_errors::unreachable(
+                Err(Box::new(ssh_errors::unreachable_error(
                     host,
                     &self.ssh,
                     &format!("{text}\nlogging in timed out after {timeout_seconds} seconds"),
                 )))
             }
-            _ => Err(Box::new(ssh_errors::unreachable(host, &self.ssh, &text))),
+            _ => Err(Box::new(ssh_errors::unreachable_error(host, &self.ssh, &text))),
         }
     }
 
     /// Returns true if ssh's options or configuration request forwarding of the user's ssh-agent.
-    fn forwards_agent(&self) -> bool {
+    fn forwards_ssh_agent(&self) -> bool {
         if std::env::var_os("SSH_AUTH_SOCK").is_none() {
             return false;
         }
@@ -194,7 +199,7 @@ impl Master {
     }
 
     /// Starts a command through the ssh program itself, so that it can forward the ssh-agent.
-    fn start_with_agent(&self, line: &str) -> Result<Channel> {
+    fn start_with_agent_forwarding(&self, command_line: &str) -> Result<Channel> {
         let socket = self.socket.to_string_lossy();
         let user_args: Vec<OsString> = self.ssh.args.iter().map(OsString::from).collect();
         let mut args: Vec<OsString> =
@@ -202,18 +207,22 @@ impl Master {
                 .map(OsString::from)
                 .to_vec();
         args.extend(user_args);
-        args.extend(["--", &self.ssh.address, line].map(OsString::from));
+        args.extend(["--", &self.ssh.address, command_line].map(OsString::from));
         let args: Vec<&str> = args.iter().filter_map(|word| word.to_str()).collect();
-        Channel::local(Path::new(&*self.client), Path::new(&*self.client), &args)
-            .map_err(|e| cannot_start(&self.client, &e))
+        Channel::spawn_local(Path::new(&*self.client), Path::new(&*self.client), &args)
+            .map_err(|e| cannot_start_error(&self.client, &e))
     }
 
     /// Starts a command in the host's login shell.
-    pub(crate) async fn start(&self, host: &str, line: &str) -> Result<Channel, StartError> {
-        if self.forwards_agent() {
-            return Ok(self.start_with_agent(line)?);
+    pub(crate) async fn start(
+        &self,
+        host: &str,
+        command_line: &str,
+    ) -> Result<Channel, StartError> {
+        if self.forwards_ssh_agent() {
+            return Ok(self.start_with_agent_forwarding(command_line)?);
         }
-        let mut command = self.session.clone().arc_raw_command(line);
+        let mut command = self.session.clone().arc_raw_command(command_line);
         command
             .stdin(openssh::Stdio::piped())
             .stdout(openssh::Stdio::piped())
@@ -231,7 +240,7 @@ impl Master {
                     if may_be_stale {
                         self.stop_accepting_sessions().await;
                     }
-                    return Err(Box::new(lost(host).note(format!(
+                    return Err(Box::new(connection_lost_error(host).note(format!(
                         "no channel was opened within {} seconds",
                         timeout.as_secs()
                     )))
@@ -239,18 +248,18 @@ impl Master {
                 }
             };
         self.has_opened_channel.store(true, Ordering::Relaxed);
-        let missing_pipe_error = || Box::new(lost(host));
+        let missing_pipe_error = || Box::new(connection_lost_error(host));
         Ok(Channel {
             stdin: Box::new(child.stdin().take().ok_or_else(missing_pipe_error)?),
             stdout: Box::new(child.stdout().take().ok_or_else(missing_pipe_error)?),
             stderr: Box::new(child.stderr().take().ok_or_else(missing_pipe_error)?),
-            ending: self.clone().exit_code_future(child),
+            exit_code: self.clone().exit_code_future(child),
         })
     }
 
     /// Returns a future of the remote command's exit code. ssh does not report signals, so a
     /// missing code becomes 137 (killed) while the master is alive, else 255.
-    fn exit_code_future(self, child: openssh::Child<Arc<openssh::Session>>) -> Ending {
+    fn exit_code_future(self, child: openssh::Child<Arc<openssh::Session>>) -> ExitCodeFuture {
         Box::pin(async move {
             let code = match child.wait().await {
                 Ok(status) => status.code(),
@@ -262,7 +271,7 @@ impl Master {
             };
             match code {
                 Some(code) => code,
-                None if self.alive().await => 137,
+                None if self.is_alive().await => 137,
                 None => 255,
             }
         })
@@ -270,12 +279,12 @@ impl Master {
 
     /// Returns the error that explains why the master could not open a channel.
     async fn no_channel_error(&self, host: &str, error: &openssh::Error) -> StartError {
-        let is_alive = self.alive().await;
+        let is_alive = self.is_alive().await;
         let mut diagnostic = if is_alive {
-            Diagnostic::new(Kind::Unreachable, format!("{host} {NO_CHANNEL}"))
+            Diagnostic::new(Kind::Unreachable, format!("{host} {NO_CHANNEL_MESSAGE}"))
                 .hint("each `become` user needs one of the connection's channels; raise `MaxSessions` in its sshd_config")
         } else {
-            lost(host)
+            connection_lost_error(host)
         };
         let mut cause: Option<&dyn std::error::Error> = Some(error);
         while let Some(error) = cause {
@@ -291,7 +300,7 @@ impl Master {
 
     /// Waits until the host is unresponsive for as long as the connection timeout. A host that is
     /// merely slow still opens or rejects a probe channel, and either counts as a response.
-    pub(crate) async fn silence(&self) {
+    pub(crate) async fn wait_until_unresponsive(&self) {
         loop {
             tokio::time::sleep(self.ssh.timeout).await;
             let mut command = self.session.clone().arc_raw_command("true");
@@ -348,10 +357,10 @@ fn read_config_files() -> impl Iterator<Item = String> {
 
 /// Ends the summary of [`StartError::NoChannel`]. Do not reword it: released workers report that
 /// error over the bus by its summary alone.
-pub(super) const NO_CHANNEL: &str = "opens no further channel";
+pub(super) const NO_CHANNEL_MESSAGE: &str = "opens no further channel";
 
 /// Returns the error that the connection to `host` was lost.
-pub fn lost(host: &str) -> Diagnostic {
+pub fn connection_lost_error(host: &str) -> Diagnostic {
     Diagnostic::new(Kind::Unreachable, format!("connection to {host} lost"))
 }
 
@@ -364,7 +373,7 @@ fn read_stderr(file: &mut File) -> String {
 
 /// Returns ssh's arguments. ssh uses the first value of each option, so required options come
 /// first, then those from variables, the user's own arguments, and finally preferences.
-fn arguments(ssh: &Ssh, socket: &Path, ciphers: Option<&str>) -> Vec<OsString> {
+fn master_arguments(ssh: &Ssh, socket: &Path, ciphers: Option<&str>) -> Vec<OsString> {
     let mut args: Vec<OsString> = ["-M", "-N", "-f", "-S"].map(OsString::from).to_vec();
     args.push(socket.into());
     let mut option = |value: String| args.extend(["-o".into(), value.into()]);
@@ -402,24 +411,24 @@ fn arguments(ssh: &Ssh, socket: &Path, ciphers: Option<&str>) -> Vec<OsString> {
 
 /// Returns the ssh command, without the address, that another program such as rsync uses to reach a
 /// host. With `shared`, it uses the host's control master.
-pub fn remote_shell(host: &str, ssh: &Ssh, client: &str, shared: bool) -> Result<String> {
-    refuse_option_like(&ssh.address)?;
-    let mut words = vec![client.to_owned()];
+pub fn remote_shell_command(host: &str, ssh: &Ssh, client: &str, shared: bool) -> Result<String> {
+    validate_host_or_user_name(&ssh.address)?;
+    let mut argv = vec![client.to_owned()];
     let socket = if shared {
-        control_socket_dir()?.join(name(host, ssh, client)).display().to_string()
+        control_socket_dir()?.join(control_socket_name(host, ssh, client)).display().to_string()
     } else {
         "none".into()
     };
-    words.extend(["-S".to_string(), socket]);
+    argv.extend(["-S".to_string(), socket]);
     // Drop the options that start a master, and the address, which the calling program adds.
-    let master_args = arguments(ssh, Path::new(""), None)
+    let master_args = master_arguments(ssh, Path::new(""), None)
         .into_iter()
         .map(|word| word.to_string_lossy().into_owned());
     let mut rest = master_args.skip(5).collect::<Vec<_>>();
     rest.truncate(rest.len().saturating_sub(2));
     // Skip `-o ControlPersist=…`.
-    words.extend(rest.into_iter().skip(2));
-    Ok(words.iter().map(|word| quote_for_rsync(word)).collect::<Vec<_>>().join(" "))
+    argv.extend(rest.into_iter().skip(2));
+    Ok(argv.iter().map(|word| quote_for_rsync(word)).collect::<Vec<_>>().join(" "))
 }
 
 /// Quotes a word for rsync's remote shell option, which rsync splits at spaces outside quotes.
@@ -433,7 +442,7 @@ fn quote_for_rsync(word: &str) -> String {
 
 /// Returns the control socket's name, which is unique to the host and its options. It depends on
 /// whether there is a password but not on the password itself, since the name is visible to others.
-fn name(host: &str, ssh: &Ssh, client: &str) -> String {
+fn control_socket_name(host: &str, ssh: &Ssh, client: &str) -> String {
     let identity = (
         host,
         client,
@@ -472,18 +481,18 @@ fn control_socket_dir() -> Result<PathBuf> {
 }
 
 /// Creates a directory that only its owner can access, or verifies and restricts an existing one.
-fn ensure_private_dir(folder: &Path, uid: u32) -> Result<(), String> {
+fn ensure_private_dir(directory: &Path, uid: u32) -> Result<(), String> {
     std::fs::DirBuilder::new()
         .recursive(true)
         .mode(0o700)
-        .create(folder)
+        .create(directory)
         .map_err(|e| e.to_string())?;
-    let metadata = std::fs::symlink_metadata(folder).map_err(|e| e.to_string())?;
+    let metadata = std::fs::symlink_metadata(directory).map_err(|e| e.to_string())?;
     if !metadata.is_dir() || metadata.uid() != uid {
         return Err("not a directory that you own".to_owned());
     }
     if metadata.mode() & 0o077 != 0 {
-        std::fs::set_permissions(folder, std::fs::Permissions::from_mode(0o700))
+        std::fs::set_permissions(directory, std::fs::Permissions::from_mode(0o700))
             .map_err(|e| e.to_string())?;
     }
     Ok(())
@@ -491,7 +500,7 @@ fn ensure_private_dir(folder: &Path, uid: u32) -> Result<(), String> {
 
 /// Takes an exclusive lock on `path`, held until the file is dropped. This stops other processes
 /// from starting the same master: a second `ssh -M` on one socket would linger without a socket.
-pub(super) async fn lock(path: PathBuf) -> Result<File> {
+pub(super) async fn lock_file(path: PathBuf) -> Result<File> {
     let locked = tokio::task::spawn_blocking(move || {
         let file = File::options().create(true).append(true).open(&path)?;
         rustix::fs::flock(&file, rustix::fs::FlockOperation::LockExclusive)?;
@@ -528,7 +537,7 @@ mod tests {
     #[test]
     fn arguments_keep_their_order() {
         let line = |ssh: &Ssh| {
-            arguments(ssh, Path::new("/run/ctl"), Some("aes128-ctr"))
+            master_arguments(ssh, Path::new("/run/ctl"), Some("aes128-ctr"))
                 .iter()
                 .map(|a| a.to_string_lossy().into_owned())
                 .collect::<Vec<_>>()
@@ -550,21 +559,24 @@ mod tests {
 
     #[test]
     fn other_programs_reach_the_host() {
-        let line = remote_shell("web", &ssh(), "ssh", false).unwrap();
+        let line = remote_shell_command("web", &ssh(), "ssh", false).unwrap();
         assert_eq!(
             line,
             "ssh -S none -o RemoteCommand=none -o BatchMode=yes -o ConnectTimeout=10 -p 2222 -i ~/.ssh/id -l deploy -J jump \
              -o \"ProxyCommand=nc %h %p\" -o ServerAliveInterval=15"
         );
-        assert!(remote_shell("web", &Ssh { address: "-x".into(), ..ssh() }, "ssh", false).is_err());
+        assert!(
+            remote_shell_command("web", &Ssh { address: "-x".into(), ..ssh() }, "ssh", false)
+                .is_err()
+        );
     }
 
     #[test]
     fn sockets_are_distinct() {
-        let name = |host: &str, ssh: &Ssh| super::name(host, ssh, "ssh");
+        let name = |host: &str, ssh: &Ssh| super::control_socket_name(host, ssh, "ssh");
         let base = name("web", &ssh());
         assert_eq!(base, name("web", &ssh()));
-        assert_ne!(base, super::name("web", &ssh(), "/opt/bin/ssh"));
+        assert_ne!(base, super::control_socket_name("web", &ssh(), "/opt/bin/ssh"));
         assert_ne!(base, name("db", &ssh()));
         assert_ne!(base, name("web", &Ssh { port: None, ..ssh() }));
         assert_ne!(base, name("web", &Ssh { args: vec![], ..ssh() }));
@@ -578,14 +590,14 @@ mod tests {
     fn socket_directory_is_private() {
         let dir = tempfile::tempdir().unwrap();
         let own = rustix::process::getuid().as_raw();
-        let folder = dir.path().join("a/b");
-        ensure_private_dir(&folder, own).unwrap();
-        std::fs::set_permissions(&folder, std::fs::Permissions::from_mode(0o755)).unwrap();
-        ensure_private_dir(&folder, own).unwrap();
-        assert_eq!(std::fs::metadata(&folder).unwrap().mode() & 0o777, 0o700);
+        let directory = dir.path().join("a/b");
+        ensure_private_dir(&directory, own).unwrap();
+        std::fs::set_permissions(&directory, std::fs::Permissions::from_mode(0o755)).unwrap();
+        ensure_private_dir(&directory, own).unwrap();
+        assert_eq!(std::fs::metadata(&directory).unwrap().mode() & 0o777, 0o700);
         let link = dir.path().join("link");
-        std::os::unix::fs::symlink(&folder, &link).unwrap();
+        std::os::unix::fs::symlink(&directory, &link).unwrap();
         assert!(ensure_private_dir(&link, own).is_err());
-        assert!(ensure_private_dir(&folder, own + 1).is_err());
+        assert!(ensure_private_dir(&directory, own + 1).is_err());
     }
 }

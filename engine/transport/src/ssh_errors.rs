@@ -8,7 +8,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 /// Appears in the error summary if a host rejects a login.
-pub const REFUSED: &str = " refused the login";
+pub const LOGIN_REFUSED_MESSAGE: &str = " refused the login";
 
 /// Each entry is an ssh error message, its summary and hints. `HOST`, `NAME` and `ADDRESS` (with
 /// the port) are placeholders. The first match wins.
@@ -107,7 +107,7 @@ const KNOWN_ERRORS: &[(&str, &str, &[&str])] = &[
 
 /// Builds the error for a failed connection from ssh's stderr, with the recognised cause as its
 /// summary and hints on what to do.
-pub(crate) fn unreachable(host: &str, ssh: &Ssh, stderr_text: &str) -> Diagnostic {
+pub(crate) fn unreachable_error(host: &str, ssh: &Ssh, stderr_text: &str) -> Diagnostic {
     if is_stopped_machine(ssh, stderr_text) {
         let summary = format!("machine `{host}` is not running");
         let hint = "start it with `engine machines up`";
@@ -153,7 +153,7 @@ pub(crate) fn unreachable(host: &str, ssh: &Ssh, stderr_text: &str) -> Diagnosti
         ssh.port.map_or_else(|| ssh.address.clone(), |port| format!("'[{}]:{port}'", ssh.address));
     for hint in known_error.map_or(&[][..], |(_, _, hints)| hints) {
         let (keyscan_args, remove_args) = (format!("keyscan {keyscan}"), format!("-R {bracketed}"));
-        let known_hosts_file = known_hosts(ssh);
+        let known_hosts_file = known_hosts_path(ssh);
         let hint = match hint.contains("KNOWN") && known_hosts_file == "/dev/null" {
             true => "ssh is configured with no known hosts: remove `UserKnownHostsFile=/dev/null` from `ansible_ssh_common_args`".to_owned(),
             false => fill_placeholders(hint, &[("keyscan ADDRESS", &keyscan_args), ("-R ADDRESS", &remove_args), ("KNOWN", &known_hosts_file), ("HOST", host)]),
@@ -165,7 +165,7 @@ pub(crate) fn unreachable(host: &str, ssh: &Ssh, stderr_text: &str) -> Diagnosti
     }) && let Some((why, hint)) =
         reported_key_problem(stderr_text).or_else(|| unreported_key_problem(ssh))
     {
-        error.summary = format!("{host}{REFUSED}, as {why}");
+        error.summary = format!("{host}{LOGIN_REFUSED_MESSAGE}, as {why}");
         error.hints = vec![hint];
         return error;
     }
@@ -177,7 +177,7 @@ pub(crate) fn unreachable(host: &str, ssh: &Ssh, stderr_text: &str) -> Diagnosti
             ];
         }
         if let Some(user) = &ssh.user {
-            error.summary = format!("{host}{REFUSED} of `{user}`");
+            error.summary = format!("{host}{LOGIN_REFUSED_MESSAGE} of `{user}`");
         }
     }
     error
@@ -207,7 +207,7 @@ fn fill_placeholders(text: &str, values: &[(&str, &str)]) -> String {
 }
 
 /// Returns the path of ssh's known hosts file, quoted for a shell.
-fn known_hosts(ssh: &Ssh) -> String {
+fn known_hosts_path(ssh: &Ssh) -> String {
     let option = |text: &str| {
         let (name, value) = text.trim().split_once(['=', ' '])?;
         name.eq_ignore_ascii_case("UserKnownHostsFile")
@@ -221,14 +221,14 @@ fn known_hosts(ssh: &Ssh) -> String {
         });
     // The first value wins, as in ssh_config(5).
     let configured_file = values.into_iter().next().filter(|file| !file.is_empty());
-    configured_file.map_or_else(default_known_hosts, |file| {
+    configured_file.map_or_else(default_known_hosts_path, |file| {
         if file.starts_with("~/") { file } else { quote(&file) }
     })
 }
 
 /// Returns the path of the default `known_hosts`, quoted for a shell. ssh uses the account's home
 /// directory, regardless of `HOME`.
-fn default_known_hosts() -> String {
+fn default_known_hosts_path() -> String {
     let uid = rustix::process::getuid().as_raw();
     let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
     let account = parse_passwd(&users).into_iter().find(|user| user.uid == uid);
@@ -340,11 +340,11 @@ mod tests {
             timeout: std::time::Duration::from_secs(10),
         };
         assert_eq!(
-            unreachable("NAMESERVER", &ssh, "Connection refused").summary,
+            unreachable_error("NAMESERVER", &ssh, "Connection refused").summary,
             "NAMESERVER refused the connection at HOST-1"
         );
         assert!(
-            unreachable("web", &ssh, "Host key verification failed").hints[0]
+            unreachable_error("web", &ssh, "Host key verification failed").hints[0]
                 .contains("ssh-keyscan HOST-1 >>")
         );
     }
@@ -352,8 +352,8 @@ mod tests {
     #[test]
     fn key_readable_by_others_is_reported() {
         use std::os::unix::fs::PermissionsExt;
-        let folder = tempfile::tempdir().unwrap();
-        let key = folder.path().join("id");
+        let directory = tempfile::tempdir().unwrap();
+        let key = directory.path().join("id");
         std::fs::write(&key, "key").unwrap();
         let reported = |mode| {
             std::fs::set_permissions(&key, std::fs::Permissions::from_mode(mode)).unwrap();
@@ -367,7 +367,7 @@ mod tests {
                 host_key_checking: true,
                 timeout: std::time::Duration::from_secs(10),
             };
-            unreachable("web", &ssh, "Permission denied (publickey).").hints.join(" ")
+            unreachable_error("web", &ssh, "Permission denied (publickey).").hints.join(" ")
         };
         assert_eq!(reported(0o644), format!("`chmod 600 {}`", key.display()));
         assert!(reported(0o600).contains("ansible_user"));
@@ -440,24 +440,24 @@ mod tests {
             ("odd words", "cannot connect to web at 10.0.0.1 port 2222"),
         ];
         for (output, summary) in table {
-            let error = unreachable("web", &ssh, output);
+            let error = unreachable_error("web", &ssh, output);
             assert_eq!(error.summary, summary);
             assert_eq!(error.kind, Kind::Unreachable);
             assert!(!error.notes.is_empty());
         }
         let open = "Permissions 0644 for '/k/id' are too open.\nPermission denied (publickey).";
-        assert_eq!(unreachable("web", &ssh, open).hints, ["`chmod 600 /k/id`"]);
-        let hints = unreachable("web", &ssh, "Host key verification failed.").hints;
+        assert_eq!(unreachable_error("web", &ssh, open).hints, ["`chmod 600 /k/id`"]);
+        let hints = unreachable_error("web", &ssh, "Host key verification failed.").hints;
         assert!(
             hints[0].contains("ssh-keyscan -p 2222 10.0.0.1 >> ~/.ssh/known_hosts"),
             "{hints:?}"
         );
         let args =
             ["-o", "LogLevel=ERROR", "-oUserKnownHostsFile=/a b"].map(str::to_owned).to_vec();
-        assert_eq!(known_hosts(&Ssh { args, ..ssh.clone() }), "/a");
+        assert_eq!(known_hosts_path(&Ssh { args, ..ssh.clone() }), "/a");
         let args = ["-o", "userknownhostsfile /k/h", "-oUserKnownHostsFile=/other"]
             .map(str::to_owned)
             .to_vec();
-        assert_eq!(known_hosts(&Ssh { args, ..ssh }), "/k/h");
+        assert_eq!(known_hosts_path(&Ssh { args, ..ssh }), "/k/h");
     }
 }

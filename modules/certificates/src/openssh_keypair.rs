@@ -2,7 +2,7 @@
 
 use contract::{arguments, module};
 use host::files::edit::lines;
-use host::files::{Content, Desired, Entry, FileKind, Mode};
+use host::files::{Content, DesiredPath, Entry, FileKind, Mode};
 use host::{Command, Host};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -72,21 +72,22 @@ impl SshPublicKey {
         let end = line.match_indices(' ').nth(1).map_or(line.len(), |(at, _)| at);
         SshPublicKey { key: line[..end].to_string(), comment: line[end..].trim().to_string() }
     }
-    fn line(&self) -> String {
+    fn to_line(&self) -> String {
         format!("{} {}", self.key, self.comment).trim_end().to_string() + "\n"
     }
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // `ssh-keygen` reads the passphrase as a single line.
-    args.passphrase.iter().try_for_each(|text| lines::one(text).map(drop))?;
+    args.passphrase.iter().try_for_each(|text| lines::require_single_line(text).map(drop))?;
     if !host.has_program("ssh-keygen") {
-        return Err(
-            host.missing_program("ssh-keygen", "install the package `openssh-client` or `openssh`")
-        );
+        return Err(host.missing_program_error(
+            "ssh-keygen",
+            "install the package `openssh-client` or `openssh`",
+        ));
     }
     let size = key_size(args)?;
-    let path = host.resolve(&args.path)?;
+    let path = host.follow_symlink(&args.path)?;
     let public_path = PathBuf::from(format!("{}.pub", path.display()));
     let outcome = Outcome::new()
         .with("filename", args.path.display().to_string())
@@ -99,9 +100,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         )));
     }
     // Existing files keep their mode.
-    let mut desired = |path: &Path, mode: u32| -> Result<Desired, ModuleError> {
+    let mut desired = |path: &Path, mode: u32| -> Result<DesiredPath, ModuleError> {
         let (desired, is_new) = (args.desired(), host.files().stat(path)?.is_none());
-        Ok(Desired { mode: desired.mode.clone().or(is_new.then_some(Mode::Bits(mode))), ..desired })
+        Ok(DesiredPath {
+            mode: desired.mode.clone().or(is_new.then_some(Mode::Bits(mode))),
+            ..desired
+        })
     };
     let (private_desired, public_desired) = (desired(&path, 0o600)?, desired(&public_path, 0o644)?);
     if host.is_generated_during_apply(&path) && args.state == State::Present {
@@ -120,8 +124,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             with_public_key(outcome, &public.unwrap_or_default(), host)?
         };
         for path in [&path, &public_path] {
-            host.files()
-                .converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+            host.files().converge(
+                path,
+                &DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() },
+            )?;
         }
         return Ok(outcome);
     }
@@ -143,7 +149,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let existing_comment =
         public.filter(|public| public.key == key).map(|public| public.comment).unwrap_or_default();
     let public = SshPublicKey { key, comment: args.comment.clone().unwrap_or(existing_comment) };
-    host.edit(&public_path, Content::of(public.line().into_bytes()), public_desired, false, None)?;
+    host.write_file(
+        &public_path,
+        Content::of(public.to_line().into_bytes()),
+        public_desired,
+        false,
+        None,
+    )?;
     with_public_key(outcome, &public, host)
 }
 
@@ -195,24 +207,24 @@ fn reusable_public_key(
     else {
         return Ok(None);
     };
-    let found = host.with_private_file("key", private, |host, file| {
+    let derived_public_key = host.with_private_file("key", private, |host, file| {
         let passphrase = args.passphrase.as_deref().unwrap_or_default();
         let file = file.display().to_string();
-        let read = ["ssh-keygen", "-y", "-f", &file];
-        let without_passphrase = host.query(&Command::new(read.into_iter().chain(["-P", ""])))?;
+        let argv = ["ssh-keygen", "-y", "-f", &file];
+        let without_passphrase = host.query(&Command::new(argv.into_iter().chain(["-P", ""])))?;
         if passphrase.is_empty() || without_passphrase.success() {
             // An unencrypted key does not satisfy a task that sets a passphrase.
             return Ok((passphrase.is_empty() && without_passphrase.success())
-                .then(|| SshPublicKey::parse(&without_passphrase.text()).key));
+                .then(|| SshPublicKey::parse(&without_passphrase.stdout_text()).key));
         }
         // Pass the passphrase on stdin, since every user on the host can read command lines.
         let output = host.query(&Command {
             stdin: Some(format!("{passphrase}\n").into_bytes()),
-            ..Command::new(read)
+            ..Command::new(argv)
         })?;
-        Ok(output.success().then(|| SshPublicKey::parse(&output.text()).key))
+        Ok(output.success().then(|| SshPublicKey::parse(&output.stdout_text()).key))
     })?;
-    let Some(key) = found else {
+    let Some(key) = derived_public_key else {
         let message = "Unable to read the key. The key is protected with a passphrase or broken. Will not proceed.";
         return match args.regenerate {
             Regenerate::Full => Ok(None),
@@ -261,7 +273,8 @@ fn inspect_public_key(key: &str, host: &mut Host) -> Result<(i64, String, String
         stdin: Some(format!("{key}\n").into_bytes()),
         ..Command::new(["ssh-keygen", "-l", "-f", "-"])
     };
-    let text = host.query(&command)?.require("ssh-keygen cannot read the key")?.text();
+    let text =
+        host.query(&command)?.require_success("ssh-keygen cannot read the key")?.stdout_text();
     let words: Vec<&str> = text.split_whitespace().collect();
     let word = |at: Option<&&str>| {
         at.map(|word| word.trim_matches(['(', ')']).to_lowercase()).unwrap_or_default()
@@ -277,7 +290,7 @@ fn write_new_pair(
     size: i64,
     path: &Path,
     public_path: &Path,
-    desired: [Desired; 2],
+    desired: [DesiredPath; 2],
     host: &mut Host,
 ) -> Result<Option<SshPublicKey>, ModuleError> {
     let [private_desired, public_desired] = desired;
@@ -287,7 +300,7 @@ fn write_new_pair(
         public = Some(SshPublicKey::parse(&line));
         Ok(private)
     })?;
-    let line = public.as_ref().map(SshPublicKey::line).unwrap_or_default();
+    let line = public.as_ref().map(SshPublicKey::to_line).unwrap_or_default();
     host.write_generated(public_path, public_desired, false, "ssh-keygen", |_| {
         Ok(line.into_bytes())
     })?;
@@ -323,9 +336,9 @@ fn generate(args: &Args, size: i64, host: &mut Host) -> Result<(Vec<u8>, String)
             argv.extend(["-N", ""]);
         }
         let stdin = Some(format!("{passphrase}\n{passphrase}\n").into_bytes());
-        host.perform(&Command { stdin, ..Command::new(argv) })?
+        host.run_mutating(&Command { stdin, ..Command::new(argv) })?
             .unwrap_or_default()
-            .require("ssh-keygen cannot generate the key")?;
+            .require_success("ssh-keygen cannot generate the key")?;
         let public = host.files().read(&file.with_extension("pub"))?.unwrap_or_default();
         Ok((
             host.files().read(&file)?.unwrap_or_default(),
@@ -353,17 +366,17 @@ fn with_public_key(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged, returned};
+    use contract::test_support::{ModuleHarness, merge_arguments, return_value_text};
     use serde_json::json;
 
     #[test]
     fn matching_key_pairs_are_kept() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let key = |more: serde_json::Value| {
-            merged(json!({"path": "/scratch/id", "type": "ed25519"}), &more)
+            merge_arguments(json!({"path": "/scratch/id", "type": "ed25519"}), &more)
         };
         let (outcome, changes) = bench.assert_converges(&MODULE, key(json!({})));
-        assert_eq!((changes.len(), returned(&outcome, "size").as_str()), (2, "256"));
+        assert_eq!((changes.len(), return_value_text(&outcome, "size").as_str()), (2, "256"));
         assert!(!format!("{changes:?}").contains("PRIVATE KEY"), "a key is shown nowhere");
         assert!(
             bench
@@ -375,7 +388,7 @@ mod tests {
         );
         let first = bench.read("id");
         let (outcome, changes) = bench.assert_converges(&MODULE, key(json!({"comment": "of me"})));
-        assert_eq!((changes.len(), returned(&outcome, "comment").as_str()), (1, "of me"));
+        assert_eq!((changes.len(), return_value_text(&outcome, "comment").as_str()), (1, "of me"));
         assert!(bench.read("id.pub").unwrap().ends_with(" of me\n"));
         std::fs::remove_file(bench.path("id.pub")).unwrap();
         assert_eq!(
@@ -392,7 +405,7 @@ mod tests {
         );
         assert!(
             bench
-                .failure(&MODULE, key(json!({"type": "ecdsa", "regenerate": "fail"})))
+                .expect_failure(&MODULE, key(json!({"type": "ecdsa", "regenerate": "fail"})))
                 .contains("ed25519 with 256 bits")
         );
         assert_eq!(bench.read("id"), first);
@@ -404,20 +417,25 @@ mod tests {
         assert!(bench.read("id").unwrap().contains("BEGIN PRIVATE KEY"));
         assert_ne!(bench.read("id"), first);
         assert!(
-            bench.failure(&MODULE, key(json!({"type": "ecdsa", "size": 100}))).contains("100 bits")
+            bench
+                .expect_failure(&MODULE, key(json!({"type": "ecdsa", "size": 100})))
+                .contains("100 bits")
         );
         assert_eq!(bench.assert_converges(&MODULE, key(json!({"state": "absent"}))).1.len(), 2);
     }
 
     #[test]
     fn passphrases_round_trip() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let key = |passphrase: &str| json!({"path": "/scratch/id", "type": "ed25519", "passphrase": passphrase});
         bench.assert_converges(&MODULE, key("it's secret"));
-        assert!(bench.failure(&MODULE, key("")).contains("passphrase"));
-        assert!(bench.failure(&MODULE, key("another")).contains("passphrase"));
+        assert!(bench.expect_failure(&MODULE, key("")).contains("passphrase"));
+        assert!(bench.expect_failure(&MODULE, key("another")).contains("passphrase"));
         bench.apply(&MODULE, json!({"path": "/scratch/open", "type": "ed25519"}));
         let closed = json!({"path": "/scratch/open", "type": "ed25519", "passphrase": "x"});
-        assert!(bench.failure(&MODULE, closed).contains("passphrase"), "it is open to anybody");
+        assert!(
+            bench.expect_failure(&MODULE, closed).contains("passphrase"),
+            "it is open to anybody"
+        );
     }
 }

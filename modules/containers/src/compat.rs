@@ -12,3 +12,11 @@ pub(crate) mod docker {
 pub(crate) mod docker_swarm {
     pub use crate::docker::swarm::secrets_and_configs as kept;
 }
+
+pub(crate) mod docker_compare {
+    pub use crate::docker::compare::is_equivalent as same;
+}
+
+pub(crate) mod kubernetes_secrets {
+    pub use crate::kubernetes::secrets::mark_secrets as marked;
+}

@@ -4,5 +4,8 @@
 //! Each submodule is re-exported by the module that it is named after.
 
 pub(crate) mod module {
-    pub use protocol::outcome::{Failure, ModuleError as Halt, ModuleError, Outcome, Refused};
+    pub use crate::module::{parse_arguments as read, parse_arguments_with_one_of as read_one_of};
+    pub use protocol::outcome::{
+        Failure, ModuleError as Halt, ModuleError, Outcome, RejectedValue as Refused,
+    };
 }

@@ -41,7 +41,7 @@ impl Module {
     /// Calls `attempt`, which runs this module once. If a plan cannot know the current state, calls
     /// it again under the assumption that the module's `foresight` allows, such as that the
     /// resource does not exist. A failure that earlier tasks may prevent becomes `Unknown`.
-    pub fn run_with_guesses(
+    pub fn run_with_assumptions(
         &self,
         host: &mut Host,
         attempt: impl Fn(&mut Host) -> Result<Outcome, ModuleError>,
@@ -49,17 +49,17 @@ impl Module {
         match attempt(host) {
             // The previous state is unknown, but the final state is known, so the plan can show it.
             Err(ModuleError::Unknown(why)) => {
-                let guessed = self
+                let assumed_outcome = self
                     .foresight
-                    .guess()
-                    .and_then(|strategy| host.with_assumption(strategy, &attempt).ok());
-                guessed.ok_or(ModuleError::Unknown(why))
+                    .assumption()
+                    .and_then(|assumption| host.with_assumption(assumption, &attempt).ok());
+                assumed_outcome.ok_or(ModuleError::Unknown(why))
             }
             // A read-only module may wait a long time for an unresponsive host, so do not run it twice.
             Err(ModuleError::Failed(failure))
                 if self.foresight != Foresight::Reads || self.effects == Effects::Local =>
             {
-                match host.may_succeed(&attempt) {
+                match host.reason_failure_is_uncertain(&attempt) {
                     Some(why) => Err(ModuleError::Unknown(why)),
                     None => Err(ModuleError::Failed(failure)),
                 }
@@ -101,7 +101,7 @@ pub enum Foresight {
 impl Foresight {
     /// Returns whether a plan assumes that resources which an earlier task may have created are
     /// missing or present; `None` if it cannot continue without knowing.
-    pub(crate) fn guess(self) -> Option<Assumption> {
+    pub(crate) fn assumption(self) -> Option<Assumption> {
         match self {
             Foresight::Declares => Some(Assumption::Missing),
             Foresight::Edits => Some(Assumption::There),
@@ -114,12 +114,12 @@ impl Foresight {
 ///
 /// # Errors
 /// Returns the first error in the arguments.
-pub fn read<A: Arguments>(
+pub fn parse_arguments<A: Arguments>(
     module: &str,
-    given: &Map,
+    task_args: &Map,
 ) -> Result<A, protocol::arguments::ArgumentError> {
-    let args = A::parse(module, given)?;
-    option_names::refuse_options(module, A::declared(), A::NO_LEADING_DASH, given)?;
+    let args = A::parse(module, task_args)?;
+    option_names::reject_option_injection(module, A::declared(), A::NO_LEADING_DASH, task_args)?;
     Ok(args)
 }
 
@@ -128,37 +128,38 @@ pub fn read<A: Arguments>(
 ///
 /// # Errors
 /// Returns the first error in the arguments.
-pub fn read_one_of<A: Arguments>(
+pub fn parse_arguments_with_one_of<A: Arguments>(
     module: &str,
-    given: &Map,
+    task_args: &Map,
     one_of: &[&str],
 ) -> Result<A, protocol::arguments::ArgumentError> {
-    let args = read(module, given)?;
-    protocol::arguments::require_any_of(module, given, A::declared(), one_of)?;
+    let args = parse_arguments(module, task_args)?;
+    protocol::arguments::require_any_of(module, task_args, A::declared(), one_of)?;
     Ok(args)
 }
 
 /// Parses the arguments and calls the module's `converge` with them.
 pub fn converge_with<A: Arguments>(
     module: &str,
-    given: &Map,
+    task_args: &Map,
     host: &mut Host,
     converge: fn(&A, &mut Host) -> Result<Outcome, ModuleError>,
 ) -> Result<Outcome, ModuleError> {
-    converge_with_one_of(module, given, &[], host, converge)
+    converge_with_one_of(module, task_args, &[], host, converge)
 }
 
 /// Parses the arguments, requiring at least one of `one_of` unless that is empty, and calls the
 /// module's `converge` with them.
 pub fn converge_with_one_of<A: Arguments>(
     module: &str,
-    given: &Map,
+    task_args: &Map,
     one_of: &[&str],
     host: &mut Host,
     converge: fn(&A, &mut Host) -> Result<Outcome, ModuleError>,
 ) -> Result<Outcome, ModuleError> {
-    let args = read_one_of::<A>(module, given, one_of).map_err(argument_failure)?;
-    converge(&args, host).map_err(|error| lines::with_argument_name(error, module, given))
+    let args =
+        parse_arguments_with_one_of::<A>(module, task_args, one_of).map_err(argument_failure)?;
+    converge(&args, host).map_err(|error| lines::with_argument_name(error, module, task_args))
 }
 
 /// Converts an argument error to a failure, whose `msg` is Ansible's message if there is one.
@@ -203,13 +204,13 @@ macro_rules! module {
             name: $name,
             collection: $collection,
             aliases: &[$($alias),*],
-            doc: $crate::protocol::arguments::page($doc),
-            examples: &[$($crate::protocol::arguments::page($example)),*],
+            doc: $crate::protocol::arguments::doc_unless_agent($doc),
+            examples: &[$($crate::protocol::arguments::doc_unless_agent($example)),*],
             effects: $crate::module::Effects::$effects,
             foresight: $crate::module!(@foresight $($foresight)?),
             tells_facts: $crate::module!(@tells $($tells)?),
             arguments: <Args as $crate::protocol::arguments::Arguments>::declared,
-            check: |given| $crate::module::read_one_of::<Args>($name, given, &[$($($one),*)?]).map(|_| ()),
+            check: |given| $crate::module::parse_arguments_with_one_of::<Args>($name, given, &[$($($one),*)?]).map(|_| ()),
             converge: |given, host| {
                 let given = $crate::module!(@given given $($values $($verbatim)?)?);
                 $crate::module::converge_with_one_of::<Args>($name, given, &[$($($one),*)?], host, converge)

@@ -29,7 +29,7 @@ macro_rules! arguments {
                 selevel: Option<String>,
                 /// File attributes in `chattr` syntax: letters after `+`, `-` or `=`. Without an
                 /// operator, exactly these attributes are set.
-                attributes ["attr"]: Option<$crate::host::files::Flags>,
+                attributes ["attr"]: Option<$crate::host::files::ChattrFlags>,
                 /// If true, write the file in place if it cannot be replaced atomically, e.g.
                 /// because a container engine has mounted it. This is unsafe: a failure can leave
                 /// the file half written. Defaults to `ANSIBLE_UNSAFE_WRITES`.
@@ -38,8 +38,8 @@ macro_rules! arguments {
         }
         impl $name {
             /// Returns the file attributes that the task declares.
-            $vis fn desired(&self) -> $crate::host::files::Desired {
-                $crate::host::files::Desired {
+            $vis fn desired(&self) -> $crate::host::files::DesiredPath {
+                $crate::host::files::DesiredPath {
                     owner: self.owner.clone(),
                     group: self.group.clone(),
                     mode: self.mode.clone(),

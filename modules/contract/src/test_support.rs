@@ -10,9 +10,9 @@ use protocol::value::{Map, Value};
 use std::ops::{Deref, DerefMut};
 
 /// A host to run modules on. In arguments, `/scratch` stands for its temporary directory.
-pub struct Bench(TestHost);
+pub struct ModuleHarness(TestHost);
 
-impl Deref for Bench {
+impl Deref for ModuleHarness {
     type Target = TestHost;
 
     fn deref(&self) -> &TestHost {
@@ -20,7 +20,7 @@ impl Deref for Bench {
     }
 }
 
-impl DerefMut for Bench {
+impl DerefMut for ModuleHarness {
     fn deref_mut(&mut self) -> &mut TestHost {
         &mut self.0
     }
@@ -35,23 +35,23 @@ pub struct ModuleRunResult {
     pub changes: Vec<Change>,
 }
 
-impl Default for Bench {
-    fn default() -> Bench {
-        Bench::new()
+impl Default for ModuleHarness {
+    fn default() -> ModuleHarness {
+        ModuleHarness::new()
     }
 }
 
-impl Bench {
+impl ModuleHarness {
     /// Creates a host with an empty temporary directory.
-    pub fn new() -> Bench {
-        Bench(TestHost::new())
+    pub fn new() -> ModuleHarness {
+        ModuleHarness(TestHost::new())
     }
 
     /// Runs a module once.
     pub fn run(&mut self, live: bool, module: &Module, args: serde_json::Value) -> ModuleRunResult {
         let args = self.arguments(&args);
         let TestHost { host, environment, .. } = &mut self.0;
-        host.begin(live, environment.clone());
+        host.begin_module_run(live, environment.clone());
         let result = (module.converge)(&args, &mut self.host);
         let returns_facts =
             result.as_ref().is_ok_and(|outcome| outcome.returns.contains_key("ansible_facts"));
@@ -60,7 +60,7 @@ impl Bench {
             "{} returns facts, so it must declare `tells_facts`",
             module.name
         );
-        ModuleRunResult { result, changes: self.host.finish() }
+        ModuleRunResult { result, changes: self.host.finish_module_run() }
     }
 
     /// Plans a module as the agent does: if the current state is unknown, the plan shows the target
@@ -68,11 +68,11 @@ impl Bench {
     pub fn plan(&mut self, module: &Module, args: serde_json::Value) -> ModuleRunResult {
         let args = self.arguments(&args);
         let TestHost { host, environment, .. } = &mut self.0;
-        host.begin(false, environment.clone());
-        let result = module.run_with_guesses(host, |host| {
-            host.path_names().during(|| (module.converge)(&args, host))
+        host.begin_module_run(false, environment.clone());
+        let result = module.run_with_assumptions(host, |host| {
+            host.path_expansion_context().in_scope(|| (module.converge)(&args, host))
         });
-        ModuleRunResult { result, changes: self.host.finish() }
+        ModuleRunResult { result, changes: self.host.finish_module_run() }
     }
 
     /// Converts JSON to module arguments, and expands `/scratch`.
@@ -90,7 +90,7 @@ impl Bench {
     }
 
     /// Runs a module live, expects it to fail and returns the message.
-    pub fn failure(&mut self, module: &Module, args: serde_json::Value) -> String {
+    pub fn expect_failure(&mut self, module: &Module, args: serde_json::Value) -> String {
         match self.run(true, module, args).result {
             Err(ModuleError::Failed(failure)) => failure.message,
             other => panic!("expected a failure, not {other:?}"),
@@ -133,10 +133,10 @@ impl Bench {
         let (outcome, changes) = self.apply(module, args.clone());
         assert_eq!(plan.changes, changes, "the plan must match the apply");
         let mismatches =
-            otherwise(&planned_outcome.returns.into(), &outcome.returns.clone().into(), "");
-        let result_mismatches = if compares_result { mismatches } else { Vec::new() };
+            result_mismatches(&planned_outcome.returns.into(), &outcome.returns.clone().into(), "");
+        let checked_mismatches = if compares_result { mismatches } else { Vec::new() };
         assert_eq!(
-            result_mismatches,
+            checked_mismatches,
             Vec::<String>::new(),
             "`{}`: each planned return value must match the applied one or be unknown: {args}",
             module.name
@@ -164,7 +164,7 @@ const IGNORED_RETURN_VALUES: [&str; 11] = [
 
 /// Lists the differences between a planned and an applied result, by path. Unknown values match
 /// anything.
-pub fn otherwise(planned: &Value, applied: &Value, path: &str) -> Vec<String> {
+pub fn result_mismatches(planned: &Value, applied: &Value, path: &str) -> Vec<String> {
     match (planned.reveal(), applied.reveal()) {
         (Value::Unknown(_), _) => Vec::new(),
         (Value::Map(planned), Value::Map(applied)) => {
@@ -174,7 +174,7 @@ pub fn otherwise(planned: &Value, applied: &Value, path: &str) -> Vec<String> {
                 .filter(|name| !IGNORED_RETURN_VALUES.contains(&name.as_str().unwrap_or_default()));
             let each = |name: &Value| match (planned.get(name), applied.get(name)) {
                 (Some(planned), Some(applied)) => {
-                    otherwise(planned, applied, &format!("{path}.{name}"))
+                    result_mismatches(planned, applied, &format!("{path}.{name}"))
                 }
                 (None, _) => vec![format!("{path}.{name} is missing")],
                 (_, None) => vec![format!("{path}.{name} is in the plan but not in the apply")],
@@ -185,7 +185,7 @@ pub fn otherwise(planned: &Value, applied: &Value, path: &str) -> Vec<String> {
             .iter()
             .zip(applied.iter())
             .enumerate()
-            .flat_map(|(at, (a, b))| otherwise(a, b, &format!("{path}[{at}]")))
+            .flat_map(|(at, (a, b))| result_mismatches(a, b, &format!("{path}[{at}]")))
             .collect(),
         (planned, applied) if planned == applied => Vec::new(),
         // Treat "Would not run" and "Did not run" as equal.
@@ -201,14 +201,17 @@ pub fn otherwise(planned: &Value, applied: &Value, path: &str) -> Vec<String> {
 }
 
 /// Merges two argument objects; `extra` takes precedence.
-pub fn merged(mut args: serde_json::Value, extra: &serde_json::Value) -> serde_json::Value {
+pub fn merge_arguments(
+    mut args: serde_json::Value,
+    extra: &serde_json::Value,
+) -> serde_json::Value {
     let extra = extra.as_object().expect("arguments are an object").clone();
     args.as_object_mut().expect("arguments are an object").extend(extra);
     args
 }
 
 /// Formats a return value as Python would.
-pub fn returned(outcome: &Outcome, name: &str) -> String {
+pub fn return_value_text(outcome: &Outcome, name: &str) -> String {
     outcome.returns.get(name).map_or_else(|| "(none)".to_string(), ToString::to_string)
 }
 

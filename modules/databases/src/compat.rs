@@ -4,5 +4,8 @@
 //! Each submodule is re-exported by the module that it is named after.
 
 pub(crate) mod mysql_account {
-    pub use crate::mysql::account::parse_requested_grants as asked;
+    pub use crate::mysql::account::{
+        parse_privileges as privileges_of, parse_requested_grants as asked,
+        unquoted_object as plain_object,
+    };
 }

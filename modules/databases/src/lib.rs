@@ -18,7 +18,7 @@ pub mod rabbitmq;
 
 /// Returns the words of an SQL statement in upper case, with a single space around each in place of
 /// the original separators.
-fn spaced_words(query: &str) -> String {
+fn normalised_sql_words(query: &str) -> String {
     // A keyword may directly follow a number, as in `SELECT 1INTO`.
     let words = query
         .split(|c: char| !c.is_alphanumeric() && c != '_')

@@ -2,7 +2,7 @@
 
 use crate::arguments;
 use contract::module;
-use host::clients::docker::escaped;
+use host::clients::docker::url_encode;
 use host::{Command, Host, Output};
 use protocol::change::{Action, Change};
 use protocol::choices;
@@ -92,7 +92,7 @@ module! {
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct User {
     roles: BTreeSet<String>,
-    has_password: bool,
+    password_matches: bool,
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
@@ -116,7 +116,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(Value::Null) => None,
         Some(planned) => Some(User {
             roles: planned.as_list().unwrap_or_default().iter().map(ToString::to_string).collect(),
-            has_password: true,
+            password_matches: true,
         }),
         None => read_user(args, host)?,
     };
@@ -142,56 +142,58 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .map(|(role, db)| json!({"role": role, "db": db}))
         .collect();
     let secret = |password: &str| Value::str(password).into_secret();
-    let (change, script) =
-        match &existing {
-            None => {
-                let mut account = json!({"user": args.name, "roles": role_documents});
-                let mut change = Change::new(Action::Create, KIND, qualified_name.as_str()).field(
-                    "state",
-                    Value::Null,
-                    "present",
+    let (change, script) = match &existing {
+        None => {
+            let mut account = json!({"user": args.name, "roles": role_documents});
+            let mut change = Change::new(Action::Create, KIND, qualified_name.as_str()).field(
+                "state",
+                Value::Null,
+                "present",
+            );
+            if let Some(password) = &args.password {
+                account["pwd"] = json!(password);
+                change = change.field("password", Value::Null, secret(password));
+            }
+            (
+                change.field("roles", Value::Null, roles_value(roles.as_ref())),
+                format!("target.createUser({account});"),
+            )
+        }
+        Some(current) => {
+            let (mut change, mut update) =
+                (Change::new(Action::Update, KIND, qualified_name.as_str()), json!({}));
+            if let Some(password) = args.password.as_ref().filter(|_| {
+                args.update_password == UpdatePassword::Always && !current.password_matches
+            }) {
+                update["pwd"] = json!(password);
+                change = change.field("password", secret("(another one)"), secret(password));
+            }
+            if roles.as_ref().is_some_and(|roles| *roles != current.roles) {
+                update["roles"] = json!(role_documents);
+                change = change.field(
+                    "roles",
+                    roles_value(Some(&current.roles)),
+                    roles_value(roles.as_ref()),
                 );
-                if let Some(password) = &args.password {
-                    account["pwd"] = json!(password);
-                    change = change.field("password", Value::Null, secret(password));
-                }
-                (
-                    change.field("roles", Value::Null, roles_value(roles.as_ref())),
-                    format!("target.createUser({account});"),
-                )
             }
-            Some(current) => {
-                let (mut change, mut update) =
-                    (Change::new(Action::Update, KIND, qualified_name.as_str()), json!({}));
-                if let Some(password) = args.password.as_ref().filter(|_| {
-                    args.update_password == UpdatePassword::Always && !current.has_password
-                }) {
-                    update["pwd"] = json!(password);
-                    change = change.field("password", secret("(another one)"), secret(password));
-                }
-                if roles.as_ref().is_some_and(|roles| *roles != current.roles) {
-                    update["roles"] = json!(role_documents);
-                    change = change.field(
-                        "roles",
-                        roles_value(Some(&current.roles)),
-                        roles_value(roles.as_ref()),
-                    );
-                }
-                if change.fields.is_empty() {
-                    return Ok(outcome);
-                }
-                (change, format!("target.updateUser({user}, {update});"))
+            if change.fields.is_empty() {
+                return Ok(outcome);
             }
-        };
+            (change, format!("target.updateUser({user}, {update});"))
+        }
+    };
     let new_roles = roles.or_else(|| existing.map(|current| current.roles)).unwrap_or_default();
     host.perform_change(change, roles_value(Some(&new_roles)), |host| {
         run_script(args, &script, host)
     })?;
     if let Some(file) = localhost_marker {
-        use host::files::{Content, Desired, Entry};
+        use host::files::{Content, DesiredPath, Entry};
         host.files().converge(
             file,
-            &Desired { entry: Some(Entry::File(Content::of(Vec::new()))), ..Desired::default() },
+            &DesiredPath {
+                entry: Some(Entry::File(Content::of(Vec::new()))),
+                ..DesiredPath::default()
+            },
         )?;
     }
     Ok(outcome)
@@ -221,13 +223,16 @@ fn connection_uri(args: &Args) -> Result<String, ModuleError> {
         .replica_set
         .iter()
         .filter(|name| !name.is_empty())
-        .map(|name| format!("replicaSet={}", escaped(name)))
+        .map(|name| format!("replicaSet={}", url_encode(name)))
         .collect();
     if args.ssl {
         options.push("tls=true".into());
-        options.extend(args.ssl_ca_certs.iter().map(|file| format!("tlsCAFile={}", escaped(file))));
+        options
+            .extend(args.ssl_ca_certs.iter().map(|file| format!("tlsCAFile={}", url_encode(file))));
         options.extend(
-            args.ssl_certfile.iter().map(|file| format!("tlsCertificateKeyFile={}", escaped(file))),
+            args.ssl_certfile
+                .iter()
+                .map(|file| format!("tlsCertificateKeyFile={}", url_encode(file))),
         );
         options.extend(
             (args.ssl_cert_reqs != Certificates::Required)
@@ -279,7 +284,7 @@ fn with_mongo_shell(
 ) -> Result<Option<Output>, ModuleError> {
     let Some(program) = ["mongosh", "mongo"].into_iter().find(|program| host.has_program(program))
     else {
-        return Err(host.missing_program("mongosh", "install the package `mongodb-mongosh`"));
+        return Err(host.missing_program_error("mongosh", "install the package `mongodb-mongosh`"));
     };
     let mut lines = login_statement(args).unwrap_or_default();
     lines += &format!("var target = db.getSiblingDB({});\n{script}\n", json!(args.database));
@@ -309,7 +314,7 @@ fn read_user(args: &Args, host: &mut Host) -> Result<Option<User>, ModuleError> 
     let output =
         with_mongo_shell(args, &script, host, |host, command| host.query(command).map(Some))?
             .unwrap_or_default();
-    let text = output.text() + &output.errors();
+    let text = output.stdout_text() + &output.stderr_text();
     if !output.success() {
         // Nobody can log in until the first user exists.
         let needs_authentication = args.login_user.is_none()
@@ -337,19 +342,19 @@ fn read_user(args: &Args, host: &mut Host) -> Result<Option<User>, ModuleError> 
             role["db"].as_str().unwrap_or_default()
         )
     });
-    Ok(Some(User { roles: roles.collect(), has_password: json["password"] == true }))
+    Ok(Some(User { roles: roles.collect(), password_matches: json["password"] == true }))
 }
 
 /// Runs a script that changes something in the MongoDB shell. Fails with the shell's error line.
 fn run_script(args: &Args, script: &str, host: &mut Host) -> Result<(), ModuleError> {
-    let output = with_mongo_shell(args, script, host, |host, command| host.perform(command))?
+    let output = with_mongo_shell(args, script, host, |host, command| host.run_mutating(command))?
         .unwrap_or_default();
     if output.success() {
         return Ok(());
     }
     Err(Failure::new(format!(
         "MongoDB rejected the command: {}",
-        error_line(&(output.text() + &output.errors()))
+        error_line(&(output.stdout_text() + &output.stderr_text()))
     ))
     .with("rc", output.code)
     .into())
@@ -364,7 +369,7 @@ fn error_line(text: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged};
+    use contract::test_support::{ModuleHarness, merge_arguments};
     use protocol::arguments::Arguments;
 
     /// A mock shell that stores its only user's roles and password in a file.
@@ -385,19 +390,19 @@ esac
 
     #[test]
     fn users_are_created_changed_and_removed() {
-        let mut bench = Bench::new();
-        bench.program("bin/mongosh", SHELL);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("bin/mongosh", SHELL);
         let path = format!("{}:/usr/bin:/bin", bench.path("bin").display());
         let first = bench.path("first");
         let mut run = |more: Json| {
-            let given = merged(json!({"database": "shop", "name": "app"}), &more);
+            let given = merge_arguments(json!({"database": "shop", "name": "app"}), &more);
             let given = Value::from_json(&given);
             let args = Args::parse("mongodb_user", given.as_map().unwrap()).expect("valid");
             let fields = [false, true, true].map(|live| {
-                bench.host.begin(live, vec![("PATH".into(), path.clone())]);
+                bench.host.begin_module_run(live, vec![("PATH".into(), path.clone())]);
                 converge(&args, &mut bench.host).expect("it works");
-                let changes = bench.host.finish();
-                bench.host.forget();
+                let changes = bench.host.finish_module_run();
+                bench.host.clear_overlay();
                 changes
                     .iter()
                     .flat_map(|change| &change.fields)
@@ -440,7 +445,7 @@ esac
     #[test]
     fn urls_and_logins() {
         let args = |more: Json| {
-            let given = merged(json!({"database": "shop", "name": "app"}), &more);
+            let given = merge_arguments(json!({"database": "shop", "name": "app"}), &more);
             Args::parse("mongodb_user", Value::from_json(&given).as_map().unwrap()).unwrap()
         };
         let root = json!({"login_user": "root", "login_password": "x", "login_database": "staff", "auth_mechanism": "SCRAM-SHA-1"});

@@ -21,8 +21,8 @@ mod tests {
     /// Linux-specific system calls.
     #[test]
     fn guarantees_for_callers() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("file");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("file");
         std::fs::write(&path, "x").unwrap();
         assert!(!is_immutable_or_append_only(&path) && !is_mounted(&path));
         set_mode(&path, 0o640).unwrap();
@@ -32,9 +32,9 @@ mod tests {
             ) & 0o777,
             0o640
         );
-        std::os::unix::fs::symlink(&path, folder.path().join("link")).unwrap();
-        std::fs::create_dir(folder.path().join("inner")).unwrap();
-        let above = std::fs::File::open(folder.path()).unwrap();
+        std::os::unix::fs::symlink(&path, directory.path().join("link")).unwrap();
+        std::fs::create_dir(directory.path().join("inner")).unwrap();
+        let above = std::fs::File::open(directory.path()).unwrap();
         assert!(
             open_subdirectory_on_same_mount(above.as_fd(), c"inner").is_ok()
                 && open_subdirectory_on_same_mount(above.as_fd(), c"link").is_err()

@@ -2,13 +2,13 @@
 
 pub(crate) mod fork_server;
 pub(crate) mod gate;
-pub mod scope;
 mod streams;
-mod unbreakable;
+pub mod systemd_scope;
+mod uninterruptible;
 
 use crate::calls;
 pub(crate) use crate::formats::shell::io_error_message;
-pub use crate::formats::shell::{quoted, words};
+pub use crate::formats::shell::{quoted, split_words};
 use crate::state_files::run_lock;
 use protocol::outcome::{Failure, ModuleError};
 use std::ffi::OsString;
@@ -65,11 +65,11 @@ impl Command {
     /// Marks the command as uninterruptible: it survives a timeout, a lost connection and the exit
     /// of this process.
     #[must_use]
-    pub fn whole(self) -> Command {
+    pub fn uninterruptible(self) -> Command {
         Command { whole: true, ..self }
     }
     /// Returns the shell-quoted command line, for display.
-    pub fn line(&self) -> String {
+    pub fn command_line(&self) -> String {
         self.argv.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ")
     }
 }
@@ -90,7 +90,9 @@ pub struct Output {
 impl Output {
     /// Returns the trimmed stdout, if the program succeeded and stdout is not empty.
     pub fn success_text(&self) -> Option<String> {
-        self.success().then(|| self.text().trim().to_string()).filter(|text| !text.is_empty())
+        self.success()
+            .then(|| self.stdout_text().trim().to_string())
+            .filter(|text| !text.is_empty())
     }
 
     /// Returns true if the exit code is 0.
@@ -98,26 +100,30 @@ impl Output {
         self.code == 0
     }
     /// Returns stdout as a string, replacing invalid UTF-8.
-    pub fn text(&self) -> String {
+    pub fn stdout_text(&self) -> String {
         String::from_utf8_lossy(&self.stdout).into_owned()
     }
     /// Returns stderr as a string, replacing invalid UTF-8.
-    pub fn errors(&self) -> String {
+    pub fn stderr_text(&self) -> String {
         String::from_utf8_lossy(&self.stderr).into_owned()
     }
     /// Fails unless the exit code is 0. The error includes the last lines of output.
-    pub fn require(self, error_context: &str) -> Result<Output, ModuleError> {
+    pub fn require_success(self, error_context: &str) -> Result<Output, ModuleError> {
         if self.success() {
             return Ok(self);
         }
-        let message = if self.stderr.is_empty() { self.text() } else { self.errors() };
-        let last: Vec<&str> = message.trim_end().lines().rev().take(5).collect();
-        let last: Vec<&str> = last.into_iter().rev().collect();
-        Err(Failure::new(format!("{error_context}: exit code {}: {}", self.code, last.join("\n")))
-            .with("rc", self.code)
-            .with("stdout", self.text())
-            .with("stderr", self.errors())
-            .into())
+        let message = if self.stderr.is_empty() { self.stdout_text() } else { self.stderr_text() };
+        let last_lines: Vec<&str> = message.trim_end().lines().rev().take(5).collect();
+        let last_lines: Vec<&str> = last_lines.into_iter().rev().collect();
+        Err(Failure::new(format!(
+            "{error_context}: exit code {}: {}",
+            self.code,
+            last_lines.join("\n")
+        ))
+        .with("rc", self.code)
+        .with("stdout", self.stdout_text())
+        .with("stderr", self.stderr_text())
+        .into())
     }
 }
 
@@ -137,10 +143,10 @@ pub(crate) struct CachedQuery {
 
 /// A running program, identified by its process group.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Running {
-    pub(crate) group: rustix::process::Pid,
+pub(crate) struct RunningProgram {
+    pub(crate) process_group: rustix::process::Pid,
     /// True if the program is uninterruptible.
-    whole: bool,
+    is_uninterruptible: bool,
 }
 
 /// The exit codes, by shell convention, of programs killed by `SIGHUP` and `SIGTERM`.
@@ -152,25 +158,25 @@ const MAX_SIGNAL_DELAY: Duration = Duration::from_millis(500);
 
 /// Tracks the currently running program, so that another thread can kill its process group.
 #[derive(Debug, Default)]
-pub struct Children {
-    running: Mutex<Option<Running>>,
-    ended: AtomicBool,
+pub struct ChildProcesses {
+    running: Mutex<Option<RunningProgram>>,
+    is_shutting_down: AtomicBool,
     /// Held while a file is being written.
-    writing: Mutex<()>,
+    file_write_lock: Mutex<()>,
 }
 
-impl Children {
+impl ChildProcesses {
     /// Kills the running program unless it is uninterruptible, prevents new programs from starting,
     /// and waits briefly for any file write in progress. Returns true if an uninterruptible program
     /// is still running.
-    pub fn end(&self) -> bool {
-        self.ended.store(true, Ordering::SeqCst);
-        let is_uninterruptible = self.running().is_some_and(|running| running.whole);
+    pub fn shut_down(&self) -> bool {
+        self.is_shutting_down.store(true, Ordering::SeqCst);
+        let is_uninterruptible = self.running().is_some_and(|running| running.is_uninterruptible);
         if !is_uninterruptible {
             self.signal(rustix::process::Signal::KILL);
         }
         let started_at = Instant::now();
-        while matches!(self.writing.try_lock(), Err(TryLockError::WouldBlock))
+        while matches!(self.file_write_lock.try_lock(), Err(TryLockError::WouldBlock))
             && started_at.elapsed() < TERMINATION_GRACE
         {
             std::thread::sleep(Duration::from_millis(2));
@@ -180,30 +186,30 @@ impl Children {
 
     /// Takes the lock that makes `shut_down` wait while a file is written. Fails if `shut_down` has
     /// been called.
-    pub fn write(&self) -> Result<std::sync::MutexGuard<'_, ()>, ModuleError> {
-        let writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
-        if self.are_ended() {
+    pub fn begin_file_write(&self) -> Result<std::sync::MutexGuard<'_, ()>, ModuleError> {
+        let guard = self.file_write_lock.lock().unwrap_or_else(PoisonError::into_inner);
+        if self.is_shutting_down() {
             Err(ModuleError::failed("the connection to this host has ended"))
         } else {
-            Ok(writing)
+            Ok(guard)
         }
     }
 
     /// Returns true if `shut_down` has been called, so that no more programs may start.
-    pub fn are_ended(&self) -> bool {
-        self.ended.load(Ordering::SeqCst)
+    pub fn is_shutting_down(&self) -> bool {
+        self.is_shutting_down.load(Ordering::SeqCst)
     }
 
     /// Waits briefly to see whether `shut_down` is called. When the host shuts down, processes are
     /// signalled one at a time, and this one may be last.
     fn wait_for_shutdown(&self) {
         let started_at = Instant::now();
-        while !self.are_ended() && started_at.elapsed() < MAX_SIGNAL_DELAY {
+        while !self.is_shutting_down() && started_at.elapsed() < MAX_SIGNAL_DELAY {
             std::thread::sleep(Duration::from_millis(2));
         }
     }
 
-    pub(crate) fn running(&self) -> std::sync::MutexGuard<'_, Option<Running>> {
+    pub(crate) fn running(&self) -> std::sync::MutexGuard<'_, Option<RunningProgram>> {
         self.running.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -211,7 +217,7 @@ impl Children {
     pub(crate) fn signal(&self, signal: rustix::process::Signal) {
         if let Some(running) = *self.running() {
             // An error is harmless if the group has already exited.
-            let _ = rustix::process::kill_process_group(running.group, signal);
+            let _ = rustix::process::kill_process_group(running.process_group, signal);
         }
     }
 }
@@ -221,7 +227,7 @@ impl Children {
 pub(crate) struct CommandContext<'a> {
     pub(crate) environment: &'a [(String, String)],
     pub(crate) deadline: Option<Instant>,
-    pub(crate) children: &'a Children,
+    pub(crate) children: &'a ChildProcesses,
 }
 
 /// Runs a command and captures its output. Fails if it cannot start, times out, or is killed
@@ -235,14 +241,14 @@ pub(crate) fn run(command: &Command, context: &CommandContext<'_>) -> Result<Out
         .chain(context.deadline)
         .min();
     if command.whole {
-        return unbreakable::run(command, context, deadline);
+        return uninterruptible::run(command, context, deadline);
     }
     let mut child = spawn(command, context, None)?;
     if let Some(stdin) = child.stdin.take() {
         feed_stdin(stdin, command.stdin.clone().unwrap_or_default());
     }
     let wait_result = Streams::of(&mut child).and_then(|mut streams| {
-        Ok((streams.watch(&mut child, deadline, context.children)?, streams))
+        Ok((streams.capture_until_exit(&mut child, deadline, context.children)?, streams))
     });
     *context.children.running() = None;
     into_output(command, context, started, wait_result)
@@ -259,32 +265,36 @@ fn into_output(
     let ((status, timed_out), streams) = wait_result.map_err(|e| {
         ModuleError::failed(format!(
             "cannot wait for `{}`: {}",
-            command.line(),
+            command.command_line(),
             io_error_message(&e)
         ))
     })?;
     let Streams { out, err, .. } = streams;
     let code = status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0));
-    let output =
-        Output { code, stdout: out.captured, stderr: err.captured, cut: out.cut || err.cut };
+    let output = Output {
+        code,
+        stdout: out.captured,
+        stderr: err.captured,
+        cut: out.is_truncated || err.is_truncated,
+    };
     if !timed_out && matches!(code, SIGHUP_EXIT_CODE | SIGTERM_EXIT_CODE) {
         context.children.wait_for_shutdown();
     }
-    if context.children.ended.load(Ordering::SeqCst) {
+    if context.children.is_shutting_down.load(Ordering::SeqCst) {
         return Err(ModuleError::failed(format!(
             "`{}` was terminated because the connection to this host ended",
-            command.line()
+            command.command_line()
         )));
     }
     if timed_out {
         let elapsed_secs = started.elapsed().as_secs_f64();
         return Err(Failure::new(format!(
             "`{}` was terminated after {elapsed_secs:.0} s because it exceeded its time limit",
-            command.line()
+            command.command_line()
         ))
         .with("rc", output.code)
-        .with("stdout", output.text())
-        .with("stderr", output.errors())
+        .with("stdout", output.stdout_text())
+        .with("stderr", output.stderr_text())
         .into());
     }
     Ok(output)
@@ -300,7 +310,7 @@ pub(crate) fn spawn(
 }
 
 /// The stdin, stdout and stderr of a program that may outlive this process.
-type Files = [Stdio; 3];
+type StdioFiles = [Stdio; 3];
 
 /// Starts a command in its own session and registers it as running. Its streams are `terminal`,
 /// else `files`, else pipes; with `files` it may outlive this process.
@@ -308,22 +318,26 @@ fn start(
     command: &Command,
     context: &CommandContext<'_>,
     terminal: Option<&OwnedFd>,
-    files: Option<Files>,
+    files: Option<StdioFiles>,
 ) -> Result<Child, ModuleError> {
     let Some((program, arguments)) = command.argv.split_first() else {
         return Err(ModuleError::failed("there is no program to run: the command is empty"));
     };
     let mut process = std::process::Command::new(program_path(command, context, program));
     process.arg0(program);
-    let copy = |fd: &OwnedFd| {
+    let duplicate_fd = |fd: &OwnedFd| {
         fd.try_clone().map_err(|e| ModuleError::failed(format!("cannot open a terminal: {e}")))
     };
     // Restore the original bytes of file names that are not valid UTF-8.
-    process
-        .args(arguments.iter().map(|word| OsString::from_vec(protocol::byte_text::restored(word))));
+    process.args(
+        arguments.iter().map(|word| OsString::from_vec(protocol::byte_text::to_raw_bytes(word))),
+    );
     let is_uninterruptible = files.is_some();
     if let Some(terminal) = terminal {
-        process.stdin(copy(terminal)?).stdout(copy(terminal)?).stderr(copy(terminal)?);
+        process
+            .stdin(duplicate_fd(terminal)?)
+            .stdout(duplicate_fd(terminal)?)
+            .stderr(duplicate_fd(terminal)?);
     } else if let Some([stdin, stdout, stderr]) = files {
         process.stdin(stdin).stdout(stdout).stderr(stderr);
     } else {
@@ -335,15 +349,15 @@ fn start(
     if let Some(cwd) = &command.cwd {
         process.current_dir(cwd);
     }
-    detach_session(&mut process, terminal.map(copy).transpose()?, !is_uninterruptible);
+    detach_session(&mut process, terminal.map(duplicate_fd).transpose()?, !is_uninterruptible);
     let children = context.children;
     // Hold the lock while spawning, so that `ChildProcesses::shut_down` either sees the program or
     // prevents it from starting.
     let mut running = children.running();
-    if children.ended.load(Ordering::SeqCst) {
+    if children.is_shutting_down.load(Ordering::SeqCst) {
         return Err(ModuleError::failed(format!(
             "`{}` was not run because the connection to this host ended",
-            command.line()
+            command.command_line()
         )));
     }
     let mut tries = 0;
@@ -359,7 +373,7 @@ fn start(
         }
     };
     let group = i32::try_from(child.id()).ok().and_then(rustix::process::Pid::from_raw);
-    *running = group.map(|group| Running { group, whole: is_uninterruptible });
+    *running = group.map(|group| RunningProgram { process_group: group, is_uninterruptible });
     Ok(child)
 }
 
@@ -369,22 +383,22 @@ fn set_environment(
     command: &Command,
     context: &CommandContext<'_>,
 ) {
-    process.env("PATH", search_path(std::env::var_os("PATH").unwrap_or_default()));
+    process.env("PATH", with_standard_directories(std::env::var_os("PATH").unwrap_or_default()));
     process.envs(run_lock::ancestor_processes_variable());
     process.envs(
         context
             .environment
             .iter()
             .chain(&command.environment)
-            .map(|(k, v)| (k, OsString::from_vec(protocol::byte_text::restored(v)))),
+            .map(|(k, v)| (k, OsString::from_vec(protocol::byte_text::to_raw_bytes(v)))),
     );
 }
 
 /// Appends any missing standard directories to a `PATH` value.
-fn search_path(inherited_path: OsString) -> OsString {
+fn with_standard_directories(inherited_path: OsString) -> OsString {
     let mut path = inherited_path;
     for directory in STANDARD_PROGRAM_DIRECTORIES {
-        if !std::env::split_paths(&path).any(|known| known == Path::new(directory)) {
+        if !std::env::split_paths(&path).any(|entry| entry == Path::new(directory)) {
             if !path.is_empty() {
                 path.push(":");
             }
@@ -413,7 +427,7 @@ fn detach_session(
         }
         calls::kill_on_parent_exit()?;
         match rustix::process::getppid() {
-            Some(now) if now == parent => Ok(()),
+            Some(current_parent) if current_parent == parent => Ok(()),
             // The agent died before the parent-death signal was set.
             _ => Err(io::Error::from(io::ErrorKind::Interrupted)),
         }
@@ -485,7 +499,7 @@ fn is_in_path(command: &Command, context: &CommandContext<'_>, program: &str) ->
         .rev()
         .find(|(name, _)| name == "PATH");
     let path = path_variable.map_or_else(
-        || search_path(std::env::var_os("PATH").unwrap_or_default()),
+        || with_standard_directories(std::env::var_os("PATH").unwrap_or_default()),
         |(_, path)| path.into(),
     );
     std::env::split_paths(&path).any(|directory| directory.join(program).is_file())

@@ -35,7 +35,7 @@ impl LargeContent {
     /// # Errors
     /// Fails on a read error, or if the disk is full.
     pub fn read(mut from: impl Read) -> io::Result<LargeContent> {
-        let mut writer = Gathering::default();
+        let mut writer = LargeContentWriter::default();
         io::copy(&mut from, &mut writer)?;
         writer.finish()
     }
@@ -44,7 +44,7 @@ impl LargeContent {
     ///
     /// # Panics
     /// Panics if the range is out of bounds.
-    pub fn part(&self, range: Range<usize>) -> LargeContent {
+    pub fn slice(&self, range: Range<usize>) -> LargeContent {
         assert!(range.start <= range.end && range.end <= self.len(), "range out of bounds");
         LargeContent {
             backing: self.backing.clone(),
@@ -137,13 +137,13 @@ impl<'de> Deserialize<'de> for LargeContent {
 
 /// A writer that builds a `LargeContent`.
 #[derive(Debug, Default)]
-pub struct Gathering {
+pub struct LargeContentWriter {
     memory: Vec<u8>,
     file: Option<File>,
     length: usize,
 }
 
-impl Gathering {
+impl LargeContentWriter {
     /// Returns the number of bytes written.
     pub fn length(&self) -> usize {
         self.length
@@ -162,7 +162,7 @@ impl Gathering {
     }
 }
 
-impl Write for Gathering {
+impl Write for LargeContentWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         if self.file.is_none() && self.memory.len() + bytes.len() > MAX_IN_MEMORY_BYTES {
             // If no temporary file can be created, keep using memory.
@@ -204,8 +204,8 @@ mod tests {
             let bulk = LargeContent::read(bytes.as_slice()).unwrap();
             assert_eq!(matches!(*bulk.backing, Storage::File(_)), length > MAX_IN_MEMORY_BYTES);
             assert!(*bulk == *bytes && bulk.clone().into_vec() == bytes);
-            let half = bulk.part(length / 3..length / 2);
-            assert!(*half == bytes[length / 3..length / 2] && half.part(0..half.len()) == half);
+            let half = bulk.slice(length / 3..length / 2);
+            assert!(*half == bytes[length / 3..length / 2] && half.slice(0..half.len()) == half);
             let sent = rmp_serde::to_vec(&half).unwrap();
             assert!(rmp_serde::from_slice::<LargeContent>(&sent).unwrap() == half);
         }

@@ -34,7 +34,7 @@ mod version1;
 
 pub use drift::{DriftReport, TaskDrift, UncheckedTask};
 pub use model::{Commit, TaskSummary};
-pub use parts::{Part, PartKind};
+pub use parts::{FilePart, FilePartKind};
 pub use prune::{Orphan, Retention};
 pub use queries::{
     DeclaredAccounts, Inspection, KeptResource, Query, RunReport, Summary, is_query,

@@ -37,15 +37,15 @@ pub mod traits;
 
 #[doc(hidden)]
 pub use crate::compat::*;
-pub use accounts::lookup::Names;
+pub use accounts::lookup::AccountResolver;
 pub use command::{Command, Output};
 pub use files::Files;
-pub use formats::calendar::Moment;
+pub use formats::calendar::CivilTime;
 use large_content::LargeContent;
 use memory::ScopedMemory;
 use overlay::Overlay;
-pub use overlay::guesses::Assumption;
-use overlay::guesses::Guesses;
+pub use overlay::assumptions::Assumption;
+use overlay::assumptions::AssumptionLog;
 use program_context::ProgramContext;
 use protocol::change::Change;
 use protocol::listing::Listing;
@@ -55,7 +55,7 @@ use record::{ChangeLog, DeclaredResources};
 pub use rollback::RollbackState;
 pub use rollback::access::may_affect_logins as may_decide_access;
 use secret_files::SecretFiles;
-pub use state::journal::own_key;
+pub use state::journal::load_or_create_key;
 pub use state::store::take_notices;
 use std::collections::HashMap;
 use std::os::unix::fs::MetadataExt;
@@ -68,7 +68,7 @@ use std::time::Duration;
 pub const CONTENT_NOT_RECORDED: &str = "content that only its playbook has";
 
 /// A source of file content that is referenced by hash.
-pub trait Blobs: Send {
+pub trait BlobSource: Send {
     /// Returns the content with this hex digest, fetching it from the controller if this host does
     /// not have it.
     fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError>;
@@ -89,15 +89,15 @@ pub trait Blobs: Send {
     fn fetch_into(
         &mut self,
         hash: &str,
-        into: &mut dyn std::io::Write,
+        writer: &mut dyn std::io::Write,
     ) -> Result<std::io::Result<()>, ModuleError> {
-        Ok(into.write_all(&self.fetch(hash)?))
+        Ok(writer.write_all(&self.fetch(hash)?))
     }
 
     /// Announces the listing that the module iterates over and how much of it is left
     /// ([`Entries::bytes_left`](protocol::listing::Entries::bytes_left)), so that the content of
     /// the next entries can be prefetched. `None` stops prefetching.
-    fn read_along(&mut self, _along: Option<(&Listing, usize)>) {}
+    fn read_along(&mut self, _position: Option<(&Listing, usize)>) {}
 
     /// Returns the files that these packages have on other hosts of the run.
     fn package_files(&mut self, _names: Vec<String>) -> Vec<PackageFiles> {
@@ -118,7 +118,7 @@ pub trait Blobs: Send {
 
 /// Returns an identifier for this process's root file system, which distinguishes machines and
 /// containers. It consists of the boot ID, and the device and inode of `/`.
-pub fn tree() -> String {
+pub fn root_filesystem_id() -> String {
     let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
     let root = std::fs::metadata("/").map(|root| (root.dev(), root.ino())).unwrap_or_default();
     format!("{} {} {}", boot.trim_end(), root.0, root.1)
@@ -156,22 +156,22 @@ pub struct Host {
     restriction: Option<review::Restriction>,
     /// The package lists that this plan has fetched into a private directory. The inner value is
     /// `None` if fetching failed.
-    fetched_package_lists: Option<Option<state::private_folder::PrivateFolder>>,
+    fetched_package_lists: Option<Option<state::private_directory::PrivateDirectory>>,
     /// The handlers that this task notifies. They are saved as pending before its first change, so
     /// that they are not lost if the run is interrupted.
     pub owes: Vec<PendingHandler>,
     /// The journal entry to write before the first change.
-    pub beginning: Option<state_files::journal_files::Beginning>,
+    pub beginning: Option<state_files::journal_files::PendingJournalEntry>,
     /// This module run's assumptions about uncertain paths, while in `with_assumption`.
-    guesses: Option<Guesses>,
+    assumptions: Option<AssumptionLog>,
     memory: ScopedMemory,
     /// The packages requested by tasks that are queued behind this one.
     pub packages_later: Vec<String>,
     programs: ProgramContext,
-    python: processes::python::WarmPython,
-    blobs: Box<dyn Blobs>,
+    python: processes::python::PythonPool,
+    blobs: Box<dyn BlobSource>,
     /// The function that sends HTTP requests.
-    http: clients::http::Client,
+    http_client: clients::http::SendRequestFn,
 }
 
 /// The flags and notes of the current module run. Every module run starts with the defaults.
@@ -179,7 +179,7 @@ pub struct Host {
 struct TaskState {
     /// True if the task is replayed from the ledger, so that content referenced by hash is
     /// unavailable.
-    is_replayed: bool,
+    is_drift_check: bool,
     /// True if the task sees the real host, without the simulated changes of earlier tasks.
     is_check_only: bool,
     warnings: Vec<String>,
@@ -190,13 +190,13 @@ struct TaskState {
 impl Host {
     /// Creates a host that gets file content from `blobs`. It starts in overlay mode: writes are
     /// simulated in memory, as in a plan, and do not affect the machine.
-    pub fn new(blobs: Box<dyn Blobs>) -> Host {
-        Host { http: clients::http::ask, ..Host::without_http(blobs) }
+    pub fn new(blobs: Box<dyn BlobSource>) -> Host {
+        Host { http_client: clients::http::send_request, ..Host::without_http(blobs) }
     }
 
     /// Like `new`, but without an HTTP client. With TLS, that client makes up a fifth of the core
     /// agent's size, and it is linked only if referenced.
-    pub fn without_http(blobs: Box<dyn Blobs>) -> Host {
+    pub fn without_http(blobs: Box<dyn BlobSource>) -> Host {
         Host {
             live: false,
             overlay: Overlay::default(),
@@ -214,13 +214,13 @@ impl Host {
             fetched_package_lists: None,
             owes: Vec::new(),
             beginning: None,
-            guesses: None,
+            assumptions: None,
             memory: ScopedMemory::default(),
             packages_later: Vec::new(),
             programs: ProgramContext::in_current_dir(),
-            python: processes::python::WarmPython::default(),
+            python: processes::python::PythonPool::default(),
             blobs,
-            http: |_| {
+            http_client: |_| {
                 Err(clients::http::HttpError::Request("this agent has no HTTP client".to_owned()))
             },
         }
@@ -228,7 +228,7 @@ impl Host {
 
     /// Starts the next module run, with the task's environment. Writes are performed only if `live`
     /// is true. A live run discards any preceding plan, whose predictions may no longer be valid.
-    pub fn begin(&mut self, live: bool, environment: Vec<(String, String)>) {
+    pub fn begin_module_run(&mut self, live: bool, environment: Vec<(String, String)>) {
         self.live = live;
         self.programs.reset(environment);
         self.changes.reset();
@@ -245,28 +245,28 @@ impl Host {
         self.memory.module_run.clear();
         self.beginning = None;
         if live {
-            self.memory.forget_plan();
+            self.memory.clear_plan_state();
             self.overlay = Overlay::default();
         }
     }
 
     /// Begins a dry run with the current environment and this `timeout`, to check what the same
     /// module would still change.
-    pub fn begin_recheck(&mut self, time: Duration) {
+    pub fn begin_recheck(&mut self, timeout: Duration) {
         let environment = std::mem::take(&mut self.programs.environment);
-        self.begin(false, environment);
-        self.limit(time);
+        self.begin_module_run(false, environment);
+        self.set_timeout(timeout);
     }
 
     /// Discards the overlay, that is, all changes that the plan has simulated.
-    pub fn forget(&mut self) {
+    pub fn clear_overlay(&mut self) {
         self.overlay = Overlay::default();
     }
 
     /// Removes and returns the overlay, so that a task can run for real in the middle of a plan;
     /// `restore_plan` restores it.
-    pub fn set_plan_aside(&mut self) -> Overlay {
-        self.forget_searches();
+    pub fn suspend_plan(&mut self) -> Overlay {
+        self.clear_search_cache();
         std::mem::take(&mut self.overlay)
     }
 
@@ -278,25 +278,25 @@ impl Host {
     /// Marks the current module run as a check-mode task within an apply. This clears the overlay,
     /// so the task sees the real host without the simulated changes of earlier check-mode tasks.
     pub fn enter_check_mode(&mut self) {
-        self.forget();
+        self.clear_overlay();
         self.task.is_check_only = true;
     }
 
     /// Marks the current module run as a drift check replayed from the ledger, in which content
     /// named by hash is not available.
     pub fn mark_as_drift_check(&mut self) {
-        self.task.is_replayed = true;
+        self.task.is_drift_check = true;
     }
 
     /// Returns true if the current module run is a drift check replayed from the ledger.
     pub fn is_drift_check(&self) -> bool {
-        self.task.is_replayed
+        self.task.is_drift_check
     }
 
     /// Returns true if this is a plan in which earlier tasks may yet prevent a failure of the
     /// current one, because they may change another host (`is_awaited`) or this one (`is_begun`).
     pub(crate) fn earlier_tasks_may_fix(&self) -> bool {
-        !self.live && !self.task.is_replayed && (self.is_awaited || self.overlay.is_begun)
+        !self.live && !self.task.is_drift_check && (self.is_awaited || self.overlay.is_begun)
     }
 
     /// Records a warning for the user, unless it is a duplicate. It is reported even if the module
@@ -314,8 +314,8 @@ impl Host {
 
     /// Sets the timeout of the current module run. Once it expires, the run's programs are killed
     /// and it fails at its next step.
-    pub fn limit(&mut self, time: Duration) {
-        self.programs.set_timeout(time);
+    pub fn set_timeout(&mut self, timeout: Duration) {
+        self.programs.set_timeout(timeout);
     }
 
     /// Returns the time until this module run's timeout, or `None` if it has no timeout.
@@ -328,8 +328,8 @@ impl Host {
     ///
     /// # Errors
     /// Fails if the task's timeout has expired.
-    pub fn pause(&mut self, time: Duration) -> Result<(), ModuleError> {
-        std::thread::sleep(self.time_left().map_or(time, |left| left.min(time)));
+    pub fn sleep(&mut self, duration: Duration) -> Result<(), ModuleError> {
+        std::thread::sleep(self.time_left().map_or(duration, |left| left.min(duration)));
         match self.time_left() {
             Some(Duration::ZERO) => Err(ModuleError::failed("the task exceeded its time limit")),
             _ => Ok(()),
@@ -337,13 +337,13 @@ impl Host {
     }
 
     /// Returns a shared handle on the running child process, with which another thread can kill it.
-    pub fn children(&self) -> Arc<crate::command::Children> {
+    pub fn children(&self) -> Arc<crate::command::ChildProcesses> {
         Arc::clone(&self.programs.children)
     }
 
     /// Returns a resolver for user and group names and IDs.
-    pub fn names(&mut self) -> Names<'_> {
-        Names::of(self)
+    pub fn account_lookup(&mut self) -> AccountResolver<'_> {
+        AccountResolver::of(self)
     }
 
     /// Returns a handle for working with files, directories and links.
@@ -352,8 +352,8 @@ impl Host {
     }
 
     /// Returns the content with this digest, fetching it from the controller if necessary.
-    pub fn content(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
-        if self.task.is_replayed {
+    pub fn fetch_content(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
+        if self.task.is_drift_check {
             return Err(ModuleError::Unknown(CONTENT_NOT_RECORDED.into()));
         }
         self.blobs.fetch(hash)
@@ -367,7 +367,7 @@ impl Host {
 
     /// Fetches the content with this digest if it has at most `max_bytes` bytes; otherwise the
     /// inner error is its size.
-    pub(crate) fn content_at_most(
+    pub(crate) fn fetch_content_at_most(
         &mut self,
         hash: &str,
         max_bytes: u64,
@@ -377,12 +377,12 @@ impl Host {
 
     /// Streams the content with this digest into a writer. Used for content that is too large to
     /// hold in a plan. The inner error is the writer's.
-    pub(crate) fn content_into(
+    pub(crate) fn fetch_content_into(
         &mut self,
         hash: &str,
-        into: &mut dyn std::io::Write,
+        writer: &mut dyn std::io::Write,
     ) -> Result<std::io::Result<()>, ModuleError> {
-        self.blobs.fetch_into(hash, into)
+        self.blobs.fetch_into(hash, writer)
     }
 
     /// Returns true if writes are performed. Only for resource implementations.
@@ -397,14 +397,14 @@ impl Host {
 
     /// Serialises the overlay for another user's agent on the same host. The overlay itself is
     /// kept.
-    pub fn take_overlay(&mut self) -> Vec<u8> {
+    pub fn export_overlay(&mut self) -> Vec<u8> {
         // Serialising derived types to memory cannot fail. If it did, the reader would reject the
         // empty result.
         rmp_serde::to_vec_named(&self.overlay).unwrap_or_default()
     }
 
     /// Replaces the overlay with one that another agent serialised with `export_overlay`.
-    pub fn put_overlay(&mut self, bytes: &[u8]) -> Result<(), ModuleError> {
+    pub fn import_overlay(&mut self, bytes: &[u8]) -> Result<(), ModuleError> {
         self.overlay = Overlay::parse(bytes)?;
         Ok(())
     }

@@ -9,18 +9,18 @@ use std::collections::HashMap;
 #[derive(Default)]
 pub(crate) struct ScopedMemory {
     /// Kept across module runs, for as long as the agent runs.
-    pub(crate) agent: Memory,
+    pub(crate) agent: TypeMap,
     /// Kept until the next live module run.
-    pub(crate) plan: Memory,
+    pub(crate) plan: TypeMap,
     /// Kept for the current module run.
-    pub(crate) module_run: Memory,
+    pub(crate) module_run: TypeMap,
     /// The query outputs that this plan has cached.
     pub(crate) query_outputs: Vec<CachedQuery>,
 }
 
 impl ScopedMemory {
     /// Discards everything that is valid only within a plan.
-    pub(crate) fn forget_plan(&mut self) {
+    pub(crate) fn clear_plan_state(&mut self) {
         self.query_outputs.clear();
         self.plan.clear();
     }
@@ -28,9 +28,9 @@ impl ScopedMemory {
 
 /// Stores at most one value of each type.
 #[derive(Default)]
-pub(crate) struct Memory(HashMap<TypeId, Box<dyn Any + Send>>);
+pub(crate) struct TypeMap(HashMap<TypeId, Box<dyn Any + Send>>);
 
-impl Memory {
+impl TypeMap {
     /// Returns the stored value of type `T`, if there is one.
     pub(crate) fn get<T: Any + Send>(&self) -> Option<&T> {
         self.0.get(&TypeId::of::<T>())?.downcast_ref()
@@ -42,7 +42,7 @@ impl Memory {
     }
 
     /// Returns the stored value of type `T`, inserting its default first if there is none.
-    pub(crate) fn of<T: Any + Send + Default>(&mut self) -> &mut T {
+    pub(crate) fn get_or_default<T: Any + Send + Default>(&mut self) -> &mut T {
         let slot = self.0.entry(TypeId::of::<T>()).or_insert_with(|| Box::<T>::default());
         match slot.downcast_mut() {
             Some(value) => value,
@@ -69,13 +69,13 @@ impl Memory {
 
 #[cfg(test)]
 mod tests {
-    use super::Memory;
+    use super::TypeMap;
 
     #[test]
     fn one_value_of_each_type() {
-        let mut memory = Memory::default();
+        let mut memory = TypeMap::default();
         assert_eq!(memory.get::<u8>(), None);
-        *memory.of::<u8>() += 1;
+        *memory.get_or_default::<u8>() += 1;
         memory.set("text".to_owned());
         memory.get_mut::<String>().expect("there").push('s');
         assert_eq!(

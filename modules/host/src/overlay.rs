@@ -1,7 +1,7 @@
 //! A plan's simulated writes, kept in memory so that later tasks in the plan see them.
 
-pub mod guesses;
-pub mod makers;
+pub mod assumptions;
+pub mod creators;
 mod package_archive;
 mod package_lists;
 mod package_names;
@@ -12,7 +12,7 @@ mod units;
 
 use crate::formats::path_serialization;
 use crate::large_content::LargeContent;
-use makers::{CreatorQuery, HostObject, PossibleCreator, PossibleEffects, likeliest_package};
+use creators::{CreatorQuery, HostObject, PossibleCreator, PossibleEffects, likeliest_package};
 use package_archive::files_of_archive;
 pub(crate) use package_lists::{FileLists, dnf_cache_dir, is_dnf5, private_dnf_cache};
 pub(crate) use package_names::{MatchStrength, PackageName, ProvidingPackage};
@@ -23,6 +23,9 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
+
+#[doc(hidden)]
+pub use crate::compat::overlay::*;
 
 /// The simulated state of one host during a plan.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -35,25 +38,25 @@ pub struct Overlay {
     /// `possible_creators` at that time. Anything at or below such a path that the plan does not
     /// contain can only come from a later action in `possible_creators`.
     #[serde(with = "path_serialization::map")]
-    pub(crate) certain: BTreeMap<PathBuf, usize>,
+    pub(crate) emptied_paths: BTreeMap<PathBuf, usize>,
     /// The paths in `emptied_paths` that are only presumed to be new and empty, since an earlier
     /// action may have populated them.
     #[serde(with = "path_serialization::set")]
-    pub(crate) presumed: BTreeSet<PathBuf>,
+    pub(crate) presumed_empty: BTreeSet<PathBuf>,
     /// The predicted state of other resources, such as units and packages, keyed by kind and name.
     pub(crate) states: BTreeMap<(String, String), Value>,
     /// Paths whose content is unknown until apply, each with a noun phrase for what it depends on.
     #[serde(with = "path_serialization::map")]
-    pub(crate) open: BTreeMap<PathBuf, String>,
+    pub(crate) unknown_content: BTreeMap<PathBuf, String>,
     /// Planned actions whose effects are not fully known, in order. A missing object is unknown if
     /// one of them may create it.
-    pub(crate) makers: Vec<PossibleCreator>,
+    pub(crate) possible_creators: Vec<PossibleCreator>,
     /// If true, lookups also allow for files that services create when they start.
     #[serde(skip)]
     pub(crate) includes_service_files: bool,
     /// The cached results of searches since the last change.
     #[serde(skip)]
-    pub(crate) searches: Vec<searches::Search>,
+    pub(crate) searches: Vec<searches::CachedSearch>,
     /// True if a task in the plan changes, or may change, something.
     pub is_begun: bool,
 }
@@ -76,13 +79,13 @@ pub struct Node {
     pub flags: Option<u32>,
     /// The attributes that are only assumed, because an earlier task may have created the path.
     #[serde(default)]
-    pub supposed: Option<Supposed>,
+    pub supposed: Option<AssumedAttributes>,
 }
 
 /// Marks attributes as assumed: no task has declared them, and the path may already exist with
 /// other values.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Supposed {
+pub struct AssumedAttributes {
     /// A noun phrase for what may have created the path.
     pub by: String,
     /// True if the mode is only assumed.
@@ -152,39 +155,58 @@ impl Overlay {
 
     /// Records a planned action whose effects are not fully known, such as a command or a package
     /// install. `description` names it in messages.
-    pub fn add_possible_creator(&mut self, what: impl Into<String>, effects: PossibleEffects) {
-        self.makers.push(PossibleCreator { what: what.into(), makes: effects, command: None });
+    pub fn add_possible_creator(
+        &mut self,
+        description: impl Into<String>,
+        effects: PossibleEffects,
+    ) {
+        self.possible_creators.push(PossibleCreator {
+            description: description.into(),
+            effects,
+            command: None,
+        });
     }
 
     /// Records a planned command as `add_possible_creator` does. `command` is its line, followed by
     /// its working directory if it has one.
-    pub(crate) fn add_command(&mut self, what: String, command: String, effects: PossibleEffects) {
-        self.makers.push(PossibleCreator { what, makes: effects, command: Some(command) });
+    pub(crate) fn add_command(
+        &mut self,
+        description: String,
+        command: String,
+        effects: PossibleEffects,
+    ) {
+        self.possible_creators.push(PossibleCreator {
+            description,
+            effects,
+            command: Some(command),
+        });
     }
 
     /// Merges in the effects of a task that may or may not run, as uncertain. `after` and `changes`
     /// are the overlay and the changes if it runs; `description` names it in messages.
-    pub fn merge_uncertain(&mut self, after: Overlay, changes: &[Change], what: &str) {
-        for creator in after.makers.into_iter().skip(self.makers.len()) {
-            self.makers.push(PossibleCreator { what: what.to_owned(), ..creator });
+    pub fn merge_uncertain(&mut self, after: Overlay, changes: &[Change], description: &str) {
+        for creator in after.possible_creators.into_iter().skip(self.possible_creators.len()) {
+            self.possible_creators
+                .push(PossibleCreator { description: description.to_owned(), ..creator });
         }
-        for path in after.open.into_keys() {
-            self.open.entry(path).or_insert_with(|| what.to_owned());
+        for path in after.unknown_content.into_keys() {
+            self.unknown_content.entry(path).or_insert_with(|| description.to_owned());
         }
         for change in changes {
             match change.kind.as_str() {
-                "file" | "directory" | "link" => {
-                    drop(self.open.insert(change.name.clone().into(), what.to_owned()))
-                }
+                "file" | "directory" | "link" => drop(
+                    self.unknown_content.insert(change.name.clone().into(), description.to_owned()),
+                ),
                 PACKAGE_LISTS => self.set_state(PACKAGE_LISTS, &change.name, Value::Bool(true)),
-                "user" | "group" => {
-                    self.add_possible_creator(what, PossibleEffects::Account(change.name.clone()))
-                }
-                "unit" => self.may_change_unit(change, what),
-                "command" => self.may_stop_units(&change.name, what),
+                "user" | "group" => self.add_possible_creator(
+                    description,
+                    PossibleEffects::Account(change.name.clone()),
+                ),
+                "unit" => self.mark_changed_unit_unknown(change, description),
+                "command" => self.mark_stopped_units_unknown(&change.name, description),
                 // Its `PossibleCreator` was already added above.
                 "package" => {}
-                _ => self.add_possible_creator(what, PossibleEffects::Other),
+                _ => self.add_possible_creator(description, PossibleEffects::Other),
             }
         }
     }
@@ -193,7 +215,7 @@ impl Overlay {
     /// host lacks. `None` means it will still be missing.
     pub fn possible_creator_of(&self, object: HostObject<'_>) -> Option<&str> {
         let first_index = match object {
-            HostObject::Path(path) => self.creators_before(path),
+            HostObject::Path(path) => self.first_relevant_creator_index(path),
             _ => 0,
         };
         self.creator_since(first_index, object)
@@ -202,26 +224,32 @@ impl Overlay {
     /// Returns the index of the first action in `possible_creators` that may have created `path`.
     /// Actions are irrelevant if the plan later removed the path or an ancestor, or created it as
     /// an empty directory.
-    fn creators_before(&self, path: &Path) -> usize {
-        path.ancestors().filter_map(|at| self.certain.get(at)).max().copied().unwrap_or_default()
+    fn first_relevant_creator_index(&self, path: &Path) -> usize {
+        path.ancestors()
+            .filter_map(|at| self.emptied_paths.get(at))
+            .max()
+            .copied()
+            .unwrap_or_default()
     }
 
     /// Returns true if the plan installs a package, which may create services and accounts of any
     /// name.
     pub fn installs_packages(&self) -> bool {
-        self.makers.iter().any(|creator| matches!(creator.makes, PossibleEffects::Package(_)))
+        self.possible_creators
+            .iter()
+            .any(|creator| matches!(creator.effects, PossibleEffects::Package(_)))
     }
 
     /// Returns the paths at which the plan creates, changes or removes something.
     pub fn changed_paths(&self) -> impl Iterator<Item = &Path> {
-        self.nodes.keys().chain(self.open.keys()).map(PathBuf::as_path)
+        self.nodes.keys().chain(self.unknown_content.keys()).map(PathBuf::as_path)
     }
 
     /// Returns the description of the earlier planned package that most likely provides `object`.
     /// Ties go to the first package.
     pub(crate) fn package_providing(&self, object: HostObject<'_>) -> Option<&str> {
-        likeliest_package(&self.makers, &CreatorQuery::of(object))
-            .map(|creator| creator.what.as_str())
+        likeliest_package(&self.possible_creators, &CreatorQuery::of(object))
+            .map(|creator| creator.description.as_str())
     }
 
     /// Returns the description of a planned action that may create `object`, skipping the actions
@@ -229,32 +257,38 @@ impl Overlay {
     fn creator_since(&self, first_index: usize, object: HostObject<'_>) -> Option<&str> {
         let query = CreatorQuery::of(object);
         let mut creators =
-            self.makers.get(first_index..).unwrap_or_default().iter().filter(|creator| {
-                let started = self.includes_service_files
-                    && matches!(
-                        (&creator.makes, object),
-                        (PossibleEffects::Started, HostObject::Path(_) | HostObject::Other)
-                    );
-                started || creator.makes.may_create(&query)
-            });
+            self.possible_creators.get(first_index..).unwrap_or_default().iter().filter(
+                |creator| {
+                    let service_may_create = self.includes_service_files
+                        && matches!(
+                            (&creator.effects, object),
+                            (PossibleEffects::Started, HostObject::Path(_) | HostObject::Other)
+                        );
+                    service_may_create || creator.effects.may_create(&query)
+                },
+            );
         let first = creators.next()?;
         // An action known to create such objects is a better explanation than an arbitrary command.
         let most_specific = std::iter::once(first)
             .chain(creators)
-            .find(|creator| !matches!(creator.makes, PossibleEffects::Anything))
+            .find(|creator| !matches!(creator.effects, PossibleEffects::Anything))
             .unwrap_or(first);
-        let likeliest =
-            || likeliest_package(self.makers.get(first_index..).unwrap_or_default(), &query);
-        let is_package = matches!(most_specific.makes, PossibleEffects::Package(_));
-        Some(&if is_package { likeliest().unwrap_or(most_specific) } else { most_specific }.what)
+        let likeliest = || {
+            likeliest_package(self.possible_creators.get(first_index..).unwrap_or_default(), &query)
+        };
+        let is_package = matches!(most_specific.effects, PossibleEffects::Package(_));
+        Some(
+            &if is_package { likeliest().unwrap_or(most_specific) } else { most_specific }
+                .description,
+        )
     }
 
     /// Returns the descriptions of the earlier planned commands that may have any effect.
-    pub(crate) fn programs(&self) -> impl Iterator<Item = &str> {
-        self.makers
+    pub(crate) fn arbitrary_commands(&self) -> impl Iterator<Item = &str> {
+        self.possible_creators
             .iter()
-            .filter(|creator| matches!(creator.makes, PossibleEffects::Anything))
-            .map(|creator| creator.what.as_str())
+            .filter(|creator| matches!(creator.effects, PossibleEffects::Anything))
+            .map(|creator| creator.description.as_str())
     }
 
     /// Returns the description of an earlier planned action that may create an object that a task
@@ -271,16 +305,19 @@ impl Overlay {
 
     /// Returns true if the plan starts a service, which may create its own files.
     pub(crate) fn starts_any_service(&self) -> bool {
-        self.makers.iter().any(|creator| matches!(creator.makes, PossibleEffects::Started))
+        self.possible_creators
+            .iter()
+            .any(|creator| matches!(creator.effects, PossibleEffects::Started))
     }
 
     /// Marks the directories that the plan has created as only presumed to be new and empty, unless
     /// they are in `previously_emptied`, an earlier snapshot of `emptied_paths`.
-    pub(crate) fn presume_new_since(&mut self, certain: &BTreeMap<PathBuf, usize>) {
+    pub(crate) fn presume_new_since(&mut self, previously_emptied: &BTreeMap<PathBuf, usize>) {
         let is_new = |path: &&PathBuf| {
-            !certain.contains_key(*path) && matches!(self.nodes.get(*path), Some(Some(_)))
+            !previously_emptied.contains_key(*path)
+                && matches!(self.nodes.get(*path), Some(Some(_)))
         };
-        self.presumed.extend(self.certain.keys().filter(is_new).cloned());
+        self.presumed_empty.extend(self.emptied_paths.keys().filter(is_new).cloned());
     }
 
     /// Returns true if the plan has not changed anything yet, so that later tasks will find the
@@ -288,8 +325,8 @@ impl Overlay {
     pub(crate) fn is_pristine(&self) -> bool {
         self.nodes.is_empty()
             && self.states.is_empty()
-            && self.open.is_empty()
-            && self.makers.is_empty()
+            && self.unknown_content.is_empty()
+            && self.possible_creators.is_empty()
     }
 
     /// Returns true if a user that the host lacks may exist at this point, because the plan creates
@@ -306,7 +343,7 @@ impl Overlay {
             path.starts_with("/etc/ssh")
                 || path.iter().any(|name| name == ".ssh" || name == "ssh.socket.d")
         };
-        self.nodes.keys().any(affects_login) || self.programs().next().is_some()
+        self.nodes.keys().any(affects_login) || self.arbitrary_commands().next().is_some()
     }
 
     /// Returns the home directory of a user that this plan creates, if it is known.
@@ -331,8 +368,8 @@ impl Overlay {
             Some(None) => return OverlayEntry::Missing,
             None => {}
         }
-        for at in path.ancestors().skip(1) {
-            match self.nodes.get(at) {
+        for ancestor in path.ancestors().skip(1) {
+            match self.nodes.get(ancestor) {
                 None | Some(Some(Node { kind: NodeKind::Kept, .. })) => {}
                 Some(_) => return OverlayEntry::Missing,
             }
@@ -341,14 +378,16 @@ impl Overlay {
     }
 
     /// Records that the plan puts a file, directory or link at a path.
-    pub(crate) fn put(&mut self, mut path: PathBuf, node: Node) {
+    pub(crate) fn insert(&mut self, mut path: PathBuf, node: Node) {
         // Save memory: a plan may contain hundreds of thousands of paths.
         path.shrink_to_fit();
         match node.kind {
             NodeKind::Kept => {}
-            NodeKind::Directory => drop(self.certain.insert(path.clone(), self.makers.len())),
+            NodeKind::Directory => {
+                drop(self.emptied_paths.insert(path.clone(), self.possible_creators.len()))
+            }
             NodeKind::File(_) | NodeKind::Sent { .. } | NodeKind::Link(_) => {
-                drop(self.open.remove(&path))
+                drop(self.unknown_content.remove(&path))
             }
         }
         self.nodes.insert(path, Some(node));
@@ -372,9 +411,9 @@ impl Overlay {
             self.nodes.remove(&path);
         }
         self.nodes.insert(path.to_path_buf(), None);
-        self.open.retain(|other, _| !other.starts_with(path));
-        self.presumed.retain(|other| !other.starts_with(path));
-        self.certain.insert(path.to_path_buf(), self.makers.len());
+        self.unknown_content.retain(|other, _| !other.starts_with(path));
+        self.presumed_empty.retain(|other| !other.starts_with(path));
+        self.emptied_paths.insert(path.to_path_buf(), self.possible_creators.len());
     }
 
     /// Returns a directory's entry names: the real ones in `names_on_disk`, with the plan's
@@ -420,14 +459,14 @@ mod tests {
     #[test]
     fn removed_directory_hides_its_content() {
         let mut overlay = Overlay::default();
-        overlay.put("/a/b/c".into(), node(NodeKind::File("x".into())));
+        overlay.insert("/a/b/c".into(), node(NodeKind::File("x".into())));
         assert!(matches!(overlay.lookup(Path::new("/a/b")), OverlayEntry::Untracked));
         overlay.remove(Path::new("/a"));
         assert!(matches!(overlay.lookup(Path::new("/a/b/c")), OverlayEntry::Missing));
-        overlay.put("/a".into(), node(NodeKind::Directory));
+        overlay.insert("/a".into(), node(NodeKind::Directory));
         assert!(matches!(overlay.lookup(Path::new("/a")), OverlayEntry::Present(_)));
         assert!(matches!(overlay.lookup(Path::new("/a/b")), OverlayEntry::Missing));
-        overlay.put("/k".into(), node(NodeKind::Kept));
+        overlay.insert("/k".into(), node(NodeKind::Kept));
         assert!(matches!(overlay.lookup(Path::new("/k/b")), OverlayEntry::Untracked));
     }
 
@@ -436,11 +475,11 @@ mod tests {
         use std::os::unix::ffi::OsStrExt;
         let name = Path::new(OsStr::from_bytes(b"/a/caf\xe9"));
         let mut overlay = Overlay::default();
-        overlay.put(name.to_path_buf(), node(NodeKind::Link(name.to_path_buf())));
-        overlay.put("/a/b".into(), node(NodeKind::Directory));
+        overlay.insert(name.to_path_buf(), node(NodeKind::Link(name.to_path_buf())));
+        overlay.insert("/a/b".into(), node(NodeKind::Directory));
         overlay.remove(&name.join("x"));
         let read = Overlay::parse(&rmp_serde::to_vec_named(&overlay).unwrap()).unwrap();
-        assert_eq!((read.nodes.len(), &read.certain), (3, &overlay.certain));
+        assert_eq!((read.nodes.len(), &read.emptied_paths), (3, &overlay.emptied_paths));
         assert!(
             matches!(read.lookup(name), OverlayEntry::Present(Node { kind: NodeKind::Link(target), .. }) if target == name)
         );
@@ -459,7 +498,7 @@ mod tests {
         assert_eq!(maker_of(&overlay, "/a").as_deref(), Some("make a"));
         overlay.remove(Path::new("/a"));
         assert_eq!(maker_of(&overlay, "/a"), None);
-        overlay.put("/a".into(), node(NodeKind::Directory));
+        overlay.insert("/a".into(), node(NodeKind::Directory));
         assert_eq!(maker_of(&overlay, "/a/b"), None);
         overlay.add_possible_creator("fill a", PossibleEffects::Anything);
         assert_eq!(
@@ -482,16 +521,16 @@ mod tests {
     #[test]
     fn other_attributes_make_nothing_certain() {
         let mut overlay = Overlay::default();
-        overlay.put("/a".into(), node(NodeKind::Directory));
-        overlay.put("/f".into(), node(NodeKind::File("x".into())));
-        overlay.open.insert("/f".into(), "the task `Edit`".to_owned());
+        overlay.insert("/a".into(), node(NodeKind::Directory));
+        overlay.insert("/f".into(), node(NodeKind::File("x".into())));
+        overlay.unknown_content.insert("/f".into(), "the task `Edit`".to_owned());
         overlay.add_possible_creator("fill a", PossibleEffects::Anything);
         overlay.set_attributes("/a".into(), node(NodeKind::Directory));
         overlay.set_attributes("/f".into(), node(NodeKind::File("x".into())));
         assert_eq!(maker_of(&overlay, "/a/b").as_deref(), Some("fill a"));
-        assert!(overlay.open.contains_key(Path::new("/f")));
-        overlay.put("/f".into(), node(NodeKind::File("y".into())));
-        assert!(overlay.open.is_empty());
+        assert!(overlay.unknown_content.contains_key(Path::new("/f")));
+        overlay.insert("/f".into(), node(NodeKind::File("y".into())));
+        assert!(overlay.unknown_content.is_empty());
     }
 
     #[test]
@@ -509,8 +548,8 @@ mod tests {
     #[test]
     fn lists_with_what_was_added_and_removed() {
         let mut overlay = Overlay::default();
-        overlay.put("/d/new".into(), node(NodeKind::Directory));
-        overlay.put("/d/new/deep".into(), node(NodeKind::Directory));
+        overlay.insert("/d/new".into(), node(NodeKind::Directory));
+        overlay.insert("/d/new/deep".into(), node(NodeKind::Directory));
         overlay.remove(Path::new("/d/old"));
         let names = overlay.names_in(Path::new("/d"), ["old".into(), "kept".into()]);
         assert_eq!(names.into_iter().collect::<Vec<_>>(), ["kept", "new"]);

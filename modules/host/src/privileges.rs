@@ -1,10 +1,10 @@
 //! Makes a plan fail for changes that the apply would lack the privileges for. Files are checked in
-//! `files/prediction/permitted.rs`.
+//! `files/prediction/permissions.rs`.
 
 use crate::{Command, Host};
 use protocol::outcome::Failure;
 
-const HINT: &str = "permission denied: does it need `become: true`?";
+const BECOME_HINT: &str = "permission denied: does it need `become: true`?";
 
 /// An action that the current module run cannot perform as this user.
 struct MissingPrivilege(String);
@@ -12,7 +12,7 @@ struct MissingPrivilege(String);
 impl Host {
     /// Records in a plan that an action requires root. `action` returns a phrase that completes
     /// "cannot …".
-    pub(crate) fn needs_root(&mut self, action: impl FnOnce() -> String) {
+    pub(crate) fn record_root_required(&mut self, action: impl FnOnce() -> String) {
         if !self.live
             && !rustix::process::geteuid().is_root()
             && self.memory.module_run.get::<MissingPrivilege>().is_none()
@@ -23,12 +23,12 @@ impl Host {
 
     /// Records in a plan that a system unit would be changed, which requires root or polkit
     /// authorisation.
-    pub(crate) fn needs_unit_privileges(&mut self, unit: &str) {
+    pub(crate) fn check_unit_privileges(&mut self, unit: &str) {
         if self.live || rustix::process::geteuid().is_root() {
             return;
         }
         if !self.has_program("pkcheck") {
-            return self.needs_root(|| format!("change the unit {unit}"));
+            return self.record_root_required(|| format!("change the unit {unit}"));
         }
         let process = std::process::id().to_string();
         let check = Command::new([
@@ -40,7 +40,7 @@ impl Host {
         ]);
         // Only warn: a rule may allow this specific unit, and only root can query polkit about
         // that.
-        if !self.query_once(&check).is_ok_and(|output| output.success()) {
+        if !self.query_cached(&check).is_ok_and(|output| output.success()) {
             self.warn(format!("changing the unit {unit} will fail unless a polkit rule allows it: does it need `become: true`?"));
         }
     }
@@ -49,6 +49,9 @@ impl Host {
     /// run as root.
     pub fn take_missing_privilege(&mut self) -> Option<Failure> {
         let MissingPrivilege(action) = self.memory.module_run.take::<MissingPrivilege>()?;
-        Some(Failure::new(format!("cannot {action}: root privileges are required")).hint(HINT))
+        Some(
+            Failure::new(format!("cannot {action}: root privileges are required"))
+                .hint(BECOME_HINT),
+        )
     }
 }

@@ -1,6 +1,6 @@
 //! The context in which a host runs programs for modules.
 
-use crate::command::{Children, CommandContext};
+use crate::command::{ChildProcesses, CommandContext};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -12,7 +12,7 @@ pub(crate) struct ProgramContext {
     /// This process's initial working directory. Local tasks change to another one.
     pub(crate) initial_dir: PathBuf,
     deadline: Option<Instant>,
-    pub(crate) children: Arc<Children>,
+    pub(crate) children: Arc<ChildProcesses>,
 }
 
 impl ProgramContext {

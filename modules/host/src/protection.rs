@@ -8,14 +8,17 @@ use protocol::protection::{
 use std::path::Path;
 
 /// Returns the failure with which a change is refused, or `None` if the change is allowed.
-pub(crate) fn refusal(protection: &Protection, change: &Change) -> Option<Failure> {
+pub(crate) fn protection_failure(protection: &Protection, change: &Change) -> Option<Failure> {
     let destruction = Destruction::of_change(change).filter(|_| !protection.is_empty())?;
     let (verb, Change { kind, name, .. }) = (destruction.verb(), change);
     let rule = if protection.forbids(destruction) {
         format!("`--fail-on {verb}` forbids it")
     } else {
-        let home = || pattern_for(protection, "directory", removed_home(change)?);
-        format!("`engine_protect` lists `{}`", pattern_for(protection, kind, name).or_else(home)?)
+        let home = || protecting_pattern(protection, "directory", removed_home(change)?);
+        format!(
+            "`engine_protect` lists `{}`",
+            protecting_pattern(protection, kind, name).or_else(home)?
+        )
     };
     Some(
         Failure::new(format!("refused to {verb} {kind} {name}: {rule}"))
@@ -25,21 +28,21 @@ pub(crate) fn refusal(protection: &Protection, change: &Change) -> Option<Failur
 
 /// Returns the pattern that protects a resource. Paths are also compared with their symlinks
 /// resolved, since the task and the pattern may reach one directory by different names.
-fn pattern_for<'a>(protection: &'a Protection, kind: &str, name: &str) -> Option<&'a str> {
+fn protecting_pattern<'a>(protection: &'a Protection, kind: &str, name: &str) -> Option<&'a str> {
     let as_written = protection.pattern_for(kind, name);
     if as_written.is_some() || !is_path_kind(kind) {
         return as_written;
     }
     // Removing a symlink does not affect its target, so the last name is not resolved.
     let path = std::path::absolute(name).ok()?;
-    let path = Path::new(&resolved(path.parent()?)).join(path.file_name()?);
+    let path = Path::new(&resolve_existing_prefix(path.parent()?)).join(path.file_name()?);
     let protects = |pattern: &&str| {
         pattern_path(pattern).is_some_and(|protected| {
             let mut resolved_protection = Protection::default();
             resolved_protection.patterns.push(format!("directory {protected}"));
             resolved_protection
                 .patterns
-                .push(format!("directory {}", resolved(Path::new(protected))));
+                .push(format!("directory {}", resolve_existing_prefix(Path::new(protected))));
             resolved_protection.pattern_for(kind, &path.to_string_lossy()).is_some()
         })
     };
@@ -47,7 +50,7 @@ fn pattern_for<'a>(protection: &'a Protection, kind: &str, name: &str) -> Option
 }
 
 /// Resolves the symlinks in the longest prefix of a path that exists.
-fn resolved(path: &Path) -> String {
+fn resolve_existing_prefix(path: &Path) -> String {
     let real = path
         .ancestors()
         .find_map(|prefix| Some(prefix.canonicalize().ok()?.join(path.strip_prefix(prefix).ok()?)));
@@ -69,7 +72,7 @@ mod tests {
         let is_refused = |protected: &str, change: Change| {
             let mut protection = Protection::default();
             protection.patterns.push(format!("directory {root}/{protected}"));
-            refusal(&protection, &change).is_some()
+            protection_failure(&protection, &change).is_some()
         };
         let removal =
             |kind, path: &str| Change::new(Action::Delete, kind, format!("{root}/{path}"));

@@ -1,6 +1,6 @@
 //! Records the changes that a module run makes and the resources that it manages.
 
-use crate::overlay::makers::PossibleEffects;
+use crate::overlay::creators::PossibleEffects;
 use crate::{Host, normalize_path};
 use protocol::change::Change;
 use protocol::ledger::Resource;
@@ -23,9 +23,9 @@ pub(crate) struct ChangeLog {
     pub(crate) pending: Vec<Change>,
     sink: Option<ChangeSink>,
     /// The request whose changes may be streamed.
-    request: Option<u64>,
+    request_id: Option<u64>,
     /// The number of its streamed changes that are still valid.
-    streamed: usize,
+    streamed_count: usize,
     /// True if any changes were streamed, even if they were discarded later.
     has_streamed: bool,
 }
@@ -34,28 +34,31 @@ impl ChangeLog {
     /// Prepares for a new module run. The sink is kept.
     pub(crate) fn reset(&mut self) {
         self.discard();
-        (self.request, self.has_streamed) = (None, false);
+        (self.request_id, self.has_streamed) = (None, false);
     }
 
     /// Discards all changes, including streamed ones.
     fn discard(&mut self) {
         self.pending.clear();
-        self.streamed = 0;
+        self.streamed_count = 0;
     }
 
     /// Sends a batch of changes to the sink ahead of the response, if one is set and the request
     /// allows it.
     fn stream(&mut self, changes: Vec<Change>) {
-        if let (Some(sink), Some(id)) = (&mut self.sink, self.request) {
+        if let (Some(sink), Some(id)) = (&mut self.sink, self.request_id) {
             let count = changes.len();
-            sink(id, self.streamed, changes);
-            self.streamed += count;
+            sink(id, self.streamed_count, changes);
+            self.streamed_count += count;
             self.has_streamed = true;
         }
     }
 
     fn stream_if_many(&mut self) {
-        if self.pending.len() >= STREAM_THRESHOLD && self.request.is_some() && self.sink.is_some() {
+        if self.pending.len() >= STREAM_THRESHOLD
+            && self.request_id.is_some()
+            && self.sink.is_some()
+        {
             let changes = std::mem::take(&mut self.pending);
             self.stream(changes);
         }
@@ -95,18 +98,25 @@ impl DeclaredResources {
     fn add(&mut self, resource: Resource) {
         let hash = self.positions.hasher().hash_one((&resource.kind, &resource.name));
         let found = match self.positions.get(&hash) {
-            Some(at) if self.resources.get(*at).is_some_and(|known| known.is(&resource)) => {
+            Some(at)
+                if self
+                    .resources
+                    .get(*at)
+                    .is_some_and(|existing| existing.is_same_resource(&resource)) =>
+            {
                 Some(*at)
             }
             // Hash collision.
-            Some(_) => self.resources.iter().position(|known| known.is(&resource)),
+            Some(_) => {
+                self.resources.iter().position(|existing| existing.is_same_resource(&resource))
+            }
             None => None,
         };
         match found.and_then(|at| self.resources.get_mut(at)) {
-            Some(known) => {
-                known.absent = resource.absent;
-                known.made |= resource.made;
-                known.secret |= resource.secret;
+            Some(existing) => {
+                existing.absent = resource.absent;
+                existing.made |= resource.made;
+                existing.secret |= resource.secret;
             }
             None => {
                 self.positions.entry(hash).or_insert(self.resources.len());
@@ -119,7 +129,7 @@ impl DeclaredResources {
 impl Host {
     /// Ends a module run and returns the changes recorded since `begin_module_run`, except those
     /// that were streamed already.
-    pub fn finish(&mut self) -> Vec<Change> {
+    pub fn finish_module_run(&mut self) -> Vec<Change> {
         self.changes.finish()
     }
 
@@ -135,7 +145,7 @@ impl Host {
     /// Allows the changes of the current module run to be streamed before its response, under this
     /// request id.
     pub fn allow_streaming(&mut self, request: u64) {
-        self.changes.request = Some(request);
+        self.changes.request_id = Some(request);
     }
 
     /// Streams the recorded changes and frees them if there are at least `STREAM_THRESHOLD` and
@@ -145,22 +155,22 @@ impl Host {
     }
 
     /// Discards the recorded changes, because the module run is restarting.
-    pub(crate) fn drop_changes(&mut self) {
+    pub(crate) fn discard_changes(&mut self) {
         self.changes.discard();
     }
 
     /// Runs `work` and discards the changes that it records.
-    pub(crate) fn without_changes<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
+    pub(crate) fn with_changes_discarded<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
         let (changes, request) =
-            (std::mem::take(&mut self.changes.pending), self.changes.request.take());
+            (std::mem::take(&mut self.changes.pending), self.changes.request_id.take());
         let result = work(self);
-        (self.changes.pending, self.changes.request) = (changes, request);
+        (self.changes.pending, self.changes.request_id) = (changes, request);
         result
     }
 
     /// Removes and returns the resources that the module run manages. Call it after
     /// `finish_module_run`.
-    pub fn take_declared(&mut self) -> Vec<Resource> {
+    pub fn take_declared_resources(&mut self) -> Vec<Resource> {
         self.declared.take()
     }
 
@@ -171,17 +181,17 @@ impl Host {
 
     /// Returns the number of changes recorded so far, including streamed ones.
     pub fn count_changes(&self) -> usize {
-        self.changes.streamed + self.changes.pending.len()
+        self.changes.streamed_count + self.changes.pending.len()
     }
 
     /// Returns true if the task has recorded a change.
-    pub fn changed(&self) -> bool {
+    pub fn has_changes(&self) -> bool {
         self.count_changes() > 0
     }
 
     /// Records a resource that the task declares, whether or not it differs. A changed resource is
     /// recorded along with its change.
-    pub fn declare(&mut self, kind: &str, name: impl Into<String>, absent: bool) {
+    pub fn declare_resource(&mut self, kind: &str, name: impl Into<String>, absent: bool) {
         let name = name.into();
         self.track_declared(kind, &name, absent);
         self.add_managed_resource(Resource {
@@ -218,7 +228,7 @@ impl Host {
         }
         let pending_handlers = std::mem::take(&mut self.owes);
         if self.live && !pending_handlers.is_empty() {
-            let written = crate::state_files::pending_handlers::place()
+            let written = crate::state_files::pending_handlers::file_path()
                 .map(|file| crate::state_files::pending_handlers::add(&file, &pending_handlers));
             if let Some(Err(why)) = written {
                 self.warn(format!("if this run is interrupted, the next run will not run the pending handlers: {why}"));
@@ -228,8 +238,8 @@ impl Host {
 
     /// Records a change that is about to be made. If the reviewed plan does not permit it, every
     /// later attempt of the module run to change the system fails.
-    pub fn record(&mut self, change: Change) {
-        if self.approve([&change]).is_ok() {
+    pub fn record_change(&mut self, change: Change) {
+        if self.check_changes([&change]).is_ok() {
             self.track_external_path_change(&change);
             self.before_external_path_change(&change);
             self.record_unchecked(change);
@@ -239,7 +249,8 @@ impl Host {
     /// Records a change that was checked against the reviewed plan earlier. In a plan, `brought_by`
     /// is set to any earlier action that may make the change unnecessary.
     pub(crate) fn record_unchecked(&mut self, mut change: Change) {
-        if let Some(cause) = self.guesses.as_ref().and_then(|guesses| guesses.prerequisite.as_ref())
+        if let Some(cause) =
+            self.assumptions.as_ref().and_then(|guesses| guesses.prerequisite.as_ref())
         {
             for field in &mut change.fields {
                 field.before = protocol::value::Value::unknown(format!("{cause} is still pending"));
@@ -249,16 +260,16 @@ impl Host {
         if change.action == protocol::change::Action::Run && change.brought_by.is_none() {
             // The command runs unless its `creates` path exists by then.
             change.brought_by =
-                self.guesses.as_ref().and_then(|guesses| guesses.possible_creator());
+                self.assumptions.as_ref().and_then(|guesses| guesses.possible_creator());
         }
         if matches!(change.kind.as_str(), "user" | "group" | "hostname" | "mount") {
-            self.needs_root(|| format!("change the {} {}", change.kind, change.name));
+            self.record_root_required(|| format!("change the {} {}", change.kind, change.name));
         }
         self.track_change(&change);
         self.persist_before_first_change();
         self.before_change(&change);
         self.invalidate_traversal_cache(&change);
-        self.forget_searches();
+        self.clear_search_cache();
         // Files are backed up separately, before they are written.
         if !matches!(change.kind.as_str(), "file" | "directory" | "link") {
             self.back_up_if_lockout_risk(&change);
@@ -266,7 +277,7 @@ impl Host {
         if let Some(resource) = Resource::of(&change) {
             self.add_managed_resource(resource);
         }
-        if !self.live && change.starts() {
+        if !self.live && change.starts_service() {
             self.overlay.add_possible_creator(
                 format!("the {} {}", change.kind, change.name),
                 PossibleEffects::Started,

@@ -18,9 +18,12 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 
+#[doc(hidden)]
+pub use crate::compat::replacement::*;
+
 /// The state of a [`Host`] that cannot be recomputed. Caches are not included.
 #[derive(Serialize, Deserialize)]
-pub struct HostMemory {
+pub struct HostHandover {
     #[serde(with = "messages::bytes")]
     overlay: Vec<u8>,
     secret_files: Option<HashSet<String>>,
@@ -32,12 +35,12 @@ pub struct HostMemory {
 impl Host {
     /// Consumes the host between two module runs, and returns the state that another process needs
     /// to continue.
-    pub fn into_memory(mut self) -> HostMemory {
-        let overlay = self.take_overlay();
-        HostMemory {
+    pub fn into_handover(mut self) -> HostHandover {
+        let overlay = self.export_overlay();
+        HostHandover {
             overlay,
             secret_files: self.secret_files.paths.take(),
-            hides_all: self.secret_files.hides_all,
+            hides_all: self.secret_files.treats_all_as_secret,
             guarded_run: access::guarded_run_id(),
         }
     }
@@ -47,11 +50,11 @@ impl Host {
     ///
     /// # Errors
     /// The overlay cannot be parsed.
-    pub fn restore(&mut self, memory: HostMemory) -> io::Result<()> {
-        let HostMemory { overlay, secret_files, hides_all, guarded_run } = memory;
+    pub fn restore_handover(&mut self, handover: HostHandover) -> io::Result<()> {
+        let HostHandover { overlay, secret_files, hides_all, guarded_run } = handover;
         guarded_run.as_deref().into_iter().for_each(access::start_watchdog);
-        self.secret_files = SecretFiles { paths: secret_files, hides_all };
-        self.put_overlay(&overlay)
+        self.secret_files = SecretFiles { paths: secret_files, treats_all_as_secret: hides_all };
+        self.import_overlay(&overlay)
             .map_err(|_| io::Error::other("the planned state of this host cannot be read"))
     }
 }
@@ -59,7 +62,7 @@ impl Host {
 /// Replaces this process with `program`, passing `args` and one more argument: the file descriptor
 /// from which [`read_inherited_state`] reads `state`. The program is saved as `name` next to the
 /// running executable, for later runs. Returns only if it cannot be started.
-pub fn replace_with(
+pub fn replace_process(
     name: &str,
     program: &[u8],
     args: &[&str],
@@ -67,7 +70,7 @@ pub fn replace_with(
 ) -> io::Error {
     let replace = || -> io::Result<Infallible> {
         // Keep the state in memory, because it may contain secrets.
-        let state = in_memory(&rmp_serde::to_vec_named(state).map_err(io::Error::other)?)?;
+        let state = memory_file_with(&rmp_serde::to_vec_named(state).map_err(io::Error::other)?)?;
         fcntl_setfd(&state, FdFlags::empty())?;
         // Use the command line, because `/proc` may not be mounted.
         let path =
@@ -81,7 +84,7 @@ pub fn replace_with(
         };
         let exec_error = install(&path, program).map_or_else(|error| error, |()| exec(&path));
         // Earlier tasks may have removed the directory, filled its disk, or mounted it `noexec`.
-        let program = in_memory(program)?;
+        let program = memory_file_with(program)?;
         let _ = exec(Path::new(&format!("/proc/self/fd/{}", program.as_raw_fd())));
         Err(exec_error)
     };
@@ -89,7 +92,7 @@ pub fn replace_with(
     io::Error::other(format!("cannot start the full agent: {}", io_error_message(&error)))
 }
 
-fn in_memory(bytes: &[u8]) -> io::Result<File> {
+fn memory_file_with(bytes: &[u8]) -> io::Result<File> {
     let mut file = memory_file()?;
     file.write_all(bytes)?;
     file.rewind()?;
@@ -122,7 +125,7 @@ fn install(path: &Path, program: &[u8]) -> io::Result<()> {
 ///
 /// # Errors
 /// `descriptor` is not an open file descriptor, or it does not contain the expected state.
-pub fn inherited<T: DeserializeOwned>(descriptor: &str) -> io::Result<T> {
+pub fn read_inherited_state<T: DeserializeOwned>(descriptor: &str) -> io::Result<T> {
     let number = descriptor.parse::<RawFd>().ok().filter(|number| *number > 2);
     let number = number
         .ok_or_else(|| io::Error::other(format!("`{descriptor}` is not a file descriptor")))?;
@@ -140,12 +143,12 @@ mod tests {
 
     #[test]
     fn a_program_is_kept_only_in_a_private_folder() {
-        let folder = tempfile::tempdir().unwrap();
-        let (path, link) = (folder.path().join("agent"), folder.path().join("link"));
-        std::fs::set_permissions(&folder, Permissions::from_mode(0o777)).unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        let (path, link) = (directory.path().join("agent"), directory.path().join("link"));
+        std::fs::set_permissions(&directory, Permissions::from_mode(0o777)).unwrap();
         assert!(install(&path, b"program").is_err() && !path.exists());
-        std::fs::set_permissions(&folder, Permissions::from_mode(0o700)).unwrap();
-        std::os::unix::fs::symlink(&folder, &link).unwrap();
+        std::fs::set_permissions(&directory, Permissions::from_mode(0o700)).unwrap();
+        std::os::unix::fs::symlink(&directory, &link).unwrap();
         assert!(install(&link.join("agent"), b"program").is_err() && !path.exists());
         install(&path, b"program").unwrap();
         assert_eq!(

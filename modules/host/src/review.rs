@@ -30,7 +30,7 @@ pub const UNPREDICTABLE_TASK: &str = "task";
 pub fn fingerprint(key: &str, value: &Value) -> String {
     // HMAC accepts keys of any length.
     let Ok(mut mac) = Hmac::<Sha256>::new_from_slice(key.as_bytes()) else { return String::new() };
-    mac.update(value.revealed().to_json().to_string().as_bytes());
+    mac.update(value.reveal_deep().to_json().to_string().as_bytes());
     mac.finalize().into_bytes()[..FINGERPRINT_BYTES]
         .iter()
         .map(|byte| format!("{byte:02x}"))
@@ -39,11 +39,11 @@ pub fn fingerprint(key: &str, value: &Value) -> String {
 
 /// The state of a restricted module run.
 pub(crate) struct Restriction {
-    request: u64,
+    request_id: u64,
     review: Review,
-    stage: Stage,
+    stage: ApprovalStage,
     /// Why a change was refused, if it would have destroyed a protected resource.
-    broken_rule: Option<Failure>,
+    protection_failure: Option<Failure>,
     /// Digests of the changes that the controller has approved, so that it is not asked twice.
     approved: HashSet<blake3::Hash>,
     /// What plans show in place of the file content that is being written.
@@ -53,11 +53,11 @@ pub(crate) struct Restriction {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Stage {
+enum ApprovalStage {
     /// No change has been checked, so nothing has been changed.
     Unchecked,
     /// The module tried to act without recording a change first.
-    NeedsRehearsal,
+    NeedsDryRun,
     Approved,
     Refused,
 }
@@ -78,7 +78,7 @@ impl Restriction {
     }
 
     /// Returns true if a change needs no decision from the controller: the review allows any change
-    /// (`is_open`), lists this one, or the controller has already approved it.
+    /// (`allows_unreviewed`), lists this one, or the controller has already approved it.
     fn permits(&self, change: &Change) -> bool {
         let equals = |expected: &Option<String>, value: &Value| {
             expected
@@ -100,8 +100,8 @@ impl Restriction {
                 && action_matches
                 && change.fields.iter().all(|field| has_field(reviewed, field))
         };
-        self.review.is_open
-            || self.review.named(&change.name).any(matches)
+        self.review.allows_unreviewed
+            || self.review.changes_for(&change.name).any(matches)
             || digest(change).is_some_and(|digest| self.approved.contains(&digest))
     }
 }
@@ -117,12 +117,12 @@ fn unreviewed_change_error() -> ModuleError {
 impl Host {
     /// Restricts the following module runs, which belong to `request`, to the changes in `review`.
     /// `None` lifts the restriction.
-    pub fn restrict(&mut self, request: u64, review: Option<Review>) {
+    pub fn restrict_to_review(&mut self, request: u64, review: Option<Review>) {
         self.restriction = review.map(|review| Restriction {
-            request,
+            request_id: request,
             review,
-            stage: Stage::Unchecked,
-            broken_rule: None,
+            stage: ApprovalStage::Unchecked,
+            protection_failure: None,
             approved: HashSet::new(),
             content_placeholder: None,
             aliases: HashMap::new(),
@@ -138,7 +138,7 @@ impl Host {
     /// something.
     pub fn is_refused_probe(&self) -> bool {
         self.restriction.as_ref().is_some_and(|restriction| {
-            restriction.review.is_read_only && restriction.stage == Stage::Refused
+            restriction.review.is_read_only && restriction.stage == ApprovalStage::Refused
         })
     }
 
@@ -152,7 +152,7 @@ impl Host {
     ///
     /// # Errors
     /// One of them was not reviewed, or an earlier change was refused.
-    pub(crate) fn approve<'c>(
+    pub(crate) fn check_changes<'c>(
         &mut self,
         changes: impl IntoIterator<Item = &'c Change>,
     ) -> Result<(), ModuleError> {
@@ -163,9 +163,11 @@ impl Host {
         let (mut unmatched, mut is_empty) = (Vec::new(), true);
         for change in changes {
             is_empty = false;
-            if let Some(failure) = protection::refusal(&restriction.review.protection, change) {
-                restriction.stage = Stage::Refused;
-                restriction.broken_rule = Some(failure.clone());
+            if let Some(failure) =
+                protection::protection_failure(&restriction.review.protection, change)
+            {
+                restriction.stage = ApprovalStage::Refused;
+                restriction.protection_failure = Some(failure.clone());
                 return Err(failure.into());
             }
             let change = restriction.as_planned(change);
@@ -176,14 +178,14 @@ impl Host {
         let digests: Vec<blake3::Hash> = unmatched.iter().filter_map(digest).collect();
         if !unmatched.is_empty()
             && (restriction.review.is_read_only
-                || !self.blobs.request_approval(restriction.request, unmatched))
+                || !self.blobs.request_approval(restriction.request_id, unmatched))
         {
-            restriction.stage = Stage::Refused;
+            restriction.stage = ApprovalStage::Refused;
             return Err(unreviewed_change_error());
         }
         restriction.approved.extend(digests);
         if !is_empty {
-            restriction.stage = Stage::Approved;
+            restriction.stage = ApprovalStage::Approved;
         }
         Ok(())
     }
@@ -198,12 +200,12 @@ impl Host {
         if let Some(restriction) = self
             .restriction
             .as_mut()
-            .filter(|restriction| self.live && restriction.stage == Stage::Unchecked)
+            .filter(|restriction| self.live && restriction.stage == ApprovalStage::Unchecked)
         {
             restriction.stage = if restriction.review.is_read_only {
-                Stage::Refused
+                ApprovalStage::Refused
             } else {
-                Stage::NeedsRehearsal
+                ApprovalStage::NeedsDryRun
             };
         }
         self.require_not_refused()
@@ -211,25 +213,25 @@ impl Host {
 
     /// Fails if the module run must not change anything more.
     pub(crate) fn require_not_refused(&self) -> Result<(), ModuleError> {
-        match self.stage() {
-            Some(Stage::Refused | Stage::NeedsRehearsal) => {
-                let broken_rule = self
+        match self.approval_stage() {
+            Some(ApprovalStage::Refused | ApprovalStage::NeedsDryRun) => {
+                let protection_failure = self
                     .restriction
                     .as_ref()
-                    .and_then(|restriction| restriction.broken_rule.clone());
-                Err(broken_rule.map_or_else(unreviewed_change_error, ModuleError::from))
+                    .and_then(|restriction| restriction.protection_failure.clone());
+                Err(protection_failure.map_or_else(unreviewed_change_error, ModuleError::from))
             }
             _ => Ok(()),
         }
     }
 
-    fn stage(&self) -> Option<Stage> {
+    fn approval_stage(&self) -> Option<ApprovalStage> {
         self.restriction.as_ref().filter(|_| self.live).map(|restriction| restriction.stage)
     }
 
     /// Runs `work` without checking its changes. Use it to undo a change that the same module run
     /// has just made.
-    pub(crate) fn unrestricted<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
+    pub(crate) fn without_review<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
         let restriction = self.restriction.take();
         let result = work(self);
         self.restriction = restriction;
@@ -246,10 +248,10 @@ impl Host {
     /// Records that the task's name for a resource is an alias of `target`. A plan cannot resolve
     /// an alias that a package has yet to install, so changes to the target are checked under the
     /// alias if only the alias was reviewed.
-    pub(crate) fn note_alias(&mut self, alias: &str, target: &str) {
+    pub(crate) fn record_alias(&mut self, alias: &str, target: &str) {
         let Some(restriction) = &mut self.restriction else { return };
-        if restriction.review.named(target).next().is_none()
-            && restriction.review.named(alias).next().is_some()
+        if restriction.review.changes_for(target).next().is_none()
+            && restriction.review.changes_for(alias).next().is_some()
         {
             restriction.aliases.insert(target.to_owned(), alias.to_owned());
         }
@@ -260,14 +262,14 @@ impl Host {
     ///
     /// # Errors
     /// The module's errors. A refusal is an error even if the module ignores it.
-    pub fn run_checked(
+    pub fn run_with_review(
         &mut self,
         module: &str,
         mut run: impl FnMut(&mut Host) -> Result<Outcome, ModuleError>,
     ) -> Result<Outcome, ModuleError> {
         let mut result = run(self);
-        if self.stage() == Some(Stage::NeedsRehearsal) {
-            self.check_by_rehearsal(module, &mut run)?;
+        if self.approval_stage() == Some(ApprovalStage::NeedsDryRun) {
+            self.check_by_dry_run(module, &mut run)?;
             result = run(self);
         }
         self.require_not_refused().and(result)
@@ -277,28 +279,30 @@ impl Host {
     ///
     /// # Errors
     /// One of them was not reviewed.
-    pub fn check_by_rehearsal(
+    pub fn check_by_dry_run(
         &mut self,
         module: &str,
         run: impl FnOnce(&mut Host) -> Result<Outcome, ModuleError>,
     ) -> Result<(), ModuleError> {
         let (pending_handlers, declared) = (std::mem::take(&mut self.owes), self.declared.clone());
-        let (warnings, overlay) = (self.task.warnings.len(), std::mem::take(&mut self.overlay));
-        let was_awaited = std::mem::replace(&mut self.is_awaited, false);
+        let (warning_count, overlay) =
+            (self.task.warnings.len(), std::mem::take(&mut self.overlay));
+        let depended_on_earlier_tasks = std::mem::replace(&mut self.is_awaited, false);
         self.live = false;
         let result = run(self);
         let mut changes = std::mem::take(&mut self.changes.pending);
         self.live = true;
-        (self.owes, self.declared, self.is_awaited) = (pending_handlers, declared, was_awaited);
-        self.task.warnings.truncate(warnings);
+        (self.owes, self.declared, self.is_awaited) =
+            (pending_handlers, declared, depended_on_earlier_tasks);
+        self.task.warnings.truncate(warning_count);
         self.overlay = overlay;
-        self.memory.forget_plan();
+        self.memory.clear_plan_state();
         if result.is_err() {
             changes.push(Change::new(Action::Run, UNPREDICTABLE_TASK, module));
         }
         if let Some(restriction) = &mut self.restriction {
-            restriction.stage = Stage::Approved;
+            restriction.stage = ApprovalStage::Approved;
         }
-        self.approve(&changes)
+        self.check_changes(&changes)
     }
 }

@@ -84,7 +84,11 @@ impl Host {
     ///
     /// # Errors
     /// The backup or the timer fails; the caller must then change nothing.
-    pub fn arm(&mut self, guard: &RollbackTimer, changes: &[Change]) -> Result<(), ModuleError> {
+    pub fn arm_rollback_timer(
+        &mut self,
+        guard: &RollbackTimer,
+        changes: &[Change],
+    ) -> Result<(), ModuleError> {
         tracing::debug!(changes = changes.len(), "arming the rollback timer");
         let directory = timer_directory(&guard.id).ok_or_else(|| {
             ModuleError::failed("`revert_after` has no home directory to store rollback data in")
@@ -97,16 +101,19 @@ impl Host {
             ))
         };
         DirBuilder::new().recursive(true).mode(0o700).create(&directory).map_err(backup_error)?;
-        let list = directory.join(STEPS_FILE);
-        let mut steps: Vec<RollbackStep> = store::read(&list).map_err(|why| {
+        let steps_file = directory.join(STEPS_FILE);
+        let mut steps: Vec<RollbackStep> = store::read(&steps_file).map_err(|why| {
             ModuleError::failed(format!("`revert_after` cannot back up the current state: {why}"))
         })?;
         for change in changes {
-            self.back_up(change, &directory, &mut steps)?;
+            self.back_up_resource(change, &directory, &mut steps)?;
         }
         let write = || -> io::Result<PathBuf> {
-            fs::write(&list, serde_json::to_vec(&steps)?)?;
-            fs::write(directory.join(SCRIPT_FILE), restore_commands::script(&steps, &directory))?;
+            fs::write(&steps_file, serde_json::to_vec(&steps)?)?;
+            fs::write(
+                directory.join(SCRIPT_FILE),
+                restore_commands::rollback_script(&steps, &directory),
+            )?;
             let token = directory.join(format!("armed-{}", steps.len()));
             File::create(&token)?.sync_all()?;
             start_countdown(&directory, &token, guard.seconds + CHANGE_GRACE_SECS)?;
@@ -238,7 +245,7 @@ fn timer_state(id: &str, disarm: bool) -> RollbackState {
         std::thread::sleep(Duration::from_millis(100));
     }
     // If this fails, the next run reports the rollback again.
-    let _ = File::create(directory.join(access::REPORTED));
+    let _ = File::create(directory.join(access::REPORTED_MARKER));
     RollbackState::PutBack(restored_resources(&directory))
 }
 
@@ -246,7 +253,7 @@ fn timer_state(id: &str, disarm: bool) -> RollbackState {
 fn restored_resources(directory: &Path) -> Vec<String> {
     let steps: Result<Vec<RollbackStep>, String> = store::read(&directory.join(STEPS_FILE));
     let mut names: Vec<String> = match steps {
-        Ok(steps) => steps.into_iter().map(|step| step.what).collect(),
+        Ok(steps) => steps.into_iter().map(|step| step.resource_label).collect(),
         Err(why) => vec![format!(
             "everything that was backed up, though the list of backups is lost ({why})"
         )],
@@ -256,10 +263,10 @@ fn restored_resources(directory: &Path) -> Vec<String> {
 }
 
 /// Removes the backups of all rollback timers that are neither armed nor rolling back.
-pub fn clean_up() {
+pub fn remove_finished_timers() {
     // Only interrupted runs that may be resumed need the time of the last rollback.
     if let Some(last_rollback_file) = store::state_file_path(LAST_ROLLBACK_FILE)
-        .filter(|_| !crate::state_files::journal_files::any_interrupted())
+        .filter(|_| !crate::state_files::journal_files::has_interrupted_run())
     {
         let _ = fs::remove_file(last_rollback_file);
     }
@@ -288,9 +295,9 @@ mod tests {
     use crate::test_support::TestHost;
     use protocol::change::Action;
 
-    fn put_back(folder: &Path, steps: &[RollbackStep]) {
-        let script = folder.join("script");
-        fs::write(&script, restore_commands::script(steps, folder)).unwrap();
+    fn put_back(directory: &Path, steps: &[RollbackStep]) {
+        let script = directory.join("script");
+        fs::write(&script, restore_commands::rollback_script(steps, directory)).unwrap();
         assert!(Command::new("sh").arg(&script).status().unwrap().success());
     }
 
@@ -310,7 +317,7 @@ mod tests {
         let kept = tempfile::tempdir().unwrap();
         let mut steps = Vec::new();
         for change in &changes {
-            bench.host.back_up(change, kept.path(), &mut steps).unwrap();
+            bench.host.back_up_resource(change, kept.path(), &mut steps).unwrap();
         }
         bench.write("a file", "after\n");
         bench.write("new/it's", "new");
@@ -328,7 +335,7 @@ mod tests {
         let file =
             Change::new(Action::Update, "file", bench.path("it's {folder}").display().to_string());
         for change in [file, Change::new(Action::Run, "command", command)] {
-            bench.host.back_up(&change, kept.path(), &mut steps).unwrap();
+            bench.host.back_up_resource(&change, kept.path(), &mut steps).unwrap();
         }
         bench.write("it's {folder}", "after\n");
         put_back(kept.path(), &steps);

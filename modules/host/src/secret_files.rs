@@ -17,7 +17,7 @@ pub(crate) struct SecretFiles {
     /// Their normalised paths, loaded from the ledger on first use.
     pub(crate) paths: Option<HashSet<String>>,
     /// True if the ledger could not be read, so that all files are treated as secret.
-    pub(crate) hides_all: bool,
+    pub(crate) treats_all_as_secret: bool,
 }
 
 impl SecretFiles {
@@ -40,23 +40,23 @@ impl Host {
         if self.secret_files.paths.is_none() {
             let ledger = crate::ledger::storage::read();
             if let Err(why) = &ledger {
-                self.secret_files.hides_all = true;
+                self.secret_files.treats_all_as_secret = true;
                 self.warn(format!("file contents are hidden because they may be secret: {why}"));
             }
             self.secret_files.paths =
                 Some(ledger.map(|ledger| ledger.secret_files()).unwrap_or_default());
         }
-        if self.secret_files.hides_all || self.secret_files.is_empty() {
-            return self.secret_files.hides_all;
+        if self.secret_files.treats_all_as_secret || self.secret_files.is_empty() {
+            return self.secret_files.treats_all_as_secret;
         }
-        let resolved = self.files().followed(path).ok();
+        let resolved = self.files().resolve_symlinks(path).ok();
         [path].into_iter().chain(resolved.as_deref()).any(|path| self.secret_files.contains(path))
     }
 
     /// Marks a file as holding a secret, so that its content is redacted from now on.
     pub(crate) fn mark_as_secret(&mut self, path: &Path) {
         self.holds_secret(path);
-        let resolved = self.files().followed(path).ok();
+        let resolved = self.files().resolve_symlinks(path).ok();
         for path in [path].into_iter().chain(resolved.as_deref()) {
             self.secret_files.insert(path);
         }

@@ -2,5 +2,8 @@
 
 pub use crate::ledger::{journal, released as ledger_file};
 pub use crate::state_files::{
-    applied_plans, leftovers, pending_handlers, private_folder, run_lock, store,
+    applied_plans, leftovers, pending_handlers, private_directory, run_lock, store,
 };
+
+#[doc(hidden)]
+pub use crate::compat::state::*;

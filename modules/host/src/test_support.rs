@@ -2,7 +2,7 @@
 //! The tests of `modules` use it too.
 
 use crate::large_content::LargeContent;
-use crate::{Blobs, Host};
+use crate::{BlobSource, Host};
 use protocol::outcome::ModuleError;
 use std::collections::HashMap;
 use std::fs;
@@ -16,7 +16,7 @@ pub use crate::compat::test_support::*;
 #[derive(Clone, Default)]
 pub struct TestContent(Arc<Mutex<HashMap<String, Vec<u8>>>>);
 
-impl Blobs for TestContent {
+impl BlobSource for TestContent {
     fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
         self.0
             .lock()
@@ -44,9 +44,14 @@ impl TestHost {
     /// Creates a separate host for one test.
     #[expect(clippy::new_without_default, reason = "it makes a directory")]
     pub fn new() -> TestHost {
-        let stock = TestContent::default();
+        let content = TestContent::default();
         let dir = tempfile::tempdir().expect("a temporary directory");
-        TestHost { host: Host::new(Box::new(stock.clone())), environment: Vec::new(), dir, stock }
+        TestHost {
+            host: Host::new(Box::new(content.clone())),
+            environment: Vec::new(),
+            dir,
+            stock: content,
+        }
     }
 
     /// Returns the real path of `/scratch/NAME`.
@@ -55,9 +60,13 @@ impl TestHost {
     }
 
     /// Stores content and returns its digest.
-    pub fn blob(&mut self, content: &[u8]) -> String {
-        let hash = crate::formats::digest::content(content);
-        self.stock.0.lock().expect("the lock is not poisoned").insert(hash.clone(), content.to_vec());
+    pub fn add_blob(&mut self, content: &[u8]) -> String {
+        let hash = crate::formats::digest::content_hash(content);
+        self.stock
+            .0
+            .lock()
+            .expect("the lock is not poisoned")
+            .insert(hash.clone(), content.to_vec());
         hash
     }
 
@@ -69,14 +78,14 @@ impl TestHost {
     }
 
     /// Writes a program in the temporary directory, and puts it first in the modules' `PATH`.
-    pub fn program(&mut self, name: &str, script: impl AsRef<[u8]>) {
+    pub fn install_program(&mut self, name: &str, script: impl AsRef<[u8]>) {
         self.write(name, script);
         let path = self.path(name);
         fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o755))
             .expect("the mode can be set");
-        let folder = path.parent().expect("the path has a parent").display().to_string();
+        let directory = path.parent().expect("the path has a parent").display().to_string();
         self.environment =
-            vec![("PATH".to_string(), format!("{folder}:/usr/sbin:/usr/bin:/sbin:/bin"))];
+            vec![("PATH".to_string(), format!("{directory}:/usr/sbin:/usr/bin:/sbin:/bin"))];
     }
 
     /// Returns the content of a file in the temporary directory; `None` if it does not exist.
@@ -91,7 +100,11 @@ impl TestHost {
             use std::os::unix::fs::PermissionsExt;
             for entry in fs::read_dir(dir).expect("readable").map(|e| e.expect("an entry").path()) {
                 let meta = fs::symlink_metadata(&entry).expect("the entry exists");
-                let name = entry.strip_prefix(base).expect("the entry is below the base").display().to_string();
+                let name = entry
+                    .strip_prefix(base)
+                    .expect("the entry is below the base")
+                    .display()
+                    .to_string();
                 let mode = meta.permissions().mode() & 0o7777;
                 if meta.is_dir() {
                     out.push(format!("{name}/ {mode:o}"));
@@ -117,7 +130,7 @@ impl TestHost {
 }
 
 /// An OpenPGP public key, generated for tests.
-pub const ARMORED: &str = include_str!("formats/openpgp/key.asc");
+pub const ARMORED_KEY: &str = include_str!("formats/openpgp/key.asc");
 /// Its fingerprint.
 pub const FINGERPRINT: &str = include_str!("formats/openpgp/key.fingerprint");
 
@@ -133,8 +146,8 @@ impl SeededRandom {
     }
 
     /// Returns a string of up to `max_pieces` random `pieces`.
-    pub fn text(&mut self, pieces: &[&str], most: usize) -> String {
-        (0..self.below(most + 1)).map(|_| pieces[self.below(pieces.len())]).collect()
+    pub fn text(&mut self, pieces: &[&str], max_pieces: usize) -> String {
+        (0..self.below(max_pieces + 1)).map(|_| pieces[self.below(pieces.len())]).collect()
     }
 }
 
@@ -142,22 +155,22 @@ impl SeededRandom {
 pub struct Server {
     /// The server's base URL.
     pub url: String,
-    seen: Arc<Mutex<Vec<String>>>,
+    requests: Arc<Mutex<Vec<String>>>,
 }
 
 impl Server {
     /// Starts a server that responds to each path with a status and a body, and to all other paths
     /// with 404. The status may be followed by headers, separated by line endings.
-    pub fn start(answers: &[(&str, &str, &str)]) -> Server {
+    pub fn start(responses: &[(&str, &str, &str)]) -> Server {
         use std::io::{BufRead, BufReader, Read, Write};
         let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
         let url = format!("http://{}", listener.local_addr().expect("bound"));
-        let answers: HashMap<String, (String, String)> = answers
+        let responses: HashMap<String, (String, String)> = responses
             .iter()
             .map(|(path, status, body)| (path.to_string(), (status.to_string(), body.to_string())))
             .collect();
-        let seen = Arc::new(Mutex::new(Vec::new()));
-        let record = Arc::clone(&seen);
+        let requests = Arc::new(Mutex::new(Vec::new()));
+        let record = Arc::clone(&requests);
         std::thread::spawn(move || {
             for mut stream in listener.incoming().flatten() {
                 let mut reader = BufReader::new(stream.try_clone().expect("a second handle"));
@@ -179,20 +192,22 @@ impl Server {
                     .lock()
                     .expect("the lock is not poisoned")
                     .push(head + &String::from_utf8_lossy(&body));
-                let (status, body) =
-                    answers.get(&path).cloned().unwrap_or(("404 Not Found".into(), String::new()));
-                let answer = format!(
+                let (status, body) = responses
+                    .get(&path)
+                    .cloned()
+                    .unwrap_or(("404 Not Found".into(), String::new()));
+                let response = format!(
                     "HTTP/1.1 {status}\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}",
                     body.len()
                 );
-                let _ = stream.write_all(answer.as_bytes());
+                let _ = stream.write_all(response.as_bytes());
             }
         });
-        Server { url, seen }
+        Server { url, requests }
     }
 
     /// Returns the requests received so far, with headers and body.
-    pub fn seen(&self) -> Vec<String> {
-        self.seen.lock().expect("the lock is not poisoned").clone()
+    pub fn requests(&self) -> Vec<String> {
+        self.requests.lock().expect("the lock is not poisoned").clone()
     }
 }

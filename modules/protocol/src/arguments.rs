@@ -4,14 +4,14 @@
 mod conversion;
 mod declare;
 mod options;
-mod path_names;
+mod path_expansion;
 mod suggestion;
 
 use crate::value::{Map, Value};
-pub use conversion::{Nullable, home_of};
-pub use path_names::PathNames;
+pub use conversion::{NullableString, home_of};
+pub use path_expansion::PathExpansionContext;
 use std::fmt;
-pub use suggestion::{is_single_typo, nearest};
+pub use suggestion::{closest_match, is_single_typo};
 
 #[doc(hidden)]
 pub use crate::compat::arguments::*;
@@ -24,7 +24,7 @@ pub struct Argument {
     /// Alternative names.
     pub aliases: &'static [&'static str],
     /// Its type.
-    pub kind: Kind,
+    pub kind: ArgumentType,
     /// True if a task must specify it.
     pub required: bool,
     /// The default, as written in the declaration.
@@ -37,26 +37,26 @@ pub struct Argument {
 
 /// The type of an argument as shown to users: `string`, `boolean`, `list of string`, …
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Kind {
-    word: &'static str,
+pub struct ArgumentType {
+    name: &'static str,
     /// The list nesting depth.
-    lists: u8,
+    list_depth: u8,
     /// The suboptions of its dictionaries; empty if any key is allowed.
     options: &'static [Argument],
 }
 
-impl Kind {
+impl ArgumentType {
     /// Returns the type of a single value with this name, such as `string`.
-    pub const fn of(word: &'static str) -> Kind {
-        Kind { word, lists: 0, options: &[] }
+    pub const fn of(name: &'static str) -> ArgumentType {
+        ArgumentType { name, list_depth: 0, options: &[] }
     }
     /// Returns the type "list of" this type.
-    pub const fn listed(self) -> Kind {
-        Kind { lists: self.lists + 1, ..self }
+    pub const fn into_list(self) -> ArgumentType {
+        ArgumentType { list_depth: self.list_depth + 1, ..self }
     }
     /// Returns this type with its dictionaries restricted to these suboptions.
-    pub const fn with(self, options: &'static [Argument]) -> Kind {
-        Kind { options, ..self }
+    pub const fn with_options(self, options: &'static [Argument]) -> ArgumentType {
+        ArgumentType { options, ..self }
     }
     /// Returns the suboptions of the type's dictionaries; empty if it has no dictionaries or any
     /// key is allowed.
@@ -65,21 +65,21 @@ impl Kind {
     }
 }
 
-impl fmt::Display for Kind {
+impl fmt::Display for ArgumentType {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        (0..self.lists).try_for_each(|_| f.write_str("list of "))?;
-        f.write_str(self.word)
+        (0..self.list_depth).try_for_each(|_| f.write_str("list of "))?;
+        f.write_str(self.name)
     }
 }
 
 /// Returns trimmed documentation text, or an empty string in the agent build, which is kept small.
-pub const fn page(text: &'static str) -> &'static str {
+pub const fn doc_unless_agent(text: &'static str) -> &'static str {
     if cfg!(feature = "agent") { "" } else { text.trim_ascii() }
 }
 
 /// Returns a default's source text for reference pages, or `None` in the agent build, which is kept
 /// small.
-pub const fn shown(default: Option<&'static str>) -> Option<&'static str> {
+pub const fn default_unless_agent(default: Option<&'static str>) -> Option<&'static str> {
     if cfg!(feature = "agent") { None } else { default }
 }
 
@@ -106,13 +106,13 @@ pub trait Arguments: Sized {
     /// Returns the declarations, in order.
     fn declared() -> &'static [Argument];
     /// Parses a task's arguments, and returns the first error.
-    fn parse(module: &str, given: &Map) -> Result<Self, ArgumentError>;
+    fn parse(module: &str, args: &Map) -> Result<Self, ArgumentError>;
 }
 
 /// An argument type, parsed with Ansible's coercions.
 pub trait FromValue: Sized {
     /// The type's name in messages and reference pages.
-    const KIND: Kind;
+    const KIND: ArgumentType;
     /// True if a task may omit the argument even though it has no default.
     const OPTIONAL: bool = false;
     /// The allowed strings; empty if they are unrestricted.
@@ -129,10 +129,10 @@ pub trait FromValue: Sized {
 }
 
 /// Finds an argument's value in `args`, under its name or an alias. `null` is treated as omitted.
-pub fn find<'a>(given: &'a Map, argument: &Argument) -> Option<(&'a str, &'a Value)> {
+pub fn find<'a>(args: &'a Map, argument: &Argument) -> Option<(&'a str, &'a Value)> {
     // Tasks specify few arguments, so a linear scan is faster than hashing every declared name.
     let find_by_name = |name: &&str| {
-        given.iter().find_map(|(key, value)| Some((key.as_str().filter(|key| key == name)?, value)))
+        args.iter().find_map(|(key, value)| Some((key.as_str().filter(|key| key == name)?, value)))
     };
     std::iter::once(&argument.name)
         .chain(argument.aliases)
@@ -141,16 +141,16 @@ pub fn find<'a>(given: &'a Map, argument: &Argument) -> Option<(&'a str, &'a Val
 }
 
 /// Rejects undeclared argument names, and suggests the closest declared one.
-pub fn refuse_unknown(
+pub fn reject_unknown(
     module: &str,
-    given: &Map,
+    args: &Map,
     declared: &[Argument],
 ) -> Result<(), ArgumentError> {
     let names = || declared.iter().flat_map(|a| std::iter::once(&a.name).chain(a.aliases)).copied();
-    for key in given.keys() {
+    for key in args.keys() {
         if !names().any(|name| key.as_str() == Some(name)) {
             let key = key.to_string();
-            let hint = nearest(&key, names()).map(|n| format!("did you mean `{n}`?"));
+            let hint = closest_match(&key, names()).map(|n| format!("did you mean `{n}`?"));
             let hint = hint.or_else(|| {
                 Some(format!(
                     "it takes: {}",
@@ -162,7 +162,7 @@ pub fn refuse_unknown(
                         .join(", ")
                 ))
             });
-            let ansible_message = Some(unsupported_parameters_message(module, given, declared));
+            let ansible_message = Some(unsupported_parameters_message(module, args, declared));
             return Err(ArgumentError {
                 message: format!("`{module}` has no argument `{key}`"),
                 argument: Some(key),
@@ -171,19 +171,19 @@ pub fn refuse_unknown(
             });
         }
     }
-    options::refuse_unknown(module, given, declared)
+    options::reject_unknown(module, args, declared)
 }
 
 /// Returns Ansible's message for undeclared arguments.
-fn unsupported_parameters_message(module: &str, given: &Map, declared: &[Argument]) -> String {
+fn unsupported_parameters_message(module: &str, args: &Map, declared: &[Argument]) -> String {
     let all = |argument: &Argument| {
         std::iter::once(argument.name).chain(argument.aliases.iter().copied()).collect::<Vec<_>>()
     };
-    let known: Vec<&str> = declared.iter().flat_map(all).collect();
-    let mut unsupported: Vec<String> = given
+    let supported: Vec<&str> = declared.iter().flat_map(all).collect();
+    let mut unsupported: Vec<String> = args
         .keys()
         .map(ToString::to_string)
-        .filter(|key| !known.contains(&key.as_str()))
+        .filter(|key| !supported.contains(&key.as_str()))
         .collect();
     let mut names: Vec<&str> =
         declared.iter().map(|a| a.name).filter(|name| !name.starts_with('_')).collect();
@@ -201,18 +201,18 @@ fn unsupported_parameters_message(module: &str, given: &Map, declared: &[Argumen
 }
 
 /// Returns true if a task specifies an argument, even as null.
-fn is_specified(given: &Map, argument: &Argument) -> bool {
-    std::iter::once(&argument.name).chain(argument.aliases).any(|name| given.contains_key(*name))
+fn is_specified(args: &Map, argument: &Argument) -> bool {
+    std::iter::once(&argument.name).chain(argument.aliases).any(|name| args.contains_key(*name))
 }
 
 /// Rejects a task that omits a required argument. An argument set to `null` is not omitted.
-pub fn refuse_missing(
+pub fn require_mandatory(
     module: &str,
-    given: &Map,
+    args: &Map,
     declared: &[Argument],
 ) -> Result<(), ArgumentError> {
     let mut missing: Vec<&str> =
-        declared.iter().filter(|a| a.required && !is_specified(given, a)).map(|a| a.name).collect();
+        declared.iter().filter(|a| a.required && !is_specified(args, a)).map(|a| a.name).collect();
     let Some(first) = missing.first() else { return Ok(()) };
     let message = format!("`{module}` needs the argument `{first}`");
     missing.sort_unstable();
@@ -225,12 +225,12 @@ pub fn refuse_missing(
 /// error.
 pub fn require_any_of(
     module: &str,
-    given: &Map,
+    args: &Map,
     declared: &[Argument],
     one_of: &[&str],
 ) -> Result<(), ArgumentError> {
     let mut alternatives = declared.iter().filter(|argument| one_of.contains(&argument.name));
-    if one_of.is_empty() || alternatives.any(|argument| is_specified(given, argument)) {
+    if one_of.is_empty() || alternatives.any(|argument| is_specified(args, argument)) {
         return Ok(());
     }
     let message = format!("`{module}` needs one of the arguments {}", one_of.join(", "));
@@ -243,29 +243,26 @@ pub fn require_any_of(
 ///
 /// # Errors
 /// Reports the first value that is not allowed.
-pub fn check_choices(
-    module: &str,
-    given: &Map,
-    declared: &[Argument],
-) -> Result<(), ArgumentError> {
-    let mut parser = ArgumentParser { module, given, declared: [].iter(), first_error: None };
-    for argument in
-        declared.iter().filter(|argument| !argument.choices.is_empty() && argument.kind.lists == 0)
+pub fn check_choices(module: &str, args: &Map, declared: &[Argument]) -> Result<(), ArgumentError> {
+    let mut parser = ArgumentParser { module, args, declared: [].iter(), first_error: None };
+    for argument in declared
+        .iter()
+        .filter(|argument| !argument.choices.is_empty() && argument.kind.list_depth == 0)
     {
-        let Some((name, value)) = find(given, argument) else { continue };
-        if let Err(why) = chosen(value, argument.choices) {
+        let Some((name, value)) = find(args, argument) else { continue };
+        if let Err(why) = choice_index(value, argument.choices) {
             parser.record_invalid_value(argument, name, value, &why, argument.choices);
             break;
         }
     }
-    parser.end(())
+    parser.finish(())
 }
 
 /// Returns the index of a value among `choices`, reading booleans as `yes` and `no`.
 ///
 /// # Errors
 /// The value is none of them; the text reads "must be one of …, not …".
-pub fn chosen(value: &Value, choices: &[&str]) -> Result<usize, String> {
+pub fn choice_index(value: &Value, choices: &[&str]) -> Result<usize, String> {
     // YAML parses `yes` and `no` as booleans before a module sees them.
     let text = match value.reveal() {
         Value::Bool(true) => "yes".to_string(),
@@ -282,19 +279,19 @@ pub fn chosen(value: &Value, choices: &[&str]) -> Result<usize, String> {
 ///
 /// # Errors
 /// Its value is invalid.
-pub fn read<T: FromValue>(
+pub fn parse_optional<T: FromValue>(
     module: &str,
-    given: &Map,
+    args: &Map,
     argument: &Argument,
 ) -> Result<Option<T>, ArgumentError> {
     let mut parser = ArgumentParser {
         module,
-        given,
+        args,
         declared: std::slice::from_ref(argument).iter(),
         first_error: None,
     };
     let value = parser.next::<Option<T>>(None);
-    parser.end(value)
+    parser.finish(value)
 }
 
 /// Parses a task's arguments in the order of their declarations.
@@ -306,7 +303,7 @@ pub fn read<T: FromValue>(
 #[derive(Debug)]
 pub struct ArgumentParser<'a> {
     module: &'a str,
-    given: &'a Map,
+    args: &'a Map,
     declared: std::slice::Iter<'a, Argument>,
     first_error: Option<ArgumentError>,
 }
@@ -314,11 +311,11 @@ pub struct ArgumentParser<'a> {
 impl<'a> ArgumentParser<'a> {
     /// Starts parsing a task's arguments, recording an unknown or missing argument as the first
     /// error.
-    pub fn of(module: &'a str, given: &'a Map, declared: &'a [Argument]) -> ArgumentParser<'a> {
-        let first_error = refuse_unknown(module, given, declared)
-            .and_then(|()| refuse_missing(module, given, declared))
+    pub fn of(module: &'a str, args: &'a Map, declared: &'a [Argument]) -> ArgumentParser<'a> {
+        let first_error = reject_unknown(module, args, declared)
+            .and_then(|()| require_mandatory(module, args, declared))
             .err();
-        ArgumentParser { module, given, declared: declared.iter(), first_error }
+        ArgumentParser { module, args, declared: declared.iter(), first_error }
     }
 
     /// Returns the next argument, or its default.
@@ -326,8 +323,9 @@ impl<'a> ArgumentParser<'a> {
     pub fn next<T: FromValue>(&mut self, default: Option<fn() -> T>) -> T {
         match self.find_next() {
             Some((argument, Some((name, value)))) => {
-                let read = options::typed(argument, value).and_then(|value| T::from_value(&value));
-                read.unwrap_or_else(|why| {
+                let parsed = options::coerce_suboptions(argument, value)
+                    .and_then(|value| T::from_value(&value));
+                parsed.unwrap_or_else(|why| {
                     self.record_invalid_value(argument, name, value, &why, T::CHOICES);
                     T::blank()
                 })
@@ -345,13 +343,13 @@ impl<'a> ArgumentParser<'a> {
     ///
     /// # Errors
     /// The first error.
-    pub fn end<T>(self, read: T) -> Result<T, ArgumentError> {
-        self.first_error.map_or(Ok(read), Err)
+    pub fn finish<T>(self, parsed: T) -> Result<T, ArgumentError> {
+        self.first_error.map_or(Ok(parsed), Err)
     }
 
     fn find_next(&mut self) -> Option<(&'a Argument, Option<(&'a str, &'a Value)>)> {
         let argument = self.declared.next().filter(|_| self.first_error.is_none())?;
-        Some((argument, find(self.given, argument)))
+        Some((argument, find(self.args, argument)))
     }
 
     /// Records the error for an argument's invalid value, with the closest of `choices` as a hint
@@ -366,7 +364,7 @@ impl<'a> ArgumentParser<'a> {
     ) {
         let hint = value
             .as_str()
-            .and_then(|s| nearest(s, choices.iter().copied()))
+            .and_then(|s| closest_match(s, choices.iter().copied()))
             .map(|n| format!("did you mean `{n}`?"));
         let message = format!("argument `{name}` of `{}` {why}", self.module);
         self.first_error = Some(ArgumentError {
@@ -388,15 +386,15 @@ fn invalid_value_message(argument: &Argument, value: &Value) -> String {
         );
     }
     let wanted = match argument.kind {
-        Kind { lists: 1.., .. } => "list",
-        Kind { word: "integer", .. } => "int",
-        Kind { word: "boolean", .. } => "bool",
-        Kind { word: "number", .. } => "float",
-        Kind { word: "dictionary", .. } => "dict",
-        Kind { word: "string", .. } => "str",
-        Kind { word, .. } => word,
+        ArgumentType { list_depth: 1.., .. } => "list",
+        ArgumentType { name: "integer", .. } => "int",
+        ArgumentType { name: "boolean", .. } => "bool",
+        ArgumentType { name: "number", .. } => "float",
+        ArgumentType { name: "dictionary", .. } => "dict",
+        ArgumentType { name: "string", .. } => "str",
+        ArgumentType { name: word, .. } => word,
     };
-    let given = match value {
+    let actual_type = match value {
         Value::Str(_) => "str",
         Value::Int(_) => "int",
         Value::Bool(_) => "bool",
@@ -416,7 +414,9 @@ fn invalid_value_message(argument: &Argument, value: &Value) -> String {
             if wanted.starts_with('i') { "an" } else { "a" }
         ),
     };
-    format!("argument '{name}' is of type {given} and we were unable to convert to {wanted}: {why}")
+    format!(
+        "argument '{name}' is of type {actual_type} and we were unable to convert to {wanted}: {why}"
+    )
 }
 
 #[cfg(test)]
@@ -460,7 +460,7 @@ mod tests {
 
     #[test]
     fn null_satisfies_a_required_argument() {
-        crate::arguments! { struct Needy { names ["name"]: Vec<String>, key: Nullable } }
+        crate::arguments! { struct Needy { names ["name"]: Vec<String>, key: NullableString } }
         let args = Needy::parse("x", &map(&[("name", Value::Null), ("key", Value::Null)]))
             .expect("both are named");
         assert!(args.names.is_empty() && args.key.is_null());

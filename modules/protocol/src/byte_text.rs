@@ -4,6 +4,9 @@
 //! All strings of a playbook have this form. Use [`decode_lossless`] where bytes become a value,
 //! and [`to_raw_bytes`] where a value becomes bytes.
 
+#[doc(hidden)]
+pub use crate::compat::byte_text::*;
+
 /// The base code point for non-UTF-8 bytes. It is at the end of the private-use area, which real
 /// text does not use.
 const RAW_BYTE_BASE: u32 = 0x10_ff00;
@@ -16,7 +19,7 @@ fn may_have_raw_bytes(text: &str) -> bool {
 
 /// Converts bytes to an editable string that [`to_raw_bytes`] converts back. Bytes that are not
 /// UTF-8 become private-use characters.
-pub fn lossless(bytes: &[u8]) -> String {
+pub fn decode_lossless(bytes: &[u8]) -> String {
     let mut out = String::with_capacity(bytes.len());
     let push_raw_bytes = |bytes: &[u8], out: &mut String| {
         out.extend(bytes.iter().filter_map(|byte| char::from_u32(RAW_BYTE_BASE + u32::from(*byte))))
@@ -37,8 +40,8 @@ pub fn lossless(bytes: &[u8]) -> String {
 
 /// Converts text from a source file, so that the private-use characters that it really contains are
 /// not mistaken for bytes.
-pub fn escaped(text: String) -> String {
-    if may_have_raw_bytes(&text) { lossless(text.as_bytes()) } else { text }
+pub fn escape_private_use(text: String) -> String {
+    if may_have_raw_bytes(&text) { decode_lossless(text.as_bytes()) } else { text }
 }
 
 /// Returns the lone surrogate by which Python represents the byte that `c` stands for, or `None` if
@@ -55,7 +58,7 @@ fn raw_byte(c: char) -> Option<u8> {
 
 /// Returns bytes as text for display, with invalid UTF-8 escaped as `\xe9`. Returns `None` if they
 /// look binary or the escapes would be ambiguous.
-pub fn readable(bytes: &[u8]) -> Option<String> {
+pub fn display_if_text(bytes: &[u8]) -> Option<String> {
     let control = |byte: &u8| *byte < 0x20 && !matches!(byte, b'\t' | b'\n' | b'\r' | 0x0c | 0x1b);
     if let Ok(text) = std::str::from_utf8(bytes) {
         return (!text.contains('\0')).then(|| text.to_string());
@@ -69,14 +72,14 @@ pub fn readable(bytes: &[u8]) -> Option<String> {
         }
     }
     // A few non-UTF-8 bytes among mostly valid ones suggest text in another encoding.
-    let text = invalid_count * 3 <= bytes.len()
+    let is_text = invalid_count * 3 <= bytes.len()
         && !bytes.iter().any(control)
         && out.matches("\\x").count() == invalid_count;
-    text.then_some(out)
+    is_text.then_some(out)
 }
 
 /// Converts a string from [`decode_lossless`] for display, showing its invalid bytes as `\xe9`.
-pub fn legible(text: &str) -> String {
+pub fn escape_for_display(text: &str) -> String {
     if !may_have_raw_bytes(text) {
         return text.to_owned();
     }
@@ -91,7 +94,7 @@ pub fn legible(text: &str) -> String {
 }
 
 /// Converts a string from [`decode_lossless`] back to its bytes.
-pub fn restored(text: &str) -> Vec<u8> {
+pub fn to_raw_bytes(text: &str) -> Vec<u8> {
     if !may_have_raw_bytes(text) {
         return text.as_bytes().to_vec();
     }
@@ -118,10 +121,10 @@ mod tests {
             b"\xf0\x9f",
             "x\u{10ffe9}\u{10ff41}".as_bytes(),
         ] {
-            assert_eq!(restored(&lossless(bytes)), bytes);
+            assert_eq!(to_raw_bytes(&decode_lossless(bytes)), bytes);
         }
         // The fast path must detect every one of these characters.
-        assert!((0x80..=0xff).all(|byte| may_have_raw_bytes(&lossless(&[byte]))));
+        assert!((0x80..=0xff).all(|byte| may_have_raw_bytes(&decode_lossless(&[byte]))));
     }
 
     #[test]
@@ -134,8 +137,8 @@ mod tests {
             (b"abcdefgh\x01\xff", None),
             (b"\\xe9 and \xe9", None),
         ] {
-            assert_eq!(readable(bytes).as_deref(), shown, "{bytes:?}");
+            assert_eq!(display_if_text(bytes).as_deref(), shown, "{bytes:?}");
         }
-        assert_eq!(legible(&lossless(b"d\xe9\n")), "d\\xe9\n");
+        assert_eq!(escape_for_display(&decode_lossless(b"d\xe9\n")), "d\\xe9\n");
     }
 }

@@ -5,6 +5,9 @@ use crate::wildcard::matches;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 
+#[doc(hidden)]
+pub use crate::compat::change::*;
+
 /// One resource that differs, or differed, from what a task declares.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Change {
@@ -53,13 +56,13 @@ pub struct Field {
     pub after: Value,
     /// In a plan: which part of the text `after` contains, if the whole text is not known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub partial: Option<Partial>,
+    pub partial: Option<PartialContent>,
 }
 
 /// The known part of a text whose full content is known only after apply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Partial {
+pub enum PartialContent {
     /// The lines that a task ensures, whatever else the text contains.
     Lines,
     /// The whole text, with `(known after apply)` in place of some values.
@@ -68,19 +71,21 @@ pub enum Partial {
 
 /// A pattern that matches resources by kind and name, with `*` and `?` as wildcards.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Named {
+pub struct ResourcePattern {
     /// The kind.
     pub kind: String,
     /// The name.
     pub name: String,
 }
 
-impl std::str::FromStr for Named {
+impl std::str::FromStr for ResourcePattern {
     type Err = String;
 
-    fn from_str(text: &str) -> Result<Named, String> {
+    fn from_str(text: &str) -> Result<ResourcePattern, String> {
         match text.trim().split_once(char::is_whitespace) {
-            Some((kind, name)) => Ok(Named { kind: kind.to_owned(), name: name.trim().to_owned() }),
+            Some((kind, name)) => {
+                Ok(ResourcePattern { kind: kind.to_owned(), name: name.trim().to_owned() })
+            }
             None => {
                 Err(format!("`{text}` is not of the form `KIND NAME`, such as `file /etc/motd`"))
             }
@@ -88,9 +93,9 @@ impl std::str::FromStr for Named {
     }
 }
 
-impl Named {
+impl ResourcePattern {
     /// Returns true if both wildcard patterns match a resource's kind and name.
-    pub fn covers(&self, kind: &str, name: &str) -> bool {
+    pub fn matches_resource(&self, kind: &str, name: &str) -> bool {
         matches(&self.kind, kind) && self.matches_name(name)
     }
 
@@ -101,9 +106,9 @@ impl Named {
 
     /// Returns true if a change is to a matching resource, or creates a parent directory of the
     /// named path.
-    pub fn needs(&self, change: &Change) -> bool {
+    pub fn matches_change_or_parent(&self, change: &Change) -> bool {
         let creates_directory = change.action == Action::Create && change.kind == "directory";
-        self.covers(&change.kind, &change.name)
+        self.matches_resource(&change.kind, &change.name)
             || creates_directory && Path::new(&self.name).starts_with(&change.name)
     }
 }
@@ -113,11 +118,11 @@ pub const PACKAGE_LISTS: &str = "package lists";
 
 /// The directory attribute that describes the changes to all of its content, if that content is
 /// known only after apply.
-pub const BELOW: &str = "all it holds";
+pub const DIRECTORY_CONTENTS_FIELD: &str = "all it holds";
 
 /// The suffix of a package's version in a plan that updates the lists first, because the apply
 /// installs the newest version available then.
-pub const OR_NEWER: &str = " or newer";
+pub const OR_NEWER_SUFFIX: &str = " or newer";
 
 impl Change {
     /// Creates a change without fields.
@@ -148,9 +153,9 @@ impl Change {
     }
     /// Returns true if the plan only describes in words an edit of a file whose content it does not
     /// know, so the edit may match nothing.
-    pub fn may_find_nothing(&self) -> bool {
+    pub fn edit_may_match_nothing(&self) -> bool {
         let is_description = |field: &Field| {
-            field.partial == Some(Partial::Lines)
+            field.partial == Some(PartialContent::Lines)
                 && matches!(&field.after, Value::Str(text) if !text.ends_with('\n'))
         };
         self.brought_by.is_none()
@@ -162,12 +167,12 @@ impl Change {
     pub fn is_persistent(&self) -> bool {
         let is_transient =
             |value: &Value| matches!(value.as_str(), Some("restarted" | "reloaded" | "remounted"));
-        !self.may_be_none()
+        !self.may_be_no_op()
             && !self.fields.iter().any(|field| field.name == "state" && is_transient(&field.after))
     }
     /// Returns true if the change starts a service or container, which keeps running and may create
     /// its own files.
-    pub fn starts(&self) -> bool {
+    pub fn starts_service(&self) -> bool {
         let is_stopped_state = |value: &Value| {
             matches!(value.as_str(), Some("stopped" | "inactive" | "exited" | "absent" | "created"))
         };
@@ -183,7 +188,7 @@ impl Change {
     }
     /// Returns true if `changed_when` may rightly declare this to be no change: a command that
     /// runs, or an update of package lists.
-    pub fn may_be_none(&self) -> bool {
+    pub fn may_be_no_op(&self) -> bool {
         self.action == Action::Run || self.kind == PACKAGE_LISTS
     }
     /// Adds an attribute that differs.
@@ -214,15 +219,24 @@ mod tests {
             [("file /etc/motd", true), ("* /etc/*", true), ("unit *", false), ("file /etc", false)]
         {
             assert_eq!(
-                rule.parse::<Named>().map(|rule| rule.covers("file", "/etc/motd")),
+                rule.parse::<ResourcePattern>()
+                    .map(|rule| rule.matches_resource("file", "/etc/motd")),
                 Ok(covers),
                 "{rule}"
             );
         }
-        assert!("/etc/motd".parse::<Named>().is_err());
-        let motd = Named { kind: "file".into(), name: "/srv/app/conf".into() };
-        assert!(motd.needs(&Change::new(Action::Create, "directory", "/srv/app")));
-        assert!(!motd.needs(&Change::new(Action::Update, "directory", "/srv/app")));
+        assert!("/etc/motd".parse::<ResourcePattern>().is_err());
+        let motd = ResourcePattern { kind: "file".into(), name: "/srv/app/conf".into() };
+        assert!(motd.matches_change_or_parent(&Change::new(
+            Action::Create,
+            "directory",
+            "/srv/app"
+        )));
+        assert!(!motd.matches_change_or_parent(&Change::new(
+            Action::Update,
+            "directory",
+            "/srv/app"
+        )));
     }
 
     #[test]
@@ -234,7 +248,12 @@ mod tests {
         let stop =
             Change::new(Action::Update, "unit", "x.service").field("state", "active", "stopped");
         let enable = Change::new(Action::Update, "unit", "x.service").field("enabled", false, true);
-        assert!(restart.starts() && start.starts() && !stop.starts() && !enable.starts());
+        assert!(
+            restart.starts_service()
+                && start.starts_service()
+                && !stop.starts_service()
+                && !enable.starts_service()
+        );
         assert!(
             !restart.is_persistent()
                 && start.is_persistent()
@@ -243,10 +262,10 @@ mod tests {
         let [fetch, write] =
             [PACKAGE_LISTS, "file"].map(|kind| Change::new(Action::Update, kind, "/x"));
         assert!(
-            fetch.may_be_none()
+            fetch.may_be_no_op()
                 && !fetch.is_persistent()
-                && !write.may_be_none()
-                && !restart.may_be_none()
+                && !write.may_be_no_op()
+                && !restart.may_be_no_op()
         );
     }
 }

@@ -6,33 +6,70 @@
 mod methods;
 
 pub(crate) mod messages {
-    pub use crate::messages::LOCK_HEARTBEAT_INTERVAL as BEAT;
-    pub use crate::messages::MAX_BATCHED_BLOB_BYTES as SMALL;
-    pub use crate::messages::MAX_CONTENT_CHUNK_BYTES as PIECE;
-    pub use crate::messages::encode_with_capacity as encode_with_room;
     pub use crate::messages::{
-        LockAnswer as Claimed, PendingHandler as Owed, QueuePosition as Turn,
-        RetainedResource as Kept, RollbackState as Guarded, RollbackTimer as Guard,
-        RunIdentity as Claim,
+        AppliedPlanRecord as PlanUse, InterruptedStepState as Earlier, JournalStep as Step,
+        LOCK_HEARTBEAT_INTERVAL as BEAT, LockResponse as LockAnswer, LockResponse as Claimed,
+        MAX_BATCHED_BLOB_BYTES as SMALL, MAX_CONTENT_CHUNK_BYTES as PIECE, PendingHandler as Owed,
+        QueuePosition as Turn, RetainedResource as Kept, RollbackState as Guarded,
+        RollbackTimer as Guard, RunIdentity as Claim, UndeclaredResources as Undeclared,
+        UndoRequest as Undo, compress_frame as compressed,
+        encode_with_capacity as encode_with_room,
     };
 }
 
 pub(crate) mod outcome {
-    pub use crate::outcome::ModuleError as Halt;
+    pub use crate::outcome::{ModuleError as Halt, RejectedValue as Refused};
 }
 
 pub(crate) mod arguments {
-    pub use crate::arguments::ArgumentParser as Reading;
-    pub use crate::arguments::check_choices as refuse_other_words;
-    pub use crate::arguments::is_single_typo as is_slip;
-    pub use crate::arguments::require_any_of as refuse_none_of;
+    pub use crate::arguments::{
+        ArgumentParser as Reading, ArgumentType as Kind, NullableString as Nullable,
+        PathExpansionContext as PathNames, check_choices as refuse_other_words,
+        choice_index as chosen, closest_match as nearest, default_unless_agent as shown,
+        doc_unless_agent as page, is_single_typo as is_slip, parse_optional as read,
+        reject_unknown as refuse_unknown, require_any_of as refuse_none_of,
+        require_mandatory as refuse_missing,
+    };
 }
 
 pub(crate) mod messages_frames {
-    pub use crate::messages::frames::MAX_CONTENT_CHUNK_BYTES as PIECE;
-    pub use crate::messages::frames::encode_with_capacity as encode_with_room;
+    pub use crate::messages::frames::{
+        MAX_CONTENT_CHUNK_BYTES as PIECE, compress_frame as compressed,
+        encode_with_capacity as encode_with_room,
+    };
 }
 
 pub(crate) mod value {
-    pub use crate::value::SECRET_PLACEHOLDER as COVER;
+    pub use crate::value::{
+        SECRET_PLACEHOLDER as COVER, SecretValue as Hidden, UNKNOWN_PLACEHOLDER as GAP,
+        parse_json_lossless as json,
+    };
+}
+
+pub(crate) mod byte_text {
+    pub use crate::byte_text::{
+        decode_lossless as lossless, display_if_text as readable, escape_for_display as legible,
+        to_raw_bytes as restored,
+    };
+}
+
+pub(crate) mod change {
+    pub use crate::change::{
+        DIRECTORY_CONTENTS_FIELD as BELOW, OR_NEWER_SUFFIX as OR_NEWER, PartialContent as Partial,
+        ResourcePattern as Named,
+    };
+}
+
+pub(crate) mod ledger {
+    pub use crate::ledger::{
+        ExecutedTask as Seen, OwnerOverlap as Known, TaskMetadata as Record, TaskOwner as Name,
+        UndoneTask as Undone,
+    };
+}
+
+pub(crate) mod listing {
+    pub use crate::listing::{
+        ListingEntry as Listed, ListingEntryKind as ListedKind,
+        is_safe_relative_path as stays_beneath,
+    };
 }

@@ -8,6 +8,9 @@ use crate::change::{Action, Change};
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};
 
+#[doc(hidden)]
+pub use crate::compat::ledger::*;
+
 /// The format version.
 pub const VERSION: u32 = 1;
 /// The maximum number of runs in the history.
@@ -65,12 +68,12 @@ pub struct HostRun {
     pub complete: bool,
     /// Other names under which earlier runs recorded these tasks. Their entries are adopted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub formerly: Vec<Name>,
+    pub formerly: Vec<TaskOwner>,
 }
 
 /// The project and host that a ledger task belongs to.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Name {
+pub struct TaskOwner {
     /// The project.
     pub project: String,
     /// The host, by its name in the inventory.
@@ -80,9 +83,9 @@ pub struct Name {
 /// Another project or host name under which the ledger has some of a run's tasks, as after a
 /// rename.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Known {
+pub struct OwnerOverlap {
     /// The name.
-    pub name: Name,
+    pub name: TaskOwner,
     /// The number of tasks recorded under this name.
     pub tasks: usize,
     /// How many of those the run also declares.
@@ -155,7 +158,7 @@ pub struct Resource {
 
 /// The task details that the controller sends for the ledger, apart from the arguments.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Record {
+pub struct TaskMetadata {
     /// The project.
     pub project: String,
     /// The inventory host.
@@ -172,7 +175,7 @@ pub struct Record {
 
 /// A task that this run undid, because it was no longer declared.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Undone {
+pub struct UndoneTask {
     /// The task.
     pub task: Task,
     /// The resources that remain for now.
@@ -181,9 +184,9 @@ pub struct Undone {
 
 /// A task that ran in this run.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Seen {
+pub struct ExecutedTask {
     /// The task details from the controller.
-    pub record: Record,
+    pub record: TaskMetadata,
     /// The module.
     pub module: String,
     /// Its arguments.
@@ -256,27 +259,31 @@ impl Resource {
     }
 
     /// Returns true if both are the same resource.
-    pub fn is(&self, other: &Resource) -> bool {
+    pub fn is_same_resource(&self, other: &Resource) -> bool {
         (&self.kind, &self.name) == (&other.kind, &other.name)
     }
 }
 
-impl Seen {
+impl ExecutedTask {
     /// Drops the data that is not recorded: secrets, and arguments that are too large.
     #[must_use]
-    pub fn trimmed(self) -> Seen {
+    pub fn without_unrecorded_data(self) -> ExecutedTask {
         let secret = self.record.secret;
         let args = self.args.filter(|args| !secret && args.to_string().len() <= MAX_ARGUMENT_BYTES);
-        Seen { args, environment: if secret { Vec::new() } else { self.environment }, ..self }
+        ExecutedTask {
+            args,
+            environment: if secret { Vec::new() } else { self.environment },
+            ..self
+        }
     }
 }
 
 impl Ledger {
     /// Records a finished run and its tasks in order; records nothing if nothing changed or failed
     /// and the tasks are the same.
-    pub fn close(&mut self, run: Run, seen: Vec<Seen>) {
+    pub fn record_run(&mut self, run: Run, executed: Vec<ExecutedTask>) {
         let before = self.tasks.clone();
-        self.declare(&run, seen);
+        self.merge_executed_tasks(&run, executed);
         let did_nothing = run.hosts.iter().all(|host| host.changed + host.failed == 0);
         if did_nothing && sorted_tasks(&before) == sorted_tasks(&self.tasks) {
             self.tasks = before;
@@ -289,12 +296,12 @@ impl Ledger {
 
     /// Returns the tasks that would be orphaned if this run ended now, and those of their resources
     /// that another project or host still declares, each with that owner.
-    pub fn undeclared(
+    pub fn find_undeclared(
         mut self,
         run: &Run,
-        seen: Vec<Seen>,
+        executed: Vec<ExecutedTask>,
     ) -> (Vec<Task>, Vec<(Resource, String)>) {
-        self.declare(run, seen);
+        self.merge_executed_tasks(run, executed);
         let belongs_to_run = |task: &Task| {
             task.project == run.project && run.hosts.iter().any(|host| host.host == task.host)
         };
@@ -324,8 +331,8 @@ impl Ledger {
 
     /// Reduces an undone task to the resources that are left of it, and removes it if there are
     /// none.
-    pub fn forget(&mut self, undone: &Undone) {
-        for task in self.tasks.iter_mut().filter(|task| task.is(&undone.task)) {
+    pub fn record_undone(&mut self, undone: &UndoneTask) {
+        for task in self.tasks.iter_mut().filter(|task| task.is_same_task(&undone.task)) {
             task.resources.clone_from(&undone.left);
             task.dropped.clone_from(&undone.task.dropped);
         }
@@ -334,13 +341,13 @@ impl Ledger {
 
     /// Moves a project's tasks to the project `to`, or forgets them if `None`, and returns their
     /// number. Resources stay as they are.
-    pub fn rename(&mut self, project: &str, to: Option<&str>) -> usize {
+    pub fn rename_project(&mut self, project: &str, to: Option<&str>) -> usize {
         let is_in_project = |task: &Task| task.project == project;
         let count = self.tasks.iter().filter(|task| is_in_project(task)).count();
         match to {
             Some(to) => {
                 // If the new project already has the task, its record takes precedence.
-                let known: HashSet<(String, String, String)> = self
+                let existing_tasks: HashSet<(String, String, String)> = self
                     .tasks
                     .iter()
                     .filter(|task| task.project == to)
@@ -348,7 +355,11 @@ impl Ledger {
                     .collect();
                 self.tasks.retain(|t| {
                     !is_in_project(t)
-                        || !known.contains(&(t.host.clone(), t.module.clone(), t.identity.clone()))
+                        || !existing_tasks.contains(&(
+                            t.host.clone(),
+                            t.module.clone(),
+                            t.identity.clone(),
+                        ))
                 });
                 for task in self.tasks.iter_mut().filter(|task| task.project == project) {
                     (task.project, task.clone) = (to.to_owned(), Some(String::new()));
@@ -379,9 +390,9 @@ impl Ledger {
 
     /// Returns the other project or host names under which the ledger has some of this run's tasks,
     /// with counts of the overlap.
-    pub fn other_names(&self, run: &Run, seen: &[Seen]) -> Vec<Known> {
+    pub fn overlapping_owners(&self, run: &Run, executed: &[ExecutedTask]) -> Vec<OwnerOverlap> {
         let Some(first_host) = run.hosts.first() else { return Vec::new() };
-        let declared: Vec<&Seen> = seen
+        let declared: Vec<&ExecutedTask> = executed
             .iter()
             .filter(|seen| seen.record.host == first_host.host && !seen.resources.is_empty())
             .collect();
@@ -389,19 +400,19 @@ impl Ledger {
             let (project, host) = (task.project == run.project, task.host == first_host.host);
             task.dropped.is_none() && project != host
         };
-        let mut names: indexmap::IndexMap<Name, Vec<&Task>> = indexmap::IndexMap::new();
+        let mut names: indexmap::IndexMap<TaskOwner, Vec<&Task>> = indexmap::IndexMap::new();
         for task in self.tasks.iter().filter(is_other) {
             names
-                .entry(Name { project: task.project.clone(), host: task.host.clone() })
+                .entry(TaskOwner { project: task.project.clone(), host: task.host.clone() })
                 .or_default()
                 .push(task);
         }
-        let known = |(name, tasks): (Name, Vec<&Task>)| {
+        let to_overlap = |(name, tasks): (TaskOwner, Vec<&Task>)| {
             let identities: HashSet<(&str, &str)> =
                 tasks.iter().map(|task| (task.module.as_str(), task.identity.as_str())).collect();
             let recorded_resources: HashSet<(&str, &str)> =
                 tasks.iter().flat_map(|task| &task.resources).map(Resource::key).collect();
-            let is_recorded = |seen: &&&Seen| {
+            let is_recorded = |seen: &&&ExecutedTask| {
                 identities.contains(&(seen.module.as_str(), seen.record.identity.as_str()))
                     || seen.resources.iter().any(|r| recorded_resources.contains(&r.key()))
             };
@@ -425,9 +436,9 @@ impl Ledger {
                 .find(ran_under_name)
                 .map(|past| past.began.clone())
                 .unwrap_or_default();
-            Known { tasks: tasks.len(), same, missing, last, name }
+            OwnerOverlap { tasks: tasks.len(), same, missing, last, name }
         };
-        names.into_iter().map(known).filter(|known| known.same > 0).collect()
+        names.into_iter().map(to_overlap).filter(|overlap| overlap.same > 0).collect()
     }
 
     /// Returns true if a task may belong to another project of the same name, because it was last
@@ -448,7 +459,7 @@ impl Ledger {
 
     /// Merges the `executed` tasks into the ledger. After a complete run, marks the project's other
     /// tasks on that host as dropped.
-    fn declare(&mut self, run: &Run, seen: Vec<Seen>) {
+    fn merge_executed_tasks(&mut self, run: &Run, executed: Vec<ExecutedTask>) {
         self.adopt_renamed_tasks(run);
         let mut old = std::mem::take(&mut self.tasks);
         // A resource that this project created stays marked as created, whichever task declares it.
@@ -464,12 +475,14 @@ impl Ledger {
                 resource.whole;
         }
         let mut new = Vec::new();
-        let former_identities = match_edited_tasks(&old, &seen);
-        for (number, seen) in seen.into_iter().map(Seen::trimmed).enumerate() {
+        let former_identities = match_edited_tasks(&old, &executed);
+        for (index, seen) in
+            executed.into_iter().map(ExecutedTask::without_unrecorded_data).enumerate()
+        {
             let before = take_earlier_entry(
                 &mut old,
                 &seen,
-                former_identities.get(&number).map(String::as_str),
+                former_identities.get(&index).map(String::as_str),
             );
             let mut resources = managed_resources(before.as_ref(), &seen);
             for resource in &mut resources {
@@ -486,8 +499,8 @@ impl Ledger {
             let since = before.as_ref().map_or_else(|| run.id.clone(), |task| task.since.clone());
             let last_changed_run =
                 before.filter(|_| !seen.changed).map_or_else(|| run.id.clone(), |task| task.set);
-            let Seen {
-                record: Record { project, host, name, place, identity, .. },
+            let ExecutedTask {
+                record: TaskMetadata { project, host, name, place, identity, .. },
                 module,
                 args,
                 environment,
@@ -550,7 +563,7 @@ fn keep_final_states(tasks: &mut Vec<Task>) {
 
 impl Task {
     /// Returns true if both are the same task on the same host.
-    fn is(&self, other: &Task) -> bool {
+    fn is_same_task(&self, other: &Task) -> bool {
         let key = |task: &Task| {
             (task.project.clone(), task.host.clone(), task.module.clone(), task.identity.clone())
         };
@@ -561,14 +574,14 @@ impl Task {
 /// Returns the resources that a task manages. An unchanged task keeps those of its earlier entry
 /// `before`, because some resources, such as created parent directories, are only reported when
 /// they change.
-fn managed_resources(before: Option<&Task>, seen: &Seen) -> Vec<Resource> {
+fn managed_resources(before: Option<&Task>, executed: &ExecutedTask) -> Vec<Resource> {
     let is_known =
-        |task: &&Task| task.identity == seen.record.identity || seen.resources.is_empty();
-    let Some(before) = before.filter(|task| !seen.changed && is_known(task)) else {
-        return seen.resources.clone();
+        |task: &&Task| task.identity == executed.record.identity || executed.resources.is_empty();
+    let Some(before) = before.filter(|task| !executed.changed && is_known(task)) else {
+        return executed.resources.clone();
     };
     let new: HashMap<(&str, &str), &Resource> =
-        seen.resources.iter().map(|resource| (resource.key(), resource)).collect();
+        executed.resources.iter().map(|resource| (resource.key(), resource)).collect();
     let current = |old: &Resource| Resource::clone(new.get(&old.key()).copied().unwrap_or(old));
     before.resources.iter().map(current).collect()
 }
@@ -587,11 +600,11 @@ fn sorted_tasks(tasks: &[Task]) -> Vec<&Task> {
 /// Many modules report their resources only when they change them, so such a task is matched by its
 /// location in the playbook. If the number of tasks at that location differs, for example because a
 /// loop lost an item, no match is possible.
-fn match_edited_tasks(old: &[Task], seen: &[Seen]) -> HashMap<usize, String> {
-    type Place<'a> = (&'a str, &'a str, &'a str, &'a str);
+fn match_edited_tasks(old: &[Task], executed: &[ExecutedTask]) -> HashMap<usize, String> {
+    type LocationKey<'a> = (&'a str, &'a str, &'a str, &'a str);
     let identities: HashSet<(&str, &str, &str)> =
-        seen.iter().map(|s| (&*s.record.host, &*s.module, &*s.record.identity)).collect();
-    let mut before: HashMap<Place<'_>, Vec<&Task>> = HashMap::new();
+        executed.iter().map(|s| (&*s.record.host, &*s.module, &*s.record.identity)).collect();
+    let mut before: HashMap<LocationKey<'_>, Vec<&Task>> = HashMap::new();
     for task in old.iter().filter(|task| {
         task.dropped.is_none()
             && !identities.contains(&(&*task.host, &*task.module, &*task.identity))
@@ -601,14 +614,14 @@ fn match_edited_tasks(old: &[Task], seen: &[Seen]) -> HashMap<usize, String> {
             .or_default()
             .push(task);
     }
-    let known: HashSet<(&str, &str, &str)> =
+    let old_identities: HashSet<(&str, &str, &str)> =
         old.iter().map(|task| (&*task.host, &*task.module, &*task.identity)).collect();
-    let mut current: HashMap<Place<'_>, Vec<usize>> = HashMap::new();
+    let mut current: HashMap<LocationKey<'_>, Vec<usize>> = HashMap::new();
     for (number, seen) in
-        seen.iter().enumerate().filter(|(_, seen)| !seen.changed && seen.resources.is_empty())
+        executed.iter().enumerate().filter(|(_, seen)| !seen.changed && seen.resources.is_empty())
     {
-        let Record { project, host, place, identity, .. } = &seen.record;
-        if !known.contains(&(host, &seen.module, identity)) {
+        let TaskMetadata { project, host, place, identity, .. } = &seen.record;
+        if !old_identities.contains(&(host, &seen.module, identity)) {
             current.entry((project, host, &seen.module, place)).or_default().push(number);
         }
     }
@@ -624,24 +637,29 @@ fn match_edited_tasks(old: &[Task], seen: &[Seen]) -> HashMap<usize, String> {
 
 /// Removes and returns the ledger's earlier entry for a task: the one with the same identity, with
 /// its former identity `earlier`, or with the same resources.
-fn take_earlier_entry(old: &mut Vec<Task>, seen: &Seen, earlier: Option<&str>) -> Option<Task> {
+fn take_earlier_entry(
+    old: &mut Vec<Task>,
+    executed: &ExecutedTask,
+    earlier: Option<&str>,
+) -> Option<Task> {
     let same_host_and_module = |task: &Task| {
         (&task.project, &task.host, &task.module)
-            == (&seen.record.project, &seen.record.host, &seen.module)
+            == (&executed.record.project, &executed.record.host, &executed.module)
     };
-    let same = |task: &Task| {
-        let (ours, theirs) = (&seen.resources, &task.resources);
+    let has_same_resources = |task: &Task| {
+        let (ours, theirs) = (&executed.resources, &task.resources);
         !ours.is_empty()
             && ours.len() == theirs.len()
-            && ours.iter().zip(theirs).all(|(a, b)| a.is(b))
+            && ours.iter().zip(theirs).all(|(a, b)| a.is_same_resource(b))
     };
     let position_by_identity = |identity: &str| {
         old.iter().position(|task| same_host_and_module(task) && task.identity == identity)
     };
     let exact =
-        position_by_identity(&seen.record.identity).or_else(|| position_by_identity(earlier?));
-    let at =
-        exact.or_else(|| old.iter().position(|task| same_host_and_module(task) && same(task)))?;
+        position_by_identity(&executed.record.identity).or_else(|| position_by_identity(earlier?));
+    let at = exact.or_else(|| {
+        old.iter().position(|task| same_host_and_module(task) && has_same_resources(task))
+    })?;
     Some(old.remove(at))
 }
 

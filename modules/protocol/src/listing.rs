@@ -1,7 +1,7 @@
 //! The listing of a directory on the controller, as sent to a host. It is a single string, because
 //! a dictionary per file would take ten times the memory for hundreds of thousands of files.
 
-use crate::arguments::{FromValue, Kind};
+use crate::arguments::{ArgumentType, FromValue};
 use crate::value::Value;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
@@ -10,20 +10,23 @@ use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+#[doc(hidden)]
+pub use crate::compat::listing::*;
+
 /// One entry of a listing.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Listed<'a> {
+pub struct ListingEntry<'a> {
     /// Its path relative to the directory.
     pub path: PathBuf,
     /// Its permissions, which are meaningless for a link.
     pub mode: u32,
     /// Its type.
-    pub kind: ListedKind<'a>,
+    pub kind: ListingEntryKind<'a>,
 }
 
 /// The type of an entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ListedKind<'a> {
+pub enum ListingEntryKind<'a> {
     /// A directory.
     Directory,
     /// A file.
@@ -54,16 +57,16 @@ pub struct ListingBuilder {
 
 impl ListingBuilder {
     /// Adds an entry.
-    pub fn add(&mut self, listed: &Listed<'_>) {
-        let (letter, file_details, target) = match &listed.kind {
-            ListedKind::Directory => ('d', String::new(), None),
-            ListedKind::File { hash, size } => ('f', format!(" {size} {hash}"), None),
-            ListedKind::Link(target) => ('l', String::new(), Some(target.as_path())),
+    pub fn add(&mut self, entry: &ListingEntry<'_>) {
+        let (letter, file_details, target) = match &entry.kind {
+            ListingEntryKind::Directory => ('d', String::new(), None),
+            ListingEntryKind::File { hash, size } => ('f', format!(" {size} {hash}"), None),
+            ListingEntryKind::Link(target) => ('l', String::new(), Some(target.as_path())),
         };
-        let names = || std::iter::once(listed.path.as_path()).chain(target);
+        let names = || std::iter::once(entry.path.as_path()).chain(target);
         let is_text = names().all(|name| name.to_str().is_some());
         self.text.push(if is_text { letter } else { letter.to_ascii_uppercase() });
-        self.text.push_str(&format!("{:o}{file_details}\0", listed.mode));
+        self.text.push_str(&format!("{:o}{file_details}\0", entry.mode));
         for name in names() {
             match name.to_str().filter(|_| is_text) {
                 Some(name) => self.text.push_str(name),
@@ -88,38 +91,40 @@ impl ListingBuilder {
 impl Listing {
     /// Returns all entries.
     pub fn entries(&self) -> Entries<'_> {
-        Entries { left: &self.0 }
+        Entries { remaining: &self.0 }
     }
 
     /// Returns the entries in the last `bytes_left` bytes of the listing, to resume at a position
     /// from [`Entries::bytes_left`].
-    pub fn entries_in_tail(&self, left: usize) -> Entries<'_> {
-        Entries { left: self.0.get(self.0.len().saturating_sub(left)..).unwrap_or_default() }
+    pub fn entries_in_tail(&self, bytes_left: usize) -> Entries<'_> {
+        Entries {
+            remaining: self.0.get(self.0.len().saturating_sub(bytes_left)..).unwrap_or_default(),
+        }
     }
 }
 
 /// An iterator over a listing.
 #[derive(Debug, Clone)]
 pub struct Entries<'a> {
-    left: &'a str,
+    remaining: &'a str,
 }
 
 impl<'a> Entries<'a> {
     /// Returns the number of bytes left in the listing.
-    pub fn left(&self) -> usize {
-        self.left.len()
+    pub fn bytes_left(&self) -> usize {
+        self.remaining.len()
     }
 
     /// Consumes and returns the next NUL-terminated field.
-    fn part(&mut self) -> Option<&'a str> {
-        let (part, left) = self.left.split_once('\0')?;
-        self.left = left;
+    fn next_field(&mut self) -> Option<&'a str> {
+        let (part, left) = self.remaining.split_once('\0')?;
+        self.remaining = left;
         Some(part)
     }
 
     /// Consumes the next field as a path, decoding Base64 unless `is_text`.
-    fn name(&mut self, is_text: bool) -> Option<PathBuf> {
-        let name = self.part()?;
+    fn next_path(&mut self, is_text: bool) -> Option<PathBuf> {
+        let name = self.next_field()?;
         if is_text {
             Some(name.into())
         } else {
@@ -127,38 +132,38 @@ impl<'a> Entries<'a> {
         }
     }
 
-    fn read(&mut self) -> Option<Listed<'a>> {
-        let line = self.part()?;
+    fn next_entry(&mut self) -> Option<ListingEntry<'a>> {
+        let line = self.next_field()?;
         let letter = line.chars().next()?;
         let mut words = line.get(1..)?.split(' ');
         let mode = u32::from_str_radix(words.next()?, 8).ok()?;
-        let path = self.name(letter.is_ascii_lowercase())?;
+        let path = self.next_path(letter.is_ascii_lowercase())?;
         let kind = match letter.to_ascii_lowercase() {
-            'd' => ListedKind::Directory,
+            'd' => ListingEntryKind::Directory,
             'f' => {
                 let size = words.next()?.parse().ok()?;
-                ListedKind::File { hash: words.next()?, size }
+                ListingEntryKind::File { hash: words.next()?, size }
             }
-            'l' => ListedKind::Link(self.name(letter.is_ascii_lowercase())?),
+            'l' => ListingEntryKind::Link(self.next_path(letter.is_ascii_lowercase())?),
             _ => return None,
         };
-        Some(Listed { path, mode, kind })
+        Some(ListingEntry { path, mode, kind })
     }
 }
 
 impl<'a> Iterator for Entries<'a> {
     /// An entry, or the reason why the rest of the listing cannot be read.
-    type Item = Result<Listed<'a>, &'static str>;
+    type Item = Result<ListingEntry<'a>, &'static str>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        if self.left.is_empty() {
+        if self.remaining.is_empty() {
             return None;
         }
-        let read = self.read();
-        if read.is_none() {
-            self.left = "";
+        let entry = self.next_entry();
+        if entry.is_none() {
+            self.remaining = "";
         }
-        Some(read.ok_or("the listing of a copied directory is corrupt"))
+        Some(entry.ok_or("the listing of a copied directory is corrupt"))
     }
 }
 
@@ -169,7 +174,7 @@ impl From<Listing> for Value {
 }
 
 impl FromValue for Listing {
-    const KIND: Kind = Kind::of("string");
+    const KIND: ArgumentType = ArgumentType::of("string");
 
     fn from_value(value: &Value) -> Result<Listing, String> {
         match value.reveal() {
@@ -184,7 +189,7 @@ impl FromValue for Listing {
 }
 
 /// Returns true if a listed path stays inside the listed directory.
-pub fn stays_beneath(path: &Path) -> bool {
+pub fn is_safe_relative_path(path: &Path) -> bool {
     !path.as_os_str().is_empty()
         && path.components().all(|part| matches!(part, std::path::Component::Normal(_)))
 }
@@ -198,18 +203,22 @@ mod tests {
     fn names_of_any_bytes_arrive() {
         let odd = Path::new(OsStr::from_bytes(b"caf\xe9\n"));
         let all = [
-            Listed { path: "a b".into(), mode: 0o2755, kind: ListedKind::Directory },
-            Listed {
+            ListingEntry { path: "a b".into(), mode: 0o2755, kind: ListingEntryKind::Directory },
+            ListingEntry {
                 path: "a b/c\nd".into(),
                 mode: 0o640,
-                kind: ListedKind::File { hash: "ab12", size: 7 },
+                kind: ListingEntryKind::File { hash: "ab12", size: 7 },
             },
-            Listed {
+            ListingEntry {
                 path: odd.into(),
                 mode: 0o600,
-                kind: ListedKind::File { hash: "cd", size: 0 },
+                kind: ListingEntryKind::File { hash: "cd", size: 0 },
             },
-            Listed { path: "l".into(), mode: 0o777, kind: ListedKind::Link(odd.into()) },
+            ListingEntry {
+                path: "l".into(),
+                mode: 0o777,
+                kind: ListingEntryKind::Link(odd.into()),
+            },
         ];
         let mut builder = ListingBuilder::default();
         all.iter().for_each(|listed| builder.add(listed));
@@ -219,7 +228,7 @@ mod tests {
         assert_eq!(listing.entries().collect::<Result<Vec<_>, _>>().unwrap(), all);
         let mut entries = listing.entries();
         entries.next();
-        assert_eq!(listing.entries_in_tail(entries.left()).next().unwrap().unwrap(), all[1]);
+        assert_eq!(listing.entries_in_tail(entries.bytes_left()).next().unwrap().unwrap(), all[1]);
     }
 
     #[test]
@@ -230,10 +239,10 @@ mod tests {
             assert!(matches!(read[..], [Err(_)]), "{text:?}");
         }
         assert!(
-            !stays_beneath(Path::new("../a"))
-                && !stays_beneath(Path::new("/a"))
-                && !stays_beneath(Path::new(""))
+            !is_safe_relative_path(Path::new("../a"))
+                && !is_safe_relative_path(Path::new("/a"))
+                && !is_safe_relative_path(Path::new(""))
         );
-        assert!(stays_beneath(Path::new("a/b")));
+        assert!(is_safe_relative_path(Path::new("a/b")));
     }
 }

@@ -1,22 +1,24 @@
 //! The messages between the controller and its agent, sent as [`frames`] over stdin and stdout.
 //! Fields are encoded by name, so either side may be newer. File content is referenced by its
-//! digest (`host::formats::digest::CONTENT`) and sent only on request.
+//! digest (`host::formats::digest::CONTENT_ALGORITHM`) and sent only on request.
 
 pub mod bytes;
 pub mod frames;
 mod request;
 
-use crate::change::{Change, Named};
-use crate::ledger::{Known, Ledger, Resource, Run, Task};
+use crate::change::{Change, ResourcePattern};
+use crate::ledger::{Ledger, OwnerOverlap, Resource, Run, Task};
 use crate::outcome::Failure;
 use crate::value::Map;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 pub use frames::{
-    FRAME_LIMIT, MAX_CONTENT_CHUNK_BYTES, compressed, decode, encode, encode_with_capacity,
+    FRAME_LIMIT, MAX_CONTENT_CHUNK_BYTES, compress_frame, decode, encode, encode_with_capacity,
     read_frame, write_frame,
 };
-pub use request::{QueuePosition, Request, ReviewedPackages, RollbackTimer, Step, Undo};
+pub use request::{
+    JournalStep, QueuePosition, Request, ReviewedPackages, RollbackTimer, UndoRequest,
+};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -102,7 +104,7 @@ pub enum ToAgent {
     /// Every host has recorded the run's success: delete its journal.
     Forget,
     /// A step failed but the run continues, so its result is final.
-    Stand(Box<Step>),
+    Stand(Box<JournalStep>),
     /// List a project's interrupted runs on this host.
     FindBroken(String),
     /// Return the state of a rollback timer.
@@ -193,7 +195,7 @@ pub enum FromAgent {
         tree: String,
         /// The result of taking the lock, if the agent was started with a run identity.
         #[serde(default)]
-        claimed: Option<LockAnswer>,
+        claimed: Option<LockResponse>,
         /// Notices for the user about the state stored on the host.
         #[serde(default)]
         notices: Vec<String>,
@@ -237,7 +239,7 @@ pub enum FromAgent {
     /// The response to `WouldShut`: the firewall and the port that it would block.
     WouldShut(Option<String>),
     /// The response to `Lock`.
-    Locked(LockAnswer),
+    Locked(LockResponse),
     /// The response to `ReadLedger`.
     Ledger {
         /// The ledger of the agent's user.
@@ -251,12 +253,12 @@ pub enum FromAgent {
     /// error.
     PlanUsed(Result<Option<String>, String>),
     /// The response to `FindPlan`: `None` if the plan was not applied, or an error.
-    PlanFound(Result<Option<PlanUse>, String>),
+    PlanFound(Result<Option<AppliedPlanRecord>, String>),
     /// The response to `RenameProject`: the number of the project's tasks on this host, or an
     /// error.
     ProjectRenamed(Result<usize, String>),
     /// The response to `FindUndeclared`.
-    Undeclared(Undeclared),
+    Undeclared(UndeclaredResources),
     /// The response to `TakeOverlay`.
     Overlay(#[serde(with = "bytes")] Vec<u8>),
 }
@@ -266,7 +268,7 @@ pub use crate::compat::messages::*;
 
 /// The state of a step when its run was interrupted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Earlier {
+pub struct InterruptedStepState {
     /// True if it had finished; false if it had only started a change.
     pub finished: bool,
     /// True if it had changed something.
@@ -277,7 +279,7 @@ pub struct Earlier {
 
 /// The resources that a project no longer declares for a host, according to one user's ledger.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct Undeclared {
+pub struct UndeclaredResources {
     /// The user.
     pub user: String,
     /// The tasks, in the order in which they were declared.
@@ -298,7 +300,7 @@ pub struct Undeclared {
     pub known: usize,
     /// Other names under which the ledger has the run's tasks.
     #[serde(default)]
-    pub names: Vec<Known>,
+    pub names: Vec<OwnerOverlap>,
     /// True if root also has a ledger on the host, which this user cannot read.
     pub roots: bool,
     /// The ledger's path and the error, if it cannot be read.
@@ -308,7 +310,7 @@ pub struct Undeclared {
 
 /// A host's record of an applied saved plan.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PlanUse {
+pub struct AppliedPlanRecord {
     /// The start time in RFC 3339 format, in UTC.
     pub when: String,
     /// Who applied it; empty if that was not recorded.
@@ -333,20 +335,20 @@ pub struct RunIdentity {
 impl RunIdentity {
     /// Encodes the identity as URL-safe Base64 of its JSON, which needs no quoting on a command
     /// line.
-    pub fn to_word(&self) -> String {
+    pub fn encode(&self) -> String {
         // Serialising plain strings cannot fail.
         URL_SAFE_NO_PAD.encode(serde_json::to_vec(self).unwrap_or_default())
     }
 
     /// Decodes an identity from `encode`; `None` if it is malformed.
-    pub fn of_word(word: &str) -> Option<RunIdentity> {
-        serde_json::from_slice(&URL_SAFE_NO_PAD.decode(word).ok()?).ok()
+    pub fn decode(encoded: &str) -> Option<RunIdentity> {
+        serde_json::from_slice(&URL_SAFE_NO_PAD.decode(encoded).ok()?).ok()
     }
 }
 
 /// The result of an attempt to lock a host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LockAnswer {
+pub struct LockResponse {
     /// The other run that holds the lock, if any.
     pub holder: Option<RunIdentity>,
     /// Why the lock could not be recorded, in which case other runs will not see it.
@@ -403,11 +405,11 @@ pub struct Response {
     pub guarded: bool,
     /// The requested resources (`Request::only`) that this task manages.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub met: Vec<Named>,
+    pub met: Vec<ResourcePattern>,
     /// Set if the step had finished or started before its run was interrupted. `changes` then lists
     /// only what was done now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub earlier: Option<Earlier>,
+    pub earlier: Option<InterruptedStepState>,
 }
 
 /// The outcome of a module run.

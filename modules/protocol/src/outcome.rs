@@ -70,12 +70,12 @@ pub struct Failure {
     /// The value that could not be written in its intended place, so that a caller can identify the
     /// argument that it came from. It may be a secret.
     #[serde(skip)]
-    pub refused: Option<Box<Refused>>,
+    pub refused: Option<Box<RejectedValue>>,
 }
 
 /// A value that could not be written.
 #[derive(Debug, Clone)]
-pub struct Refused(pub String);
+pub struct RejectedValue(pub String);
 
 /// Ansible's `msg` for a command that exits with a non-zero code. Playbooks match on it.
 pub const NON_ZERO_EXIT: &str = "non-zero return code";
@@ -118,7 +118,7 @@ impl ModuleError {
     /// Sets the `msg` return value of a failure, which playbooks see instead of its message. Leaves
     /// `Unknown` unchanged.
     #[must_use]
-    pub fn returning(self, msg: impl Into<String>) -> ModuleError {
+    pub fn with_msg(self, msg: impl Into<String>) -> ModuleError {
         self.with_return_value("msg", msg.into())
     }
     /// Adds a return value to a failure. Leaves `Unknown` unchanged.

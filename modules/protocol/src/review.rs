@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 /// The name that an agent requests in place of a digest to have the controller approve the changes
 /// that it has just sent. The response is a single chunk: [`APPROVED`], or anything else for a
 /// refusal.
-pub const APPROVAL: &str = "approval";
+pub const APPROVAL_REQUEST: &str = "approval";
 /// The controller's response if it approves.
 pub const APPROVED: &[u8] = b"approved";
 
@@ -35,7 +35,8 @@ pub struct Review {
     pub is_read_only: bool,
     /// True if there is no plan, so that every change is permitted that `protection` allows.
     #[serde(default)]
-    pub is_open: bool,
+    #[serde(rename = "is_open")]
+    pub allows_unreviewed: bool,
     /// What the request must not destroy, even if `changes` lists it.
     #[serde(default, skip_serializing_if = "Protection::is_empty")]
     pub protection: Protection,
@@ -75,8 +76,8 @@ impl Review {
     }
 
     /// Creates a review that permits any change, for a request without a reviewed plan.
-    pub fn open() -> Review {
-        Review { is_open: true, ..Review::default() }
+    pub fn allow_all() -> Review {
+        Review { allows_unreviewed: true, ..Review::default() }
     }
 
     /// Creates the review of a probe, which may change nothing.
@@ -105,7 +106,7 @@ impl Review {
     }
 
     /// Returns the reviewed changes to the resources with this name.
-    pub fn named<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a ReviewedChange> {
+    pub fn changes_for<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a ReviewedChange> {
         let first = self.changes.partition_point(|change| change.name.as_str() < name);
         self.changes[first..].iter().take_while(move |change| change.name == name)
     }

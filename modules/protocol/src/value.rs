@@ -8,7 +8,7 @@ mod serialization;
 
 use crate::hash_map::IndexMap;
 use indexmap::Equivalent;
-pub use json::json;
+pub use json::parse_json_lossless;
 pub use python::{lines as python_lines, python_float, python_quoted};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -20,7 +20,7 @@ pub use crate::compat::value::*;
 pub type Map = IndexMap<Value, Value>;
 
 /// The placeholder for a value that is known only after apply.
-pub const GAP: &str = "(known after apply)";
+pub const UNKNOWN_PLACEHOLDER: &str = "(known after apply)";
 
 /// One value. Cloning is cheap: containers and strings are shared.
 ///
@@ -46,34 +46,34 @@ pub enum Value {
     /// `result.stdout`.
     Unknown(Arc<str>),
     /// A value that must never be shown: it comes from a vault or a `no_log` task.
-    Secret(Arc<Hidden>),
+    Secret(Arc<SecretValue>),
 }
 
 /// The content of a secret. It dereferences to the value.
 #[derive(Debug, Clone)]
-pub struct Hidden {
+pub struct SecretValue {
     value: Value,
     /// The ciphertext that it was decrypted from, if any.
-    sealed: Option<Arc<str>>,
+    ciphertext: Option<Arc<str>>,
     /// The partly redacted form that may be displayed.
-    shown: Option<Arc<str>>,
+    redacted_form: Option<Arc<str>>,
 }
 
 /// The placeholder for a secret.
 pub const SECRET_PLACEHOLDER: &str = "(sensitive)";
 
-impl Hidden {
+impl SecretValue {
     /// Returns the encrypted text that the secret was decrypted from, if any.
-    pub fn sealed(&self) -> Option<&Arc<str>> {
-        self.sealed.as_ref()
+    pub fn ciphertext(&self) -> Option<&Arc<str>> {
+        self.ciphertext.as_ref()
     }
     /// Returns the partly redacted text that may be displayed for the secret, if it has one.
-    pub fn shown(&self) -> Option<&Arc<str>> {
-        self.shown.as_ref()
+    pub fn redacted_form(&self) -> Option<&Arc<str>> {
+        self.redacted_form.as_ref()
     }
 }
 
-impl std::ops::Deref for Hidden {
+impl std::ops::Deref for SecretValue {
     type Target = Value;
     fn deref(&self) -> &Value {
         &self.value
@@ -160,25 +160,29 @@ impl Value {
     pub fn into_secret(self) -> Value {
         match self {
             Value::Secret(_) => self,
-            value => Value::Secret(Arc::new(Hidden { value, sealed: None, shown: None })),
+            value => Value::Secret(Arc::new(SecretValue {
+                value,
+                ciphertext: None,
+                redacted_form: None,
+            })),
         }
     }
 
     /// Marks the value as secret, with `text` as the partly redacted form that may be displayed.
     pub fn into_secret_shown_as(self, text: impl AsRef<str>) -> Value {
-        Value::Secret(Arc::new(Hidden {
+        Value::Secret(Arc::new(SecretValue {
             value: self.reveal().clone(),
-            sealed: None,
-            shown: Some(text.as_ref().into()),
+            ciphertext: None,
+            redacted_form: Some(text.as_ref().into()),
         }))
     }
 
     /// Marks the value as secret, and keeps the encrypted `text` that it was decrypted from.
-    pub fn into_sealed(self, text: Arc<str>) -> Value {
-        Value::Secret(Arc::new(Hidden {
+    pub fn into_secret_with_ciphertext(self, text: Arc<str>) -> Value {
+        Value::Secret(Arc::new(SecretValue {
             value: self.reveal().clone(),
-            sealed: Some(text),
-            shown: None,
+            ciphertext: Some(text),
+            redacted_form: None,
         }))
     }
 
@@ -221,13 +225,13 @@ impl Value {
     }
 
     /// Returns a copy without secret marks, to send to the host that needs the value.
-    pub fn revealed(&self) -> Value {
+    pub fn reveal_deep(&self) -> Value {
         match self {
-            Value::Secret(v) => v.revealed(),
-            Value::List(l) => Value::list(l.iter().map(Value::revealed)),
-            Value::Map(m) => {
-                Value::Map(Arc::new(m.iter().map(|(k, v)| (k.revealed(), v.revealed())).collect()))
-            }
+            Value::Secret(v) => v.reveal_deep(),
+            Value::List(l) => Value::list(l.iter().map(Value::reveal_deep)),
+            Value::Map(m) => Value::Map(Arc::new(
+                m.iter().map(|(k, v)| (k.reveal_deep(), v.reveal_deep())).collect(),
+            )),
             v => v.clone(),
         }
     }
@@ -305,7 +309,7 @@ impl Value {
             Value::Map(m) => {
                 J::Object(m.iter().map(|(k, v)| (k.to_string(), v.to_json())).collect())
             }
-            Value::Unknown(_) => J::String(GAP.into()),
+            Value::Unknown(_) => J::String(UNKNOWN_PLACEHOLDER.into()),
             Value::Secret(_) => J::String(SECRET_PLACEHOLDER.into()),
         }
     }
@@ -323,7 +327,7 @@ impl PartialEq for Value {
             (Value::Map(a), Value::Map(b)) => a == b,
             (Value::Unknown(a), Value::Unknown(b)) => a == b,
             (Value::Float(a), Value::Float(b)) => a.to_bits() == b.to_bits() || a == b,
-            (a, b) => match (a.number(), b.number()) {
+            (a, b) => match (a.as_number(), b.as_number()) {
                 (Some(x), Some(y)) => x == y,
                 _ => false,
             },
@@ -357,7 +361,7 @@ impl Value {
                 Arc::ptr_eq(a, b) || a.len() == b.len() && a.iter().zip(b.iter()).all(same)
             }
             (Value::Secret(a), Value::Secret(b)) => {
-                a.sealed == b.sealed && a.value.is_identical(&b.value)
+                a.ciphertext == b.ciphertext && a.value.is_identical(&b.value)
             }
             _ => false,
         }
@@ -365,7 +369,7 @@ impl Value {
 }
 
 impl Value {
-    fn number(&self) -> Option<f64> {
+    fn as_number(&self) -> Option<f64> {
         match self {
             Value::Bool(b) => Some(f64::from(u8::from(*b))),
             Value::Int(i) => Some(*i as f64),
@@ -384,7 +388,7 @@ impl Hash for Value {
             Value::Map(m) => m.len().hash(state),
             Value::Unknown(what) => what.hash(state),
             Value::Null | Value::Secret(_) => 0u8.hash(state),
-            v => v.number().map(|x| if x == 0.0 { 0 } else { x.to_bits() }).hash(state),
+            v => v.as_number().map(|x| if x == 0.0 { 0 } else { x.to_bits() }).hash(state),
         }
     }
 }
@@ -418,7 +422,7 @@ impl From<u32> for Value {
 impl From<u64> for Value {
     fn from(i: u64) -> Value {
         i64::try_from(i)
-            .map_or_else(|_| Value::integer(&i.to_string()).unwrap_or_default(), Value::Int)
+            .map_or_else(|_| Value::parse_integer(&i.to_string()).unwrap_or_default(), Value::Int)
     }
 }
 impl From<usize> for Value {

@@ -1,18 +1,18 @@
 //! File content for modules: requested by its digest, or bundled with an async job.
 
 use super::Event;
-use host::Blobs;
-use host::files::content::large_content::{Gathering, LargeContent};
+use host::BlobSource;
+use host::files::content::large_content::{LargeContent, LargeContentWriter};
 use host::formats::digest::{self, ContentHasher};
 use host::processes::background;
 use protocol::change::Change;
-use protocol::listing::{Listed, ListedKind, Listing};
+use protocol::listing::{Listing, ListingEntry, ListingEntryKind};
 use protocol::messages::{
     FromAgent, LATER_PACKAGES, MAX_BATCHED_BLOB_BYTES, MAX_CONTENT_CHUNK_BYTES, PackageFiles,
     SmallBlob,
 };
 use protocol::outcome::{Failure, ModuleError};
-use protocol::review::{APPROVAL, APPROVED};
+use protocol::review::{APPROVAL_REQUEST, APPROVED};
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::io::{self, Write};
 use std::sync::mpsc::{Receiver, Sender};
@@ -29,10 +29,10 @@ pub(super) const MAX_BUFFERED_CHUNKS: usize = 8;
 /// A response to a content request.
 pub(super) struct ContentChunk {
     pub(super) hash: String,
-    pub(super) data: Data,
+    pub(super) data: ChunkData,
 }
 
-pub(super) enum Data {
+pub(super) enum ChunkData {
     /// The next chunk, and whether it is the last.
     Bytes(Vec<u8>, bool),
     /// The content exceeds the requested limit, and has this size.
@@ -40,13 +40,13 @@ pub(super) enum Data {
     /// The content is unavailable, for this reason.
     Unavailable(String),
     /// Complete small blobs that were requested together.
-    Small(Vec<SmallBlob>),
+    SmallBlobs(Vec<SmallBlob>),
     /// The file lists of packages.
-    Packages(Vec<PackageFiles>),
+    PackageFiles(Vec<PackageFiles>),
 }
 
 /// Fetches content from the controller by digest, verifies it, and caches it.
-pub(super) struct Contents {
+pub(super) struct ContentFetcher {
     events: Sender<Event>,
     chunks: Receiver<ContentChunk>,
     cache: ContentCache,
@@ -110,9 +110,9 @@ impl Prefetch {
     }
 }
 
-impl Contents {
-    pub(super) fn new(events: Sender<Event>, chunks: Receiver<ContentChunk>) -> Contents {
-        Contents {
+impl ContentFetcher {
+    pub(super) fn new(events: Sender<Event>, chunks: Receiver<ContentChunk>) -> ContentFetcher {
+        ContentFetcher {
             events,
             chunks,
             cache: ContentCache::default(),
@@ -125,7 +125,7 @@ impl Contents {
     /// the directory being copied. `None` if it has to be fetched separately.
     fn get_cached(&mut self, hash: &str) -> Result<Option<LargeContent>, ModuleError> {
         if !self.cache.contents.contains_key(hash) {
-            self.receive_small(hash)?;
+            self.prefetch_small_blobs(hash)?;
         }
         self.prefetch.unused.remove(hash);
         Ok(self.cache.contents.get(hash).cloned())
@@ -134,10 +134,10 @@ impl Contents {
     /// Fetches the content `hash` into the cache together with the small files that follow it in
     /// the current listing, to save round trips. Does nothing unless it is the listing's next entry
     /// and small.
-    fn receive_small(&mut self, hash: &str) -> Result<(), ModuleError> {
+    fn prefetch_small_blobs(&mut self, hash: &str) -> Result<(), ModuleError> {
         let Some((listing, bytes_left)) = &self.current_listing else { return Ok(()) };
-        let small_file = |listed: Result<Listed<'_>, _>| match listed {
-            Ok(Listed { kind: ListedKind::File { hash, size }, .. })
+        let small_file = |listed: Result<ListingEntry<'_>, _>| match listed {
+            Ok(ListingEntry { kind: ListingEntryKind::File { hash, size }, .. })
                 if size <= MAX_BATCHED_BLOB_BYTES =>
             {
                 Some((hash.to_string(), size as usize))
@@ -169,12 +169,14 @@ impl Contents {
             .map_err(|_| connection_lost())?;
         loop {
             // Anything else is left over from an abandoned transfer.
-            let Data::Small(all) = self.chunks.recv().map_err(|_| connection_lost())?.data else {
+            let ChunkData::SmallBlobs(all) =
+                self.chunks.recv().map_err(|_| connection_lost())?.data
+            else {
                 continue;
             };
             for SmallBlob { hash, data } in all {
                 // A blob that arrived damaged is requested again separately.
-                if digest::content(&data) == hash {
+                if digest::content_hash(&data) == hash {
                     self.cache.insert(&hash, &data.into());
                 }
             }
@@ -198,7 +200,7 @@ impl Contents {
             match chunk.data {
                 // Left over from an abandoned transfer.
                 _ if chunk.hash != hash => {}
-                Data::Bytes(data, last) => {
+                ChunkData::Bytes(data, last) => {
                     // After a write error, the remaining chunks are already in flight and must
                     // still be read.
                     write_result = write_result
@@ -208,9 +210,9 @@ impl Contents {
                         break;
                     }
                 }
-                Data::TooLarge(size) => return Ok(FetchResult::TooLarge(size)),
-                Data::Small(_) | Data::Packages(_) => {}
-                Data::Unavailable(why) => {
+                ChunkData::TooLarge(size) => return Ok(FetchResult::TooLarge(size)),
+                ChunkData::SmallBlobs(_) | ChunkData::PackageFiles(_) => {}
+                ChunkData::Unavailable(why) => {
                     return Err(ModuleError::failed(format!(
                         "cannot fetch the file's content: {why}"
                     )));
@@ -220,7 +222,7 @@ impl Contents {
         if let Err(e) = write_result {
             return Ok(FetchResult::WriteFailed(e));
         }
-        let actual_hash = hasher.name();
+        let actual_hash = hasher.hex_digest();
         if actual_hash != hash {
             return Err(Failure::new(format!(
                 "the content of the file arrived damaged: its digest is {actual_hash}, not {hash}"
@@ -247,7 +249,7 @@ enum FetchResult {
     WriteFailed(io::Error),
 }
 
-impl Blobs for Contents {
+impl BlobSource for ContentFetcher {
     fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
         self.fetch_at_most(hash, u64::MAX)?
             .map_err(|size| ModuleError::failed(format!("the content is too large ({size} bytes)")))
@@ -261,7 +263,7 @@ impl Blobs for Contents {
         if let Some(content) = self.get_cached(hash)? {
             return Ok(Ok(content));
         }
-        let mut content = Gathering::default();
+        let mut content = LargeContentWriter::default();
         let buffered = match self.receive(hash, max_bytes, &mut content)? {
             FetchResult::Complete => content.finish(),
             FetchResult::WriteFailed(e) => Err(e),
@@ -303,7 +305,7 @@ impl Blobs for Contents {
         }
         loop {
             match self.chunks.recv() {
-                Ok(ContentChunk { data: Data::Packages(found), .. }) => return found,
+                Ok(ContentChunk { data: ChunkData::PackageFiles(found), .. }) => return found,
                 // Left over from an abandoned transfer.
                 Ok(_) => {}
                 Err(_) => return Vec::new(),
@@ -314,14 +316,14 @@ impl Blobs for Contents {
     fn request_approval(&mut self, request: u64, changes: Vec<Change>) -> bool {
         let messages = [
             FromAgent::Changes { id: request, after: 0, changes },
-            FromAgent::NeedBlob { hash: APPROVAL.into(), most: u64::MAX },
+            FromAgent::NeedBlob { hash: APPROVAL_REQUEST.into(), most: u64::MAX },
         ];
         if messages.into_iter().any(|message| self.events.send(Event::send(message)).is_err()) {
             return false;
         }
         // Other chunks are left over from a transfer that was abandoned.
-        let answer = self.chunks.iter().find(|chunk| chunk.hash == APPROVAL);
-        matches!(answer, Some(ContentChunk { data: Data::Bytes(bytes, _), .. }) if bytes == APPROVED)
+        let answer = self.chunks.iter().find(|chunk| chunk.hash == APPROVAL_REQUEST);
+        matches!(answer, Some(ContentChunk { data: ChunkData::Bytes(bytes, _), .. }) if bytes == APPROVED)
     }
 
     fn later_packages(&mut self) -> Vec<String> {
@@ -335,7 +337,7 @@ impl Blobs for Contents {
         // Anything else is left over from an abandoned transfer.
         match self.chunks.iter().find(|chunk| chunk.hash == LATER_PACKAGES).map(|chunk| chunk.data)
         {
-            Some(Data::Bytes(names, _)) => {
+            Some(ChunkData::Bytes(names, _)) => {
                 String::from_utf8_lossy(&names).lines().map(str::to_owned).collect()
             }
             _ => Vec::new(),
@@ -344,9 +346,9 @@ impl Blobs for Contents {
 }
 
 /// The content bundled with an async job, which cannot request more.
-pub(super) struct BundledContents(pub(super) Vec<background::Content>);
+pub(super) struct BundledContents(pub(super) Vec<background::BundledContent>);
 
-impl Blobs for BundledContents {
+impl BlobSource for BundledContents {
     fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
         let found = self.0.iter().find(|content| content.hash == hash);
         found.map(|content| content.data.clone().into()).ok_or_else(|| {
@@ -373,14 +375,14 @@ mod tests {
         let (send, chunks) = sync_channel(MAX_BUFFERED_CHUNKS);
         let known: HashMap<String, Vec<u8>> = texts
             .iter()
-            .map(|text| (digest::content(text.as_bytes()), text.clone().into_bytes()))
+            .map(|text| (digest::content_hash(text.as_bytes()), text.clone().into_bytes()))
             .collect();
         let mut listing = ListingBuilder::default();
         let hashes: Vec<String> =
-            texts.iter().map(|text| digest::content(text.as_bytes())).collect();
+            texts.iter().map(|text| digest::content_hash(text.as_bytes())).collect();
         for (text, hash) in texts.iter().zip(&hashes) {
-            let kind = ListedKind::File { hash, size: text.len() as u64 };
-            listing.add(&Listed { path: PathBuf::from(&hash[..9]), mode: 0o644, kind });
+            let kind = ListingEntryKind::File { hash, size: text.len() as u64 };
+            listing.add(&ListingEntry { path: PathBuf::from(&hash[..9]), mode: 0o644, kind });
         }
         let (listing, damaged) = (listing.finish(), damaged.map(|at| hashes[at].clone()));
         let engine = std::thread::spawn(move || {
@@ -400,12 +402,15 @@ mod tests {
                             .into_iter()
                             .map(|hash| SmallBlob { data: wrong(&hash), hash })
                             .collect();
-                        send.send(ContentChunk { hash: String::new(), data: Data::Small(all) })
-                            .unwrap();
+                        send.send(ContentChunk {
+                            hash: String::new(),
+                            data: ChunkData::SmallBlobs(all),
+                        })
+                        .unwrap();
                     }
                     FromAgent::NeedBlob { hash, .. } => {
                         single += 1;
-                        let data = Data::Bytes(known[&hash].clone(), true);
+                        let data = ChunkData::Bytes(known[&hash].clone(), true);
                         send.send(ContentChunk { hash, data }).unwrap();
                     }
                     other => panic!("{other:?}"),
@@ -413,10 +418,10 @@ mod tests {
             }
             (several, single)
         });
-        let mut contents = Contents::new(events, chunks);
+        let mut contents = ContentFetcher::new(events, chunks);
         let mut entries = listing.entries();
         for (at, text) in texts.iter().enumerate() {
-            let bytes_left = entries.left();
+            let bytes_left = entries.bytes_left();
             entries.next();
             contents.read_along(Some((&listing, bytes_left)));
             if wanted(at) {

@@ -62,7 +62,7 @@ mod tests {
             ("systemd_service", "a", true),
             ("apt", "https://example.org/a.deb", false),
             ("docker_container", "a", false),
-            (host::processes::background::STARTER, "a", false),
+            (host::processes::background::ASYNC_WRAPPER_MODULE, "a", false),
         ] {
             let args = [("deb".into(), argument.into())].into_iter().collect();
             assert_eq!(

@@ -6,11 +6,11 @@
 //! and the run lock. In-memory state is passed on as a [`Handover`]. The controller only sees the
 //! download request, and may keep sending requests throughout.
 
-use super::runner::Progress;
+use super::runner::RunnerState;
 use super::{Event, log};
 use host::Host;
 use host::files::sync_directories;
-use host::replacement::{self, HostMemory};
+use host::replacement::{self, HostHandover};
 use host::rollback;
 use host::state::run_lock;
 use protocol::messages::{FULL_AGENT, FromAgent};
@@ -23,34 +23,34 @@ use std::sync::mpsc::{self, Receiver, Sender};
 /// The state that the full agent needs to continue.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Handover {
-    host: HostMemory,
-    progress: Progress,
+    host: HostHandover,
+    runner_state: RunnerState,
     /// True if requests that were sent ahead must not be started.
-    is_held: bool,
+    is_run_stopped: bool,
 }
 
 impl Handover {
     /// Consumes the host, which removes its temporary directories, and collects the state that the
     /// full agent needs.
-    pub(super) fn new(host: Host, progress: Progress, is_held: bool) -> Handover {
-        Handover { host: host.into_memory(), progress, is_held }
+    pub(super) fn new(host: Host, runner_state: RunnerState, is_run_stopped: bool) -> Handover {
+        Handover { host: host.into_handover(), runner_state, is_run_stopped }
     }
 
     /// Reads the state that the core agent left in a file descriptor.
     pub(super) fn read(descriptor: &str) -> io::Result<Handover> {
-        replacement::inherited(descriptor)
+        replacement::read_inherited_state(descriptor)
     }
 
     /// Restores the core agent's state in a new host and in this process. Returns the runner's
     /// state, and whether the run was stopped.
-    pub(super) fn restore(self, host: &mut Host) -> io::Result<(Progress, bool)> {
-        let Handover { host: memory, mut progress, is_held } = self;
-        progress.log.steps.reopen()?;
-        if let Some(claim) = &progress.log.steps.claim {
-            run_lock::show(&claim.run);
+    pub(super) fn restore(self, host: &mut Host) -> io::Result<(RunnerState, bool)> {
+        let Handover { host: memory, runner_state: mut progress, is_run_stopped: is_held } = self;
+        progress.log.journal.reopen()?;
+        if let Some(claim) = &progress.log.journal.claim {
+            run_lock::bind_liveness_socket(&claim.run);
             rollback::access::expect_heartbeats();
         }
-        host.restore(memory)?;
+        host.restore_handover(memory)?;
         Ok((progress, is_held))
     }
 }
@@ -67,9 +67,9 @@ struct ReceivedAgent {
 
 /// Creates the channel that passes the downloaded full agent from the thread that reads the wire to
 /// the one that runs modules.
-pub(super) fn channel() -> (Download, FullAgent) {
+pub(super) fn channel() -> (Download, FullAgentFetcher) {
     let (to_runner, downloads) = mpsc::channel();
-    (Download { compressed: Vec::new(), to_runner }, FullAgent { downloads })
+    (Download { compressed: Vec::new(), to_runner }, FullAgentFetcher { downloads })
 }
 
 /// The download of the full agent in progress.
@@ -81,7 +81,7 @@ pub(super) struct Download {
 impl Download {
     /// Adds a chunk of the full agent's binary. After the last one it blocks, so that the rest of
     /// the input is left for the full agent, and returns only if the handover fails.
-    pub(super) fn add(&mut self, name: String, chunk: &[u8], is_last: bool) -> Option<()> {
+    pub(super) fn add_chunk(&mut self, name: String, chunk: &[u8], is_last: bool) -> Option<()> {
         self.compressed.extend_from_slice(chunk);
         if !is_last {
             return Some(());
@@ -105,14 +105,14 @@ impl Download {
 }
 
 /// A handle for fetching the full agent from the controller.
-pub(super) struct FullAgent {
+pub(super) struct FullAgentFetcher {
     downloads: Receiver<Result<ReceivedAgent, String>>,
 }
 
-impl FullAgent {
+impl FullAgentFetcher {
     /// Downloads the full agent from the controller, and verifies it. No input is read while the
     /// result lives.
-    pub(super) fn fetch(&self, events: &Sender<Event>) -> Result<Successor, Failure> {
+    pub(super) fn fetch(&self, events: &Sender<Event>) -> Result<VerifiedFullAgent, Failure> {
         let failure = |why: &str| {
             Failure::new(format!(
                 "the part of the agent that this task needs could not be transferred to the host: {why}"
@@ -129,20 +129,20 @@ impl FullAgent {
             return Err(failure("it arrived damaged")
                 .hint("was its file on the controller replaced during the run? Run again"));
         }
-        Ok(Successor { name, program, _pause: pause })
+        Ok(VerifiedFullAgent { name, program, _pause: pause })
     }
 }
 
 /// The full agent, ready to be started.
-pub(super) struct Successor {
+pub(super) struct VerifiedFullAgent {
     name: String,
     program: Vec<u8>,
     _pause: Sender<()>,
 }
 
-impl Successor {
+impl VerifiedFullAgent {
     /// Replaces this process with the full agent. Returns only if that fails.
-    pub(super) fn start(self, handover: &Handover) -> io::Error {
+    pub(super) fn exec(self, handover: &Handover) -> io::Error {
         // Sync now, because the full agent has no record of which directories have changed.
         sync_directories();
         tracing::debug!("handing over to the full agent");
@@ -151,6 +151,6 @@ impl Successor {
         } else {
             &["agent", "--take-over"]
         };
-        replacement::replace_with(&self.name, &self.program, arguments, handover)
+        replacement::replace_process(&self.name, &self.program, arguments, handover)
     }
 }

@@ -4,7 +4,7 @@
 use crate::agent::ModuleLookup;
 use crate::registry;
 use host::Host;
-use host::files::{Content, Desired, Entry, FileKind};
+use host::files::{Content, DesiredPath, Entry, FileKind};
 use protocol::ledger::{Resource, Task};
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
@@ -21,7 +21,7 @@ pub(crate) fn inject(find: ModuleLookup, task: &Task, host: &mut Host) -> Result
         return Ok(());
     }
     if traits.manages_service {
-        return stop(find, task, host);
+        return stop_service(find, task, host);
     }
     if traits.manages_paths {
         let created = task.resources.iter().filter(|resource| resource.made && !resource.absent);
@@ -29,12 +29,16 @@ pub(crate) fn inject(find: ModuleLookup, task: &Task, host: &mut Host) -> Result
             .rev()
             .try_for_each(|resource| inject_path_drift(resource, traits.sets_whole_content, host));
     }
-    remove(find, task, host)
+    remove_created_resources(find, task, host)
 }
 
 /// Runs a task again with the argument that removes what it has created, if its module has one.
 /// Modules declare none if several tasks share their resources or cannot restore them exactly.
-fn remove(find: ModuleLookup, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
+fn remove_created_resources(
+    find: ModuleLookup,
+    task: &Task,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let args = task.args.as_ref().map(Value::from_json).and_then(|args| args.as_map().cloned());
     let has_created = task.resources.iter().any(|resource| resource.made && !resource.absent);
     let Some((module, mut args)) = find(&task.module).zip(args).filter(|_| has_created) else {
@@ -50,7 +54,7 @@ fn remove(find: ModuleLookup, task: &Task, host: &mut Host) -> Result<(), Module
 }
 
 /// Stops a service that the task starts, and disables it if the task enables it.
-fn stop(find: ModuleLookup, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
+fn stop_service(find: ModuleLookup, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
     let args = task
         .args
         .as_ref()
@@ -93,5 +97,7 @@ fn inject_path_drift(
         }
         _ => return Ok(()),
     };
-    host.files().converge(path, &Desired { entry: Some(entry), ..Desired::default() }).map(|_| ())
+    host.files()
+        .converge(path, &DesiredPath { entry: Some(entry), ..DesiredPath::default() })
+        .map(|_| ())
 }

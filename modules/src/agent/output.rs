@@ -2,7 +2,7 @@
 //! each write wakes sshd on the host, and ssh and `engine` on the controller. That costs more than
 //! many tasks do.
 
-use super::work::failed;
+use super::work::failure_response;
 use protocol::messages::{self, FromAgent};
 use protocol::outcome::Failure;
 use std::io::{self, BufWriter, Write};
@@ -14,9 +14,9 @@ const BATCH_DELAY: Duration = Duration::from_millis(2);
 const BUFFER_BYTES: usize = 16 << 10;
 
 /// Stdout without the line buffer of [`io::stdout`], which would write each frame in two parts.
-pub(super) struct Unbuffered;
+pub(super) struct UnbufferedStdout;
 
-impl Write for Unbuffered {
+impl Write for UnbufferedStdout {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         Ok(rustix::io::write(io::stdout(), bytes)?)
     }
@@ -27,51 +27,56 @@ impl Write for Unbuffered {
 }
 
 /// The connection to the controller.
-pub(super) struct Output<W: Write> {
+pub(super) struct MessageWriter<W: Write> {
     writer: BufWriter<W>,
     /// The deadline for writing the oldest buffered message.
-    due: Option<Instant>,
+    flush_deadline: Option<Instant>,
 }
 
-impl<W: Write> Output<W> {
-    pub(super) fn new(writer: W) -> Output<W> {
-        Output { writer: BufWriter::with_capacity(BUFFER_BYTES, writer), due: None }
+impl<W: Write> MessageWriter<W> {
+    pub(super) fn new(writer: W) -> MessageWriter<W> {
+        MessageWriter {
+            writer: BufWriter::with_capacity(BUFFER_BYTES, writer),
+            flush_deadline: None,
+        }
     }
 
     /// Writes a message immediately, after any buffered ones.
     pub(super) fn send(&mut self, message: FromAgent) -> io::Result<()> {
-        self.writer.write_all(&frame(message)?)?;
+        self.writer.write_all(&encode_frame(message)?)?;
         self.flush()
     }
 
     /// Buffers a message. The caller must call `flush` by `flush_deadline`.
     pub(super) fn send_batched(&mut self, message: FromAgent) -> io::Result<()> {
-        self.due.get_or_insert_with(|| Instant::now() + BATCH_DELAY);
-        self.writer.write_all(&frame(message)?)
+        self.flush_deadline.get_or_insert_with(|| Instant::now() + BATCH_DELAY);
+        self.writer.write_all(&encode_frame(message)?)
     }
 
     /// Returns the deadline for writing the buffered messages; `None` if there are none.
-    pub(super) fn due(&self) -> Option<Instant> {
-        self.due
+    pub(super) fn flush_deadline(&self) -> Option<Instant> {
+        self.flush_deadline
     }
 
     /// Writes the buffered messages.
     pub(super) fn flush(&mut self) -> io::Result<()> {
-        self.due = None;
+        self.flush_deadline = None;
         self.writer.flush()
     }
 }
 
 /// Encodes a message. A module response that is too large is replaced by a failure that reports
 /// this.
-fn frame(message: FromAgent) -> io::Result<Vec<u8>> {
+fn encode_frame(message: FromAgent) -> io::Result<Vec<u8>> {
     match (messages::encode(&message), message) {
         (Err(error), FromAgent::Done(response)) if error.kind() == io::ErrorKind::InvalidData => {
             let failure = Failure::new(format!("the module's result is too large to send: {error}"))
                 .hint("the changes were not rolled back; make the command write its output to a file instead");
             let (id, changes) = (response.id, response.changes);
-            messages::encode(&FromAgent::Done(failed(id, failure.clone(), changes)))
-                .or_else(|_| messages::encode(&FromAgent::Done(failed(id, failure, Vec::new()))))
+            messages::encode(&FromAgent::Done(failure_response(id, failure.clone(), changes)))
+                .or_else(|_| {
+                    messages::encode(&FromAgent::Done(failure_response(id, failure, Vec::new())))
+                })
         }
         (frame, _) => frame,
     }

@@ -3,22 +3,22 @@
 use std::process::ExitCode;
 
 /// The `main` of `engine-agent`, which has all modules.
-pub fn full() -> ExitCode {
+pub fn full_agent_main() -> ExitCode {
     run("agent", |args| match args {
         ["agent"] => Some(super::main(None)),
         ["agent", "--claim", claim] => Some(super::main(Some(claim))),
         ["agent", "--take-over", descriptor] => Some(super::resume_as_full_agent(descriptor)),
-        ["agent", "--job"] => Some(super::job()),
+        ["agent", "--job"] => Some(super::async_job_main()),
         _ => None,
     })
 }
 
 /// The `main` of `engine-core-agent`, which a host receives first. It fetches the full agent when a
 /// task needs it. `--claim` identifies the run for which it locks the host at startup.
-pub fn core() -> ExitCode {
+pub fn core_agent_main() -> ExitCode {
     run("core agent", |args| match args {
-        ["agent"] => Some(super::main_of_core(None)),
-        ["agent", "--claim", claim] => Some(super::main_of_core(Some(claim))),
+        ["agent"] => Some(super::core_main(None)),
+        ["agent", "--claim", claim] => Some(super::core_main(Some(claim))),
         _ => None,
     })
 }

@@ -1,7 +1,7 @@
 //! The agent's runner thread, which processes requests one at a time.
 
-use super::handover::{FullAgent, Handover};
-use super::work::{self, Log, handle_request, plan_conditional_task};
+use super::handover::{FullAgentFetcher, Handover};
+use super::work::{self, RunRecords, handle_request, plan_conditional_task};
 use super::{Event, ModuleLookup, RunningStep, core_modules, shutdown, try_lock_host};
 use host::Host;
 use host::files::sync_directories;
@@ -16,14 +16,14 @@ use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, Sender, sync_channel};
 use std::time::{Duration, Instant};
-use system::packages::later::{await_others, wanted_later};
+use system::packages::batching::{queued_packages, wait_for_queued_installs};
 
 /// The state of the runner thread.
 #[derive(Default, Serialize, Deserialize)]
-pub(super) struct Progress {
-    pub(super) log: Log,
+pub(super) struct RunnerState {
+    pub(super) log: RunRecords,
     /// The most recent step that failed.
-    failed: Option<QueuePosition>,
+    last_failed: Option<QueuePosition>,
     /// Messages that were received but not started. They may be inspected before their turn.
     waiting: VecDeque<ToAgent>,
 }
@@ -51,15 +51,15 @@ pub(super) fn can_batch(response: &Response, live: bool, next: Option<&ToAgent>)
 
 /// Processes messages in order, until the connection ends or the full agent takes over. A core
 /// agent uses `full_agent` to fetch the full agent.
-pub(super) fn run_all(
-    (find, full_agent): (ModuleLookup, Option<FullAgent>),
+pub(super) fn process_messages(
+    (find, full_agent): (ModuleLookup, Option<FullAgentFetcher>),
     mut host: Host,
-    (user, progress): (&str, Progress),
+    (user, state): (&str, RunnerState),
     jobs: &Receiver<ToAgent>,
     events: &Sender<Event>,
     run_stopped: &AtomicBool,
 ) {
-    let Progress { mut log, mut failed, mut waiting } = progress;
+    let RunnerState { mut log, last_failed: mut failed, mut waiting } = state;
     let children = host.children();
     let event_sender = events.clone();
     host.on_streamed_changes(move |id, after, changes| {
@@ -72,15 +72,15 @@ pub(super) fn run_all(
     // A package task waits briefly for further requests, to resolve their packages together. This
     // counts the queued jobs that arrived by the end of that wait. If each of them waited again,
     // twenty would take a second.
-    let mut awaited: usize = 0;
+    let mut jobs_exempt_from_wait: usize = 0;
     let mut last_step = None;
     // After a signal the connection may stay open, so waiting for another job would never end.
-    while !children.are_ended() {
+    while !children.is_shutting_down() {
         waiting.extend(jobs.try_iter());
         let Some(job) = waiting.pop_front().or_else(|| jobs.recv().ok()) else { return };
-        let was_awaited = awaited > 0;
-        awaited = awaited.saturating_sub(1);
-        if children.are_ended() {
+        let skips_wait = jobs_exempt_from_wait > 0;
+        jobs_exempt_from_wait = jobs_exempt_from_wait.saturating_sub(1);
+        if children.is_shutting_down() {
             return;
         }
         let needs_full = match &job {
@@ -100,7 +100,7 @@ pub(super) fn run_all(
                 waiting.extend(jobs.try_iter());
                 let handover = Handover::new(
                     host,
-                    Progress { log, failed, waiting },
+                    RunnerState { log, last_failed: failed, waiting },
                     run_stopped.load(Ordering::Relaxed),
                 );
                 let _ = events.send(Event::HandOver(program, Box::new(handover)));
@@ -123,15 +123,19 @@ pub(super) fn run_all(
             }
             ToAgent::Run(request) if let Some(failure) = fetch_failure => {
                 failed = request.turn.or(failed);
-                Event::send(FromAgent::Done(work::failed(request.id, failure, Vec::new())))
+                Event::send(FromAgent::Done(work::failure_response(
+                    request.id,
+                    failure,
+                    Vec::new(),
+                )))
             }
             ToAgent::Run(request) => {
-                let limit = (request.timeout > 0).then(|| Duration::from_secs(request.timeout));
+                let timeout = (request.timeout > 0).then(|| Duration::from_secs(request.timeout));
                 let _ = events.send(Event::Started(RunningStep {
                     id: request.id,
                     module: request.module.clone(),
-                    limit,
-                    since: Instant::now(),
+                    timeout,
+                    started_at: Instant::now(),
                 }));
                 let (queue_position, live) = (request.turn, request.live);
                 if let Some(directory) = &request.folder {
@@ -143,12 +147,13 @@ pub(super) fn run_all(
                 if queue_position.is_none_or(|queue_position| {
                     last_step.replace(queue_position.number) == Some(queue_position.number)
                 }) {
-                    host.forget_searches();
+                    host.clear_search_cache();
                 }
-                if !was_awaited && await_others(&request, &mut host, &mut waiting, jobs) {
-                    awaited = waiting.len();
+                if !skips_wait && wait_for_queued_installs(&request, &mut host, &mut waiting, jobs)
+                {
+                    jobs_exempt_from_wait = waiting.len();
                 }
-                host.packages_later = wanted_later(&request, &waiting);
+                host.packages_later = queued_packages(&request, &waiting);
                 shutdown::set_step_in_progress(true);
                 tracing::debug!(
                     request = request.id,
@@ -159,14 +164,14 @@ pub(super) fn run_all(
                 );
                 let started = Instant::now();
                 super::log::set_muted(request.secret);
-                let response = handle_request(find, &mut host, *request, limit, &mut log);
+                let response = handle_request(find, &mut host, *request, timeout, &mut log);
                 super::log::set_muted(false);
                 tracing::debug!(request = response.id, elapsed = ?started.elapsed(), "the module returned");
                 shutdown::set_step_in_progress(false);
                 if matches!(response.status, Status::Failed(_) | Status::Refused) {
                     // The task failed because the agent is exiting. The controller must see a lost
                     // connection, not a task failure.
-                    if children.are_ended() {
+                    if children.is_shutting_down() {
                         return;
                     }
                     failed = queue_position.or(failed);
@@ -181,14 +186,14 @@ pub(super) fn run_all(
                 let close_result = log.ledger.close(
                     &mut host,
                     ModuleRegistry {
-                        run: &|host, name, args| work::run(find, host, name, args),
+                        run: &|host, name, args| work::run_module(find, host, name, args),
                         traits: crate::registry::traits,
                     },
-                    &mut log.steps,
+                    &mut log.journal,
                     run,
                 );
-                log.steps.close(has_succeeded);
-                rollback::clean_up();
+                log.journal.close(has_succeeded);
+                rollback::remove_finished_timers();
                 // The controller does not wait for this process to exit, so do this now.
                 sync_directories();
                 run_lock::release();
@@ -202,7 +207,7 @@ pub(super) fn run_all(
                 ))
             }
             ToAgent::Stand(step) => {
-                log.steps.mark_failure_final(&step);
+                log.journal.mark_failure_final(&step);
                 continue;
             }
             ToAgent::LookAtGuard { id, disarm } => {
@@ -215,7 +220,7 @@ pub(super) fn run_all(
                 Event::send(FromAgent::WouldShut(rollback::access::predicted_lockout(&mut host)))
             }
             ToAgent::FindBroken(project) => {
-                Event::send(FromAgent::Broken(journal::broken(&project)))
+                Event::send(FromAgent::Broken(journal::interrupted_runs(&project)))
             }
             ToAgent::UsePlan { plan, run, when, by } => {
                 Event::send(FromAgent::PlanUsed(applied_plans::claim_plan(&plan, &run, &when, &by)))
@@ -226,15 +231,19 @@ pub(super) fn run_all(
             ToAgent::FinishPlan(plan) => {
                 // If this fails, applying the plan again is refused, instead of being reported as
                 // already done.
-                let _ = applied_plans::finish(&plan);
+                let _ = applied_plans::mark_fully_applied(&plan);
                 continue;
             }
             ToAgent::FindUndeclared(run) if run == Run::default() => {
                 Event::send(FromAgent::Undeclared(ledger_file::names(user)))
             }
             ToAgent::FindUndeclared(run) => {
-                let seen = log.ledger.as_version1(&mut log.steps, &run);
-                Event::send(FromAgent::Undeclared(ledger_file::undeclared(user, &run, seen)))
+                let executed_tasks = log.ledger.as_version1(&mut log.journal, &run);
+                Event::send(FromAgent::Undeclared(ledger_file::undeclared(
+                    user,
+                    &run,
+                    executed_tasks,
+                )))
             }
             ToAgent::RenameProject { project, to } => {
                 Event::send(FromAgent::ProjectRenamed(ledger_file::rename(&project, to.as_deref())))
@@ -242,7 +251,7 @@ pub(super) fn run_all(
             ToAgent::Lock(claim) => {
                 let lock_answer = try_lock_host(&claim);
                 rollback::access::expect_heartbeats();
-                log.steps.claim = Some(claim);
+                log.journal.claim = Some(claim);
                 Event::send(FromAgent::Locked(lock_answer))
             }
             ToAgent::ReadLedger => {
@@ -254,10 +263,10 @@ pub(super) fn run_all(
                     damaged,
                 })
             }
-            ToAgent::TakeOverlay => Event::send(FromAgent::Overlay(host.take_overlay())),
-            ToAgent::PutOverlay(bytes) => match host.put_overlay(&bytes) {
+            ToAgent::TakeOverlay => Event::send(FromAgent::Overlay(host.export_overlay())),
+            ToAgent::PutOverlay(bytes) => match host.import_overlay(&bytes) {
                 Ok(()) => continue,
-                Err(_) => Event::Lost(io::Error::new(
+                Err(_) => Event::ConnectionLost(io::Error::new(
                     io::ErrorKind::InvalidData,
                     "cannot read the planned state of this host",
                 )),
@@ -272,12 +281,12 @@ pub(super) fn run_all(
             }
             ToAgent::Settle(finished_handlers) => {
                 // If a handler cannot be removed, it runs again, which is safer than not running.
-                let _ = pending_handlers::place()
-                    .map(|file| pending_handlers::settle(&file, &finished_handlers));
+                let _ = pending_handlers::file_path()
+                    .map(|file| pending_handlers::remove(&file, &finished_handlers));
                 continue;
             }
             ToAgent::Forget => {
-                log.steps.forget();
+                log.journal.delete_completed();
                 continue;
             }
             ToAgent::Stop => {

@@ -2,7 +2,7 @@
 //! is ended.
 
 use super::Event;
-use host::processes::command::Children;
+use host::processes::command::ChildProcesses;
 use std::io::{self, PipeReader, Read, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::Sender;
@@ -21,7 +21,7 @@ static SIGNAL_PIPE: Mutex<Option<PipeReader>> = Mutex::new(None);
 
 /// Installs handlers for SIGHUP and SIGTERM that write a byte to the pipe that
 /// `spawn_signal_watcher` reads.
-pub(super) fn listen() {
+pub(super) fn install_signal_handlers() {
     let Ok((reader, writer)) = io::pipe() else { return };
     *SIGNAL_PIPE.lock().unwrap_or_else(PoisonError::into_inner) = Some(reader);
     let writer = Arc::new(writer);
@@ -37,7 +37,7 @@ pub(super) fn listen() {
 
 /// Starts a thread that, on SIGHUP or SIGTERM, kills the running program and exits. If that program
 /// must not be interrupted, it reports a lost connection instead, so that it can finish.
-pub(super) fn watch(children: &Arc<Children>, events: &Sender<Event>) {
+pub(super) fn spawn_signal_watcher(children: &Arc<ChildProcesses>, events: &Sender<Event>) {
     let Some(mut signal_pipe) = SIGNAL_PIPE.lock().unwrap_or_else(PoisonError::into_inner).take()
     else {
         return;
@@ -48,12 +48,12 @@ pub(super) fn watch(children: &Arc<Children>, events: &Sender<Event>) {
             return;
         }
         WAS_SIGNALLED.store(true, Ordering::SeqCst);
-        if !children.end() {
+        if !children.shut_down() {
             wait_for_step();
             std::process::exit(128 + SIGNALS[1]);
         }
         // If the connection was already lost, the receiver is gone.
-        let _ = events.send(Event::Lost(io::ErrorKind::UnexpectedEof.into()));
+        let _ = events.send(Event::ConnectionLost(io::ErrorKind::UnexpectedEof.into()));
     });
 }
 

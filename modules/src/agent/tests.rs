@@ -3,14 +3,14 @@
 use super::*;
 use contract::module::Effects;
 use host::Command;
-use host::files::{Content, Desired, Entry};
+use host::files::{Content, DesiredPath, Entry};
 use protocol::messages::{QueuePosition, Request, Response, Status};
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::io::{PipeReader, PipeWriter};
 use std::path::Path;
 
-const HELLO: &str = "ea8f163db38682925e4491c5e58d4bb3506ef8c14eb78a86e908c5624a67200f";
+const HELLO_HASH: &str = "ea8f163db38682925e4491c5e58d4bb3506ef8c14eb78a86e908c5624a67200f";
 
 /// Looks up a test module. Each does one thing, and is named after it.
 fn find(name: &str) -> Option<&'static Module> {
@@ -38,8 +38,10 @@ fn find(name: &str) -> Option<&'static Module> {
         }),
         module("sh", |args, host| {
             let line = args.get("line").map(Value::to_string).unwrap_or_default();
-            Ok(Outcome::new()
-                .with("said", host.execute(&Command::new(["sh", "-c", &line]))?.map(|o| o.text())))
+            Ok(Outcome::new().with(
+                "said",
+                host.run_and_record(&Command::new(["sh", "-c", &line]))?.map(|o| o.stdout_text()),
+            ))
         }),
         module("look", |args, host| {
             host.query(&Command::new([
@@ -51,9 +53,9 @@ fn find(name: &str) -> Option<&'static Module> {
         }),
         module("put", |args, host| {
             let text = |name: &str| args.get(name).map(Value::to_string).unwrap_or_default();
-            let desired = Desired {
+            let desired = DesiredPath {
                 entry: Some(Entry::File(Content::Blob(text("hash")))),
-                ..Desired::default()
+                ..DesiredPath::default()
             };
             host.files().converge(Path::new(&text("path")), &desired)?;
             Ok(Outcome::new())
@@ -66,7 +68,7 @@ fn find(name: &str) -> Option<&'static Module> {
         }),
         module("many", |args, host| {
             for number in 0..5000 {
-                host.record(protocol::change::Change::new(
+                host.record_change(protocol::change::Change::new(
                     protocol::change::Action::Create,
                     "file",
                     format!("/{number}"),
@@ -74,9 +76,9 @@ fn find(name: &str) -> Option<&'static Module> {
                 host.stream_changes();
             }
             // Simulates a plan that discovers late that it has to guess.
-            match args.get("doubts").is_some() && !host.is_guessing() {
+            match args.get("doubts").is_some() && !host.allows_assumptions() {
                 true => Err(ModuleError::Unknown("what is there".into())),
-                false => Ok(Outcome::new().with("changed", host.changed())),
+                false => Ok(Outcome::new().with("changed", host.has_changes())),
             }
         }),
         module("break", |_, _| panic!("at the seams")),
@@ -89,40 +91,40 @@ fn find(name: &str) -> Option<&'static Module> {
 }
 
 /// A fake controller.
-struct Engine {
-    to: PipeWriter,
-    from: PipeReader,
+struct FakeController {
+    to_agent: PipeWriter,
+    from_agent: PipeReader,
     agent: thread::JoinHandle<io::Result<()>>,
 }
 
-impl Engine {
-    fn start() -> Engine {
-        Engine::start_with(false)
+impl FakeController {
+    fn start() -> FakeController {
+        FakeController::start_with(false)
     }
 
-    fn start_with(panics_end: bool) -> Engine {
+    fn start_with(panics_are_fatal: bool) -> FakeController {
         let (input, to) = io::pipe().expect("a pipe");
         let (mut from, output) = io::pipe().expect("a pipe");
         let agent = thread::spawn(move || {
             serve_modules(
-                Capabilities { find, ..FULL },
-                Start::Full(None),
+                Capabilities { find_module: find, ..FULL },
+                StartMode::Full(None),
                 input,
                 output,
-                panics_end,
+                panics_are_fatal,
             )
         });
         let hello = protocol::messages::read_frame(&mut from).expect("a message");
         assert!(matches!(hello, Some(FromAgent::Hello { user, .. }) if !user.is_empty()));
-        Engine { to, from, agent }
+        FakeController { to_agent: to, from_agent: from, agent }
     }
-    fn tell(&mut self, message: &ToAgent) {
-        protocol::messages::write_frame(&mut self.to, message).expect("sent");
+    fn send(&mut self, message: &ToAgent) {
+        protocol::messages::write_frame(&mut self.to_agent, message).expect("sent");
     }
-    fn ask(&mut self, module: &str, args: &[(&str, &str)], live: bool, timeout: u64) {
+    fn send_task(&mut self, module: &str, args: &[(&str, &str)], live: bool, timeout: u64) {
         self.request(module, args, live, timeout, false);
     }
-    fn ask_aside(&mut self, module: &str, args: &[(&str, &str)]) {
+    fn send_live_task_in_plan(&mut self, module: &str, args: &[(&str, &str)]) {
         self.request(module, args, true, 0, true);
     }
     fn request(
@@ -135,7 +137,7 @@ impl Engine {
     ) {
         let args = args.iter().map(|(k, v)| (Value::str(k), Value::str(v))).collect();
         let environment = vec![("E".into(), "env".into())];
-        self.tell(&ToAgent::Run(Box::new(Request {
+        self.send(&ToAgent::Run(Box::new(Request {
             id: 7,
             module: module.into(),
             args,
@@ -146,23 +148,25 @@ impl Engine {
             ..Request::default()
         })));
     }
-    fn hear(&mut self) -> FromAgent {
-        protocol::messages::read_frame(&mut self.from).expect("a message").expect("not the end")
+    fn receive(&mut self) -> FromAgent {
+        protocol::messages::read_frame(&mut self.from_agent)
+            .expect("a message")
+            .expect("not the end")
     }
-    fn done(&mut self) -> Response {
-        match self.hear() {
+    fn receive_response(&mut self) -> Response {
+        match self.receive() {
             FromAgent::Done(response) => response,
             other => panic!("{other:?}"),
         }
     }
-    fn failure(&mut self) -> String {
-        match self.done().status {
+    fn receive_failure(&mut self) -> String {
+        match self.receive_response().status {
             Status::Failed(failure) => failure.message,
             other => panic!("{other:?}"),
         }
     }
     fn stop(mut self) {
-        self.tell(&ToAgent::Stop);
+        self.send(&ToAgent::Stop);
         self.agent.join().expect("no panic").expect("a clean end");
     }
 }
@@ -191,7 +195,7 @@ fn consecutive_responses_share_one_write() {
         to_main.send(event).expect("sent");
     }
     let mut writes = Writes(Vec::new());
-    forward_events(&mut Output::new(&mut writes), &events, &Children::default())
+    forward_events(&mut MessageWriter::new(&mut writes), &events, &ChildProcesses::default())
         .expect("a clean end");
     let frames = |ids: &[u64]| {
         ids.iter()
@@ -215,7 +219,7 @@ fn responses_are_flushed_on_changes_and_before_programs() {
     );
     for (response, next) in [
         (&changed, Some(&file)),
-        (&failed(1, Failure::new("no"), Vec::new()), Some(&file)),
+        (&failure_response(1, Failure::new("no"), Vec::new()), Some(&file)),
         (&quiet, Some(&next("shell", true))),
         (&quiet, Some(&ToAgent::Stop)),
         (&quiet, None),
@@ -226,31 +230,31 @@ fn responses_are_flushed_on_changes_and_before_programs() {
 
 #[test]
 fn response_does_not_wait_for_a_slow_later_task() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let [sent, received] = ["sent", "heard"].map(|name| folder.path().join(name));
+    let directory = tempfile::tempdir().expect("a directory");
+    let [sent, received] = ["sent", "heard"].map(|name| directory.path().join(name));
     let awaiting = |file: &Path| format!("until [ -e {} ]; do sleep 0.01; done", file.display());
-    let mut engine = Engine::start();
+    let mut engine = FakeController::start();
     // The first task keeps the agent busy until the others have arrived.
-    engine.ask("sh", &[("line", &awaiting(&sent))], true, 20);
-    engine.ask("echo", &[("word", "quick")], true, 0);
+    engine.send_task("sh", &[("line", &awaiting(&sent))], true, 20);
+    engine.send_task("echo", &[("word", "quick")], true, 0);
     // Modules may be slow in a plan too.
-    engine.ask("look", &[("line", &awaiting(&received))], false, 20);
+    engine.send_task("look", &[("line", &awaiting(&received))], false, 20);
     std::fs::write(&sent, "").expect("written");
-    engine.done();
-    assert_eq!(engine.done().returns.get("word"), Some(&Value::str("quick")));
+    engine.receive_response();
+    assert_eq!(engine.receive_response().returns.get("word"), Some(&Value::str("quick")));
     std::fs::write(&received, "").expect("written");
-    assert!(matches!(engine.done().status, Status::Done));
+    assert!(matches!(engine.receive_response().status, Status::Done));
     engine.stop();
 }
 
 #[test]
 fn pipelined_requests_are_answered_in_order() {
-    let mut engine = Engine::start();
+    let mut engine = FakeController::start();
     for word in ["a", "b", "c"] {
-        engine.ask("echo", &[("word", word)], false, 0);
+        engine.send_task("echo", &[("word", word)], false, 0);
     }
     for word in ["a", "b", "c"] {
-        let done = engine.done();
+        let done = engine.receive_response();
         assert_eq!((done.id, done.returns.get("word")), (7, Some(&Value::str(word))));
     }
     engine.stop();
@@ -258,11 +262,11 @@ fn pipelined_requests_are_answered_in_order() {
 
 #[test]
 fn pipelined_requests_are_refused_after_a_failure() {
-    let mut engine = Engine::start();
-    let mut ask = |module: &str, number, failures, ahead| {
+    let mut engine = FakeController::start();
+    let mut run_task = |module: &str, number, failures, ahead| {
         let args = [(Value::str("word"), Value::str("a"))].into_iter().collect();
         let turn = Some(QueuePosition { number, failures, ahead });
-        engine.tell(&ToAgent::Run(Box::new(Request {
+        engine.send(&ToAgent::Run(Box::new(Request {
             id: 7,
             module: module.into(),
             args,
@@ -270,68 +274,72 @@ fn pipelined_requests_are_refused_after_a_failure() {
             turn,
             ..Request::default()
         })));
-        engine.done().status
+        engine.receive_response().status
     };
-    assert!(matches!(ask("break", 1, 0, false), Status::Failed(_)));
-    assert!(matches!(ask("echo", 1, 0, true), Status::Done), "another item of the same step");
-    assert!(matches!(ask("echo", 2, 0, true), Status::Refused));
-    assert!(matches!(ask("echo", 2, 1, false), Status::Done), "asked for again, in its turn");
-    assert!(matches!(ask("echo", 3, 0, true), Status::Refused), "it was on its way all the time");
-    assert!(matches!(ask("echo", 3, 1, true), Status::Done));
-    engine.tell(&ToAgent::Hold);
+    assert!(matches!(run_task("break", 1, 0, false), Status::Failed(_)));
+    assert!(matches!(run_task("echo", 1, 0, true), Status::Done), "another item of the same step");
+    assert!(matches!(run_task("echo", 2, 0, true), Status::Refused));
+    assert!(matches!(run_task("echo", 2, 1, false), Status::Done), "asked for again, in its turn");
+    assert!(
+        matches!(run_task("echo", 3, 0, true), Status::Refused),
+        "it was on its way all the time"
+    );
+    assert!(matches!(run_task("echo", 3, 1, true), Status::Done));
+    engine.send(&ToAgent::Hold);
     let turn = Some(QueuePosition { number: 4, failures: 1, ahead: true });
-    engine.tell(&ToAgent::Run(Box::new(Request {
+    engine.send(&ToAgent::Run(Box::new(Request {
         id: 7,
         module: "echo".into(),
         turn,
         ..Request::default()
     })));
-    assert!(matches!(engine.done().status, Status::Refused), "the run was stopped");
+    assert!(matches!(engine.receive_response().status, Status::Refused), "the run was stopped");
     engine.stop();
 }
 
 #[test]
 fn runs_live_and_planned() {
-    let mut engine = Engine::start();
-    engine.ask("sh", &[("line", "printf $E; cat")], true, 0);
-    let done = engine.done();
+    let mut engine = FakeController::start();
+    engine.send_task("sh", &[("line", "printf $E; cat")], true, 0);
+    let done = engine.receive_response();
     assert_eq!(
         done.returns.get("said"),
         Some(&Value::str("env")),
         "a program reads nothing of the wire"
     );
     assert_eq!(done.changes.len(), 1);
-    engine.ask("sh", &[("line", "exit 1")], false, 0);
-    assert_eq!(engine.done().returns.get("said"), Some(&Value::Null));
+    engine.send_task("sh", &[("line", "exit 1")], false, 0);
+    assert_eq!(engine.receive_response().returns.get("said"), Some(&Value::Null));
     engine.stop();
 }
 
 #[test]
 fn every_failure_produces_a_response() {
-    let mut engine = Engine::start();
+    let mut engine = FakeController::start();
     for (module, live, expected) in [
         ("no-such", true, "the agent has no module `no-such`"),
         ("break", true, "the module `break` crashed: at the seams"),
         ("shrug", true, "`shrug` cannot continue: who knows"),
         ("much", true, "the module's result is too large to send"),
     ] {
-        engine.ask(module, &[], live, 0);
-        let message = engine.failure();
+        engine.send_task(module, &[], live, 0);
+        let message = engine.receive_failure();
         assert!(message.starts_with(expected), "{message}");
     }
-    engine.ask("shrug", &[], false, 0);
-    assert!(matches!(engine.done().status, Status::Unknown(why) if why == "who knows"));
+    engine.send_task("shrug", &[], false, 0);
+    assert!(matches!(engine.receive_response().status, Status::Unknown(why) if why == "who knows"));
     engine.stop();
 }
 
 #[test]
 fn fatal_panic_fails_the_running_task() {
-    let mut engine = Engine::start_with(true);
-    engine.ask("break", &[], true, 0);
-    engine.ask("echo", &[], true, 0);
-    let output: Vec<FromAgent> =
-        std::iter::from_fn(|| protocol::messages::read_frame(&mut engine.from).ok().flatten())
-            .collect();
+    let mut engine = FakeController::start_with(true);
+    engine.send_task("break", &[], true, 0);
+    engine.send_task("echo", &[], true, 0);
+    let output: Vec<FromAgent> = std::iter::from_fn(|| {
+        protocol::messages::read_frame(&mut engine.from_agent).ok().flatten()
+    })
+    .collect();
     let [FromAgent::BreaksOff, FromAgent::Done(Response { status: Status::Failed(failure), .. })] =
         &output[..]
     else {
@@ -343,13 +351,13 @@ fn fatal_panic_fails_the_running_task() {
 
 #[test]
 fn task_that_fails_live_may_succeed_after_planned_changes() {
-    let mut engine = Engine::start();
-    engine.ask_aside("break", &[]);
-    assert!(engine.failure().contains("crashed"), "nothing is planned yet");
-    engine.ask("sh", &[("line", "install")], false, 0);
-    engine.done();
-    engine.ask_aside("break", &[]);
-    let status = engine.done().status;
+    let mut engine = FakeController::start();
+    engine.send_live_task_in_plan("break", &[]);
+    assert!(engine.receive_failure().contains("crashed"), "nothing is planned yet");
+    engine.send_task("sh", &[("line", "install")], false, 0);
+    engine.receive_response();
+    engine.send_live_task_in_plan("break", &[]);
+    let status = engine.receive_response().status;
     assert!(
         matches!(&status, Status::Unknown(why) if why.contains("install") && why.contains("is still pending")),
         "{status:?}"
@@ -361,34 +369,35 @@ fn task_that_fails_live_may_succeed_after_planned_changes() {
 fn content_is_requested_once_verified_and_cached() {
     let dir = tempfile::tempdir().expect("a directory");
     let at = |name: &str| dir.path().join(name).display().to_string();
-    let mut engine = Engine::start();
-    let piece = |data: &[u8], last| ToAgent::Blob { hash: HELLO.into(), data: data.to_vec(), last };
-    engine.ask("put", &[("path", &at("a")), ("hash", HELLO)], true, 0);
-    assert!(matches!(engine.hear(), FromAgent::NeedBlob { hash, .. } if hash == HELLO));
-    engine.tell(&piece(b"damaged", true));
-    assert!(engine.failure().starts_with("the content of the file arrived damaged"));
-    engine.ask("put", &[("path", &at("a")), ("hash", HELLO)], true, 0);
-    assert!(matches!(engine.hear(), FromAgent::NeedBlob { .. }));
-    engine.tell(&ToAgent::NoBlob { hash: HELLO.into(), why: "it is gone".into() });
-    assert!(engine.failure().ends_with("cannot fetch the file's content: it is gone"));
-    engine.ask("put", &[("path", &at("a")), ("hash", HELLO)], true, 0);
-    assert!(matches!(engine.hear(), FromAgent::NeedBlob { .. }));
-    engine.tell(&piece(b"hel", false));
-    engine.tell(&piece(b"lo", true));
-    assert_eq!(engine.done().changes.len(), 1);
-    engine.ask("put", &[("path", &at("b")), ("hash", HELLO)], true, 0);
-    assert_eq!(engine.done().changes.len(), 1, "no second question");
+    let mut engine = FakeController::start();
+    let piece =
+        |data: &[u8], last| ToAgent::Blob { hash: HELLO_HASH.into(), data: data.to_vec(), last };
+    engine.send_task("put", &[("path", &at("a")), ("hash", HELLO_HASH)], true, 0);
+    assert!(matches!(engine.receive(), FromAgent::NeedBlob { hash, .. } if hash == HELLO_HASH));
+    engine.send(&piece(b"damaged", true));
+    assert!(engine.receive_failure().starts_with("the content of the file arrived damaged"));
+    engine.send_task("put", &[("path", &at("a")), ("hash", HELLO_HASH)], true, 0);
+    assert!(matches!(engine.receive(), FromAgent::NeedBlob { .. }));
+    engine.send(&ToAgent::NoBlob { hash: HELLO_HASH.into(), why: "it is gone".into() });
+    assert!(engine.receive_failure().ends_with("cannot fetch the file's content: it is gone"));
+    engine.send_task("put", &[("path", &at("a")), ("hash", HELLO_HASH)], true, 0);
+    assert!(matches!(engine.receive(), FromAgent::NeedBlob { .. }));
+    engine.send(&piece(b"hel", false));
+    engine.send(&piece(b"lo", true));
+    assert_eq!(engine.receive_response().changes.len(), 1);
+    engine.send_task("put", &[("path", &at("b")), ("hash", HELLO_HASH)], true, 0);
+    assert_eq!(engine.receive_response().changes.len(), 1, "no second question");
     assert_eq!(std::fs::read_to_string(dir.path().join("b")).expect("written"), "hello");
     engine.stop();
 }
 
 #[test]
 fn package_file_lists_are_delivered_during_a_task() {
-    let mut engine = Engine::start();
-    engine.ask("sh", &[("line", "sleep 60")], true, 1);
-    engine.tell(&ToAgent::FindPackageFiles(vec!["no-such-package".into()]));
-    assert!(matches!(engine.hear(), FromAgent::PackageFiles(found) if found.is_empty()));
-    assert!(engine.failure().contains("was terminated after 1 s"));
+    let mut engine = FakeController::start();
+    engine.send_task("sh", &[("line", "sleep 60")], true, 1);
+    engine.send(&ToAgent::FindPackageFiles(vec!["no-such-package".into()]));
+    assert!(matches!(engine.receive(), FromAgent::PackageFiles(found) if found.is_empty()));
+    assert!(engine.receive_failure().contains("was terminated after 1 s"));
     engine.stop();
 }
 
@@ -396,43 +405,51 @@ fn package_file_lists_are_delivered_during_a_task() {
 fn plan_continues_in_another_agent() {
     let dir = tempfile::tempdir().expect("a directory");
     let path = dir.path().join("f").display().to_string();
-    let (mut one, mut two) = (Engine::start(), Engine::start());
-    one.ask("put", &[("path", &path), ("hash", HELLO)], false, 0);
-    one.hear();
-    one.tell(&ToAgent::Blob { hash: HELLO.into(), data: b"hello".to_vec(), last: true });
-    one.done();
-    one.tell(&ToAgent::TakeOverlay);
-    let FromAgent::Overlay(bytes) = one.hear() else { panic!("no overlay") };
-    two.tell(&ToAgent::PutOverlay(bytes));
-    two.ask("read", &[("path", &path)], false, 0);
-    assert_eq!(two.done().returns.get("content"), Some(&Value::str("hello")));
-    two.ask_aside("read", &[("path", &path)]);
+    let (mut one, mut two) = (FakeController::start(), FakeController::start());
+    one.send_task("put", &[("path", &path), ("hash", HELLO_HASH)], false, 0);
+    one.receive();
+    one.send(&ToAgent::Blob { hash: HELLO_HASH.into(), data: b"hello".to_vec(), last: true });
+    one.receive_response();
+    one.send(&ToAgent::TakeOverlay);
+    let FromAgent::Overlay(bytes) = one.receive() else { panic!("no overlay") };
+    two.send(&ToAgent::PutOverlay(bytes));
+    two.send_task("read", &[("path", &path)], false, 0);
+    assert_eq!(two.receive_response().returns.get("content"), Some(&Value::str("hello")));
+    two.send_live_task_in_plan("read", &[("path", &path)]);
     assert_eq!(
-        two.done().returns.get("content"),
+        two.receive_response().returns.get("content"),
         Some(&Value::Null),
         "a task set aside sees the host"
     );
-    two.ask("read", &[("path", &path)], false, 0);
+    two.send_task("read", &[("path", &path)], false, 0);
     assert_eq!(
-        two.done().returns.get("content"),
+        two.receive_response().returns.get("content"),
         Some(&Value::str("hello")),
         "and leaves the plan as it is"
     );
-    two.ask("read", &[("path", &path)], true, 0);
-    assert_eq!(two.done().returns.get("content"), Some(&Value::Null), "live runs see the host");
-    two.ask("read", &[("path", &path)], false, 0);
-    assert_eq!(two.done().returns.get("content"), Some(&Value::Null), "and end the plan");
+    two.send_task("read", &[("path", &path)], true, 0);
+    assert_eq!(
+        two.receive_response().returns.get("content"),
+        Some(&Value::Null),
+        "live runs see the host"
+    );
+    two.send_task("read", &[("path", &path)], false, 0);
+    assert_eq!(
+        two.receive_response().returns.get("content"),
+        Some(&Value::Null),
+        "and end the plan"
+    );
     one.stop();
     two.stop();
 }
 
 #[test]
 fn kills_programs_on_timeout_and_continues() {
-    let mut engine = Engine::start();
-    engine.ask("sh", &[("line", "sleep 60")], true, 1);
-    assert!(engine.failure().contains("was terminated after 1 s"));
-    engine.ask("echo", &[], true, 1);
-    engine.done();
+    let mut engine = FakeController::start();
+    engine.send_task("sh", &[("line", "sleep 60")], true, 1);
+    assert!(engine.receive_failure().contains("was terminated after 1 s"));
+    engine.send_task("echo", &[], true, 1);
+    engine.receive_response();
     engine.stop();
 }
 
@@ -440,13 +457,13 @@ fn kills_programs_on_timeout_and_continues() {
 fn a_dead_connection_ends_the_program_and_the_agent() {
     let dir = tempfile::tempdir().expect("a directory");
     let (begun, after) = (dir.path().join("begun"), dir.path().join("after"));
-    let mut engine = Engine::start();
+    let mut engine = FakeController::start();
     let line = format!("touch {}; sleep 3; touch {}", begun.display(), after.display());
-    engine.ask("sh", &[("line", &line)], true, 0);
+    engine.send_task("sh", &[("line", &line)], true, 0);
     while !begun.exists() {
         thread::sleep(Duration::from_millis(5));
     }
-    let Engine { to, agent, .. } = engine;
+    let FakeController { to_agent: to, agent, .. } = engine;
     drop(to);
     agent.join().expect("no panic").expect("a clean end");
     thread::sleep(Duration::from_millis(3500));
@@ -456,8 +473,8 @@ fn a_dead_connection_ends_the_program_and_the_agent() {
 #[test]
 fn garbage_is_refused() {
     for garbage in [&[0xff_u8; 8][..], &[1, 0, 0, 0, 0xc1][..]] {
-        let mut engine = Engine::start();
-        engine.to.write_all(garbage).expect("sent");
+        let mut engine = FakeController::start();
+        engine.to_agent.write_all(garbage).expect("sent");
         assert!(engine.agent.join().expect("no panic").is_err());
     }
 }
@@ -472,15 +489,15 @@ fn names_are_looked_up_after_pinning() {
 #[test]
 fn large_plans_stream_their_changes() {
     for (live, doubts) in [(false, false), (false, true), (true, false)] {
-        let mut engine = Engine::start();
-        engine.ask("many", if doubts { &[("doubts", "yes")] } else { &[] }, live, 0);
-        let (mut early, mut reported) = (Vec::new(), 0);
+        let mut engine = FakeController::start();
+        engine.send_task("many", if doubts { &[("doubts", "yes")] } else { &[] }, live, 0);
+        let (mut streamed, mut reported) = (Vec::new(), 0);
         let response = loop {
-            match engine.hear() {
+            match engine.receive() {
                 FromAgent::Changes { id: 7, after, changes } => {
                     reported += changes.len();
-                    early.truncate(after);
-                    early.extend(changes);
+                    streamed.truncate(after);
+                    streamed.extend(changes);
                 }
                 FromAgent::Done(response) => break response,
                 other => panic!("{other:?}"),
@@ -496,8 +513,8 @@ fn large_plans_stream_their_changes() {
                 4000
             }
         );
-        early.extend(response.changes);
-        let names: Vec<&str> = early.iter().map(|change| change.name.as_str()).collect();
+        streamed.extend(response.changes);
+        let names: Vec<&str> = streamed.iter().map(|change| change.name.as_str()).collect();
         assert_eq!((names.len(), names[0], names[4999]), (5000, "/0", "/4999"));
         assert_eq!(response.returns.get("changed"), Some(&Value::Bool(true)));
         engine.stop();

@@ -8,16 +8,16 @@ use contract::module::{Foresight, Module};
 use host::Host;
 use host::files::sync_new_files;
 use host::ledger::{self, ModuleRegistry, RunLog, TaskSecrets, TrackedTask};
-use host::overlay::makers::{HostObject, PossibleEffects};
+use host::overlay::creators::{HostObject, PossibleEffects};
 use host::processes::background;
 use host::processes::background::Job;
-use host::state::journal::{Beginning, Finished, StepTraces, Steps};
+use host::state::journal::{JournalledResult, PendingJournalEntry, RunJournals, StepEffects};
 use host::state::{ledger_file, leftovers, store};
-use protocol::change::{Action, Change, Named};
-use protocol::messages::{Earlier, Request, Response, Status};
+use protocol::change::{Action, Change, ResourcePattern};
+use protocol::messages::{InterruptedStepState, Request, Response, Status};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::review::{OUTDATED_PROBES_ARGUMENT, Review};
-use protocol::value::{GAP, Map, Value};
+use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
 use serde::{Deserialize, Serialize};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
@@ -25,12 +25,12 @@ use system::commands::command;
 
 /// The record of this run, for the ledger and for resuming.
 #[derive(Default, Serialize, Deserialize)]
-pub(super) struct Log {
+pub(super) struct RunRecords {
     pub(super) ledger: RunLog,
-    pub(super) steps: Steps,
+    pub(super) journal: RunJournals,
     /// The journal entry for the step that is about to run.
     #[serde(skip)]
-    beginning: Option<Beginning>,
+    start_entry: Option<PendingJournalEntry>,
     /// The secrets in the arguments of the current request.
     #[serde(skip)]
     secrets: TaskSecrets,
@@ -43,22 +43,24 @@ fn run_if_targeted(
     find: ModuleLookup,
     host: &mut Host,
     request: Request,
-    limit: Option<Duration>,
-    log: &mut Log,
+    timeout: Option<Duration>,
+    log: &mut RunRecords,
 ) -> Response {
     let targets = request.only.clone().unwrap_or_default();
     let planned =
         Request { live: false, aside: false, record: None, owes: Vec::new(), ..request.clone() };
-    let (mut response, (resources, _)) = execute_and_record(find, host, planned, limit, log);
-    let is_touched = |target: &&Named| {
-        let manages = response.changes.iter().any(|change| target.needs(change))
-            || resources.iter().any(|r| target.covers(&r.kind, &r.name));
+    let (mut response, (resources, _)) =
+        execute_with_rollback_timer(find, host, planned, timeout, log);
+    let is_touched = |target: &&ResourcePattern| {
+        let manages = response.changes.iter().any(|change| target.matches_change_or_parent(change))
+            || resources.iter().any(|r| target.matches_resource(&r.kind, &r.name));
         // A task that cannot be planned is matched by its arguments.
         manages
             || matches!(response.status, Status::Failed(_))
                 && request.args.values().any(|arg| arg.as_str() == Some(&target.name))
     };
-    let touched_targets: Vec<Named> = targets.iter().filter(is_touched).cloned().collect();
+    let touched_targets: Vec<ResourcePattern> =
+        targets.iter().filter(is_touched).cloned().collect();
     if touched_targets.is_empty() {
         response.changes.clear();
         if let Status::Failed(failure) = response.status {
@@ -67,7 +69,7 @@ fn run_if_targeted(
         return response;
     }
     let response = if request.live {
-        execute_and_record(find, host, Request { aside: true, ..request }, limit, log).0
+        execute_with_rollback_timer(find, host, Request { aside: true, ..request }, timeout, log).0
     } else {
         response
     };
@@ -79,37 +81,37 @@ pub(super) fn handle_request(
     find: ModuleLookup,
     host: &mut Host,
     mut request: Request,
-    limit: Option<Duration>,
-    log: &mut Log,
+    timeout: Option<Duration>,
+    log: &mut RunRecords,
 ) -> Response {
     if request.live {
-        leftovers::watch();
+        leftovers::enable_tracking();
     }
     let is_probe = Review::is_probe(&request);
-    host.restrict(request.id, Review::take_from(&mut request));
+    host.restrict_to_review(request.id, Review::take_from(&mut request));
     log.secrets = TaskSecrets::take_from(&mut request);
     let traits = registry::traits(&request.module);
     host.begin_undo_recording(&mut request, &log.secrets, traits);
     let mut response = if ledger::is_query(&request) {
-        log.ledger.answer(
+        log.ledger.handle_query(
             host,
             ModuleRegistry {
-                run: &|host, name, args| run(find, host, name, args),
+                run: &|host, name, args| run_module(find, host, name, args),
                 traits: registry::traits,
             },
-            &mut log.steps,
+            &mut log.journal,
             &request,
         )
     } else {
         // Check mode (`fresh`) and drift checks (`remembered`) produce no plan to review.
         let is_for_review = !request.live && !request.fresh && !request.remembered;
-        let mut response = run_or_resume(find, host, request, is_probe, limit, log);
+        let mut response = run_or_resume(find, host, request, is_probe, timeout, log);
         if is_for_review {
             removal_size::add_file_counts(&mut response.changes);
         }
         response
     };
-    host.restrict(response.id, None);
+    host.restrict_to_review(response.id, None);
     host.end_undo_recording(&mut response);
     response.warnings.extend(store::take_notices());
     response
@@ -123,37 +125,37 @@ fn run_or_resume(
     host: &mut Host,
     mut request: Request,
     is_probe: bool,
-    limit: Option<Duration>,
-    log: &mut Log,
+    timeout: Option<Duration>,
+    log: &mut RunRecords,
 ) -> Response {
     let (id, live) = (request.id, request.live);
     let are_probes_outdated = request.args.shift_remove(OUTDATED_PROBES_ARGUMENT).is_some();
     if request.only.is_some() {
-        return run_if_targeted(find, host, request, limit, log);
+        return run_if_targeted(find, host, request, timeout, log);
     }
     let Some(step) = request.step.clone() else {
-        return execute_and_record(find, host, request, limit, log).0;
+        return execute_with_rollback_timer(find, host, request, timeout, log).0;
     };
     if step.resumes
-        && let Some(why) = log.steps.corruption_reason(&step)
+        && let Some(why) = log.journal.corruption_reason(&step)
     {
         let failure =
             Failure::new(format!("cannot determine the progress of the run to resume: {why}"));
-        return failed(
+        return failure_response(
             id,
             failure.hint("without `--resume` all tasks run, including those that already finished"),
             Vec::new(),
         );
     }
-    let finished = if step.resumes { log.steps.finished(&step) } else { None };
+    let finished = if step.resumes { log.journal.journalled_result(&step) } else { None };
     let earlier = finished.as_ref().and_then(|finished| finished.response.earlier);
-    let is_outdated = are_probes_outdated && log.steps.is_unconfirmed(&step);
+    let is_outdated = are_probes_outdated && log.journal.is_unconfirmed(&step);
     match finished {
         Some(finished) if !is_outdated && is_still_valid(find, host, &request, &finished) => {
-            log.steps
+            log.journal
                 .declaration(&step)
                 .into_iter()
-                .for_each(|declaration| log.ledger.push(declaration.repeated()));
+                .for_each(|declaration| log.ledger.push(declaration.into_unchanged()));
             return Response { id, ..finished.response };
         }
         None if step.asks => return Response { id, ..Response::default() },
@@ -164,22 +166,23 @@ fn run_or_resume(
     // A change that was started before the interruption may be complete by now, but must still be
     // reported as a change.
     let had_begun =
-        step.resumes && earlier.is_none() && log.steps.was_interrupted_mid_change(&step);
+        step.resumes && earlier.is_none() && log.journal.was_interrupted_mid_change(&step);
     let earlier = if had_begun {
-        Some(Earlier { finished: false, changed: true, stands: false })
+        Some(InterruptedStepState { finished: false, changed: true, stands: false })
     } else {
         earlier
     };
-    log.beginning = if live && !is_read_only { log.steps.prepare_start_entry(&step) } else { None };
-    let (mut response, traces) = execute_and_record(find, host, request, limit, log);
+    log.start_entry =
+        if live && !is_read_only { log.journal.prepare_start_entry(&step) } else { None };
+    let (mut response, traces) = execute_with_rollback_timer(find, host, request, timeout, log);
     let is_first_completion = !earlier.is_some_and(|earlier| earlier.finished) && !is_read_only;
     // A step that failed because the agent is exiting is not finished.
     let was_interrupted =
-        matches!(response.status, Status::Failed(_)) && host.children().are_ended();
+        matches!(response.status, Status::Failed(_)) && host.children().is_shutting_down();
     let is_refused = matches!(response.status, Status::Refused);
-    log.steps.mark_next_as_probe(is_probe);
+    log.journal.mark_next_as_probe(is_probe);
     let journal_result = if live && !was_interrupted && !is_refused {
-        log.steps.write(&step, &response, traces, had_begun, is_first_completion)
+        log.journal.write(&step, &response, traces, had_begun, is_first_completion)
     } else {
         Ok(())
     };
@@ -196,18 +199,18 @@ fn is_still_valid(
     find: ModuleLookup,
     host: &mut Host,
     request: &Request,
-    finished: &Finished,
+    finished: &JournalledResult,
 ) -> bool {
-    if request.module == background::STARTER {
-        return host.is_job_intact(&finished.response.returns);
+    if request.module == background::ASYNC_WRAPPER_MODULE {
+        return host.is_job_running_or_finished(&finished.response.returns);
     }
     if finished.touched || finished.open.is_empty() {
         return !finished.touched;
     }
-    let plan = host.set_plan_aside();
-    host.begin(false, request.environment.clone());
-    let plan_result = run(find, host, &request.module, &request.args);
-    let changes = host.finish();
+    let plan = host.suspend_plan();
+    host.begin_module_run(false, request.environment.clone());
+    let plan_result = run_module(find, host, &request.module, &request.args);
+    let changes = host.finish_module_run();
     host.restore_plan(plan);
     let needs_recheck = |change: &Change| {
         finished
@@ -221,30 +224,32 @@ fn is_still_valid(
 
 /// Runs a request, and returns its response with its journal and ledger records. With
 /// `revert_after`, it first plans the task and arms the rollback timer for its changes.
-fn execute_and_record(
+fn execute_with_rollback_timer(
     find: ModuleLookup,
     host: &mut Host,
     request: Request,
-    limit: Option<Duration>,
-    log: &mut Log,
-) -> (Response, StepTraces) {
+    timeout: Option<Duration>,
+    log: &mut RunRecords,
+) -> (Response, StepEffects) {
     let Some(guard) = request.guard.clone() else {
-        return execute_request(find, host, request, limit, log);
+        return execute_request(find, host, request, timeout, log);
     };
     let id = request.id;
     let error_response = |changes: Vec<Change>, error: ModuleError| match error {
-        ModuleError::Failed(failure) => (failed(id, *failure, changes), StepTraces::default()),
+        ModuleError::Failed(failure) => {
+            (failure_response(id, *failure, changes), StepEffects::default())
+        }
         ModuleError::Unknown(why) => (
-            failed(
+            failure_response(
                 id,
                 Failure::new(format!("`revert_after` cannot determine the current state: {why}")),
                 changes,
             ),
-            StepTraces::default(),
+            StepEffects::default(),
         ),
     };
     let (module, live) = (request.module.clone(), request.live);
-    let plan = live.then(|| host.set_plan_aside());
+    let plan = live.then(|| host.suspend_plan());
     let planned = Request {
         live: false,
         aside: false,
@@ -252,7 +257,7 @@ fn execute_and_record(
         owes: Vec::new(),
         ..request.clone()
     };
-    let (response, traces) = execute_request(find, host, planned, limit, log);
+    let (response, traces) = execute_request(find, host, planned, timeout, log);
     plan.into_iter().for_each(|plan| host.restore_plan(plan));
     let changes = response.changes.clone();
     if let Err(error) = host.require_revertible(&guard, &module, &changes) {
@@ -262,10 +267,10 @@ fn execute_and_record(
         return (response, traces);
     }
     let guarded = !changes.is_empty();
-    if guarded && let Err(error) = host.arm(&guard, &changes) {
+    if guarded && let Err(error) = host.arm_rollback_timer(&guard, &changes) {
         return error_response(Vec::new(), error);
     }
-    let (response, traces) = execute_request(find, host, request, limit, log);
+    let (response, traces) = execute_request(find, host, request, timeout, log);
     if guarded {
         host::rollback::restart_timer(&guard);
     }
@@ -281,11 +286,11 @@ fn execute_request(
     find: ModuleLookup,
     host: &mut Host,
     request: Request,
-    limit: Option<Duration>,
-    log: &mut Log,
-) -> (Response, StepTraces) {
-    if request.module == background::STARTER {
-        return (begin_job(find, host, request), StepTraces::default());
+    timeout: Option<Duration>,
+    log: &mut RunRecords,
+) -> (Response, StepEffects) {
+    if request.module == background::ASYNC_WRAPPER_MODULE {
+        return (start_async_job(find, host, request), StepEffects::default());
     }
     let tracked = TrackedTask::of(&request, registry::traits(&request.module), log.secrets.clone());
     let Request {
@@ -312,9 +317,9 @@ fn execute_request(
         guard: rollback_timer,
         ..
     } = request;
-    let suspended_plan = runs_during_plan.then(|| host.set_plan_aside());
+    let suspended_plan = runs_during_plan.then(|| host.suspend_plan());
     let mut response = Response { id, ..Response::default() };
-    host.begin(live, environment);
+    host.begin_module_run(live, environment);
     tracked.into_iter().for_each(|task| host.track(task));
     host.owes = notified_handlers;
     access_backup_id.into_iter().for_each(|run| host.enable_lockout_protection(run));
@@ -324,8 +329,8 @@ fn execute_request(
     host.is_awaited = !is_before_any_change;
     host.declarer = task_id;
     host.reviewed = packages;
-    host.beginning = if live { log.beginning.take() } else { None };
-    let before = (is_declared_read_only && !live).then(|| host.overlay().clone());
+    host.beginning = if live { log.start_entry.take() } else { None };
+    let overlay_before = (is_declared_read_only && !live).then(|| host.overlay().clone());
     // Changes that are inspected again below must not be streamed.
     if !live
         && !runs_during_plan
@@ -345,12 +350,12 @@ fn execute_request(
     if is_check_mode {
         host.enter_check_mode();
     }
-    if let Some(limit) = limit {
-        host.limit(limit);
+    if let Some(timeout) = timeout {
+        host.set_timeout(timeout);
     }
     let result = match undo {
         Some(undo) => inject_drift::inject(find, &undo.task, host).map(|()| Outcome::new()),
-        None => host.run_checked(&module, |host| run(find, host, &module, &args)),
+        None => host.run_with_review(&module, |host| run_module(find, host, &module, &args)),
     };
     // A drift check or a check-mode task only compares, which any user may do.
     let result = match host
@@ -360,18 +365,18 @@ fn execute_request(
         Some(failure) => Err(failure.into()),
         None => result,
     };
-    response.changes = host.finish();
+    response.changes = host.finish_module_run();
     if host.is_refused_probe() {
         // Nothing has changed, and the request will be sent again in its turn.
         drop((
             host.finish_lockout_tracking(),
             host.take_warnings(),
-            host.take_declared(),
+            host.take_declared_resources(),
             host.take_tracked(),
         ));
         return (
             Response { id, status: Status::Refused, ..Response::default() },
-            StepTraces::default(),
+            StepEffects::default(),
         );
     }
     // The command has run on the host as it is now, but the apply will run it after the planned
@@ -380,7 +385,7 @@ fn execute_request(
         change.kind == "command"
             && suspended_plan
                 .as_ref()
-                .is_some_and(|plan| host.may_answer_differently(plan, &change.name, &args))
+                .is_some_and(|plan| host.may_output_differ(plan, &change.name, &args))
     };
     let result = if targets.is_none() && response.changes.iter().any(is_outdated) {
         Ok(command::unknown_result(result))
@@ -395,11 +400,11 @@ fn execute_request(
     }
     response.access = host.finish_lockout_tracking();
     response.warnings = host.take_warnings();
-    let traces = (host.take_declared(), None);
+    let traces = (host.take_declared_resources(), None);
     let is_read_only = find(&module).is_some_and(|module| module.foresight == Foresight::Reads);
     let declaration =
         host.take_tracked().and_then(|task| task.finish(&args, is_read_only, result.is_err()));
-    log.steps.declare_next(declaration.clone().filter(|_| live));
+    log.journal.set_next_declaration(declaration.clone().filter(|_| live));
     declaration.into_iter().for_each(|declaration| log.ledger.push(declaration));
     match result {
         Ok(outcome) => {
@@ -423,10 +428,10 @@ fn execute_request(
             if live && response.changes.iter().any(Change::is_persistent) {
                 retain_applied_changes(find, host, (&module, &args), &mut response.changes);
             }
-            let before = suspended_plan
+            let pending_action = suspended_plan
                 .as_ref()
                 .and_then(|plan| plan.possible_creator_of(HostObject::Other).map(str::to_owned));
-            response.status = match before {
+            response.status = match pending_action {
                 Some(what) => Status::Unknown(format!(
                     "{what} is still pending; the task currently fails with: {}",
                     failure.message
@@ -451,10 +456,10 @@ fn execute_request(
         }
     }
     let only_runs = response.changes.iter().all(|change| change.action == Action::Run);
-    if let Some(before) = before.filter(|_| only_runs) {
-        *host.overlay() = before;
+    if let Some(overlay_before) = overlay_before.filter(|_| only_runs) {
+        *host.overlay() = overlay_before;
     } else if !live
-        && (host.changed()
+        && (host.has_changes()
             || !response.changes.is_empty()
             || matches!(response.status, Status::Unknown(_)))
     {
@@ -468,8 +473,8 @@ fn execute_request(
 
 /// Plans one task, for tests of modules.
 #[cfg(test)]
-pub(crate) fn planned(host: &mut Host, request: Request) -> Response {
-    execute_request(registry::find, host, request, None, &mut Log::default()).0
+pub(crate) fn plan_request(host: &mut Host, request: Request) -> Response {
+    execute_request(registry::find, host, request, None, &mut RunRecords::default()).0
 }
 
 /// The timeout for checking what a failed module run has changed.
@@ -485,9 +490,9 @@ fn retain_applied_changes(
 ) {
     host.begin_recheck(RECHECK_TIMEOUT);
     // It may well fail again. The changes that it records until then still count.
-    let _ = run(find, host, module, args);
-    let needed = host.finish();
-    host.forget();
+    let _ = run_module(find, host, module, args);
+    let needed = host.finish_module_run();
+    host.clear_overlay();
     let is_needed = |change: &Change| {
         needed.iter().any(|other| (&other.kind, &other.name) == (&change.kind, &change.name))
     };
@@ -497,16 +502,16 @@ fn retain_applied_changes(
 }
 
 /// Starts an async job in a detached process, and returns the response with its job id.
-fn begin_job(find: ModuleLookup, host: &mut Host, request: Request) -> Response {
+fn start_async_job(find: ModuleLookup, host: &mut Host, request: Request) -> Response {
     let id = request.id;
     let mut response = Response { id, ..Response::default() };
-    host.begin(request.live, request.environment.clone());
+    host.begin_module_run(request.live, request.environment.clone());
     let started = Job::from_request(host, request).and_then(|job| {
         // The job's process cannot reach the controller, so its changes are checked before it
         // starts.
         if host.is_restricted() {
             let Request { module, args, .. } = &job.request;
-            host.check_by_rehearsal(module, |host| run(find, host, module, args))?;
+            host.check_by_dry_run(module, |host| run_module(find, host, module, args))?;
         }
         job.start()
     });
@@ -519,7 +524,7 @@ fn begin_job(find: ModuleLookup, host: &mut Host, request: Request) -> Response 
 }
 
 /// Runs a module, and returns once its writes are synced to disk.
-pub(crate) fn run(
+pub(crate) fn run_module(
     find: ModuleLookup,
     host: &mut Host,
     name: &str,
@@ -545,7 +550,7 @@ fn run_by_name(
             .hint("`engine modules` lists them")
             .into());
     };
-    module.run_with_guesses(host, |host| run_once(module, host, args))
+    module.run_with_assumptions(host, |host| run_once(module, host, args))
 }
 
 /// Plans a task whose condition is unknown, and records in the overlay that what it would create
@@ -556,17 +561,20 @@ pub(super) fn plan_conditional_task(
     request: Request,
     description: &str,
 ) {
-    let pattern =
-        request.args.get("name").and_then(Value::as_str).filter(|name| name.contains(GAP));
+    let pattern = request
+        .args
+        .get("name")
+        .and_then(Value::as_str)
+        .filter(|name| name.contains(UNKNOWN_PLACEHOLDER));
     if let Some(pattern) = pattern.filter(|_| registry::stops_unit(&request.module, &request.args))
     {
         return host.overlay().mark_units_unknown(pattern, description);
     }
     let before = host.overlay().clone();
-    host.begin(false, request.environment);
-    let result = run(find, host, &request.module, &request.args);
-    let changes = host.finish();
-    drop((host.take_warnings(), host.take_declared()));
+    host.begin_module_run(false, request.environment);
+    let result = run_module(find, host, &request.module, &request.args);
+    let changes = host.finish_module_run();
+    drop((host.take_warnings(), host.take_declared_resources()));
     let after = std::mem::replace(host.overlay(), before);
     match result {
         Ok(_) => host.overlay().merge_uncertain(after, &changes, description),
@@ -577,8 +585,8 @@ pub(super) fn plan_conditional_task(
 /// Runs a module once, with the task's variables in effect for path arguments; a panic becomes a
 /// failure.
 fn run_once(module: &Module, host: &mut Host, args: &Map) -> Result<Outcome, ModuleError> {
-    let names = host.path_names();
-    catch_panic(module.name, || names.during(|| (module.converge)(args, host)))
+    let path_context = host.path_expansion_context();
+    catch_panic(module.name, || path_context.in_scope(|| (module.converge)(args, host)))
 }
 
 /// Runs `work`, turning a panic into a failure of the module `name`.
@@ -598,6 +606,6 @@ fn catch_panic<T>(
     })
 }
 
-pub(super) fn failed(id: u64, failure: Failure, changes: Vec<Change>) -> Response {
+pub(super) fn failure_response(id: u64, failure: Failure, changes: Vec<Change>) -> Response {
     Response { id, status: Status::Failed(failure), changes, ..Response::default() }
 }

@@ -1,15 +1,15 @@
 //! How plans show files that a pending package may install.
 
 use contract::module::Module;
-use contract::test_support::Bench;
-use host::overlay::makers::PossibleEffects;
+use contract::test_support::ModuleHarness;
+use host::overlay::creators::PossibleEffects;
 use protocol::change::Change;
 use protocol::outcome::ModuleError;
 use serde_json::json;
 
 /// A host with a planned package that installs files under `/scratch/etc`.
-fn bench() -> Bench {
-    let mut bench = Bench::new();
+fn bench() -> ModuleHarness {
+    let mut bench = ModuleHarness::new();
     let made = bench.path("etc");
     bench
         .host
@@ -20,25 +20,29 @@ fn bench() -> Bench {
 
 /// Plans a task and summarizes each change: its action, the package that may provide the file, and
 /// its fields.
-fn planned(bench: &mut Bench, module: &Module, args: serde_json::Value) -> Vec<String> {
+fn plan_summary(
+    bench: &mut ModuleHarness,
+    module: &Module,
+    args: serde_json::Value,
+) -> Vec<String> {
     let ran = bench.plan(module, args);
     ran.result.expect("planned");
     let field = |field: &protocol::change::Field| {
         format!("{}: {} -> {}", field.name, field.before, field.after)
     };
-    let reported = |change: &Change| {
+    let describe_change = |change: &Change| {
         let mark = change.brought_by.as_deref().unwrap_or("sure");
         let fields: Vec<String> = change.fields.iter().map(field).collect();
         format!("{:?} {} ({mark}) {}", change.action, change.kind, fields.join(", "))
     };
-    ran.changes.iter().map(reported).collect()
+    ran.changes.iter().map(describe_change).collect()
 }
 
 #[test]
 fn declared_state_is_shown_regardless_of_package_files() {
     let mut bench = bench();
     let site = json!({"dest": "/scratch/etc/conf.d/site.conf", "content": "a\n", "mode": "0640", "owner": "0", "group": "0"});
-    let [change] = planned(&mut bench, &system::files::copy::MODULE, site.clone())
+    let [change] = plan_summary(&mut bench, &system::files::copy::MODULE, site.clone())
         .try_into()
         .expect("one change, and no folder");
     assert!(
@@ -47,7 +51,7 @@ fn declared_state_is_shown_regardless_of_package_files() {
     );
     assert!(change.contains("content: (known after apply) -> a\n"), "{change}");
     assert_eq!(
-        planned(&mut bench, &system::files::copy::MODULE, site),
+        plan_summary(&mut bench, &system::files::copy::MODULE, site),
         Vec::<String>::new(),
         "the plan remembers it"
     );
@@ -56,14 +60,14 @@ fn declared_state_is_shown_regardless_of_package_files() {
         bench.plan(&system::files::copy::MODULE, other).result.is_err(),
         "the package does not bring that folder"
     );
-    let gone = planned(
+    let gone = plan_summary(
         &mut bench,
         &system::files::file::MODULE,
         json!({"path": "/scratch/etc/default", "state": "absent"}),
     );
     assert_eq!(gone, ["Delete file (the package shop) state: (known after apply) -> absent"]);
     assert_eq!(
-        planned(
+        plan_summary(
             &mut bench,
             &system::files::file::MODULE,
             json!({"path": "/scratch/etc/default", "state": "absent"})
@@ -76,8 +80,11 @@ fn declared_state_is_shown_regardless_of_package_files() {
 fn known_lines_of_a_future_file_are_shown() {
     let mut bench = bench();
     let mut edit = |more: serde_json::Value| {
-        let args = contract::test_support::merged(json!({"path": "/scratch/etc/shop.conf"}), &more);
-        planned(&mut bench, &system::files::edit::lineinfile::MODULE, args)
+        let args = contract::test_support::merge_arguments(
+            json!({"path": "/scratch/etc/shop.conf"}),
+            &more,
+        );
+        plan_summary(&mut bench, &system::files::edit::lineinfile::MODULE, args)
     };
     assert_eq!(
         edit(json!({"regexp": "^a=", "line": "a=1"})),
@@ -96,11 +103,11 @@ fn known_lines_of_a_future_file_are_shown() {
     );
     let mode = |mode: &str| json!({"path": "/scratch/etc/shop.conf", "mode": mode});
     assert_eq!(
-        planned(&mut bench, &system::files::file::MODULE, mode("0644")),
+        plan_summary(&mut bench, &system::files::file::MODULE, mode("0644")),
         ["Update file (sure) mode: (known after apply) -> 0644"]
     );
     assert_eq!(
-        planned(&mut bench, &system::files::file::MODULE, mode("0600")),
+        plan_summary(&mut bench, &system::files::file::MODULE, mode("0600")),
         ["Update file (sure) mode: 0644 -> 0600"]
     );
     let stat = bench
@@ -122,12 +129,12 @@ fn known_lines_of_a_future_file_are_shown() {
 /// A plan must not fail on paths under a directory that an earlier task fills with unknown content.
 #[test]
 fn paths_below_a_future_directory_do_not_fail_the_plan() {
-    let here = std::path::Path::new(env!("CARGO_MANIFEST_DIR"))
+    let repository = std::path::Path::new(env!("CARGO_MANIFEST_DIR"))
         .parent()
         .expect("the repository")
         .display()
         .to_string();
-    let bringers = [
+    let creators = [
         (
             "mount",
             json!({"path": "/scratch/new", "src": "store:/x", "fstype": "nfs", "state": "mounted", "fstab": "/scratch/fstab"}),
@@ -136,7 +143,7 @@ fn paths_below_a_future_directory_do_not_fail_the_plan() {
             "mount",
             json!({"path": "/scratch/new", "src": "/etc", "fstype": "none", "opts": "bind", "state": "ephemeral"}),
         ),
-        ("git", json!({"repo": here, "dest": "/scratch/new"})),
+        ("git", json!({"repo": repository, "dest": "/scratch/new"})),
         ("git", json!({"repo": "/scratch/to-come", "dest": "/scratch/new"})),
         (
             "unarchive",
@@ -179,7 +186,7 @@ fn paths_below_a_future_directory_do_not_fail_the_plan() {
         ("assemble", json!({"src": "/scratch/new/sub", "dest": "/scratch/all"})),
         ("archive", json!({"path": "/scratch/new/sub", "dest": "/scratch/a.tgz"})),
         ("unarchive", json!({"src": file, "dest": "/scratch/new/sub", "remote_src": true})),
-        ("git", json!({"repo": here, "dest": "/scratch/new/sub/repo"})),
+        ("git", json!({"repo": repository, "dest": "/scratch/new/sub/repo"})),
         ("command", json!({"_raw_params": "./run", "chdir": "/scratch/new/sub"})),
         ("command", json!({"_raw_params": file})),
         ("script", json!({"_blob": "", "_raw_params": "x.sh", "chdir": "/scratch/new/sub"})),
@@ -201,13 +208,16 @@ fn paths_below_a_future_directory_do_not_fail_the_plan() {
         ),
     ];
     let mut failed = Vec::new();
-    for (bringer, brings) in &bringers {
-        for (follower, follows) in &followers {
-            let mut bench = Bench::new();
-            bench.program("bin/zfs", "#!/bin/sh\necho 'dataset does not exist' >&2; exit 1\n");
+    for (creator, creator_args) in &creators {
+        for (follower, follower_args) in &followers {
+            let mut bench = ModuleHarness::new();
+            bench.install_program(
+                "bin/zfs",
+                "#!/bin/sh\necho 'dataset does not exist' >&2; exit 1\n",
+            );
             bench.write("new/.keep", "");
             std::fs::remove_file(bench.path("new/.keep")).expect("there");
-            if brings.to_string().contains("to-come") {
+            if creator_args.to_string().contains("to-come") {
                 super::plan_with_agent(
                     &mut bench,
                     "shell",
@@ -215,12 +225,14 @@ fn paths_below_a_future_directory_do_not_fail_the_plan() {
                 )
                 .expect("planned");
             }
-            if let Err(why) = super::plan_with_agent(&mut bench, bringer, brings.clone()) {
-                failed.push(format!("{bringer} {brings}: {why}"));
+            if let Err(why) = super::plan_with_agent(&mut bench, creator, creator_args.clone()) {
+                failed.push(format!("{creator} {creator_args}: {why}"));
                 break;
             }
-            if let Err(why) = super::plan_with_agent(&mut bench, follower, follows.clone()) {
-                failed.push(format!("{follower} {follows} after {bringer} {brings}: {why}"));
+            if let Err(why) = super::plan_with_agent(&mut bench, follower, follower_args.clone()) {
+                failed.push(format!(
+                    "{follower} {follower_args} after {creator} {creator_args}: {why}"
+                ));
             }
         }
     }
@@ -230,17 +242,17 @@ fn paths_below_a_future_directory_do_not_fail_the_plan() {
 /// Mounting over a directory hides its previous content.
 #[test]
 fn mount_hides_existing_content() {
-    let mut bench = Bench::new();
+    let mut bench = ModuleHarness::new();
     bench.write("new/old.conf", "a\n");
     let copy = |name: &str| json!({"dest": format!("/scratch/new/{name}"), "content": "a\n"});
     assert_eq!(
-        planned(&mut bench, &system::files::copy::MODULE, copy("old.conf")),
+        plan_summary(&mut bench, &system::files::copy::MODULE, copy("old.conf")),
         Vec::<String>::new()
     );
     let mount =
         json!({"path": "/scratch/new", "src": "none", "fstype": "tmpfs", "state": "ephemeral"});
     super::plan_with_agent(&mut bench, "mount", mount.clone()).expect("planned");
-    let [change] = planned(&mut bench, &system::files::copy::MODULE, copy("old.conf"))
+    let [change] = plan_summary(&mut bench, &system::files::copy::MODULE, copy("old.conf"))
         .try_into()
         .expect("it is rewritten");
     assert!(change.starts_with("Create file (sure)"), "nothing else can be in it: {change}");

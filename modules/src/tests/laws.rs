@@ -2,7 +2,7 @@
 
 use crate::registry::{MODULES, find};
 use contract::module::{Effects, Module};
-use contract::test_support::{Bench, ModuleRunResult};
+use contract::test_support::{ModuleHarness, ModuleRunResult};
 use protocol::arguments;
 use protocol::arguments::Argument;
 use protocol::change::Change;
@@ -81,9 +81,9 @@ fn examples_are_accepted_and_unknown_arguments_refused() {
 
 #[test]
 fn null_satisfies_one_of_the_required_arguments() {
-    let mut bench = Bench::new();
-    bench.program("apk", "#!/bin/sh\n");
-    bench.program("pacman", "#!/bin/sh\n");
+    let mut bench = ModuleHarness::new();
+    bench.install_program("apk", "#!/bin/sh\n");
+    bench.install_program("pacman", "#!/bin/sh\n");
     for (name, needs) in [
         ("apk", "name, update_cache, upgrade"),
         ("pacman", "name, update_cache, upgrade"),
@@ -111,7 +111,7 @@ fn unknown_options_inside_of_arguments_are_refused() {
         {
             let given =
                 Value::map([(argument.name, Value::map([("no_such_option", Value::Int(1))]))]);
-            let refused = arguments::refuse_unknown(
+            let refused = arguments::reject_unknown(
                 module.name,
                 given.as_map().unwrap(),
                 (module.arguments)(),
@@ -179,10 +179,10 @@ const NEED_INPUT_FILES: [&str; 11] = [
 
 #[test]
 fn apply_matches_the_plan_and_is_idempotent() {
-    let mut run = 0;
+    let mut changing_examples = 0;
     for (module, text) in examples().filter(|(module, text)| can_run(module, text)) {
         let given: serde_json::Value = serde_json::from_str(text).expect("checked above");
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let untouched = bench.tree();
         let planned = changes_or_error(bench.run(false, module, given.clone()));
         let planned_again = changes_or_error(bench.run(false, module, given.clone()));
@@ -212,15 +212,18 @@ fn apply_matches_the_plan_and_is_idempotent() {
         );
         let plan = changes_or_error(bench.run(false, module, given));
         assert_eq!(plan, Ok(Vec::new()), "`{}`: a plan after apply is empty: {text}", module.name);
-        run += usize::from(!changes.is_empty());
+        changing_examples += usize::from(!changes.is_empty());
     }
-    assert!(run > 5, "only {run} examples changed something: are they still run?");
+    assert!(
+        changing_examples > 5,
+        "only {changing_examples} examples changed something: are they still run?"
+    );
 }
 
 #[test]
 fn plans_of_local_modules_complete() {
     for (module, text) in examples().filter(|(module, _)| module.effects == Effects::Local) {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let untouched = bench.tree();
         let given: serde_json::Value = serde_json::from_str(text).expect("checked above");
         // Failure is allowed, because this machine may lack what the example needs.
@@ -233,13 +236,13 @@ fn plans_of_local_modules_complete() {
 fn a_plan_does_not_fail_for_what_it_cannot_know() {
     for (module, text) in examples().filter(|(module, text)| can_run(module, text)) {
         let given: serde_json::Value = serde_json::from_str(text).expect("checked above");
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let by_itself = changes_or_error(bench.run(false, module, given.clone()));
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench
             .host
             .overlay()
-            .add_possible_creator("something", host::overlay::makers::PossibleEffects::Anything);
+            .add_possible_creator("something", host::overlay::creators::PossibleEffects::Anything);
         let afterwards = bench.run(false, module, given).result;
         let fails = matches!(&afterwards, Err(ModuleError::Failed(_)));
         assert!(

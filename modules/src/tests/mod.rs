@@ -12,20 +12,20 @@ mod text_edits;
 mod traits;
 mod untrusted_input;
 
-use contract::test_support::Bench;
+use contract::test_support::ModuleHarness;
 use protocol::change::Change;
 use protocol::messages::{Request, Status};
 
 /// Plans a task through the agent, which keeps its effects for later tasks. Returns the failure
 /// message on error.
 fn plan_with_agent(
-    bench: &mut Bench,
+    bench: &mut ModuleHarness,
     module: &str,
     args: serde_json::Value,
 ) -> Result<Vec<Change>, String> {
     let (args, environment) = (bench.arguments(&args), bench.environment.clone());
     let request = Request { module: module.into(), args, environment, ..Request::default() };
-    let response = crate::agent::work::planned(&mut bench.host, request);
+    let response = crate::agent::work::plan_request(&mut bench.host, request);
     match response.status {
         Status::Failed(failure) => Err(failure.message),
         _ => Ok(response.changes),

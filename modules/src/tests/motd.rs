@@ -3,7 +3,7 @@
 use contract::arguments;
 use contract::module;
 use host::Host;
-use host::files::{Content, Desired, Entry};
+use host::files::{Content, DesiredPath, Entry};
 use protocol::outcome::{ModuleError, Outcome};
 use std::path::PathBuf;
 
@@ -25,19 +25,19 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let entry = Entry::File(Content::of(format!("{}\n", args.text).into_bytes()));
-    host.files().converge(&args.path, &Desired { entry: Some(entry), ..args.desired() })?;
+    host.files().converge(&args.path, &DesiredPath { entry: Some(entry), ..args.desired() })?;
     Ok(Outcome::new().with("path", args.path.display().to_string()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::MODULE;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     #[test]
     fn text_ends_with_a_newline() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.assert_converges(&MODULE, json!({"text": "Welcome", "path": "/scratch/motd"}));
         assert_eq!(bench.read("motd").as_deref(), Some("Welcome\n"));
     }

@@ -5,29 +5,39 @@ use protocol::arguments::Arguments;
 use protocol::value::Value;
 use serde_json::json;
 
-fn refused(module: &str, args: serde_json::Value) -> Option<String> {
+fn refused_argument(module: &str, args: serde_json::Value) -> Option<String> {
     let module = crate::registry::find(module).unwrap();
     (module.check)(Value::from_json(&args).as_map().unwrap()).err().and_then(|error| error.argument)
 }
 
 #[test]
 fn names_are_not_parsed_as_options() {
-    let git =
-        |name: &str, value: &str| refused("git", json!({"repo": "r", "dest": "/d", name: value}));
+    let git = |name: &str, value: &str| {
+        refused_argument("git", json!({"repo": "r", "dest": "/d", name: value}))
+    };
     for name in ["refspec", "remote", "version", "reference"] {
         assert_eq!(git(name, "--upload-pack=x").as_deref(), Some(name));
     }
     assert_eq!(git("refspec", "+refs/pull/1-2/head"), None);
-    assert_eq!(refused("apt", json!({"pkg": ["vim", "-oAPT::x=y"]})).as_deref(), Some("pkg"));
-    assert_eq!(refused("apt", json!({"name": "vim,-oAPT::x=y"})).as_deref(), Some("name"));
-    assert_eq!(refused("zypper", json!({"pkg": ["vim", "--force"]})).as_deref(), Some("pkg"));
-    assert_eq!(refused("zypper", json!({"name": "vim,-nano"})).as_deref(), Some("name"));
-    assert_eq!(refused("zypper", json!({"name": "git-core>=2.0-1"})), None);
-    assert_eq!(refused("user", json!({"name": "-R"})).as_deref(), Some("name"));
-    assert_eq!(refused("archive", json!({"path": "--to-command=x"})).as_deref(), Some("path"));
-    assert_eq!(refused("archive", json!({"path": "/a,-b"})), None);
-    assert_eq!(refused("cron", json!({"name": "-- mine --", "job": "true"})), None);
-    assert_eq!(refused("lvol", json!({"vg": "a", "lv": "b", "size": "-10%"})), None);
+    assert_eq!(
+        refused_argument("apt", json!({"pkg": ["vim", "-oAPT::x=y"]})).as_deref(),
+        Some("pkg")
+    );
+    assert_eq!(refused_argument("apt", json!({"name": "vim,-oAPT::x=y"})).as_deref(), Some("name"));
+    assert_eq!(
+        refused_argument("zypper", json!({"pkg": ["vim", "--force"]})).as_deref(),
+        Some("pkg")
+    );
+    assert_eq!(refused_argument("zypper", json!({"name": "vim,-nano"})).as_deref(), Some("name"));
+    assert_eq!(refused_argument("zypper", json!({"name": "git-core>=2.0-1"})), None);
+    assert_eq!(refused_argument("user", json!({"name": "-R"})).as_deref(), Some("name"));
+    assert_eq!(
+        refused_argument("archive", json!({"path": "--to-command=x"})).as_deref(),
+        Some("path")
+    );
+    assert_eq!(refused_argument("archive", json!({"path": "/a,-b"})), None);
+    assert_eq!(refused_argument("cron", json!({"name": "-- mine --", "job": "true"})), None);
+    assert_eq!(refused_argument("lvol", json!({"vg": "a", "lv": "b", "size": "-10%"})), None);
 }
 
 /// Catches a guard that was dropped, and an argument that was renamed without updating its guard.

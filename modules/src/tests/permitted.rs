@@ -1,12 +1,12 @@
 //! A plan fails for the same reasons as its apply would.
 
-use contract::test_support::Bench;
+use contract::test_support::ModuleHarness;
 use protocol::outcome::ModuleError;
 use serde_json::json;
 
 #[test]
 fn a_plan_fails_for_an_immutable_file_as_its_apply_does() {
-    let mut bench = Bench::new();
+    let mut bench = ModuleHarness::new();
     bench.write("fixed", "old");
     let flags = |letters: &str| json!({"path": "/scratch/fixed", "attributes": letters});
     if bench.run(true, &system::files::file::MODULE, flags("+i")).result.is_err() {
@@ -25,8 +25,9 @@ fn a_plan_fails_for_an_immutable_file_as_its_apply_does() {
     }
     // One immutable file keeps the whole tree from being removed.
     bench.write("other/a/program", "x");
-    let within = |letters: &str| json!({"path": "/scratch/other/a/program", "attributes": letters});
-    bench.apply(&system::files::file::MODULE, within("+i"));
+    let nested_flags =
+        |letters: &str| json!({"path": "/scratch/other/a/program", "attributes": letters});
+    bench.apply(&system::files::file::MODULE, nested_flags("+i"));
     bench.write("other/kept", "x");
     let gone = json!({"path": "/scratch/other", "state": "absent"});
     for live in [false, true] {
@@ -38,10 +39,10 @@ fn a_plan_fails_for_an_immutable_file_as_its_apply_does() {
         assert!(failure.message.contains("other/a/program is immutable"), "{}", failure.message);
         assert_eq!(bench.read("other/kept").as_deref(), Some("x"));
     }
-    bench.apply(&system::files::file::MODULE, within("-i"));
+    bench.apply(&system::files::file::MODULE, nested_flags("-i"));
     bench.assert_converges(&system::files::file::MODULE, gone);
     // An earlier task in the plan can clear the flag.
-    bench.host.forget();
+    bench.host.clear_overlay();
     assert!(bench.run(false, &system::files::file::MODULE, flags("-i")).result.is_ok());
     assert!(
         bench
@@ -53,6 +54,6 @@ fn a_plan_fails_for_an_immutable_file_as_its_apply_does() {
             .result
             .is_ok()
     );
-    bench.host.forget();
+    bench.host.clear_overlay();
     bench.apply(&system::files::file::MODULE, flags("-i"));
 }

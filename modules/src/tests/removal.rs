@@ -1,13 +1,13 @@
 //! What is deleted and what is kept when a directory tree is removed.
 
-use contract::test_support::Bench;
+use contract::test_support::ModuleHarness;
 use rustix::mount::{UnmountFlags, mount_bind, mount_change, unmount};
 use serde_json::json;
 use std::os::unix::ffi::OsStrExt;
 
 #[test]
 fn tree_is_removed_regardless_of_file_names() {
-    let mut bench = Bench::new();
+    let mut bench = ModuleHarness::new();
     bench.write("other/kept", "x");
     bench.write("d/a/b/c", "x");
     std::fs::write(bench.path("d/a").join(std::ffi::OsStr::from_bytes(b"caf\xe9")), "x")
@@ -43,14 +43,14 @@ fn nested_mounts_are_preserved() {
     if !enter_mount_namespace() {
         return;
     }
-    let mut bench = Bench::new();
+    let mut bench = ModuleHarness::new();
     bench.write("share/photo", "precious");
     bench.write("app/program", "x");
     std::fs::create_dir(bench.path("app/uploads")).expect("made");
     mount_bind(bench.path("share"), bench.path("app/uploads")).expect("mounted");
     let given = json!({"path": "/scratch/app", "state": "absent"});
     let planned = bench.run(false, &system::files::file::MODULE, given.clone());
-    let message = bench.failure(&system::files::file::MODULE, given.clone());
+    let message = bench.expect_failure(&system::files::file::MODULE, given.clone());
     assert!(message.contains("app/uploads is mounted below it"), "{message}");
     assert!(planned.result.is_err() && planned.changes.is_empty());
     assert_eq!(
@@ -70,7 +70,7 @@ fn nested_mounts_are_preserved() {
 
 #[test]
 fn impossible_paths_are_absent() {
-    let mut bench = contract::test_support::Bench::new();
+    let mut bench = contract::test_support::ModuleHarness::new();
     bench.write("file", "a=1\n");
     for (module, mut args) in [
         ("user", serde_json::json!({"name": ""})),

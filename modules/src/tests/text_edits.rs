@@ -1,41 +1,41 @@
 //! The contract for modules that edit part of a text file: they preserve the surrounding bytes,
 //! whatever the encoding and line endings, and no value can inject a line. Add any new module of
-//! this kind to [`rows`].
+//! this kind to [`edit_cases`].
 
 use contract::module::Module;
-use contract::test_support::{Bench, SeededRandom, merged};
+use contract::test_support::{ModuleHarness, SeededRandom, merge_arguments};
 use protocol::outcome::ModuleError;
 use serde_json::{Value, json};
 
 /// A module, and how it adds, changes and removes its part of `/scratch/f`.
-struct Row {
+struct EditCase {
     module: &'static Module,
     /// The arguments shared by all three steps.
     common: Value,
     /// Each step's additional arguments, in order.
     steps: Vec<Value>,
     /// Templates for unrelated records and comments. `%` is replaced with letters in any encoding.
-    others: &'static [&'static str],
+    unrelated_lines: &'static [&'static str],
     /// Whether the last step restores the original file.
-    returns: bool,
+    restores_original: bool,
     /// Arguments that may legitimately contain several lines.
-    several: &'static [&'static str],
+    multiline_arguments: &'static [&'static str],
 }
 
 const KEY: &str = "AAAAC3NzaC1lZDI1NTE5AAAAIKPbpMDtcJgmI8XRUSwXMxbVo5ep5CkGdNz1tQhMBM3c";
 
-fn rows() -> Vec<Row> {
-    let row = |module, common, steps: [Value; 3], others| Row {
+fn edit_cases() -> Vec<EditCase> {
+    let row = |module, common, steps: [Value; 3], others| EditCase {
         module,
         common,
         steps: steps.to_vec(),
-        others,
-        returns: true,
-        several: &[],
+        unrelated_lines: others,
+        restores_original: true,
+        multiline_arguments: &[],
     };
     vec![
-        Row {
-            several: &["line"],
+        EditCase {
+            multiline_arguments: &["line"],
             ..row(
                 &system::files::edit::lineinfile::MODULE,
                 json!({"path": "/scratch/f", "regexp": "^x="}),
@@ -43,8 +43,8 @@ fn rows() -> Vec<Row> {
                 &["%=%", "% %"],
             )
         },
-        Row {
-            several: &["block"],
+        EditCase {
+            multiline_arguments: &["block"],
             ..row(
                 &system::files::edit::blockinfile::MODULE,
                 json!({"path": "/scratch/f"}),
@@ -96,8 +96,8 @@ fn rows() -> Vec<Row> {
             ],
             &["% ssh-rsa AAAA% %", "w,% ssh-ed25519 AAAA"],
         ),
-        Row {
-            returns: false,
+        EditCase {
+            restores_original: false,
             ..row(
                 &system::accounts::pam_limits::MODULE,
                 json!({"dest": "/scratch/f", "domain": "x", "limit_type": "soft", "limit_item": "nofile"}),
@@ -151,8 +151,8 @@ fn rows() -> Vec<Row> {
             [json!({"password": "a"}), json!({"password": "b\n"}), json!({"state": "absent"})],
             &["%:{SHA}%"],
         ),
-        Row {
-            returns: false,
+        EditCase {
+            restores_original: false,
             ..row(
                 &system::selinux::MODULE,
                 json!({"configfile": "/scratch/f"}),
@@ -164,10 +164,10 @@ fn rows() -> Vec<Row> {
                 &["%=%"],
             )
         },
-        Row {
-            returns: false,
+        EditCase {
+            restores_original: false,
             // These values continue on lines that start with whitespace.
-            several: &["baseurl", "description"],
+            multiline_arguments: &["baseurl", "description"],
             ..row(
                 &system::packages::sources::yum_repository::MODULE,
                 json!({"reposdir": "/scratch", "file": "f", "name": "x", "description": "X", "baseurl": "https://x.example"}),
@@ -226,16 +226,17 @@ impl Random for SeededRandom {
 /// Whether `after` contains all lines of `before`, in order. The last line may have gained a line
 /// ending.
 fn preserves_lines(after: &[u8], before: &[u8]) -> bool {
-    let mut there = after.split_inclusive(|byte| *byte == b'\n');
+    let mut remaining_lines = after.split_inclusive(|byte| *byte == b'\n');
     before.split_inclusive(|byte| *byte == b'\n').all(|line| {
-        there.any(|own| {
-            own == line || own.strip_prefix(line).is_some_and(|end| end.trim_ascii().is_empty())
+        remaining_lines.any(|candidate| {
+            candidate == line
+                || candidate.strip_prefix(line).is_some_and(|end| end.trim_ascii().is_empty())
         })
     })
 }
 
 /// The content that a file must start with for the module's entry to have a place in it.
-fn head(module: &Module) -> &'static str {
+fn required_header(module: &Module) -> &'static str {
     match module.name {
         "ini_file" => "[s]\n",
         "pamd" => "auth required pam_w.so\n",
@@ -249,15 +250,15 @@ fn file_of(module: &Module) -> &'static str {
 
 #[test]
 fn the_rest_of_a_file_stays_byte_by_byte() {
-    let mut chance = SeededRandom(7);
-    for row in rows() {
+    let mut rng = SeededRandom(7);
+    for row in edit_cases() {
         let (name, file) = (row.module.name, file_of(row.module));
         for _ in 0..12 {
-            let mut bench = Bench::new();
-            let before = chance.file(row.others, head(row.module));
+            let mut bench = ModuleHarness::new();
+            let before = rng.file(row.unrelated_lines, required_header(row.module));
             bench.write(file, &before);
             for step in &row.steps {
-                bench.assert_converges(row.module, merged(row.common.clone(), step));
+                bench.assert_converges(row.module, merge_arguments(row.common.clone(), step));
                 let after = std::fs::read(bench.path(file)).unwrap_or_default();
                 let shown = || {
                     format!("{name} {step}:\n{}\n{}", before.escape_ascii(), after.escape_ascii())
@@ -265,11 +266,11 @@ fn the_rest_of_a_file_stays_byte_by_byte() {
                 assert!(preserves_lines(&after, &before), "{}", shown());
             }
             let after = std::fs::read(bench.path(file)).unwrap_or_default();
-            let is_back = after
+            let is_restored = after
                 .strip_prefix(before.as_slice())
                 .is_some_and(|end| end.trim_ascii().is_empty() && end.len() <= 2);
             assert!(
-                !row.returns || is_back,
+                !row.restores_original || is_restored,
                 "{name}:\n{}\n{}",
                 before.escape_ascii(),
                 after.escape_ascii()
@@ -280,10 +281,10 @@ fn the_rest_of_a_file_stays_byte_by_byte() {
 
 #[test]
 fn only_matches_are_replaced() {
-    let mut chance = SeededRandom(3);
+    let mut rng = SeededRandom(3);
     for _ in 0..20 {
-        let mut bench = Bench::new();
-        let (above, below) = (chance.file(&["%=%"], "# first\n"), chance.file(&["%=%"], "\n"));
+        let mut bench = ModuleHarness::new();
+        let (above, below) = (rng.file(&["%=%"], "# first\n"), rng.file(&["%=%"], "\n"));
         let with = |own: &str| [above.as_slice(), own.as_bytes(), below.as_slice()].concat();
         bench.write("f", with("x=1"));
         bench.assert_converges(
@@ -300,21 +301,22 @@ fn only_matches_are_replaced() {
 #[test]
 fn no_value_adds_a_line() {
     let mut refused = 0;
-    for row in rows() {
+    for row in edit_cases() {
         let file = file_of(row.module);
         for step in &row.steps {
-            let args = merged(row.common.clone(), step);
+            let args = merge_arguments(row.common.clone(), step);
             for (argument, value) in args.as_object().unwrap() {
                 let Some(text) = value.as_str().filter(|text| {
-                    !text.contains("/scratch") && !row.several.contains(&argument.as_str())
+                    !text.contains("/scratch")
+                        && !row.multiline_arguments.contains(&argument.as_str())
                 }) else {
                     continue;
                 };
-                for sign in ["\n", "\r"] {
-                    let mut bench = Bench::new();
-                    bench.write(file, head(row.module));
+                for line_break in ["\n", "\r"] {
+                    let mut bench = ModuleHarness::new();
+                    bench.write(file, required_header(row.module));
                     let mut args = args.clone();
-                    args[argument] = format!("{}{sign}evil", text.trim_end()).into();
+                    args[argument] = format!("{}{line_break}evil", text.trim_end()).into();
                     let result = bench.run(true, row.module, args).result;
                     let after = bench.read(file).unwrap_or_default();
                     let added =
@@ -339,7 +341,7 @@ fn utf_16_files_get_no_utf_8_lines() {
             .flat_map(u16::to_le_bytes)
             .collect::<Vec<u8>>()
     };
-    let mut bench = Bench::new();
+    let mut bench = ModuleHarness::new();
     let before = utf16("[s]\r\nx=1\r\n");
     for (module, more) in [
         (&system::files::edit::lineinfile::MODULE, json!({"line": "y=2"})),
@@ -352,7 +354,8 @@ fn utf_16_files_get_no_utf_8_lines() {
         (&system::accounts::htpasswd::MODULE, json!({"name": "ann", "password": "x"})),
     ] {
         bench.write("f", &before);
-        let output = bench.failure(module, merged(json!({"path": "/scratch/f"}), &more));
+        let output =
+            bench.expect_failure(module, merge_arguments(json!({"path": "/scratch/f"}), &more));
         assert!(output.contains("is in UTF-16"), "{}: {output}", module.name);
         assert_eq!(std::fs::read(bench.path("f")).unwrap(), before, "{}", module.name);
     }

@@ -5,12 +5,12 @@
 //! with new inputs for that long.
 
 use certificates::x509::{certificate, crl, csr, public_key};
-use contract::test_support::{Bench, SeededRandom};
+use contract::test_support::{ModuleHarness, SeededRandom};
 use host::accounts::{parse_group, parse_passwd};
 use host::clients::zookeeper;
 use host::overlay::Overlay;
 use protocol::messages::{
-    FromAgent, Request, Response, Status, ToAgent, compressed, encode, read_frame,
+    FromAgent, Request, Response, Status, ToAgent, compress_frame, encode, read_frame,
 };
 use protocol::value::Value;
 use serde_json::json;
@@ -21,53 +21,58 @@ use std::time::{Duration, Instant};
 /// A parser and its sample inputs.
 struct Target {
     name: &'static str,
-    read: fn(&[u8], &mut Bench),
+    read: fn(&[u8], &mut ModuleHarness),
     samples: Vec<Vec<u8>>,
 }
 
-fn module(bench: &mut Bench, module: &contract::module::Module, args: &serde_json::Value) {
+fn plan_module(
+    bench: &mut ModuleHarness,
+    module: &contract::module::Module,
+    args: &serde_json::Value,
+) {
     let args = Value::from_json(args).as_map().cloned().unwrap_or_default();
-    bench.host.begin(false, Vec::new());
+    bench.host.begin_module_run(false, Vec::new());
     let _ = (module.converge)(&args, &mut bench.host);
-    bench.host.finish();
+    bench.host.finish_module_run();
 }
 
 /// A fake ZooKeeper server that repeats the same bytes in response to every request, up to 32 MiB.
-struct Server {
-    says: Vec<u8>,
-    at: usize,
-    left: usize,
+struct FakeZooKeeper {
+    reply: Vec<u8>,
+    position: usize,
+    remaining_bytes: usize,
 }
 
-impl Server {
-    fn new(says: &[u8]) -> Server {
-        Server { says: says.to_vec(), at: 0, left: 32 << 20 }
+impl FakeZooKeeper {
+    fn new(reply: &[u8]) -> FakeZooKeeper {
+        FakeZooKeeper { reply: reply.to_vec(), position: 0, remaining_bytes: 32 << 20 }
     }
 }
 
-impl Read for Server {
+impl Read for FakeZooKeeper {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let (mut filled, wanted) = (0, buffer.len().min(self.left));
-        while filled < wanted && !self.says.is_empty() {
-            let length = (self.says.len() - self.at).min(wanted - filled);
-            buffer[filled..filled + length].copy_from_slice(&self.says[self.at..self.at + length]);
-            self.at = (self.at + length) % self.says.len();
+        let (mut filled, wanted) = (0, buffer.len().min(self.remaining_bytes));
+        while filled < wanted && !self.reply.is_empty() {
+            let length = (self.reply.len() - self.position).min(wanted - filled);
+            buffer[filled..filled + length]
+                .copy_from_slice(&self.reply[self.position..self.position + length]);
+            self.position = (self.position + length) % self.reply.len();
             filled += length;
         }
-        self.left -= filled;
+        self.remaining_bytes -= filled;
         Ok(filled)
     }
 }
 
-impl Write for Server {
+impl Write for FakeZooKeeper {
     /// Copies the request ID into the response.
     fn write(&mut self, request: &[u8]) -> io::Result<usize> {
         if let (Some(number), Some(to)) =
-            (request.get(4..8), self.says.get_mut(4..8).filter(|to| to[0] == 0))
+            (request.get(4..8), self.reply.get_mut(4..8).filter(|to| to[0] == 0))
         {
             to.copy_from_slice(number);
         }
-        self.at = 0;
+        self.position = 0;
         Ok(request.len())
     }
     fn flush(&mut self) -> io::Result<()> {
@@ -75,13 +80,13 @@ impl Write for Server {
     }
 }
 
-impl zookeeper::Stream for Server {
+impl zookeeper::Stream for FakeZooKeeper {
     fn begin(&mut self, _: Duration) {}
 }
 
 /// Builds a ZooKeeper response: a header with request ID, transaction ID and error code, followed
 /// by `fields`.
-fn answer(code: i32, fields: &[u8]) -> Vec<u8> {
+fn zookeeper_response(code: i32, fields: &[u8]) -> Vec<u8> {
     let length = (16 + fields.len()) as u32;
     [&length.to_be_bytes()[..], &[0; 12], &code.to_be_bytes(), fields].concat()
 }
@@ -111,16 +116,16 @@ fn targets() -> Vec<Target> {
     ];
     let frames = frames.into_iter().flat_map(|frame| {
         let frame = frame.expect("encoded");
-        [compressed(frame.clone()), frame]
+        [compress_frame(frame.clone()), frame]
     });
     let plan = {
-        let mut bench = Bench::new();
-        module(
+        let mut bench = ModuleHarness::new();
+        plan_module(
             &mut bench,
             &system::files::file::MODULE,
             &json!({"path": "/scratch/a", "state": "directory"}),
         );
-        bench.host.take_overlay()
+        bench.host.export_overlay()
     };
     let texts =
         |texts: &[&str]| texts.iter().map(|text| text.as_bytes().to_vec()).collect::<Vec<_>>();
@@ -143,10 +148,10 @@ fn targets() -> Vec<Target> {
             name: "certificates",
             read: |bytes, _| {
                 drop((
-                    certificate::describe(bytes),
-                    csr::describe(bytes),
-                    crl::describe(bytes, true),
-                    public_key::describe(bytes),
+                    certificate::parse_certificate(bytes),
+                    csr::parse_csr(bytes),
+                    crl::parse_crl(bytes, true),
+                    public_key::parse_public_key(bytes),
                 ));
             },
             samples: ["CERTIFICATE", "CERTIFICATE REQUEST", "X509 CRL"]
@@ -158,7 +163,8 @@ fn targets() -> Vec<Target> {
                 ])
                 .flat_map(|(label, pem)| {
                     [
-                        certificates::x509::asn1::decode::decoded(pem, &[label]).expect("a sample"),
+                        certificates::x509::asn1::decode::extract_der(pem, &[label])
+                            .expect("a sample"),
                         pem.to_vec(),
                     ]
                 })
@@ -167,7 +173,7 @@ fn targets() -> Vec<Target> {
         Target {
             name: "answers of ZooKeeper",
             read: |bytes, _| {
-                let mut session = zookeeper::Session::over(Server::new(bytes));
+                let mut session = zookeeper::Session::from_stream(FakeZooKeeper::new(bytes));
                 drop((
                     session.read("/a"),
                     session.children("/a"),
@@ -176,10 +182,11 @@ fn targets() -> Vec<Target> {
                 ));
             },
             samples: vec![
-                answer(0, &[&b"\0\0\0\x02on"[..], &[1; 68]].concat()),
-                answer(0, b"\0\0\0\x02\0\0\0\x04shop\0\0\0\x03web"),
-                answer(-101, b""),
-                [&b"\0\0\0\x10\xff\xff\xff\xff"[..], &[0; 12], &answer(0, b"")].concat(),
+                zookeeper_response(0, &[&b"\0\0\0\x02on"[..], &[1; 68]].concat()),
+                zookeeper_response(0, b"\0\0\0\x02\0\0\0\x04shop\0\0\0\x03web"),
+                zookeeper_response(-101, b""),
+                [&b"\0\0\0\x10\xff\xff\xff\xff"[..], &[0; 12], &zookeeper_response(0, b"")]
+                    .concat(),
             ],
         },
         Target {
@@ -197,7 +204,7 @@ fn targets() -> Vec<Target> {
             name: "XML",
             read: |bytes, bench| {
                 let (document, path) = (String::from_utf8_lossy(bytes), "/a/b[@c='1']/text()");
-                module(
+                plan_module(
                     bench,
                     &system::files::edit::xml::MODULE,
                     &json!({"xmlstring": document, "xpath": path, "value": "2"}),
@@ -211,7 +218,7 @@ fn targets() -> Vec<Target> {
             name: "XPath",
             read: |bytes, bench| {
                 let path = String::from_utf8_lossy(bytes);
-                module(
+                plan_module(
                     bench,
                     &system::files::edit::xml::MODULE,
                     &json!({"xmlstring": "<a><b c='1'>x</b><b/></a>", "xpath": path, "count": true}),
@@ -227,8 +234,8 @@ fn targets() -> Vec<Target> {
             read: |bytes, bench| {
                 bench.write("f", bytes);
                 let mount = json!({"fstab": "/scratch/f", "path": "/mnt/x", "src": "/dev/x", "fstype": "ext4", "state": "present"});
-                module(bench, &system::storage::mount::MODULE, &mount);
-                module(
+                plan_module(bench, &system::storage::mount::MODULE, &mount);
+                plan_module(
                     bench,
                     &system::services::cron::MODULE,
                     &json!({"cron_file": "/scratch/f", "name": "x", "user": "root", "job": "true"}),
@@ -244,7 +251,7 @@ fn targets() -> Vec<Target> {
 
 /// Randomly changes, deletes and duplicates bytes, and inserts bytes that look like lengths or
 /// delimiters.
-fn mutate(chance: &mut SeededRandom, sample: &[u8]) -> Vec<u8> {
+fn mutate(rng: &mut SeededRandom, sample: &[u8]) -> Vec<u8> {
     const PIECES: [&[u8]; 16] = [
         b"\0",
         b"\xff",
@@ -264,16 +271,16 @@ fn mutate(chance: &mut SeededRandom, sample: &[u8]) -> Vec<u8> {
         b"\xc3",
     ];
     let mut bytes = sample.to_vec();
-    for _ in 0..=chance.below(5) {
-        let (at, other) = (chance.below(bytes.len() + 1), chance.below(bytes.len() + 1));
+    for _ in 0..=rng.below(5) {
+        let (at, other) = (rng.below(bytes.len() + 1), rng.below(bytes.len() + 1));
         let (from, to) = (at.min(other), at.max(other).min(at.min(other) + 64));
-        match chance.below(5) {
+        match rng.below(5) {
             0 => drop(bytes.drain(from..to)),
             1 => drop(bytes.splice(at..at, bytes[from..to].to_vec()).collect::<Vec<_>>()),
-            2 if at < bytes.len() => bytes[at] = chance.below(256) as u8,
+            2 if at < bytes.len() => bytes[at] = rng.below(256) as u8,
             _ => drop(
                 bytes
-                    .splice(at..at, PIECES[chance.below(PIECES.len())].iter().copied())
+                    .splice(at..at, PIECES[rng.below(PIECES.len())].iter().copied())
                     .collect::<Vec<_>>(),
             ),
         }
@@ -293,13 +300,13 @@ fn parsers_survive_untrusted_input() {
         .ok()
         .and_then(|s| s.parse().ok())
         .map(Duration::from_secs);
-    let (started, targets, mut bench) = (Instant::now(), targets(), Bench::new());
+    let (started, targets, mut bench) = (Instant::now(), targets(), ModuleHarness::new());
     let mut seed = 0;
     while seed < 400 || seconds.is_some_and(|s| started.elapsed() < s) {
         for target in &targets {
-            let mut chance = SeededRandom(seed);
-            let sample = &target.samples[chance.below(target.samples.len())];
-            let bytes = mutate(&mut chance, sample);
+            let mut rng = SeededRandom(seed);
+            let sample = &target.samples[rng.below(target.samples.len())];
+            let bytes = mutate(&mut rng, sample);
             let began = thread_cpu_time();
             let read = catch_unwind(AssertUnwindSafe(|| (target.read)(&bytes, &mut bench)));
             let shown = || String::from_utf8_lossy(&bytes).into_owned();

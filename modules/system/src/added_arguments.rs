@@ -1,6 +1,6 @@
 //! Adds arguments to modules whose `Args` struct is released, and therefore cannot get new fields.
 
-use protocol::arguments::{Argument, ArgumentError, Arguments, refuse_unknown};
+use protocol::arguments::{Argument, ArgumentError, Arguments, reject_unknown};
 use protocol::value::Map;
 
 /// Declares a module like `contract::module!`, with the arguments of both `Args` and `AddedArgs`.
@@ -57,11 +57,11 @@ pub(crate) fn merged<Released: Arguments, Added: Arguments>() -> Vec<Argument> {
 /// Parses a task's arguments into the released and the added ones. `all` declares both.
 pub(crate) fn parse<Released: Arguments, Added: Arguments>(
     module: &str,
-    given: &Map,
+    args: &Map,
     all: &[Argument],
 ) -> Result<(Released, Added), ArgumentError> {
-    refuse_unknown(module, given, all)?;
-    let (mut released, mut added) = (given.clone(), Map::default());
+    reject_unknown(module, args, all)?;
+    let (mut released, mut added) = (args.clone(), Map::default());
     for argument in Added::declared() {
         added.extend(released.shift_remove_entry(argument.name));
     }

@@ -3,7 +3,7 @@
 //! reasons in `tests/arguments.yaml`.
 
 use ::tests::Failure;
-use ::tests::program::{built, repository};
+use ::tests::program::{binary_path, repository_root};
 use clap::Parser;
 use regex::Regex;
 use serde_json::{Map, Value};
@@ -30,15 +30,17 @@ fn main() -> ExitCode {
 }
 
 fn run(cli: &Cli) -> Result<bool, Failure> {
-    let output = Command::new(built("engine")).args(["modules", "--json"]).output()?;
-    let own: Vec<Value> = serde_json::from_slice(&output.stdout)?;
+    let output = Command::new(binary_path("engine")).args(["modules", "--json"]).output()?;
+    let modules: Vec<Value> = serde_json::from_slice(&output.stdout)?;
     let is_selected = |m: &&Value| {
         cli.modules.is_empty() || cli.modules.iter().any(|name| m["name"] == name.as_str())
     };
-    let own: Vec<&Value> =
-        own.iter().filter(|m| m["collection"] != "engine").filter(is_selected).collect();
-    let names: Vec<String> =
-        own.iter().map(|m| format!("{}.{}", text(&m["collection"]), text(&m["name"]))).collect();
+    let modules: Vec<&Value> =
+        modules.iter().filter(|m| m["collection"] != "engine").filter(is_selected).collect();
+    let names: Vec<String> = modules
+        .iter()
+        .map(|m| format!("{}.{}", text(&m["collection"]), text(&m["name"])))
+        .collect();
     let output =
         Command::new(&cli.ansible_doc).args(["-t", "module", "-j"]).args(&names).output()?;
     let documented: Map<String, Value> = serde_json::from_slice(&output.stdout).map_err(|e| {
@@ -48,12 +50,12 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
             String::from_utf8_lossy(&output.stderr)
         )
     })?;
-    let file = repository().join("tests/arguments.yaml");
+    let file = repository_root().join("tests/arguments.yaml");
     let intentional: Differences = serde_yaml::from_str(&std::fs::read_to_string(&file)?)?;
 
     let mut found = BTreeSet::new();
     let mut undocumented = 0;
-    for (module, name) in own.iter().zip(&names) {
+    for (module, name) in modules.iter().zip(&names) {
         match documented.get(name).map(|entry| &entry["doc"]["options"]) {
             Some(options) => found.extend(differences(module, options)),
             None => undocumented += 1,
@@ -61,7 +63,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
     }
     let intentional = intentional
         .keys()
-        .map(|line| Ok((line, pattern(line)?)))
+        .map(|line| Ok((line, wildcard_regex(line)?)))
         .collect::<Result<Vec<_>, regex::Error>>()?;
     let unexpected: Vec<&String> = found
         .iter()
@@ -75,7 +77,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
     stale.iter().for_each(|line| println!("stale     {line}"));
     println!(
         "{} modules, {undocumented} of them undocumented in Ansible; {} differences, {} of them with a reason",
-        own.len(),
+        modules.len(),
         found.len(),
         found.len() - unexpected.len()
     );
@@ -83,7 +85,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
 }
 
 /// Compiles a key of `arguments.yaml` into a regex that matches differences.
-fn pattern(line: &str) -> Result<Regex, regex::Error> {
+fn wildcard_regex(line: &str) -> Result<Regex, regex::Error> {
     Regex::new(&format!("^{}$", regex::escape(line).replace(r"\*", ".*")))
 }
 
@@ -115,9 +117,9 @@ fn format_value(value: &Value) -> String {
 fn differences(module: &Value, options: &Value) -> Vec<String> {
     let none = Map::new();
     let options = options.as_object().unwrap_or(&none);
-    let own: Vec<&Value> = module["arguments"].as_array().into_iter().flatten().collect();
+    let arguments: Vec<&Value> = module["arguments"].as_array().into_iter().flatten().collect();
     let name = text(&module["name"]);
-    let mut all = Vec::new();
+    let mut found = Vec::new();
     let names = |a: &Value| {
         strings(&a["aliases"])
             .into_iter()
@@ -125,17 +127,17 @@ fn differences(module: &Value, options: &Value) -> Vec<String> {
             .collect::<BTreeSet<_>>()
     };
     for (option, spec) in options {
-        let Some(ours) = own.iter().find(|a| text(&a["name"]) == option) else {
-            let elsewhere = own.iter().any(|a| names(a).contains(option));
-            all.push(format!(
+        let Some(ours) = arguments.iter().find(|a| text(&a["name"]) == option) else {
+            let is_alias = arguments.iter().any(|a| names(a).contains(option));
+            found.push(format!(
                 "{name} {option} {}",
-                if elsewhere { "is an alias" } else { "is missing" }
+                if is_alias { "is an alias" } else { "is missing" }
             ));
             continue;
         };
-        let mut differ = |what: &str, ours: String, theirs: String| {
+        let mut compare = |property: &str, ours: String, theirs: String| {
             if ours != theirs {
-                all.push(format!("{name} {option} {what}: {ours:?}, documented {theirs:?}"));
+                found.push(format!("{name} {option} {property}: {ours:?}, documented {theirs:?}"));
             }
         };
         let joined = |set: BTreeSet<String>| set.into_iter().collect::<Vec<_>>().join(",");
@@ -143,7 +145,7 @@ fn differences(module: &Value, options: &Value) -> Vec<String> {
             // Modules that run on the controller list only their argument names.
             continue;
         }
-        differ("aliases", joined(strings(&ours["aliases"])), joined(strings(&spec["aliases"])));
+        compare("aliases", joined(strings(&ours["aliases"])), joined(strings(&spec["aliases"])));
         let choices = |value: &Value| {
             joined(
                 strings(value)
@@ -153,36 +155,36 @@ fn differences(module: &Value, options: &Value) -> Vec<String> {
                     .collect(),
             )
         };
-        differ("choices", choices(&ours["choices"]), choices(&spec["choices"]));
+        compare("choices", choices(&ours["choices"]), choices(&spec["choices"]));
         let default = |value: &Value| match format_value(value).as_str() {
             "[]" | "{}" => String::new(),
             other => normalize_bool(other).to_owned(),
         };
-        differ("default", default(&ours["default"]), default(&spec["default"]));
-        differ(
+        compare("default", default(&ours["default"]), default(&spec["default"]));
+        compare(
             "required",
             (ours["required"] == true).to_string(),
             (spec["required"] == true).to_string(),
         );
-        differ(
+        compare(
             "type",
             ansible_type_name(text(&ours["type"])).to_owned(),
             spec["type"].as_str().unwrap_or("str").replace("string", "str"),
         );
     }
-    for ours in own
+    for ours in arguments
         .iter()
         .filter(|a| !text(&a["name"]).starts_with('_') && !options.contains_key(text(&a["name"])))
     {
-        let elsewhere =
+        let is_documented_alias =
             options.values().any(|spec| strings(&spec["aliases"]).contains(text(&ours["name"])));
-        all.push(format!(
+        found.push(format!(
             "{name} {} {}",
             text(&ours["name"]),
-            if elsewhere { "is no alias" } else { "is not documented" }
+            if is_documented_alias { "is no alias" } else { "is not documented" }
         ));
     }
-    all
+    found
 }
 
 /// Normalises the spellings of a boolean and leaves other words unchanged.
@@ -195,8 +197,8 @@ fn normalize_bool(word: &str) -> &str {
 }
 
 /// Converts a type name to Ansible's.
-fn ansible_type_name(own: &str) -> &str {
-    match own {
+fn ansible_type_name(type_name: &str) -> &str {
+    match type_name {
         "string" => "str",
         "boolean" => "bool",
         "integer" => "int",
@@ -210,7 +212,7 @@ fn ansible_type_name(own: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use super::{differences, pattern};
+    use super::{differences, wildcard_regex};
     use serde_json::json;
 
     #[test]
@@ -221,7 +223,7 @@ mod tests {
             {"name": "here", "description": "carried out by the controller"},
             {"name": "own", "aliases": ["once"], "type": "string", "required": false, "default": null, "choices": []},
         ]});
-        let intentional = pattern("m * is (really) *").unwrap();
+        let intentional = wildcard_regex("m * is (really) *").unwrap();
         assert!(
             intentional.is_match("m x is (really) missing")
                 && !intentional.is_match("mm x is (really) missing")

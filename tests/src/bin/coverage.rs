@@ -6,7 +6,7 @@
 //! counted.
 
 use ::tests::Failure;
-use ::tests::program::built;
+use ::tests::program::binary_path;
 use clap::Parser;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,7 +29,7 @@ struct Usage {
     tasks: BTreeMap<String, f64>,
     arguments: BTreeMap<String, Vec<(String, f64)>>,
     /// Each module's collection, according to the table.
-    from: BTreeMap<String, String>,
+    collections: BTreeMap<String, String>,
     /// The total number of tasks, including those whose module is not in the table.
     total: f64,
 }
@@ -39,7 +39,7 @@ fn main() -> ExitCode {
 }
 
 fn run(cli: &Cli) -> Result<bool, Failure> {
-    let native = native()?;
+    let native = native_modules()?;
     let usage = if cli.input.is_dir() {
         usage_from_directory(&cli.input)?
     } else {
@@ -48,37 +48,44 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
     if usage.total == 0.0 {
         return Err(format!("{} contains no tasks", cli.input.display()).into());
     }
-    let share = |part: f64| 100.0 * part / usage.total;
-    let has = |module: &str| arguments_of(module, &native).is_some();
-    let named: f64 = usage.tasks.values().sum();
-    let own: f64 =
-        usage.tasks.iter().filter(|(module, _)| has(module)).map(|(_, tasks)| tasks).sum();
+    let percentage = |part: f64| 100.0 * part / usage.total;
+    let is_native = |module: &str| arguments_of(module, &native).is_some();
+    let listed_tasks: f64 = usage.tasks.values().sum();
+    let native_tasks: f64 =
+        usage.tasks.iter().filter(|(module, _)| is_native(module)).map(|(_, tasks)| tasks).sum();
     println!("tasks                          {:>8.0}", usage.total);
-    println!("whose module is listed         {:>8.0}  {:>5.1} %", named, share(named));
-    println!("whose module is native         {own:>8.0}  {:>5.1} %", share(own));
-    let of = |kind: Kind| {
+    println!(
+        "whose module is listed         {:>8.0}  {:>5.1} %",
+        listed_tasks,
+        percentage(listed_tasks)
+    );
+    println!(
+        "whose module is native         {native_tasks:>8.0}  {:>5.1} %",
+        percentage(native_tasks)
+    );
+    let non_native_tasks = |kind: Kind| {
         usage
             .tasks
             .iter()
-            .filter(|(m, _)| !has(m) && kind_of(m, &usage) == kind)
+            .filter(|(m, _)| !is_native(m) && kind_of(m, &usage) == kind)
             .map(|(_, tasks)| tasks)
             .sum::<f64>()
     };
-    let (library, non_linux) = (of(Kind::Library), of(Kind::NonLinux));
-    println!("  a repository's own modules   {library:>8.0}  {:>5.1} %", share(library));
-    println!("  for clouds, Windows, devices {non_linux:>8.0}  {:>5.1} %", share(non_linux));
+    let (library, non_linux) = (non_native_tasks(Kind::Library), non_native_tasks(Kind::NonLinux));
+    println!("  a repository's own modules   {library:>8.0}  {:>5.1} %", percentage(library));
+    println!("  for clouds, Windows, devices {non_linux:>8.0}  {:>5.1} %", percentage(non_linux));
     println!(
         "native, excluding these two              {:>5.1} %",
-        100.0 * own / (usage.total - library - non_linux)
+        100.0 * native_tasks / (usage.total - library - non_linux)
     );
     let unsupported_arguments = unsupported_arguments(&usage, &native);
-    let lost: f64 = unsupported_arguments.iter().map(|(_, _, tasks)| tasks).sum();
+    let unsupported_tasks: f64 = unsupported_arguments.iter().map(|(_, _, tasks)| tasks).sum();
     println!(
         "with every argument accepted   {:>8.0}  {:>5.1} % (at least)",
-        own - lost,
-        share(own - lost)
+        native_tasks - unsupported_tasks,
+        percentage(native_tasks - unsupported_tasks)
     );
-    let mut missing: Vec<_> = usage.tasks.iter().filter(|(module, _)| !has(module)).collect();
+    let mut missing: Vec<_> = usage.tasks.iter().filter(|(module, _)| !is_native(module)).collect();
     missing.sort_by(|a, b| b.1.total_cmp(a.1));
     println!("\nmost used non-native modules:");
     missing.iter().take(20).for_each(|(module, tasks)| println!("  {tasks:>6.0}  {module}"));
@@ -87,7 +94,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
         .iter()
         .take(30)
         .for_each(|(module, argument, tasks)| println!("  {tasks:>6.1}  {module} {argument}"));
-    Ok(cli.at_least.is_none_or(|least| share(own) >= least))
+    Ok(cli.at_least.is_none_or(|least| percentage(native_tasks) >= least))
 }
 
 /// The category of a module that engine lacks.
@@ -116,15 +123,15 @@ const NON_LINUX_COLLECTIONS: &str = "amazon.aws community.aws azure. google.clou
     junipernetworks. vyos. f5networks. openstack.cloud awx.awx community.vmware";
 
 fn kind_of(module: &str, usage: &Usage) -> Kind {
-    let begins =
+    let has_prefix =
         |list: &str, name: &str| list.split_whitespace().any(|start| name.starts_with(start));
-    let from = usage.from.get(module).map_or(module, String::as_str);
-    if begins(NON_LINUX_COLLECTIONS, from) {
+    let from = usage.collections.get(module).map_or(module, String::as_str);
+    if has_prefix(NON_LINUX_COLLECTIONS, from) {
         return Kind::NonLinux;
     }
     match (
-        begins(BUNDLED_MODULE_PREFIXES, short_name(module)),
-        begins(NON_LINUX_MODULE_PREFIXES, short_name(module)),
+        has_prefix(BUNDLED_MODULE_PREFIXES, short_name(module)),
+        has_prefix(NON_LINUX_MODULE_PREFIXES, short_name(module)),
     ) {
         (true, _) => Kind::Library,
         (false, true) => Kind::NonLinux,
@@ -137,29 +144,30 @@ fn short_name(module: &str) -> &str {
 }
 
 /// engine's native modules by name, each with its collection and arguments.
-type Native = BTreeMap<String, Vec<(String, BTreeSet<String>)>>;
+type NativeModules = BTreeMap<String, Vec<(String, BTreeSet<String>)>>;
 
 /// Returns the arguments of a native module. A module from a third-party collection is a different
 /// module even if its name matches, but Ansible's own modules keep their names when they move
 /// between collections.
-fn arguments_of<'n>(module: &str, native: &'n Native) -> Option<&'n BTreeSet<String>> {
-    let space = |name: &str| name.split('.').next().unwrap_or_default().to_owned();
-    let is_other = ["ansible.controller", "ansible.platform", "community.zabbix"]
+fn arguments_of<'n>(module: &str, native: &'n NativeModules) -> Option<&'n BTreeSet<String>> {
+    let namespace = |name: &str| name.split('.').next().unwrap_or_default().to_owned();
+    let is_unrelated_collection = ["ansible.controller", "ansible.platform", "community.zabbix"]
         .iter()
         .any(|other| module.starts_with(other));
     let is_related = |collection: &str| {
         !module.contains('.')
-            || ["ansible", "community", &space(collection)].contains(&space(module).as_str())
+            || ["ansible", "community", &namespace(collection)]
+                .contains(&namespace(module).as_str())
     };
     native
         .get(short_name(module))?
         .iter()
-        .find(|(collection, _)| is_related(collection) && !is_other)
+        .find(|(collection, _)| is_related(collection) && !is_unrelated_collection)
         .map(|(_, arguments)| arguments)
 }
 
-fn native() -> Result<Native, Failure> {
-    let output = Command::new(built("engine")).args(["modules", "--json"]).output()?;
+fn native_modules() -> Result<NativeModules, Failure> {
+    let output = Command::new(binary_path("engine")).args(["modules", "--json"]).output()?;
     let modules: Vec<Value> = serde_json::from_slice(&output.stdout)?;
     let names = |value: &Value| {
         value
@@ -170,7 +178,7 @@ fn native() -> Result<Native, Failure> {
             .map(str::to_owned)
             .collect::<Vec<_>>()
     };
-    let mut all = Native::new();
+    let mut all = NativeModules::new();
     for module in &modules {
         let arguments = module["arguments"].as_array().into_iter().flatten();
         let arguments: BTreeSet<String> = arguments
@@ -190,21 +198,24 @@ fn native() -> Result<Native, Failure> {
 
 /// Lists the arguments that native modules lack, with the number of tasks that use each, most used
 /// first.
-fn unsupported_arguments(usage: &Usage, native: &Native) -> Vec<(String, String, f64)> {
-    let mut all = Vec::new();
+fn unsupported_arguments(usage: &Usage, native: &NativeModules) -> Vec<(String, String, f64)> {
+    let mut unsupported = Vec::new();
     for (module, arguments) in &usage.arguments {
         // Skip modules that accept any argument name.
-        let lists = |known: &&BTreeSet<String>| {
-            !known.is_empty() && !["set_fact", "add_host"].contains(&short_name(module))
+        let has_fixed_arguments = |accepted: &&BTreeSet<String>| {
+            !accepted.is_empty() && !["set_fact", "add_host"].contains(&short_name(module))
         };
-        let Some(known) = arguments_of(module, native).filter(lists) else { continue };
-        for (argument, tasks) in arguments.iter().filter(|(argument, _)| !known.contains(argument))
+        let Some(accepted) = arguments_of(module, native).filter(has_fixed_arguments) else {
+            continue;
+        };
+        for (argument, tasks) in
+            arguments.iter().filter(|(argument, _)| !accepted.contains(argument))
         {
-            all.push((module.clone(), argument.clone(), *tasks));
+            unsupported.push((module.clone(), argument.clone(), *tasks));
         }
     }
-    all.sort_by(|a, b| b.2.total_cmp(&a.2));
-    all
+    unsupported.sort_by(|a, b| b.2.total_cmp(&a.2));
+    unsupported
 }
 
 /// Parses a usage table.
@@ -231,7 +242,7 @@ fn usage_from_table(text: &str) -> Usage {
                 {
                     usage.tasks.insert(module.to_owned(), tasks);
                     usage
-                        .from
+                        .collections
                         .extend((!from.is_empty()).then(|| (module.to_owned(), from.to_owned())));
                 }
             }
@@ -257,9 +268,9 @@ fn usage_from_table(text: &str) -> Usage {
 const SKIPPED_DIRECTORIES: [&str; 9] =
     ["molecule", "tests", "test", "docs", "doc", "vendor", "node_modules", "ci", "zuul.d"];
 
-fn usage_from_directory(folder: &Path) -> Result<Usage, Failure> {
+fn usage_from_directory(directory: &Path) -> Result<Usage, Failure> {
     let (mut usage, mut seen) = (Usage::default(), BTreeSet::new());
-    let mut pending = vec![folder.to_owned()];
+    let mut pending = vec![directory.to_owned()];
     while let Some(path) = pending.pop() {
         if path.is_dir() {
             let names = std::fs::read_dir(&path)?.flatten().map(|entry| entry.path());
@@ -276,7 +287,7 @@ fn usage_from_directory(folder: &Path) -> Result<Usage, Failure> {
                 continue;
             }
             if let Ok(Value::Array(items)) = serde_yaml::from_str::<Value>(&text) {
-                items.iter().for_each(|item| count(item, &mut usage));
+                items.iter().for_each(|item| count_tasks(item, &mut usage));
             }
         }
     }
@@ -290,14 +301,14 @@ const KEYWORDS: &str = "action any_errors_fatal args async become become_exe bec
     timeout until vars when listen sudo sudo_user always_run block rescue always hosts tasks pre_tasks post_tasks handlers roles";
 
 /// Adds a task, or all the tasks in a play or block, to the statistics.
-fn count(item: &Value, usage: &mut Usage) {
+fn count_tasks(item: &Value, usage: &mut Usage) {
     let Some(map) = item.as_object() else { return };
-    for below in ["block", "rescue", "always", "tasks", "pre_tasks", "post_tasks", "handlers"] {
-        map.get(below)
+    for section in ["block", "rescue", "always", "tasks", "pre_tasks", "post_tasks", "handlers"] {
+        map.get(section)
             .and_then(Value::as_array)
             .into_iter()
             .flatten()
-            .for_each(|item| count(item, usage));
+            .for_each(|item| count_tasks(item, usage));
     }
     let is_play = |key: &String| key == "hosts" || short_name(key) == "import_playbook";
     if map.contains_key("block") || map.keys().any(is_play) {
@@ -342,11 +353,11 @@ mod tests {
             [("file".to_owned(), "whim".to_owned(), 2.0)]
         );
 
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let text = "- hosts: all\n  tasks:\n  - name: x\n    ansible.builtin.file: {path: /x, whim: 1}\n    when: y\n  - block:\n    - odd: z\n\
                     - ansible.builtin.import_playbook: other.yml\n";
-        std::fs::write(folder.path().join("site.yml"), text).unwrap();
-        let usage = usage_from_directory(folder.path()).unwrap();
+        std::fs::write(directory.path().join("site.yml"), text).unwrap();
+        let usage = usage_from_directory(directory.path()).unwrap();
         assert_eq!(
             (usage.total, usage.tasks["ansible.builtin.file"], usage.tasks["odd"]),
             (2.0, 1.0, 1.0)

@@ -41,17 +41,17 @@ fn run(action: Action) -> Result<ExitCode, Box<dyn std::error::Error>> {
             let packages: Vec<&str> = packages.iter().map(String::as_str).collect();
             let hosts = Hosts::start_with(count, &packages)?;
             print!("{}", hosts.inventory("root"));
-            let folder = hosts.keep()?;
-            eprintln!("inventory file: {}", folder.join("inventory.yaml").display());
+            let directory = hosts.keep()?;
+            eprintln!("inventory file: {}", directory.join("inventory.yaml").display());
         }
         Action::Ssh { host, line } => {
-            let folder = Hosts::kept()?
+            let directory = Hosts::kept_directories()?
                 .into_iter()
                 .next()
                 .ok_or("there are no hosts: `hosts up N` boots some")?;
             let status = Command::new("ssh")
                 .arg("-F")
-                .arg(folder.join("ssh_config"))
+                .arg(directory.join("ssh_config"))
                 .arg(format!("node-{host}"))
                 .args(line)
                 .status()?;
@@ -61,8 +61,8 @@ fn run(action: Action) -> Result<ExitCode, Box<dyn std::error::Error>> {
                 .map_or(ExitCode::FAILURE, ExitCode::from));
         }
         Action::Inventory => {
-            for folder in Hosts::kept()? {
-                println!("{}", folder.join("inventory.yaml").display());
+            for directory in Hosts::kept_directories()? {
+                println!("{}", directory.join("inventory.yaml").display());
             }
         }
         Action::Down => eprintln!("removed {} sets of hosts", Hosts::remove_kept()?),

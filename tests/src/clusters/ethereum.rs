@@ -1,8 +1,8 @@
 //! The Ethereum client, packaged by the playbook's own script.
 
-use crate::hosts::cache;
+use crate::hosts::cache_dir;
 use crate::links::hex;
-use crate::program::repository;
+use crate::program::repository_root;
 use sha2::{Digest, Sha256};
 use std::fs::File;
 use std::path::PathBuf;
@@ -12,11 +12,12 @@ use std::process::Command;
 ///
 /// # Panics
 /// If npm cannot fetch the client.
-pub fn client() -> PathBuf {
-    let folder = repository().join("playbooks/ethereum");
-    let locked = std::fs::read(folder.join("roles/ethereum/files/package-lock.json"))
-        .unwrap_or_else(|e| panic!("{}: {e}", folder.display()));
-    let path = cache().join(format!("ethereumjs-{}.tar.gz", hex(&Sha256::digest(locked)[..4])));
+pub fn client_archive() -> PathBuf {
+    let directory = repository_root().join("playbooks/ethereum");
+    let package_lock = std::fs::read(directory.join("roles/ethereum/files/package-lock.json"))
+        .unwrap_or_else(|e| panic!("{}: {e}", directory.display()));
+    let path =
+        cache_dir().join(format!("ethereumjs-{}.tar.gz", hex(&Sha256::digest(package_lock)[..4])));
     // Tests may request it concurrently and the archive is not reproducible, so never replace one
     // that another test has applied.
     let lock =
@@ -25,7 +26,7 @@ pub fn client() -> PathBuf {
     if !path.exists() {
         let new = path.with_extension("new");
         // Inherit the environment, which specifies the npm registry.
-        let packed = Command::new(folder.join("pack"))
+        let packed = Command::new(directory.join("pack"))
             .arg(&new)
             .output()
             .unwrap_or_else(|e| panic!("pack: {e}"));

@@ -52,13 +52,13 @@ pub fn start() -> String {
 }
 
 fn not_found(path: &str) -> ApiError {
-    let mut words = path.rsplit('/');
-    let (name, plural) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
+    let mut segments = path.rsplit('/');
+    let (name, plural) = (segments.next().unwrap_or_default(), segments.next().unwrap_or_default());
     (404, "NotFound", format!("{plural} {name:?} not found"))
 }
 
 /// Milliseconds since the Unix epoch.
-fn now() -> u128 {
+fn now_millis() -> u128 {
     std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis()
 }
 
@@ -69,7 +69,7 @@ fn reap_namespaces(store: &mut Store) {
         object["metadata"]["deletionTimestamp"]
             .as_str()
             .and_then(|since| since.parse().ok())
-            .is_some_and(|since: u128| now() > since + 1000)
+            .is_some_and(|since: u128| now_millis() > since + 1000)
     };
     let expired: Vec<String> = store
         .iter()
@@ -77,8 +77,8 @@ fn reap_namespaces(store: &mut Store) {
         .map(|(path, _)| path.clone())
         .collect();
     for path in expired {
-        let inside = format!("{}/", path.replacen("/api/v1", "", 1));
-        store.retain(|name, _| *name != path && !name.contains(&inside));
+        let prefix = format!("{}/", path.replacen("/api/v1", "", 1));
+        store.retain(|name, _| *name != path && !name.contains(&prefix));
     }
 }
 
@@ -89,12 +89,12 @@ fn handle_request(request: &Request, store: &mut Store) -> Result<Value, ApiErro
     let version =
         path.strip_prefix("/apis/").or_else(|| path.strip_prefix("/api/")).unwrap_or_default();
     if KINDS.iter().any(|kind| kind.0 == version) {
-        let of = KINDS.iter().filter(|kind| kind.0 == version);
+        let kinds = KINDS.iter().filter(|kind| kind.0 == version);
         let list: Vec<Value> =
-            of.map(|(_, kind, name, namespaced)| json!({"name": name, "kind": kind, "namespaced": namespaced})).collect();
+            kinds.map(|(_, kind, name, namespaced)| json!({"name": name, "kind": kind, "namespaced": namespaced})).collect();
         return Ok(json!({"kind": "APIResourceList", "groupVersion": version, "resources": list}));
     }
-    let dry = parameter(request, "dryRun").is_some();
+    let is_dry_run = parameter(request, "dryRun").is_some();
     match request.method.as_str() {
         "GET" if KINDS.iter().any(|kind| path.ends_with(&format!("/{}", kind.2))) => {
             Ok(list(request, store))
@@ -102,26 +102,26 @@ fn handle_request(request: &Request, store: &mut Store) -> Result<Value, ApiErro
         "GET" => store.get(path).cloned().ok_or_else(|| not_found(path)),
         "DELETE" => {
             let object = store.get_mut(path).ok_or_else(|| not_found(path))?;
-            if object["kind"] == "Namespace" && !dry {
-                object["metadata"]["deletionTimestamp"] = now().to_string().into();
+            if object["kind"] == "Namespace" && !is_dry_run {
+                object["metadata"]["deletionTimestamp"] = now_millis().to_string().into();
                 return Ok(object.clone());
             }
             let object = object.clone();
-            store.retain(|name, _| dry || name != path);
+            store.retain(|name, _| is_dry_run || name != path);
             Ok(object)
         }
         "PATCH" => {
             let (path, status) =
                 path.strip_suffix("/status").map_or((path, false), |path| (path, true));
             let before = store.get(path).cloned();
-            let after = match (&before, request.media.contains("apply-patch")) {
+            let after = match (&before, request.content_type.contains("apply-patch")) {
                 (before, true) => server_side_apply(request, path, before.as_ref(), &body, store)?,
                 (None, false) => return Err(not_found(path)),
                 (Some(before), false) => {
                     let mut after = before.clone();
-                    merge(&mut after, &body);
+                    merge_patch(&mut after, &body);
                     if !status {
-                        fields::take_over(
+                        fields::take_ownership(
                             before,
                             &mut after,
                             &parameter(request, "fieldManager").unwrap_or("unknown".into()),
@@ -131,7 +131,7 @@ fn handle_request(request: &Request, store: &mut Store) -> Result<Value, ApiErro
                 }
             };
             let after = validate(before.as_ref(), after)?;
-            if !dry {
+            if !is_dry_run {
                 store.insert(path.to_owned(), after.clone());
             }
             Ok(after)
@@ -157,10 +157,10 @@ fn list(request: &Request, store: &Store) -> Value {
     let labels = parameter(request, "labelSelector").unwrap_or_default();
     let wanted: Vec<(&str, &str)> =
         labels.split(',').filter_map(|label| label.split_once('=')).collect();
-    let inside = format!("{}/", request.path);
+    let prefix = format!("{}/", request.path);
     let all = store
         .iter()
-        .filter(|(path, _)| path.strip_prefix(&inside).is_some_and(|name| !name.contains('/')));
+        .filter(|(path, _)| path.strip_prefix(&prefix).is_some_and(|name| !name.contains('/')));
     let found = all.filter(|(_, object)| {
         wanted.iter().all(|(name, value)| object["metadata"]["labels"][name] == *value)
     });
@@ -193,8 +193,8 @@ fn server_side_apply(
             ),
         ));
     }
-    let uid = || json!({"apiVersion": body["apiVersion"], "kind": body["kind"], "metadata": {"name": body["metadata"]["name"], "uid": path}});
-    let mut object = before.cloned().unwrap_or_else(uid);
+    let new_object = || json!({"apiVersion": body["apiVersion"], "kind": body["kind"], "metadata": {"name": body["metadata"]["name"], "uid": path}});
+    let mut object = before.cloned().unwrap_or_else(new_object);
     if let Some(namespace) = namespace {
         object["metadata"]["namespace"] = namespace.into();
     }
@@ -215,12 +215,12 @@ fn server_side_apply(
     ))
 }
 
-fn merge(object: &mut Value, patch: &Value) {
+fn merge_patch(object: &mut Value, patch: &Value) {
     let Some(parts) = patch.as_object() else { return object.clone_from(patch) };
     for (name, part) in parts {
         match part {
             Value::Null => drop(object.as_object_mut().and_then(|object| object.remove(name))),
-            part => merge(&mut object[name], part),
+            part => merge_patch(&mut object[name], part),
         }
     }
 }

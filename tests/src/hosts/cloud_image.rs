@@ -1,8 +1,8 @@
 //! The disk image for tests that boot virtual machines.
 
-use super::cache;
+use super::cache_dir;
 use crate::Failure;
-use crate::program::repository;
+use crate::program::repository_root;
 use sha2::{Digest, Sha256};
 use std::fs::File;
 use std::path::PathBuf;
@@ -13,11 +13,11 @@ use std::process::Command;
 /// # Errors
 /// If the image cannot be built, which needs root.
 pub fn cloud_image() -> Result<PathBuf, Failure> {
-    let script = repository().join("tests/tests/clusters/machines/image.sh");
+    let script = repository_root().join("tests/tests/clusters/machines/image.sh");
     let digest = format!("{:x}", Sha256::digest(std::fs::read(&script)?));
-    let image = cache().join(format!("cloud-{}.qcow2", &digest[..8]));
-    std::fs::create_dir_all(cache())?;
-    let lock = File::create(cache().join("cloud.lock"))?;
+    let image = cache_dir().join(format!("cloud-{}.qcow2", &digest[..8]));
+    std::fs::create_dir_all(cache_dir())?;
+    let lock = File::create(cache_dir().join("cloud.lock"))?;
     lock.lock()?;
     if !image.exists() && !Command::new(script).arg(&image).status()?.success() {
         return Err("cannot build the cloud image".into());

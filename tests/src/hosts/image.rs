@@ -1,7 +1,7 @@
 //! The Debian base image of every host and the package layers on top of it. Each is built once and
 //! cached.
 
-use super::{Error, cache, call, io};
+use super::{Error, cache_dir, io_error, run_program};
 use sha2::{Digest, Sha256};
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -21,7 +21,7 @@ iputils-ping,libpam-systemd,kmod,netbase,cron,unzip,xz-utils,bzip2,usr-is-merged
 /// second of CPU time, because the tests log in hundreds of times. It builds apt's cache, so that
 /// each host does not have to, and masks generators for disks that no host has, which would run
 /// every time systemd loads its units.
-const SETUP: &str = r#"set -e
+const SETUP_SCRIPT: &str = r#"set -e
 useradd -m -s /bin/bash ubuntu
 useradd -m -s /bin/bash carol
 printf 'carol:%s\n' "$1" | chpasswd
@@ -50,11 +50,11 @@ apt-get -q check"#;
 
 /// Waits until no other process is building the image or layer with this name.
 fn lock(name: &str) -> Result<File, Error> {
-    let folder = cache();
-    std::fs::create_dir_all(&folder).map_err(io(&folder))?;
-    let path = folder.join(format!("{name}.lock"));
-    let file = File::create(&path).map_err(io(&path))?;
-    file.lock().map_err(io(&path))?;
+    let directory = cache_dir();
+    std::fs::create_dir_all(&directory).map_err(io_error(&directory))?;
+    let path = directory.join(format!("{name}.lock"));
+    let file = File::create(&path).map_err(io_error(&path))?;
+    file.lock().map_err(io_error(&path))?;
     Ok(file)
 }
 
@@ -63,24 +63,24 @@ fn digest(text: &str) -> String {
 }
 
 /// The private key that is authorized for every user on every host.
-pub(super) fn key() -> PathBuf {
-    cache().join("id_ed25519")
+pub(super) fn private_key_path() -> PathBuf {
+    cache_dir().join("id_ed25519")
 }
 
 /// Returns the hosts' public host key, `ssh-ed25519 …`.
-pub(super) fn host_key(lower: &str) -> Result<String, Error> {
-    let base = lower.rsplit(':').next().unwrap_or(lower);
+pub(super) fn host_key(lower_dirs: &str) -> Result<String, Error> {
+    let base = lower_dirs.rsplit(':').next().unwrap_or(lower_dirs);
     let path = Path::new(base).join("etc/ssh/ssh_host_ed25519_key.pub");
-    let text = std::fs::read_to_string(&path).map_err(io(&path))?;
+    let text = std::fs::read_to_string(&path).map_err(io_error(&path))?;
     Ok(text.split(' ').take(2).collect::<Vec<_>>().join(" ").trim().to_owned())
 }
 
 /// Returns the overlayfs `lowerdir` list, topmost first, for hosts with these packages, and builds
 /// any layers that are missing. Each package set is a layer on top of the previous ones.
-pub(super) fn lower(sets: &[&[&str]]) -> Result<String, Error> {
-    let base = base()?.to_string_lossy().into_owned();
+pub(super) fn ensure_lower_dirs(sets: &[&[&str]]) -> Result<String, Error> {
+    let base = ensure_base_image()?.to_string_lossy().into_owned();
     sets.iter().filter(|packages| !packages.is_empty()).try_fold(base, |below, packages| {
-        let layer = layer(&below, packages)?;
+        let layer = ensure_layer(&below, packages)?;
         Ok(format!("{}:{below}", layer.display()))
     })
 }
@@ -90,13 +90,13 @@ pub(super) fn lower(sets: &[&[&str]]) -> Result<String, Error> {
 /// # Errors
 /// If the image cannot be built on this machine.
 pub fn prepare() -> Result<(), Error> {
-    base().map(drop)
+    ensure_base_image().map(drop)
 }
 
-fn base() -> Result<PathBuf, Error> {
+fn ensure_base_image() -> Result<PathBuf, Error> {
     let _lock = lock("base")?;
-    if !key().exists() {
-        call(
+    if !private_key_path().exists() {
+        run_program(
             "ssh-keygen",
             &[
                 "-q",
@@ -107,22 +107,22 @@ fn base() -> Result<PathBuf, Error> {
                 "-C",
                 "engine-tests",
                 "-f",
-                &key().to_string_lossy(),
+                &private_key_path().to_string_lossy(),
             ],
         )?;
     }
-    let public = key().with_extension("pub");
-    let authorized = std::fs::read_to_string(&public).map_err(io(&public))?;
-    let done = cache().join(format!(
+    let public = private_key_path().with_extension("pub");
+    let authorized = std::fs::read_to_string(&public).map_err(io_error(&public))?;
+    let image = cache_dir().join(format!(
         "base-{}",
-        digest(&format!("{RELEASE} {PACKAGES} {SETUP} {CAROLS_PASSWORD} {authorized}"))
+        digest(&format!("{RELEASE} {PACKAGES} {SETUP_SCRIPT} {CAROLS_PASSWORD} {authorized}"))
     ));
-    if done.exists() {
-        return Ok(done);
+    if image.exists() {
+        return Ok(image);
     }
-    let new = cache().join("base.new");
-    if new.exists() {
-        std::fs::remove_dir_all(&new).map_err(io(&new))?;
+    let staging = cache_dir().join("base.new");
+    if staging.exists() {
+        std::fs::remove_dir_all(&staging).map_err(io_error(&staging))?;
     }
     eprintln!("building the test host image (first use only, about a minute)");
     let packages = format!("--include={PACKAGES}");
@@ -134,64 +134,74 @@ fn base() -> Result<PathBuf, Error> {
         "--skip=cleanup/apt",
     ];
     let merged = "--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr";
-    call(
+    run_program(
         "mmdebstrap",
         &[
             &options[..],
-            &[merged, &packages, RELEASE, &new.to_string_lossy(), "http://deb.debian.org/debian"],
+            &[
+                merged,
+                &packages,
+                RELEASE,
+                &staging.to_string_lossy(),
+                "http://deb.debian.org/debian",
+            ],
         ]
         .concat(),
     )?;
-    let authorized_keys = new.join("authorized_keys");
-    std::fs::write(&authorized_keys, authorized).map_err(io(&authorized_keys))?;
-    call("chroot", &[&new.to_string_lossy(), "sh", "-c", SETUP, "setup", CAROLS_PASSWORD])?;
-    std::fs::rename(&new, &done).map_err(io(&done))?;
-    Ok(done)
+    let authorized_keys = staging.join("authorized_keys");
+    std::fs::write(&authorized_keys, authorized).map_err(io_error(&authorized_keys))?;
+    run_program(
+        "chroot",
+        &[&staging.to_string_lossy(), "sh", "-c", SETUP_SCRIPT, "setup", CAROLS_PASSWORD],
+    )?;
+    std::fs::rename(&staging, &image).map_err(io_error(&image))?;
+    Ok(image)
 }
 
 /// Returns the layer that adds these packages on top of `lower_dirs`, and builds it unless it is
 /// cached.
-fn layer(below: &str, packages: &[&str]) -> Result<PathBuf, Error> {
-    let name = format!("layer-{}", digest(&format!("{below} {}", packages.join(" "))));
+fn ensure_layer(lower_dirs: &str, packages: &[&str]) -> Result<PathBuf, Error> {
+    let name = format!("layer-{}", digest(&format!("{lower_dirs} {}", packages.join(" "))));
     // Lock per layer, so that builds of other package sets do not wait.
     let _lock = lock(&name)?;
-    let done = cache().join(&name);
-    if done.exists() {
-        return Ok(done);
+    let layer_dir = cache_dir().join(&name);
+    if layer_dir.exists() {
+        return Ok(layer_dir);
     }
-    let work = cache().join(format!("{name}.new"));
+    let work = cache_dir().join(format!("{name}.new"));
     let root = work.join("root");
     // A run that was killed while building a layer leaves its mounts behind.
     for mount in ["root/proc", "root"] {
-        let _ = call("umount", &["-l", &work.join(mount).to_string_lossy()]);
+        let _ = run_program("umount", &["-l", &work.join(mount).to_string_lossy()]);
     }
     if work.exists() {
-        std::fs::remove_dir_all(&work).map_err(io(&work))?;
+        std::fs::remove_dir_all(&work).map_err(io_error(&work))?;
     }
     for part in ["upper", "work", "root"] {
-        std::fs::create_dir_all(work.join(part)).map_err(io(&work))?;
+        std::fs::create_dir_all(work.join(part)).map_err(io_error(&work))?;
     }
-    let shown = root.to_string_lossy();
-    let options = format!("lowerdir={below},upperdir={0}/upper,workdir={0}/work", work.display());
-    call("mount", &["-t", "overlay", "overlay", "-o", &options, &shown])?;
+    let mount_point = root.to_string_lossy();
+    let options =
+        format!("lowerdir={lower_dirs},upperdir={0}/upper,workdir={0}/work", work.display());
+    run_program("mount", &["-t", "overlay", "overlay", "-o", &options, &mount_point])?;
     let installed = install(&root, packages);
-    call("umount", &["-l", &root.join("proc").to_string_lossy()])?;
-    call("umount", &["-l", &shown])?;
+    run_program("umount", &["-l", &root.join("proc").to_string_lossy()])?;
+    run_program("umount", &["-l", &mount_point])?;
     installed?;
-    std::fs::rename(work.join("upper"), &done).map_err(io(&done))?;
-    std::fs::remove_dir_all(&work).map_err(io(&work))?;
-    Ok(done)
+    std::fs::rename(work.join("upper"), &layer_dir).map_err(io_error(&layer_dir))?;
+    std::fs::remove_dir_all(&work).map_err(io_error(&work))?;
+    Ok(layer_dir)
 }
 
 /// Installs packages without starting their services. Names of the form `NAME==VERSION` come from
 /// PyPI, without their dependencies; all others come from Debian.
 fn install(root: &Path, packages: &[&str]) -> Result<(), Error> {
-    let refuse = root.join("usr/sbin/policy-rc.d");
+    let policy_script = root.join("usr/sbin/policy-rc.d");
     let resolver = root.join("etc/resolv.conf");
-    call("mount", &["-t", "proc", "proc", &root.join("proc").to_string_lossy()])?;
-    std::fs::copy("/etc/resolv.conf", &resolver).map_err(io(&resolver))?;
-    std::fs::write(&refuse, "#!/bin/sh\nexit 101\n").map_err(io(&refuse))?;
-    call("chmod", &["755", &refuse.to_string_lossy()])?;
+    run_program("mount", &["-t", "proc", "proc", &root.join("proc").to_string_lossy()])?;
+    std::fs::copy("/etc/resolv.conf", &resolver).map_err(io_error(&resolver))?;
+    std::fs::write(&policy_script, "#!/bin/sh\nexit 101\n").map_err(io_error(&policy_script))?;
+    run_program("chmod", &["755", &policy_script.to_string_lossy()])?;
     let script = "debian=$1 pypi=$2
         apt-get -q update && apt-get -q -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io install $debian || exit
         [ -z \"$pypi\" ] || python3 -m pip install -q --break-system-packages --no-deps --ignore-requires-python --no-index /wheels/*";
@@ -202,14 +212,17 @@ fn install(root: &Path, packages: &[&str]) -> Result<(), Error> {
         // Download outside the chroot, which may not be configured to reach the index. The
         // `ansible` package requires a newer Python than its collections do.
         let to = wheels.to_string_lossy();
-        let words =
+        let pip_args =
             ["-m", "pip", "download", "-q", "--no-deps", "--ignore-requires-python", "-d", &to];
-        call("python3", &words.into_iter().chain(pypi.iter().copied()).collect::<Vec<_>>())?;
+        run_program(
+            "python3",
+            &pip_args.into_iter().chain(pypi.iter().copied()).collect::<Vec<_>>(),
+        )?;
     }
     let mut apt = Command::new("chroot");
     apt.arg(root).args(["sh", "-c", script, "install", &debian.join(" "), &pypi.join(" ")]);
     apt.env("DEBIAN_FRONTEND", "noninteractive").stdin(Stdio::null());
-    let output = apt.output().map_err(io(Path::new("chroot")))?;
+    let output = apt.output().map_err(io_error(Path::new("chroot")))?;
     if !output.status.success() {
         let message = String::from_utf8_lossy(&output.stdout).into_owned()
             + &String::from_utf8_lossy(&output.stderr);
@@ -218,9 +231,9 @@ fn install(root: &Path, packages: &[&str]) -> Result<(), Error> {
             message,
         });
     }
-    std::fs::remove_file(&refuse).map_err(io(&refuse))?;
-    std::fs::write(&resolver, "").map_err(io(&resolver))?;
-    call(
+    std::fs::remove_file(&policy_script).map_err(io_error(&policy_script))?;
+    std::fs::write(&resolver, "").map_err(io_error(&resolver))?;
+    run_program(
         "sh",
         &[
             "-c",
@@ -230,6 +243,6 @@ fn install(root: &Path, packages: &[&str]) -> Result<(), Error> {
         ],
     )?;
     // Rebuild apt's cache, which refers to the lists that were just removed.
-    call("chroot", &[&root.to_string_lossy(), "apt-get", "-q", "check"])?;
+    run_program("chroot", &[&root.to_string_lossy(), "apt-get", "-q", "check"])?;
     Ok(())
 }

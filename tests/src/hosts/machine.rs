@@ -1,6 +1,6 @@
 //! A single machine: its overlay, boot and teardown.
 
-use super::{Error, call, io};
+use super::{Error, io_error, run_program};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
@@ -17,16 +17,23 @@ pub(super) struct Machine {
     set: u8,
     index: usize,
     node: String,
-    folder: PathBuf,
+    directory: PathBuf,
     root: PathBuf,
-    lower: String,
+    lower_dirs: String,
 }
 
 impl Machine {
-    pub(super) fn new(set: u8, index: usize, folder: &Path, lower: &str) -> Machine {
+    pub(super) fn new(set: u8, index: usize, directory: &Path, lower_dirs: &str) -> Machine {
         let node = format!("node-{index}");
-        let folder = folder.join(&node);
-        Machine { set, index, root: folder.join("root"), node, folder, lower: lower.to_owned() }
+        let directory = directory.join(&node);
+        Machine {
+            set,
+            index,
+            root: directory.join("root"),
+            node,
+            directory,
+            lower_dirs: lower_dirs.to_owned(),
+        }
     }
 
     pub(super) fn index(&self) -> usize {
@@ -63,26 +70,28 @@ impl Machine {
     /// Mounts a fresh overlay and boots it in the background.
     pub(super) fn start(&self, count: usize, bridge: &str) -> Result<(), Error> {
         for part in ["upper", "work", "root"] {
-            let path = self.folder.join(part);
-            std::fs::create_dir_all(&path).map_err(io(&path))?;
+            let path = self.directory.join(part);
+            std::fs::create_dir_all(&path).map_err(io_error(&path))?;
         }
-        let (folder, root) = (self.folder.display(), self.root.to_string_lossy());
-        let options =
-            format!("lowerdir={},upperdir={folder}/upper,workdir={folder}/work", self.lower);
-        call("mount", &["-t", "overlay", "overlay", "-o", &options, &root])?;
+        let (directory, root) = (self.directory.display(), self.root.to_string_lossy());
+        let options = format!(
+            "lowerdir={},upperdir={directory}/upper,workdir={directory}/work",
+            self.lower_dirs
+        );
+        run_program("mount", &["-t", "overlay", "overlay", "-o", &options, &root])?;
         self.write_identity(count)?;
         let propagate = Path::new("/run/systemd/nspawn/propagate");
-        std::fs::create_dir_all(propagate).map_err(io(propagate))?;
-        let path = self.folder.join("console.log");
-        let console = std::fs::File::create(&path).map_err(io(&path))?;
-        let errors = console.try_clone().map_err(io(&path))?;
+        std::fs::create_dir_all(propagate).map_err(io_error(propagate))?;
+        let path = self.directory.join("console.log");
+        let console = std::fs::File::create(&path).map_err(io_error(&path))?;
+        let errors = console.try_clone().map_err(io_error(&path))?;
         let mut boot = Command::new("setsid");
         boot.args(["sh", "-c", include_str!("machine.sh"), "machine", &self.name(), &root, bridge]);
         boot.stdin(Stdio::null())
             .stdout(console)
             .stderr(errors)
             .spawn()
-            .map_err(io(Path::new("setsid")))?;
+            .map_err(io_error(Path::new("setsid")))?;
         Ok(())
     }
 
@@ -90,7 +99,7 @@ impl Machine {
     fn write_identity(&self, count: usize) -> Result<(), Error> {
         let write = |name: &str, text: String| {
             let path = self.root.join(name);
-            std::fs::write(&path, text).map_err(io(&path))
+            std::fs::write(&path, text).map_err(io_error(&path))
         };
         let names: String =
             (0..count).map(|i| format!("{} node-{i}\n", self.address_of(i))).collect();
@@ -106,25 +115,25 @@ impl Machine {
             ),
         )?;
         let id = std::fs::read_to_string("/proc/sys/kernel/random/uuid")
-            .map_err(io(Path::new("/proc/sys/kernel/random/uuid")))?;
+            .map_err(io_error(Path::new("/proc/sys/kernel/random/uuid")))?;
         write("etc/machine-id", id.replace('-', ""))
     }
 
     /// Waits until the host reports that it has booted.
-    pub(super) fn wait(
+    pub(super) fn wait_for_boot(
         &self,
         query_state: impl Fn() -> std::io::Result<Output>,
     ) -> Result<(), Error> {
-        let end = Instant::now() + Duration::from_secs(BOOT_SECONDS);
-        while Instant::now() < end {
-            let output = query_state().map_err(io(Path::new("ssh")))?.stdout;
+        let deadline = Instant::now() + Duration::from_secs(BOOT_SECONDS);
+        while Instant::now() < deadline {
+            let output = query_state().map_err(io_error(Path::new("ssh")))?.stdout;
             // A unit that cannot run in a container leaves the host `degraded` but booted.
             if output.starts_with(b"running") || output.starts_with(b"degraded") {
                 return Ok(());
             }
             std::thread::sleep(Duration::from_millis(200));
         }
-        let console = std::fs::read(self.folder.join("console.log")).unwrap_or_default();
+        let console = std::fs::read(self.directory.join("console.log")).unwrap_or_default();
         let console = String::from_utf8_lossy(&console);
         let from = console.lines().count().saturating_sub(20);
         let console = console.lines().skip(from).collect::<Vec<_>>().join("\n");
@@ -152,14 +161,14 @@ impl Machine {
 pub(super) fn cpu_cgroup() -> Option<PathBuf> {
     let mounts = std::fs::read_to_string("/proc/mounts").unwrap_or_default();
     let rows: Vec<Vec<&str>> = mounts.lines().map(|row| row.split(' ').collect()).collect();
-    let of = |kind: &str, option: &str| {
+    let find_mount = |kind: &str, option: &str| {
         rows.iter().find(|row| {
             row.get(2) == Some(&kind)
                 && row.get(3).is_some_and(|options| options.split(',').any(|o| o == option))
         })
     };
-    of("cgroup", "cpuacct")
-        .or_else(|| of("cgroup2", "rw"))
+    find_mount("cgroup", "cpuacct")
+        .or_else(|| find_mount("cgroup2", "rw"))
         .map(|row| Path::new(row[1]).join("engine-tests"))
 }
 
@@ -170,9 +179,9 @@ pub(super) fn cpu_time(group: &Path) -> Duration {
     {
         return Duration::from_nanos(nanoseconds);
     }
-    let line =
+    let parse_usage =
         |text: String| text.lines().find_map(|line| line.strip_prefix("usage_usec ")?.parse().ok());
-    read("cpu.stat").ok().and_then(line).map_or(Duration::ZERO, Duration::from_micros)
+    read("cpu.stat").ok().and_then(parse_usage).map_or(Duration::ZERO, Duration::from_micros)
 }
 
 /// Lists a cgroup and its descendants, deepest first.
@@ -190,7 +199,7 @@ fn descendant_cgroups(group: &Path) -> Vec<PathBuf> {
 /// Kills machines without a clean shutdown and removes their file systems.
 pub(super) fn remove_all(machines: &[Machine]) -> Result<(), Error> {
     let groups: Vec<PathBuf> = machines.iter().flat_map(Machine::cgroups).collect();
-    let end = Instant::now() + Duration::from_secs(20);
+    let deadline = Instant::now() + Duration::from_secs(20);
     loop {
         let all = groups.iter().flat_map(|g| descendant_cgroups(g));
         let lists = all.filter_map(|g| std::fs::read_to_string(g.join("cgroup.procs")).ok());
@@ -201,7 +210,7 @@ pub(super) fn remove_all(machines: &[Machine]) -> Result<(), Error> {
         if pids.is_empty() {
             break;
         }
-        if Instant::now() > end {
+        if Instant::now() > deadline {
             return Err(Error::Failed {
                 operation: "stopping test hosts".into(),
                 message: format!("processes {} are still running", pids.join(" ")),
@@ -219,14 +228,14 @@ pub(super) fn remove_all(machines: &[Machine]) -> Result<(), Error> {
         let root = machine.root.to_string_lossy().into_owned();
         let mounts = std::fs::read_to_string("/proc/mounts").unwrap_or_default();
         for _ in mounts.lines().filter(|row| row.split(' ').nth(1) == Some(&root)) {
-            call("umount", &["-l", &root])?;
+            run_program("umount", &["-l", &root])?;
         }
         if Path::new("/sys/class/net").join(machine.veth_name()).exists() {
             // The interface disappears with its peer, which may happen at any moment.
-            let _ = call("ip", &["link", "delete", &machine.veth_name()]);
+            let _ = run_program("ip", &["link", "delete", &machine.veth_name()]);
         }
-        if machine.folder.exists() {
-            std::fs::remove_dir_all(&machine.folder).map_err(io(&machine.folder))?;
+        if machine.directory.exists() {
+            std::fs::remove_dir_all(&machine.directory).map_err(io_error(&machine.directory))?;
         }
     }
     Ok(())

@@ -8,10 +8,10 @@
 mod cloud_image;
 mod image;
 mod machine;
-mod sites;
+mod partition;
 mod transport;
 
-use crate::program::repository;
+use crate::program::repository_root;
 use machine::Machine;
 use std::fs::{File, TryLockError};
 use std::net::{SocketAddr, TcpStream};
@@ -22,14 +22,14 @@ use transport::BusTransport;
 
 pub use cloud_image::cloud_image;
 pub use image::{CAROLS_PASSWORD, prepare};
-pub use sites::Partition;
+pub use partition::Partition;
 
 /// How many sets of hosts may exist at once.
-const SETS: u8 = 16;
+const MAX_SETS: u8 = 16;
 
 /// Docker, GlusterFS, PostgreSQL, Vagrant and the ingredients of test images, as one layer shared
 /// by all tests that need any of them.
-pub const SERVICES: [&str; 10] = [
+pub const SERVICE_PACKAGES: [&str; 10] = [
     "docker.io",
     "glusterfs-server",
     "glusterfs-client",
@@ -73,7 +73,7 @@ pub enum Error {
     },
     /// All sets are in use.
     #[error(
-        "all {SETS} sets of test hosts are in use; `cargo run -p tests --bin hosts -- down` removes those left running by `hosts up`"
+        "all {MAX_SETS} sets of test hosts are in use; `cargo run -p tests --bin hosts -- down` removes those left running by `hosts up`"
     )]
     Full,
     /// A host did not boot in time.
@@ -88,12 +88,12 @@ pub enum Error {
     },
 }
 
-fn io(path: &Path) -> impl FnOnce(std::io::Error) -> Error + '_ {
+fn io_error(path: &Path) -> impl FnOnce(std::io::Error) -> Error + '_ {
     |cause| Error::Io { path: path.to_owned(), cause }
 }
 
 /// Runs a program to completion and returns its stdout.
-fn call(program: &'static str, args: &[&str]) -> Result<String, Error> {
+fn run_program(program: &'static str, args: &[&str]) -> Result<String, Error> {
     let output = Command::new(program).args(args).stdin(Stdio::null()).output().map_err(
         |cause| match cause.kind() {
             std::io::ErrorKind::NotFound => Error::Missing(program),
@@ -116,7 +116,7 @@ fn call(program: &'static str, args: &[&str]) -> Result<String, Error> {
 
 /// The directory for images, layers and running sets: `$ENGINE_TEST_CACHE`, or
 /// `/var/cache/engine-tests` by default.
-pub fn cache() -> PathBuf {
+pub fn cache_dir() -> PathBuf {
     std::env::var_os("ENGINE_TEST_CACHE")
         .map_or_else(|| PathBuf::from("/var/cache/engine-tests"), PathBuf::from)
 }
@@ -124,20 +124,20 @@ pub fn cache() -> PathBuf {
 /// A set's number, reserved until this value is dropped.
 struct SetNumber {
     number: u8,
-    folder: PathBuf,
+    directory: PathBuf,
     _lock: File,
 }
 
 impl SetNumber {
     /// Reserves this number unless another process holds it.
-    fn take(number: u8) -> Result<Option<SetNumber>, Error> {
-        let run = cache().join("run");
-        std::fs::create_dir_all(&run).map_err(io(&run))?;
+    fn try_reserve(number: u8) -> Result<Option<SetNumber>, Error> {
+        let run = cache_dir().join("run");
+        std::fs::create_dir_all(&run).map_err(io_error(&run))?;
         let path = run.join(format!("{number}.lock"));
-        let lock = File::create(&path).map_err(io(&path))?;
+        let lock = File::create(&path).map_err(io_error(&path))?;
         match lock.try_lock() {
             Ok(()) => {
-                Ok(Some(SetNumber { number, folder: run.join(number.to_string()), _lock: lock }))
+                Ok(Some(SetNumber { number, directory: run.join(number.to_string()), _lock: lock }))
             }
             Err(TryLockError::WouldBlock) => Ok(None),
             Err(TryLockError::Error(cause)) => Err(Error::Io { path, cause }),
@@ -146,34 +146,35 @@ impl SetNumber {
 
     /// The marker file that keeps the hosts running without an owning process. It names the
     /// checkout that kept them.
-    fn marker(&self) -> PathBuf {
-        self.folder.join("kept")
+    fn keep_marker(&self) -> PathBuf {
+        self.directory.join("kept")
     }
 
     /// Whether the hosts are kept running without an owning process.
-    fn kept(&self) -> bool {
-        self.marker().exists()
+    fn is_kept(&self) -> bool {
+        self.keep_marker().exists()
     }
 
     /// Whether the number is in use by another cache directory. Bridge and machine names are
     /// system-wide.
     fn is_used_by_another_cache(&self) -> bool {
-        !self.folder.exists() && Path::new("/sys/class/net").join(self.bridge()).exists()
+        !self.directory.exists() && Path::new("/sys/class/net").join(self.bridge()).exists()
     }
 
     /// Whether this checkout kept the hosts. Hosts kept by other checkouts must be left alone.
-    fn kept_here(&self) -> bool {
-        std::fs::read_to_string(self.marker()).is_ok_and(|by| Path::new(&by) == repository())
+    fn is_kept_by_this_checkout(&self) -> bool {
+        std::fs::read_to_string(self.keep_marker())
+            .is_ok_and(|by| Path::new(&by) == repository_root())
     }
 
     /// Reserves the lowest free number and removes anything that a killed run left behind.
-    fn free() -> Result<SetNumber, Error> {
-        for number in 0..SETS {
-            if let Some(number) =
-                SetNumber::take(number)?.filter(|n| !n.kept() && !n.is_used_by_another_cache())
+    fn reserve_free() -> Result<SetNumber, Error> {
+        for number in 0..MAX_SETS {
+            if let Some(number) = SetNumber::try_reserve(number)?
+                .filter(|n| !n.is_kept() && !n.is_used_by_another_cache())
             {
                 number.clear()?;
-                std::fs::create_dir_all(&number.folder).map_err(io(&number.folder))?;
+                std::fs::create_dir_all(&number.directory).map_err(io_error(&number.directory))?;
                 return Ok(number);
             }
         }
@@ -182,22 +183,22 @@ impl SetNumber {
 
     /// Returns the sets that were kept manually from this checkout.
     fn all_kept() -> Result<Vec<SetNumber>, Error> {
-        let taken: Result<Vec<_>, _> = (0..SETS).map(SetNumber::take).collect();
-        Ok(taken?.into_iter().flatten().filter(SetNumber::kept_here).collect())
+        let taken: Result<Vec<_>, _> = (0..MAX_SETS).map(SetNumber::try_reserve).collect();
+        Ok(taken?.into_iter().flatten().filter(SetNumber::is_kept_by_this_checkout).collect())
     }
 
     fn bridge(&self) -> String {
         format!("et{}", self.number)
     }
 
-    fn machine(&self, index: usize, lower: &str) -> Machine {
-        Machine::new(self.number, index, &self.folder, lower)
+    fn machine(&self, index: usize, lower_dirs: &str) -> Machine {
+        Machine::new(self.number, index, &self.directory, lower_dirs)
     }
 
     /// Removes every host, the bridge and the set's directory.
     fn clear(&self) -> Result<(), Error> {
-        if self.folder.exists() {
-            let entries = std::fs::read_dir(&self.folder).map_err(io(&self.folder))?;
+        if self.directory.exists() {
+            let entries = std::fs::read_dir(&self.directory).map_err(io_error(&self.directory))?;
             let names = entries
                 .flatten()
                 .filter_map(|e| e.file_name().to_str()?.strip_prefix("node-")?.parse().ok());
@@ -205,10 +206,10 @@ impl SetNumber {
             machine::remove_all(&machines)?;
         }
         if Path::new("/sys/class/net").join(self.bridge()).exists() {
-            call("ip", &["link", "delete", &self.bridge()])?;
+            run_program("ip", &["link", "delete", &self.bridge()])?;
         }
-        if self.folder.exists() {
-            std::fs::remove_dir_all(&self.folder).map_err(io(&self.folder))?;
+        if self.directory.exists() {
+            std::fs::remove_dir_all(&self.directory).map_err(io_error(&self.directory))?;
         }
         Ok(())
     }
@@ -263,26 +264,26 @@ impl Hosts {
         packages: &[&[&str]],
         files: Option<&Path>,
     ) -> Result<Hosts, Error> {
-        if call("id", &["-u"])?.trim() != "0" {
+        if run_program("id", &["-u"])?.trim() != "0" {
             return Err(Error::NotRoot);
         }
         for program in ["systemd-nspawn", "mmdebstrap", "ssh", "ip", "mount"] {
-            call("which", &[program]).map_err(|_| Error::Missing(program))?;
+            run_program("which", &[program]).map_err(|_| Error::Missing(program))?;
         }
-        let image = image::lower(packages)?;
-        let lower =
+        let image = image::ensure_lower_dirs(packages)?;
+        let lower_dirs =
             files.map_or_else(|| image.clone(), |files| format!("{}:{image}", files.display()));
-        let number = SetNumber::free()?;
+        let number = SetNumber::reserve_free()?;
         let bridge = number.bridge();
-        call("ip", &["link", "add", &bridge, "type", "bridge"])?;
-        call(
+        run_program("ip", &["link", "add", &bridge, "type", "bridge"])?;
+        run_program(
             "ip",
             &["address", "add", &format!("{}/24", machine::gateway(number.number)), "dev", &bridge],
         )?;
-        call("ip", &["link", "set", &bridge, "up"])?;
-        let machines = (0..count).map(|index| number.machine(index, &lower)).collect();
+        run_program("ip", &["link", "set", &bridge, "up"])?;
+        let machines = (0..count).map(|index| number.machine(index, &lower_dirs)).collect();
         let hosts = Hosts { number, machines, keep: false, transport: None };
-        hosts.write_ssh_files(&lower)?;
+        hosts.write_ssh_files(&lower_dirs)?;
         hosts.boot(&hosts.machines)?;
         Ok(hosts)
     }
@@ -313,7 +314,8 @@ impl Hosts {
         // The previous user of this number may have exited while its hosts were partitioned.
         self.remove_partition();
         machines.iter().try_for_each(|machine| {
-            machine.wait(|| self.run(machine.index(), "systemctl is-system-running --wait"))
+            machine
+                .wait_for_boot(|| self.run(machine.index(), "systemctl is-system-running --wait"))
         })
     }
 
@@ -335,7 +337,7 @@ impl Hosts {
 
     fn recreate(&self, machines: &[Machine]) -> Result<(), Error> {
         for machine in machines {
-            let _ = call(
+            let _ = run_program(
                 "ssh",
                 &["-F", &self.ssh_config().to_string_lossy(), "-O", "exit", machine.node()],
             );
@@ -353,10 +355,11 @@ impl Hosts {
     /// # Errors
     /// If the marker file cannot be written.
     pub fn keep(mut self) -> Result<PathBuf, Error> {
-        let marker = self.number.marker();
-        std::fs::write(&marker, repository().to_string_lossy().as_bytes()).map_err(io(&marker))?;
+        let marker = self.number.keep_marker();
+        std::fs::write(&marker, repository_root().to_string_lossy().as_bytes())
+            .map_err(io_error(&marker))?;
         self.keep = true;
-        Ok(self.number.folder.clone())
+        Ok(self.number.directory.clone())
     }
 
     /// Removes all hosts that were kept from this checkout, and returns the number of sets.
@@ -373,8 +376,8 @@ impl Hosts {
     ///
     /// # Errors
     /// If the sets cannot be listed.
-    pub fn kept() -> Result<Vec<PathBuf>, Error> {
-        Ok(SetNumber::all_kept()?.into_iter().map(|n| n.folder).collect())
+    pub fn kept_directories() -> Result<Vec<PathBuf>, Error> {
+        Ok(SetNumber::all_kept()?.into_iter().map(|n| n.directory).collect())
     }
 
     /// The total CPU time of the hosts and of commands started with [`Hosts::metered_command`].
@@ -424,23 +427,23 @@ impl Hosts {
     }
 
     /// A directory for the test's own files, removed with the hosts.
-    pub fn folder(&self) -> &Path {
-        &self.number.folder
+    pub fn directory(&self) -> &Path {
+        &self.number.directory
     }
 
     /// The private key that is authorized for every user.
     pub fn key(&self) -> PathBuf {
-        image::key()
+        image::private_key_path()
     }
 
     /// The `known_hosts` file with the hosts' keys.
     pub fn known_hosts(&self) -> PathBuf {
-        self.number.folder.join("known_hosts")
+        self.number.directory.join("known_hosts")
     }
 
     /// An ssh configuration that lists the hosts by name and logs in as root.
     pub fn ssh_config(&self) -> PathBuf {
-        self.number.folder.join("ssh_config")
+        self.number.directory.join("ssh_config")
     }
 
     /// Runs a shell command on a host, with a tar archive of the Debian base image plus these
@@ -452,19 +455,32 @@ impl Hosts {
         &self,
         index: usize,
         packages: &[&str],
-        line: &str,
+        command: &str,
     ) -> Result<String, Error> {
         // The hosts' network cannot reach any package mirror.
         let script = "
             tree=$1
             case $1 in *:*) tree=/mnt && mount -t overlay overlay -o \"ro,lowerdir=$1\" /mnt || exit ;; esac
             tar -C $tree --exclude=./proc/* --exclude=./sys/* --exclude=./dev/* --exclude=./etc/apt/sources.list -c . | ssh -F \"$2\" \"$3\" \"$4\"";
-        let (lower, config, node) =
-            (image::lower(&[packages])?, self.ssh_config(), self.machines[index].node());
+        let (lower, config, node) = (
+            image::ensure_lower_dirs(&[packages])?,
+            self.ssh_config(),
+            self.machines[index].node(),
+        );
         // A private mount namespace makes the mount disappear with the script.
-        call(
+        run_program(
             "unshare",
-            &["--mount", "sh", "-c", script, "feed", &lower, &config.to_string_lossy(), node, line],
+            &[
+                "--mount",
+                "sh",
+                "-c",
+                script,
+                "feed",
+                &lower,
+                &config.to_string_lossy(),
+                node,
+                command,
+            ],
         )
     }
 
@@ -481,19 +497,19 @@ impl Hosts {
             .collect();
         // The timeout is long because a busy host responds late, whereas a closed port refuses
         // immediately.
-        let answers = |address: &&SocketAddr| {
+        let is_listening = |address: &&SocketAddr| {
             TcpStream::connect_timeout(address, Duration::from_secs(10)).is_ok()
         };
-        let (mut least, mut polls) = (count, 0);
+        let (mut min_listening, mut polls) = (count, 0);
         std::thread::scope(|scope| {
             let working = scope.spawn(work);
             while !working.is_finished() {
-                least = least.min(addresses.iter().filter(answers).count());
+                min_listening = min_listening.min(addresses.iter().filter(is_listening).count());
                 polls += 1;
                 std::thread::sleep(Duration::from_millis(10));
             }
         });
-        (least, polls)
+        (min_listening, polls)
     }
 
     /// Takes a host's network link down.
@@ -501,7 +517,7 @@ impl Hosts {
     /// # Errors
     /// If the interface does not exist.
     pub fn unplug(&self, index: usize) -> Result<(), Error> {
-        call("ip", &["link", "set", &self.machines[index].veth_name(), "down"]).map(|_| ())
+        run_program("ip", &["link", "set", &self.machines[index].veth_name(), "down"]).map(|_| ())
     }
 
     /// Brings a host's network link back up.
@@ -509,13 +525,17 @@ impl Hosts {
     /// # Errors
     /// If the interface does not exist.
     pub fn plug(&self, index: usize) -> Result<(), Error> {
-        call("ip", &["link", "set", &self.machines[index].veth_name(), "up"]).map(|_| ())
+        run_program("ip", &["link", "set", &self.machines[index].veth_name(), "up"]).map(|_| ())
     }
 
     /// Runs a shell command on a host as root.
-    pub fn run(&self, index: usize, line: &str) -> std::io::Result<Output> {
+    pub fn run(&self, index: usize, command: &str) -> std::io::Result<Output> {
         let mut ssh = Command::new("ssh");
-        ssh.arg("-F").arg(self.ssh_config()).arg(self.machines[index].node()).arg("--").arg(line);
+        ssh.arg("-F")
+            .arg(self.ssh_config())
+            .arg(self.machines[index].node())
+            .arg("--")
+            .arg(command);
         ssh.stdin(Stdio::null()).output()
     }
 
@@ -523,13 +543,13 @@ impl Hosts {
     ///
     /// # Panics
     /// If the command fails.
-    pub fn sh(&self, index: usize, line: &str) -> String {
-        match self.run(index, line) {
+    pub fn sh(&self, index: usize, command: &str) -> String {
+        match self.run(index, command) {
             Ok(output) if output.status.success() => {
                 String::from_utf8_lossy(&output.stdout).into_owned()
             }
             Ok(output) => panic!(
-                "node-{index}: `{line}`: {}: {}",
+                "node-{index}: `{command}`: {}: {}",
                 output.status,
                 String::from_utf8_lossy(&output.stderr)
             ),
@@ -566,26 +586,26 @@ impl Hosts {
         text
     }
 
-    fn write_ssh_files(&self, lower: &str) -> Result<(), Error> {
-        let public = image::host_key(lower)?;
+    fn write_ssh_files(&self, lower_dirs: &str) -> Result<(), Error> {
+        let public = image::host_key(lower_dirs)?;
         let addresses: Vec<String> = self.machines.iter().map(Machine::address).collect();
-        let known = self.known_hosts();
-        std::fs::write(&known, format!("{} {public}\n", addresses.join(",")))
-            .map_err(io(&known))?;
-        let folder = self.number.folder.display();
+        let known_hosts = self.known_hosts();
+        std::fs::write(&known_hosts, format!("{} {public}\n", addresses.join(",")))
+            .map_err(io_error(&known_hosts))?;
+        let directory = self.number.directory.display();
         let mut config = String::new();
         for machine in &self.machines {
             config += &format!("Host {}\n  HostName {}\n", machine.node(), machine.address());
         }
         config += &format!(
-            "Host *\n  User root\n  IdentityFile {}\n  IdentitiesOnly yes\n  UserKnownHostsFile {}\n  BatchMode yes\n  ConnectTimeout 3\n  ServerAliveInterval 1\n  ServerAliveCountMax 3\n  LogLevel ERROR\n  ControlMaster auto\n  ControlPersist 60\n  ControlPath {folder}/%h.ctl\n",
+            "Host *\n  User root\n  IdentityFile {}\n  IdentitiesOnly yes\n  UserKnownHostsFile {}\n  BatchMode yes\n  ConnectTimeout 3\n  ServerAliveInterval 1\n  ServerAliveCountMax 3\n  LogLevel ERROR\n  ControlMaster auto\n  ControlPersist 60\n  ControlPath {directory}/%h.ctl\n",
             self.key().display(),
-            known.display()
+            known_hosts.display()
         );
         let path = self.ssh_config();
-        std::fs::write(&path, config).map_err(io(&path))?;
-        let inventory = self.number.folder.join("inventory.yaml");
-        std::fs::write(&inventory, self.inventory("root")).map_err(io(&inventory))
+        std::fs::write(&path, config).map_err(io_error(&path))?;
+        let inventory = self.number.directory.join("inventory.yaml");
+        std::fs::write(&inventory, self.inventory("root")).map_err(io_error(&inventory))
     }
 }
 

@@ -7,25 +7,25 @@
 #![expect(clippy::unwrap_used, reason = "a failed setup fails the test")]
 
 use super::Hosts;
-use crate::bus::{Bus, Running};
-use crate::program::{built, repository, set_shared_environment};
-use crate::soon;
+use crate::bus::{Bus, RunningProcess};
+use crate::poll_until;
+use crate::program::{binary_path, repository_root, set_shared_environment};
 use std::sync::{Arc, Mutex};
 
 /// The directory of bus keys, relative to a home directory.
-const KEYS: &str = ".config/engine/bus";
+const BUS_KEYS_DIR: &str = ".config/engine/bus";
 
 /// The bus over which a test reaches its hosts.
 pub(super) struct BusTransport {
     /// `None` if the hosts connect to the bus themselves.
-    worker: Option<Running>,
+    worker: Option<RunningProcess>,
     /// The first request for a tunnel, which proves that the test has used the bus.
     first_handshake: Arc<Mutex<Vec<u8>>>,
     bus: Bus,
 }
 
 /// Returns the name of the bus transport for the current test, or `None` if it uses SSH.
-fn selected() -> Option<String> {
+fn selected_transport() -> Option<String> {
     let transport = std::env::var("ENGINE_TRANSPORT").ok().filter(|name| name != "ssh")?;
     assert!(["worker", "outbound"].contains(&&*transport), "unknown transport `{transport}`");
     // The test harness names each thread after its test.
@@ -34,7 +34,7 @@ fn selected() -> Option<String> {
         std::env::args().any(|argument| argument == test),
         "ENGINE_TRANSPORT needs a separate process for each test: use cargo-nextest"
     );
-    let exceptions = std::fs::read_to_string(repository().join("tests/transports")).unwrap();
+    let exceptions = std::fs::read_to_string(repository_root().join("tests/transports")).unwrap();
     let is_exception = exceptions.lines().any(|line| {
         let mut words = line.split_whitespace();
         words.next().is_some_and(|prefix| test.starts_with(prefix))
@@ -70,12 +70,12 @@ impl BusTransport {
     /// Starts a bus for these hosts if the environment selects one, and makes every program that
     /// the test starts use it.
     pub(super) fn start_if_selected(hosts: &Hosts) -> Option<BusTransport> {
-        let name = selected()?;
+        let name = selected_transport()?;
         eprintln!("this test runs with ENGINE_TRANSPORT={name}");
-        let bus = Bus::at(&hosts.gateway(), 1).expect("a NATS server");
+        let bus = Bus::cluster(&hosts.gateway(), 1).expect("a NATS server");
         let worker = if name == "worker" {
             bus.trust(&["worker"]);
-            Some(bus.work("worker", &["worker"]))
+            Some(bus.start_worker("worker", &["worker"]))
         } else {
             // Tests rename hosts in their inventories, but keep `ansible_host`.
             let addresses: Vec<String> = (0..hosts.count()).map(|n| hosts.address(n)).collect();
@@ -87,7 +87,7 @@ impl BusTransport {
         (0..hosts.count()).for_each(|index| transport.prepare_host(hosts, index));
         set_shared_environment(vec![
             ("ENGINE_BUS".into(), transport.bus.url().into()),
-            ("ENGINE_BUS_FOLDER".into(), transport.bus.path("desk").join(KEYS).into()),
+            ("ENGINE_BUS_FOLDER".into(), transport.bus.path("desk").join(BUS_KEYS_DIR).into()),
         ]);
         Some(transport)
     }
@@ -104,9 +104,10 @@ impl BusTransport {
             return;
         }
         let (name, root) = (hosts.address(index), hosts.root(index));
-        let (keys, directory) = (self.bus.path(&name).join(KEYS), root.join("opt/engine-bus"));
+        let (keys, directory) =
+            (self.bus.path(&name).join(BUS_KEYS_DIR), root.join("opt/engine-bus"));
         std::fs::create_dir_all(&directory).unwrap();
-        std::fs::copy(built("engine"), directory.join("engine")).unwrap();
+        std::fs::copy(binary_path("engine"), directory.join("engine")).unwrap();
         for file in ["key", "controllers"] {
             std::fs::copy(keys.join(file), directory.join(file)).unwrap();
         }
@@ -128,7 +129,7 @@ fn restart_bus_agent(hosts: &Hosts, index: usize) {
     hosts.sh(index, "systemctl restart engine-agent");
     let log = "journalctl -q -o cat \
         _SYSTEMD_INVOCATION_ID=$(systemctl show -p InvocationID --value engine-agent)";
-    soon(|| hosts.sh(index, log).contains("waits for controllers").then_some(()))
+    poll_until(|| hosts.sh(index, log).contains("waits for controllers").then_some(()))
         .expect("a host on the bus");
 }
 

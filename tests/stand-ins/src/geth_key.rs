@@ -34,7 +34,7 @@ impl Key {
     }
 
     /// Returns the private key as hexadecimal digits.
-    pub fn private(&self) -> String {
+    pub fn private_hex(&self) -> String {
         hex(&self.0.to_bytes())
     }
 
@@ -92,8 +92,8 @@ impl FromStr for Enode {
             let (address, query) = rest.split_once('?')?;
             let (host, port) = address.rsplit_once(':')?;
             let raft_port = query.split('&').find_map(|pair| pair.strip_prefix("raftport="))?;
-            let sound = id.len() == 128 && unhex(id).is_some() && !host.is_empty();
-            sound.then_some(Enode {
+            let is_valid = id.len() == 128 && unhex(id).is_some() && !host.is_empty();
+            is_valid.then_some(Enode {
                 id: id.to_lowercase(),
                 host: host.to_owned(),
                 port: port.parse().ok()?,
@@ -112,7 +112,7 @@ mod tests {
     #[test]
     fn key_round_trips_and_signs() {
         let (key, other) = (Key::generate().unwrap(), Key::generate().unwrap());
-        let again = Key::parse(&format!("{}\n", key.private())).unwrap();
+        let again = Key::parse(&format!("{}\n", key.private_hex())).unwrap();
         assert_eq!((key.id(), key.id().len()), (again.id(), 128));
         assert!(is_signed(&key.id(), "hello", &again.sign("hello")));
         assert!(

@@ -20,7 +20,7 @@ pub struct Request {
     /// The query string, not decoded.
     pub query: String,
     /// The content type, such as `application/json`.
-    pub media: String,
+    pub content_type: String,
     /// The request body.
     pub body: Vec<u8>,
 }
@@ -28,21 +28,24 @@ pub struct Request {
 /// Serves requests forever. `handler` returns the status and the JSON body.
 pub fn serve(
     listener: &TcpListener,
-    answer: impl Fn(&Request) -> (u16, Value) + Send + Sync + 'static,
+    handler: impl Fn(&Request) -> (u16, Value) + Send + Sync + 'static,
 ) {
-    let answer = Arc::new(answer);
+    let handler = Arc::new(handler);
     for stream in listener.incoming().flatten() {
-        let answer = Arc::clone(&answer);
+        let handler = Arc::clone(&handler);
         thread::spawn(move || {
             // Ignore errors from clients that disconnect early.
-            let _ = handle(stream, &*answer);
+            let _ = handle(stream, &*handler);
         });
     }
 }
 
-fn handle(mut stream: TcpStream, answer: &dyn Fn(&Request) -> (u16, Value)) -> std::io::Result<()> {
+fn handle(
+    mut stream: TcpStream,
+    handler: &dyn Fn(&Request) -> (u16, Value),
+) -> std::io::Result<()> {
     stream.set_read_timeout(Some(Duration::from_secs(5)))?;
-    let (status, document) = answer(&read(&stream)?);
+    let (status, document) = handler(&read(&stream)?);
     let body = format!("{document}\n");
     let head = format!(
         "HTTP/1.1 {status} {}\r\nContent-Type: application/json\r\nContent-Length: {}\r\nConnection: close\r\n\r\n",
@@ -55,23 +58,23 @@ fn handle(mut stream: TcpStream, answer: &dyn Fn(&Request) -> (u16, Value)) -> s
 
 fn read(stream: &TcpStream) -> std::io::Result<Request> {
     let mut reader = BufReader::new(stream.try_clone()?).take(MAX_REQUEST_BYTES);
-    let mut first = String::new();
-    reader.read_line(&mut first)?;
-    let (mut length, mut media, mut header) = (0, String::new(), String::new());
+    let mut request_line = String::new();
+    reader.read_line(&mut request_line)?;
+    let (mut length, mut content_type, mut header) = (0, String::new(), String::new());
     while reader.read_line(&mut header)? > 2 {
         let (name, value) = header.split_once(':').unwrap_or_default();
         match name.to_ascii_lowercase().as_str() {
             "content-length" => length = value.trim().parse().unwrap_or(0),
-            "content-type" => media = value.trim().to_owned(),
+            "content-type" => content_type = value.trim().to_owned(),
             _ => {}
         }
         header.clear();
     }
     let mut body = Vec::new();
     reader.take(length).read_to_end(&mut body)?;
-    let mut words = first.split(' ');
+    let mut words = request_line.split(' ');
     let method = words.next().unwrap_or("GET").to_owned();
     let target = words.next().unwrap_or("/");
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
-    Ok(Request { method, path: path.to_owned(), query: query.to_owned(), media, body })
+    Ok(Request { method, path: path.to_owned(), query: query.to_owned(), content_type, body })
 }

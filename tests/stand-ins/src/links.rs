@@ -29,7 +29,7 @@ pub trait Identity: Send + Sync + 'static {
 }
 
 /// A node's live outgoing and incoming connections, by peer ID.
-pub struct Links<I> {
+pub struct PeerConnections<I> {
     identity: I,
     dialed: Mutex<BTreeMap<String, usize>>,
     accepted: Mutex<BTreeMap<String, usize>>,
@@ -55,10 +55,10 @@ pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-impl<I: Identity> Links<I> {
+impl<I: Identity> PeerConnections<I> {
     /// Creates a node without connections.
-    pub fn new(identity: I) -> Links<I> {
-        Links { identity, dialed: Mutex::default(), accepted: Mutex::default() }
+    pub fn new(identity: I) -> PeerConnections<I> {
+        PeerConnections { identity, dialed: Mutex::default(), accepted: Mutex::default() }
     }
 
     /// This node's identity.
@@ -71,7 +71,7 @@ impl<I: Identity> Links<I> {
         for stream in listener.incoming().flatten() {
             let links = Arc::clone(self);
             thread::spawn(move || {
-                if let Err(why) = links.converse(stream, None) {
+                if let Err(why) = links.run_connection(stream, None) {
                     println!("refused a peer: {why}");
                 }
             });
@@ -80,13 +80,13 @@ impl<I: Identity> Links<I> {
 
     /// Stays connected to a peer for as long as `is_peer` returns true.
     pub fn keep_dialing(&self, address: &str, id: &str, is_peer: impl Fn() -> bool) {
-        let mut output = String::new();
+        let mut last_reason = String::new();
         while is_peer() {
-            let why = dial(address).and_then(|stream| self.converse(stream, Some(id)));
+            let why = dial(address).and_then(|stream| self.run_connection(stream, Some(id)));
             let why = why.err().unwrap_or_else(|| "it closed the connection".into());
-            if why != output {
+            if why != last_reason {
                 println!("peer {id} at {address}: {why}");
-                output = why;
+                last_reason = why;
             }
             thread::sleep(HEARTBEAT_INTERVAL);
         }
@@ -96,12 +96,12 @@ impl<I: Identity> Links<I> {
     ///
     /// # Errors
     /// If the other end is not a valid peer or the connection fails.
-    pub fn converse(&self, stream: TcpStream, expected: Option<&str>) -> Result<(), String> {
-        let words = |e: std::io::Error| e.to_string();
-        stream.set_read_timeout(Some(PEER_TIMEOUT)).map_err(words)?;
-        let mut writer = stream.try_clone().map_err(words)?;
+    pub fn run_connection(&self, stream: TcpStream, expected: Option<&str>) -> Result<(), String> {
+        let to_message = |e: std::io::Error| e.to_string();
+        stream.set_read_timeout(Some(PEER_TIMEOUT)).map_err(to_message)?;
+        let mut writer = stream.try_clone().map_err(to_message)?;
         let mut reader = BufReader::new(stream);
-        let challenge = hex(&random::<32>().map_err(words)?);
+        let challenge = hex(&random::<32>().map_err(to_message)?);
         send(&mut writer, &json!({"challenge": challenge}))?;
         let theirs = receive(&mut reader)?;
         let theirs =
@@ -112,9 +112,9 @@ impl<I: Identity> Links<I> {
             return Err(format!("it is {id}, not {expected}"));
         }
         let connections = if expected.is_some() { &self.dialed } else { &self.accepted };
-        let _live = Live::enter(connections, &id);
-        let beat = writer.try_clone().map_err(words)?;
-        thread::spawn(move || send_heartbeats(beat));
+        let _live = ConnectionGuard::enter(connections, &id);
+        let heartbeat_stream = writer.try_clone().map_err(to_message)?;
+        thread::spawn(move || send_heartbeats(heartbeat_stream));
         let mut line = Vec::new();
         loop {
             line.clear();
@@ -130,13 +130,13 @@ impl<I: Identity> Links<I> {
     }
 
     /// Returns the IDs of the peers with a live outgoing connection.
-    pub fn reached(&self) -> Vec<String> {
+    pub fn outgoing_peers(&self) -> Vec<String> {
         lock(&self.dialed).keys().cloned().collect()
     }
 
     /// Returns the IDs of all connected peers, in either direction.
     pub fn connected(&self) -> Vec<String> {
-        let mut all = self.reached();
+        let mut all = self.outgoing_peers();
         all.extend(lock(&self.accepted).keys().cloned());
         all.sort();
         all.dedup();
@@ -145,16 +145,16 @@ impl<I: Identity> Links<I> {
 }
 
 /// A guard that counts one live connection until it is dropped.
-struct Live<'a>(&'a Mutex<BTreeMap<String, usize>>, String);
+struct ConnectionGuard<'a>(&'a Mutex<BTreeMap<String, usize>>, String);
 
-impl<'a> Live<'a> {
-    fn enter(connections: &'a Mutex<BTreeMap<String, usize>>, id: &str) -> Live<'a> {
+impl<'a> ConnectionGuard<'a> {
+    fn enter(connections: &'a Mutex<BTreeMap<String, usize>>, id: &str) -> ConnectionGuard<'a> {
         *lock(connections).entry(id.to_owned()).or_default() += 1;
-        Live(connections, id.to_owned())
+        ConnectionGuard(connections, id.to_owned())
     }
 }
 
-impl Drop for Live<'_> {
+impl Drop for ConnectionGuard<'_> {
     fn drop(&mut self) {
         let mut connections = lock(self.0);
         if let Some(count) = connections.get_mut(&self.1) {

@@ -7,18 +7,18 @@ use stand_ins::release::copy_as;
 use std::path::{Path, PathBuf};
 use tests::bus::Bus;
 use tests::checkout::Checkout;
-use tests::program::{built, repository};
+use tests::host_state::HostState;
+use tests::program::{binary_path, repository_root};
 use tests::readme::{commands, engine_arguments};
 use tests::sandbox::Sandbox;
-use tests::tree::State;
-use tests::{Hosts, Program, Run, soon};
+use tests::{Hosts, Program, Run, poll_until};
 
 /// Paths excluded from snapshots: the agent cache, which is all that a plan leaves on a host, and
 /// the directory in which a run records its lock.
 const IGNORED_PATHS: [&str; 3] = ["root/.cache", "home/ubuntu/.cache", "var/lib/engine"];
 
 /// A typical strict packet filter, which allows only ssh.
-const FILTER: &str = "#!/usr/sbin/nft -f\nflush ruleset\ntable inet filter {\n  chain input {\n    type filter hook input priority filter; policy drop;\n    ct state established,related accept\n    iif lo accept\n    icmp type echo-request accept\n    tcp dport 22 accept\n  }\n}\n";
+const SSH_ONLY_FILTER: &str = "#!/usr/sbin/nft -f\nflush ruleset\ntable inet filter {\n  chain input {\n    type filter hook input priority filter; policy drop;\n    ct state established,related accept\n    iif lo accept\n    icmp type echo-request accept\n    tcp dport 22 accept\n  }\n}\n";
 
 /// Writes an inventory that makes SSH to `host` fail at once, and returns its path for a second
 /// `-i`.
@@ -57,7 +57,9 @@ impl Cluster {
 
     /// Writes the guide's inventory with the addresses of the first `count` hosts.
     fn write_inventory(&self, count: usize) {
-        self.write_inventory_with(count, &built("loom"), "", |index| self.hosts.address(index));
+        self.write_inventory_with(count, &binary_path("loom"), "", |index| {
+            self.hosts.address(index)
+        });
     }
 
     /// Like `write_inventory`, with a custom build, extra variables and private node addresses.
@@ -68,7 +70,7 @@ impl Cluster {
         variables: &str,
         private: impl Fn(usize) -> String,
     ) {
-        let text = std::fs::read_to_string(repository().join("inventory/loom.yaml")).unwrap();
+        let text = std::fs::read_to_string(repository_root().join("inventory/loom.yaml")).unwrap();
         let (head, _) = text.split_once("  hosts:\n").unwrap();
         let mut text =
             head.replace("{{ inventory_dir }}/../loom", &build.to_string_lossy()) + variables;
@@ -92,7 +94,7 @@ impl Cluster {
     }
 
     fn plan(&self, code: i32) -> Run {
-        self.engine(&["plan", "--detailed-exitcode", "-i", "inventory/loom.yaml"]).expect(code)
+        self.engine(&["plan", "--detailed-exitcode", "-i", "inventory/loom.yaml"]).expect_exit(code)
     }
 
     fn plan_with(&self, more: &[&str]) -> Run {
@@ -112,16 +114,18 @@ impl Cluster {
             "the README applies a saved plan: {lines:?}"
         );
         for args in lines {
-            self.engine(&args).expect(0);
+            self.engine(&args).expect_exit(0);
         }
     }
 
-    fn states(&self) -> Vec<State> {
-        (0..self.hosts.count()).map(|i| State::of(&self.hosts, i, &IGNORED_PATHS)).collect()
+    fn states(&self) -> Vec<HostState> {
+        (0..self.hosts.count())
+            .map(|i| HostState::capture(&self.hosts, i, &IGNORED_PATHS))
+            .collect()
     }
 
     #[track_caller]
-    fn expect_unchanged(&self, before: &[State], why: &str) {
+    fn expect_unchanged(&self, before: &[HostState], why: &str) {
         for (index, (before, after)) in before.iter().zip(self.states()).enumerate() {
             assert_eq!(before.difference(&after), Vec::<String>::new(), "node-{index}: {why}");
         }
@@ -141,7 +145,7 @@ impl Cluster {
         for index in 0..count {
             // The playbook waits only until every pair is connected; dialing in both directions
             // takes a moment longer.
-            let status = soon(|| {
+            let status = poll_until(|| {
                 let status = self.status(index, (index + 1) % count);
                 (status["peers"].as_array().unwrap().len() == count - 1).then_some(status)
             });
@@ -158,7 +162,7 @@ impl Cluster {
     }
 
     fn close_ports(&self, index: usize) {
-        std::fs::write(self.hosts.root(index).join("etc/nftables.conf"), FILTER).unwrap();
+        std::fs::write(self.hosts.root(index).join("etc/nftables.conf"), SSH_ONLY_FILTER).unwrap();
         self.hosts.sh(index, "systemctl enable --now nftables 2>&1");
         // Connection tracking starts only now, and does not recognise an idle connection.
         self.hosts.reconnect_if_outbound(index);
@@ -180,27 +184,27 @@ fn four_hosts_become_a_cluster_and_are_repaired() {
         .iter()
         .filter_map(|c| engine_arguments(c))
         .find(|a| a[0] == "apply" && a.contains(&"inventory/loom.yaml"));
-    cluster.engine(&apply.expect("the README applies inventory/loom.yaml")).expect(0);
+    cluster.engine(&apply.expect("the README applies inventory/loom.yaml")).expect_exit(0);
     cluster.expect_connected(4);
     cluster
         .engine(&["apply", "--yes", "-i", "inventory/loom.yaml", "playbooks/loom/check.yaml"])
-        .expect(0);
+        .expect_exit(0);
 
     let before = cluster.states();
-    cluster.engine(&["apply", "--yes", "-i", "inventory/loom.yaml"]).expect(0);
+    cluster.engine(&["apply", "--yes", "-i", "inventory/loom.yaml"]).expect_exit(0);
     cluster.expect_unchanged(&before, "the second apply changed it");
     for args in readme.iter().filter_map(|c| engine_arguments(c)).filter(|a| {
         ["plan", "check", "drift", "history"].contains(&a[0])
             && a.contains(&"inventory/loom.yaml")
             && !a.contains(&"plan.json")
     }) {
-        cluster.engine(&args).expect(0);
+        cluster.engine(&args).expect_exit(0);
     }
     cluster.plan(0);
     let runs: Vec<Vec<&str>> =
         readme.iter().filter_map(|c| engine_arguments(c)).filter(|args| args[0] == "run").collect();
     let output: String =
-        runs.iter().map(|args| cluster.engine(args).expect(0).out.clone()).collect();
+        runs.iter().map(|args| cluster.engine(args).expect_exit(0).out.clone()).collect();
     assert!(
         output.contains("loom-3 | CHANGED | rc=0")
             && output.contains('%')
@@ -211,7 +215,7 @@ fn four_hosts_become_a_cluster_and_are_repaired() {
 
     // With --limit, a node keeps all validators and peers. If another node cannot be read, nothing
     // changes.
-    cluster.plan_with(&["--limit", "loom-2"]).expect(0);
+    cluster.plan_with(&["--limit", "loom-2"]).expect_exit(0);
     cluster.hosts.sh(2, "rm /var/lib/loom/loom.yml /usr/local/bin/loom");
     let unreachable = unreachable_inventory(&cluster.checkout, "loom-0");
     expect_refused(
@@ -219,8 +223,8 @@ fn four_hosts_become_a_cluster_and_are_repaired() {
         "loom-2",
         "cannot read the id and validator of loom-0",
     );
-    cluster.plan_with(&["--limit", "loom-2", "--out", "limited.json"]).expect(2);
-    cluster.engine(&["apply", "limited.json"]).expect(0);
+    cluster.plan_with(&["--limit", "loom-2", "--out", "limited.json"]).expect_exit(2);
+    cluster.engine(&["apply", "limited.json"]).expect_exit(0);
     cluster.plan(0);
 
     // A killed service restarts automatically. Manual changes are reported and repaired.
@@ -236,27 +240,40 @@ fn four_hosts_become_a_cluster_and_are_repaired() {
     let close = "nft -a list chain inet filter input | sed -n 's/.*dport 9999 .*# handle //p' | xargs nft delete rule inet filter input handle";
     cluster.hosts.sh(2, close);
     cluster.hosts.sh(3, "systemctl stop loom");
-    let drift = cluster.engine(&["drift", "-b", "-i", "inventory/loom.yaml"]).expect(2);
-    let of = |index: usize| drift.resources(&format!("loom-{index}")).join("\n");
+    let drift = cluster.engine(&["drift", "-b", "-i", "inventory/loom.yaml"]).expect_exit(2);
+    let drifted_resources = |index: usize| drift.resources(&format!("loom-{index}")).join("\n");
     for (index, what) in
         [(0, "loom.service"), (1, "/var/lib/loom/genesis.json"), (2, "9999"), (3, "loom.service")]
     {
-        assert!(of(index).contains(what), "loom-{index}: {}", drift.out);
+        assert!(drifted_resources(index).contains(what), "loom-{index}: {}", drift.out);
     }
     let plan = cluster.plan(2);
-    let of = |index: usize| plan.resources(&format!("loom-{index}")).join("\n");
-    assert!(of(0).contains("loom.service") && !of(0).contains("genesis.json"), "{}", plan.out);
+    let planned_resources = |index: usize| plan.resources(&format!("loom-{index}")).join("\n");
     assert!(
-        of(1).contains("/var/lib/loom/genesis.json") && !of(1).contains("chaindata"),
+        planned_resources(0).contains("loom.service")
+            && !planned_resources(0).contains("genesis.json"),
         "{}",
         plan.out
     );
     assert!(
-        of(2).contains("9999") && !of(2).contains("46656") && !of(2).contains("loom.service"),
+        planned_resources(1).contains("/var/lib/loom/genesis.json")
+            && !planned_resources(1).contains("chaindata"),
         "{}",
         plan.out
     );
-    assert!(of(3).contains("loom.service") && !of(3).contains("genesis.json"), "{}", plan.out);
+    assert!(
+        planned_resources(2).contains("9999")
+            && !planned_resources(2).contains("46656")
+            && !planned_resources(2).contains("loom.service"),
+        "{}",
+        plan.out
+    );
+    assert!(
+        planned_resources(3).contains("loom.service")
+            && !planned_resources(3).contains("genesis.json"),
+        "{}",
+        plan.out
+    );
     cluster.apply_as_reviewed();
     cluster.expect_connected(4);
     cluster.plan(0);
@@ -292,9 +309,9 @@ fn a_cluster_between_private_addresses_gets_another_build() {
     }
     // Builds from the first guide take their peers as a positional argument.
     let old = "    loom_peers_option: \"\"\n";
-    cluster.write_inventory_with(3, &built("loom"), old, private);
+    cluster.write_inventory_with(3, &binary_path("loom"), old, private);
     let apply =
-        |code| cluster.engine(&["apply", "--yes", "-i", "inventory/loom.yaml"]).expect(code);
+        |code| cluster.engine(&["apply", "--yes", "-i", "inventory/loom.yaml"]).expect_exit(code);
     apply(0);
     cluster.expect_connected(3);
     for index in 0..3 {
@@ -303,11 +320,12 @@ fn a_cluster_between_private_addresses_gets_another_build() {
             "ss -Htlnp | awk '/\"loom\"/ {sub(/.*:/, \"\", $4); print $4}' | sort -n | paste -sd,",
         );
         assert_eq!(listening.trim(), "9999,46656,46657,46658");
-        let called =
+        let dialled_peers =
             cluster.hosts.sh(index, "ss -Htn state established dport = :46656 | awk '{print $4}'");
         assert!(
-            called.lines().count() == 2 && called.lines().all(|peer| peer.starts_with("10.99.0.")),
-            "{called}"
+            dialled_peers.lines().count() == 2
+                && dialled_peers.lines().all(|peer| peer.starts_with("10.99.0.")),
+            "{dialled_peers}"
         );
         assert!(
             cluster
@@ -336,12 +354,15 @@ fn a_cluster_between_private_addresses_gets_another_build() {
     let build = cluster.checkout.path("loom-2");
     std::fs::write(
         &build,
-        [std::fs::read(built("loom")).unwrap(), b"another build".to_vec()].concat(),
+        [std::fs::read(binary_path("loom")).unwrap(), b"another build".to_vec()].concat(),
     )
     .unwrap();
     cluster.write_inventory_with(3, &build, old, private);
-    let (least, polls) = cluster.hosts.min_listening_during(3, 9999, || drop(apply(0)));
-    assert!(least >= 2 && polls > 10, "only {least} nodes responded at a time, in {polls} polls");
+    let (min_listening, polls) = cluster.hosts.min_listening_during(3, 9999, || drop(apply(0)));
+    assert!(
+        min_listening >= 2 && polls > 10,
+        "only {min_listening} nodes responded at a time, in {polls} polls"
+    );
     for index in 0..3 {
         let line = "tail -c 13 /proc/$(systemctl show -P MainPID loom)/exe";
         assert_eq!(cluster.hosts.sh(index, line), "another build");
@@ -352,7 +373,7 @@ fn a_cluster_between_private_addresses_gets_another_build() {
     // Remove everything, then create a single-host cluster.
     cluster
         .engine(&["apply", "--yes", "-i", "inventory/loom.yaml", "-e", "loom_state=absent"])
-        .expect(0);
+        .expect_exit(0);
     cluster
         .engine(&[
             "plan",
@@ -362,7 +383,7 @@ fn a_cluster_between_private_addresses_gets_another_build() {
             "-e",
             "loom_state=absent",
         ])
-        .expect(0);
+        .expect_exit(0);
     cluster.write_inventory(1);
     apply(0);
     let status = cluster.status(0, 1);
@@ -382,7 +403,7 @@ fn removing_one_local_node_keeps_the_keys_of_the_others() {
         let args =
             [&["apply", "--yes", "-i", "inventory/local.yaml", "-e", "loom_state=absent"], more]
                 .concat();
-        Program::engine(args, &checkout.home(), &checkout.root()).run().expect(0);
+        Program::engine(args, &checkout.home(), &checkout.root()).run().expect_exit(0);
     };
     remove(&["--limit", "loom-1"]);
     assert!(!root.join("loom-1").exists());
@@ -394,7 +415,7 @@ fn removing_one_local_node_keeps_the_keys_of_the_others() {
 /// Runs `engine` as a user without root, in a network namespace, with the 2021 build of Loom.
 fn engine_with_recent_build(sandbox: &Sandbox, checkout: &Checkout, args: &[&str]) -> Run {
     let build = checkout.path("loom-2021");
-    copy_as("2021", &built("loom"), &build).unwrap();
+    copy_as("2021", &binary_path("loom"), &build).unwrap();
     let binary = format!("loom_binary={}", build.display());
     let args = [args, &["-e", binary.as_str()]].concat();
     sandbox.unprivileged(Program::engine(args, &checkout.home(), &checkout.root())).run()
@@ -407,7 +428,7 @@ fn a_recent_build_forms_a_cluster_whose_chain_is_protected() {
         let args = [command, &["-i", "inventory/local.yaml"], more].concat();
         engine_with_recent_build(&sandbox, &checkout, &args)
     };
-    engine(&["apply", "--yes"], &[]).expect(0);
+    engine(&["apply", "--yes"], &[]).expect_exit(0);
     let listening = sandbox.sh("ss -Hltn");
     assert!(listening.contains(":46666 ") && !listening.contains(":9999 "), "{listening}");
 
@@ -415,17 +436,17 @@ fn a_recent_build_forms_a_cluster_whose_chain_is_protected() {
     let root = checkout.home().join(".local/share/loom");
     let blocks = root.join("loom-0/chaindata/data/blockstore.db");
     std::fs::create_dir(&blocks).unwrap();
-    engine(&["plan", "--detailed-exitcode"], &[]).expect(0);
+    engine(&["plan", "--detailed-exitcode"], &[]).expect_exit(0);
     std::fs::write(checkout.path("more.yaml"), "loom: {hosts: {loom-4: {loom_number: 4}}}\n")
         .unwrap();
-    let refused = engine(&["apply", "--yes"], &["-i", "more.yaml"]).expect(3);
+    let refused = engine(&["apply", "--yes"], &["-i", "more.yaml"]).expect_exit(3);
     assert!(refused.err.contains("split the cluster"), "{}", refused.err);
     assert!(!root.join("loom-4").exists());
 
     std::fs::remove_dir(blocks).unwrap();
-    let plan = engine(&["plan"], &["-i", "more.yaml"]).expect(0);
+    let plan = engine(&["plan"], &["-i", "more.yaml"]).expect_exit(0);
     assert!(plan.out.contains("start a new chain"), "{}", plan.out);
-    engine(&["apply", "--yes"], &["-e", "loom_state=absent"]).expect(0);
+    engine(&["apply", "--yes"], &["-e", "loom_state=absent"]).expect_exit(0);
 }
 
 #[test]
@@ -442,7 +463,7 @@ fn an_inventory_for_loom_playbooks_keeps_its_working_directory() {
     for (state, has_keys) in [("loom_state=present", true), ("loom_state=absent", false)] {
         let args =
             ["apply", "--yes", "-i", "upstream.yaml", "playbooks/loom/site.yaml", "-e", state];
-        engine_with_recent_build(&sandbox, &checkout, &args).expect(0);
+        engine_with_recent_build(&sandbox, &checkout, &args).expect_exit(0);
         assert_eq!(home.join("chaindata").exists(), has_keys, "{state}");
         assert!(home.join("notes").exists(), "{state}");
     }
@@ -457,7 +478,7 @@ const WORKERS: [(usize, &str, &str); 4] =
 fn a_cluster_that_only_workers_reach_is_applied_as_by_ssh() {
     let Some(cluster) = Cluster::new(8) else { return };
     let hosts = &cluster.hosts;
-    let Some(bus) = Bus::at(&hosts.gateway(), 3) else { return };
+    let Some(bus) = Bus::cluster(&hosts.gateway(), 3) else { return };
     bus.exchange_keys(&["desk"], &WORKERS.map(|(_, name, _)| name));
     cluster.write_inventory(8);
     let mut inventory = std::fs::read_to_string(cluster.inventory()).unwrap();
@@ -471,22 +492,25 @@ fn a_cluster_that_only_workers_reach_is_applied_as_by_ssh() {
     std::fs::write(cluster.inventory(), inventory).unwrap();
     for (at, name, site) in WORKERS {
         // The inventory refers to the key and the known hosts by their paths on this machine.
-        for file in [hosts.key(), hosts.known_hosts(), built("engine")] {
+        for file in [hosts.key(), hosts.known_hosts(), binary_path("engine")] {
             let copy = hosts.root(at).join(file.strip_prefix("/").unwrap());
             std::fs::create_dir_all(copy.parent().unwrap()).unwrap();
             std::fs::copy(&file, copy).unwrap();
         }
         // The copies may be under `/tmp`, where the host's own mount would hide them.
         hosts.sh(at, "! mountpoint -q /tmp || umount -l /tmp");
-        let folder = hosts.root(at).join("srv/bus");
-        std::fs::create_dir(&folder).unwrap();
+        let directory = hosts.root(at).join("srv/bus");
+        std::fs::create_dir(&directory).unwrap();
         for file in ["key", "controllers"] {
-            std::fs::copy(bus.path(name).join(".config/engine/bus").join(file), folder.join(file))
-                .unwrap();
+            std::fs::copy(
+                bus.path(name).join(".config/engine/bus").join(file),
+                directory.join(file),
+            )
+            .unwrap();
         }
         let line = format!(
             "{} worker --bus {} --bus-folder /srv/bus --name {name} --site {site}",
-            built("engine").display(),
+            binary_path("engine").display(),
             bus.url()
         );
         hosts.sh(at, &format!("systemd-run --quiet --unit=worker {line}"));
@@ -494,16 +518,16 @@ fn a_cluster_that_only_workers_reach_is_applied_as_by_ssh() {
 
     // Leave open the ports for status queries and for peer connections between the two networks.
     let sites = hosts.partition(4, "9999, 46656").unwrap();
-    let direct = cluster.engine(&["plan", "-i", "inventory/loom.yaml"]).expect(4);
+    let direct = cluster.engine(&["plan", "-i", "inventory/loom.yaml"]).expect_exit(4);
     assert!(direct.err.contains("loom-7"), "{}", direct.err);
-    let (url, folder) = (bus.url(), bus.path("desk/.config/engine/bus"));
-    let over =
-        ["--bus", &url, "--bus-folder", folder.to_str().unwrap(), "-i", "inventory/loom.yaml"];
-    let tasks = repository().join("tests/benchmark/site.yaml");
+    let (url, directory) = (bus.url(), bus.path("desk/.config/engine/bus"));
+    let bus_options =
+        ["--bus", &url, "--bus-folder", directory.to_str().unwrap(), "-i", "inventory/loom.yaml"];
+    let tasks = repository_root().join("tests/benchmark/site.yaml");
     let tasks = ["-b", tasks.to_str().unwrap()];
-    cluster.engine(&[&["apply", "--yes"], &over[..]].concat()).expect(0);
+    cluster.engine(&[&["apply", "--yes"], &bus_options[..]].concat()).expect_exit(0);
     cluster.expect_connected(8);
-    cluster.engine(&[&["apply", "--yes"], &over[..], &tasks].concat()).expect(0);
+    cluster.engine(&[&["apply", "--yes"], &bus_options[..], &tasks].concat()).expect_exit(0);
 
     // A plan over ssh finds nothing left to do.
     drop(sites);
@@ -512,5 +536,5 @@ fn a_cluster_that_only_workers_reach_is_applied_as_by_ssh() {
         .engine(
             &[&["plan", "--detailed-exitcode", "-i", "inventory/loom.yaml"], &tasks[..]].concat(),
         )
-        .expect(0);
+        .expect_exit(0);
 }

@@ -1,21 +1,21 @@
 //! The Docker and PostgreSQL modules, against the real servers.
 
-use tests::hosts::SERVICES;
-use tests::soon;
-use tests::tasks::Bench;
+use tests::hosts::SERVICE_PACKAGES;
+use tests::poll_until;
+use tests::tasks::HostFixture;
 
 /// Returns the response of a container's web server.
-fn fetch_page(bench: &Bench, port: u16) -> String {
-    let ask = || {
+fn fetch_page(bench: &HostFixture, port: u16) -> String {
+    let try_fetch = || {
         Some(bench.sh(&format!("curl -s --max-time 2 localhost:{port}/word || true")))
             .filter(|output| !output.is_empty())
     };
-    soon(ask).unwrap_or_default()
+    poll_until(try_fetch).unwrap_or_default()
 }
 
 #[test]
 fn containers_and_services_are_created_changed_and_removed() {
-    let Some(bench) = Bench::new(&SERVICES) else { return };
+    let Some(bench) = HostFixture::new(&SERVICE_PACKAGES) else { return };
     bench.sh(include_str!("swarm/image.sh"));
     let container = |word: &str| {
         format!(
@@ -51,7 +51,7 @@ fn containers_and_services_are_created_changed_and_removed() {
             &["apply", "--yes"],
             "- docker_container_exec: {container: web, command: sh -c 'echo three >/data/word'}\n",
         )
-        .expect(0);
+        .expect_exit(0);
     assert_eq!(fetch_page(&bench, 8000), "three");
     bench.converge("- docker_container: {name: web, state: stopped}\n");
     bench.converge(
@@ -89,7 +89,7 @@ fn containers_and_services_are_created_changed_and_removed() {
     assert_eq!(fetch_page(&bench, 8001), "one");
     bench.converge(&swarm("two", 1));
     assert!(
-        soon(|| (fetch_page(&bench, 8001) == "two").then_some(())).is_some(),
+        poll_until(|| (fetch_page(&bench, 8001) == "two").then_some(())).is_some(),
         "the service has the old configuration"
     );
     bench.converge("- docker_swarm_service: {name: web, state: absent}\n- docker_secret: {name: key, state: absent}\n");
@@ -135,7 +135,7 @@ systemctl restart docker
 
 #[test]
 fn an_engine_is_reached_with_certificates() {
-    let Some(bench) = Bench::new(&SERVICES) else { return };
+    let Some(bench) = HostFixture::new(&SERVICE_PACKAGES) else { return };
     bench.sh(TLS_SETUP);
     bench.sh(include_str!("swarm/image.sh"));
     let tasks = |more: &str| {
@@ -153,7 +153,7 @@ fn an_engine_is_reached_with_certificates() {
     bench.converge(&tasks(named));
     assert_eq!(bench.sh("docker ps --format '{{.Names}} {{.Status}}' | cut -c1-6"), "web Up");
     // The command's stdin is sent over the same connection, up to EOF.
-    let ask = |more: &str| {
+    let exec_tasks = |more: &str| {
         format!(
             r#"
 - docker_container_exec: {{container: web, command: cat, stdin: in and out, docker_host: "tcp://127.0.0.1:2376", ca_path: /etc/docker/ca.pem, client_cert: /etc/docker/client.pem, client_key: /etc/docker/client.key, {more}}}
@@ -162,32 +162,32 @@ fn an_engine_is_reached_with_certificates() {
 "#
         )
     };
-    bench.engine(&["apply", "--yes"], &ask(named)).expect(0);
+    bench.engine(&["apply", "--yes"], &exec_tasks(named)).expect_exit(0);
     assert_eq!(bench.sh("cat /root/said"), "in and out");
-    bench.engine(&["apply", "--yes"], &ask("tls: true, api_version: '1.41'")).expect(0);
+    bench.engine(&["apply", "--yes"], &exec_tasks("tls: true, api_version: '1.41'")).expect_exit(0);
     for (more, why) in [
         ("validate_certs: true", "certificate verify failed"),
         ("validate_certs: true, tls_hostname: other.example", "Hostname mismatch"),
         ("tls: true, api_version: '1.99'", "too new"),
         ("tls: false", "HTTP request to an HTTPS server"),
     ] {
-        let run = bench.engine(&["apply", "--yes"], &ask(more)).expect(3);
+        let run = bench.engine(&["apply", "--yes"], &exec_tasks(more)).expect_exit(3);
         assert!(format!("{}{}", run.out, run.err).contains(why), "{more}: {}{}", run.out, run.err);
     }
     // The Docker CLI connects with the same options or through a context. It can verify only the
     // address, not another host name.
-    let far = "host=tcp://127.0.0.1:2376,skip-tls-verify=true,ca=/etc/docker/ca.pem,cert=/etc/docker/client.pem,key=/etc/docker/client.key";
+    let endpoint = "host=tcp://127.0.0.1:2376,skip-tls-verify=true,ca=/etc/docker/ca.pem,cert=/etc/docker/client.pem,key=/etc/docker/client.key";
     bench.sh(&format!(
-        "docker swarm init --advertise-addr 127.0.0.1; docker context create far --docker '{far}'"
+        "docker swarm init --advertise-addr 127.0.0.1; docker context create far --docker '{endpoint}'"
     ));
-    let stack = |replicas: u8, place: &str| {
+    let stack = |replicas: u8, connection_options: &str| {
         format!(
             r#"
 - docker_stack:
     name: shop
     resolve_image: never
     compose: [{{version: "3.8", services: {{web: {{image: "app:1", command: [sleep, "1000"], deploy: {{replicas: {replicas}}}}}}}}}]
-    {place}
+    {connection_options}
 "#
         )
     };
@@ -202,8 +202,8 @@ fn an_engine_is_reached_with_certificates() {
 
 #[test]
 fn compose_projects_are_planned_from_planned_files() {
-    let Some(bench) = Bench::new(&SERVICES) else { return };
-    let compose = tests::conda::programs("docker-compose", &["docker-compose"]).unwrap();
+    let Some(bench) = HostFixture::new(&SERVICE_PACKAGES) else { return };
+    let compose = tests::conda::ensure_installed("docker-compose", &["docker-compose"]).unwrap();
     let plugins = bench.hosts.root(0).join("usr/local/lib/docker/cli-plugins");
     std::fs::create_dir_all(&plugins).unwrap();
     std::fs::copy(compose.join("docker-compose"), plugins.join("docker-compose")).unwrap();
@@ -241,7 +241,7 @@ fn compose_projects_are_planned_from_planned_files() {
 
 #[test]
 fn databases_admit_the_declared_users() {
-    let Some(bench) = Bench::new(&SERVICES) else { return };
+    let Some(bench) = HostFixture::new(&SERVICE_PACKAGES) else { return };
     let tasks = |password: &str, privileges: &str| {
         format!(
             r#"
@@ -260,7 +260,7 @@ fn databases_admit_the_declared_users() {
         )
     };
     bench.converge(&tasks("first", "SELECT"));
-    let ask = |user: &str, password: &str, sql: &str| {
+    let query_as = |user: &str, password: &str, sql: &str| {
         bench.sh(&format!(
             "PGPASSWORD={password} psql -h 127.0.0.1 -U {user} shop -Atqc \"{sql}\" 2>&1 || true"
         ))
@@ -275,20 +275,20 @@ fn databases_admit_the_declared_users() {
       - CREATE TABLE IF NOT EXISTS sales.things (id int PRIMARY KEY, name text)
       - INSERT INTO sales.things VALUES (1, 'thing') ON CONFLICT DO NOTHING
 "#;
-    bench.engine(&["apply", "--yes"], table).expect(0);
+    bench.engine(&["apply", "--yes"], table).expect_exit(0);
     assert_eq!(
-        ask("reader", "first", "SELECT name, current_setting('work_mem') FROM sales.things"),
+        query_as("reader", "first", "SELECT name, current_setting('work_mem') FROM sales.things"),
         "thing|8MB"
     );
-    assert!(ask("reader", "first", "DELETE FROM sales.things").contains("permission denied"));
+    assert!(query_as("reader", "first", "DELETE FROM sales.things").contains("permission denied"));
 
     // Change the password, and grant more privileges on existing tables.
     let plan = bench.converge(&tasks("second", "SELECT"));
     assert!(!plan.out.contains("second") && plan.out.contains("(sensitive)"), "{}", plan.out);
-    assert!(ask("reader", "first", "SELECT 1").contains("password authentication failed"));
+    assert!(query_as("reader", "first", "SELECT 1").contains("password authentication failed"));
     let more = "- postgresql_privs: {login_db: shop, schema: sales, objs: ALL_IN_SCHEMA, privs: \"SELECT,DELETE\", roles: reader}\n  become: true\n  become_user: postgres\n";
     bench.converge(more);
-    assert_eq!(ask("reader", "second", "DELETE FROM sales.things RETURNING name"), "thing");
+    assert_eq!(query_as("reader", "second", "DELETE FROM sales.things RETURNING name"), "thing");
 
     let gone = r#"
 - become: true
@@ -299,5 +299,5 @@ fn databases_admit_the_declared_users() {
       loop: [reader, owner]
 "#;
     bench.converge(gone);
-    assert!(ask("reader", "second", "SELECT 1").contains("failed"));
+    assert!(query_as("reader", "second", "SELECT 1").contains("failed"));
 }

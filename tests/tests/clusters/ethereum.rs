@@ -5,11 +5,11 @@
 use super::cluster::{expect_refused, unreachable_inventory};
 use serde_json::{Value, json};
 use std::path::PathBuf;
-use tests::ethereum::client;
-use tests::{System, soon};
+use tests::ethereum::client_archive;
+use tests::{System, poll_until};
 
 /// The key of the first host's account.
-const ACCOUNT: &str = "4c0883a69102937d6231471b5dbb6204fe5129617082792ae468d01a3f362318";
+const ACCOUNT_KEY: &str = "4c0883a69102937d6231471b5dbb6204fe5129617082792ae468d01a3f362318";
 
 struct Chain {
     system: System,
@@ -18,16 +18,23 @@ struct Chain {
 
 impl Chain {
     fn new(count: usize) -> Option<Chain> {
-        Some(Chain { system: System::new("ethereum", count, &["nodejs"])?, client: client() })
+        Some(Chain {
+            system: System::new("ethereum", count, &["nodejs"])?,
+            client: client_archive(),
+        })
     }
 
     fn write_inventory(&self, count: usize) {
         let head = self
             .system
-            .sample()
+            .sample_inventory_head()
             .replace("{{ inventory_dir }}/../ethereumjs.tar.gz", &self.client.to_string_lossy());
         let account = |index| {
-            if index == 0 { format!("      ethereum_account: {ACCOUNT}\n") } else { String::new() }
+            if index == 0 {
+                format!("      ethereum_account: {ACCOUNT_KEY}\n")
+            } else {
+                String::new()
+            }
         };
         self.system.write_inventory(&head, count, account);
     }
@@ -46,33 +53,35 @@ impl Chain {
     #[track_caller]
     fn expect_one_chain(&self, count: usize) {
         self.system.check(&[]);
-        let others = format!("{:#x}", count - 1);
-        let of_all = |method: &str, params: &Value| {
+        let expected_peers = format!("{:#x}", count - 1);
+        let query_all = |method: &str, params: &Value| {
             (0..count).map(|index| self.rpc(index, method, params)).collect::<Vec<Value>>()
         };
         // After a partition, nodes need time to reconnect and to agree on the latest block.
         let agree = || {
-            let heights = of_all("eth_blockNumber", &json!([]));
+            let heights = query_all("eth_blockNumber", &json!([]));
             let common = heights
                 .iter()
                 .map(|height| u64::from_str_radix(&height.as_str().unwrap()[2..], 16).unwrap())
                 .min()
                 .unwrap();
-            let same = |number: u64| {
+            let agree_on_block = |number: u64| {
                 let blocks =
-                    of_all("eth_getBlockByNumber", &json!([format!("{number:#x}"), false]));
+                    query_all("eth_getBlockByNumber", &json!([format!("{number:#x}"), false]));
                 blocks[0]["hash"].is_string()
                     && blocks.iter().all(|block| block["hash"] == blocks[0]["hash"])
             };
-            let all = of_all("net_peerCount", &json!([])).iter().all(|peers| *peers == others);
-            (common > 0 && same(0) && same(common) && all).then_some(())
+            let fully_connected =
+                query_all("net_peerCount", &json!([])).iter().all(|peers| *peers == expected_peers);
+            (common > 0 && agree_on_block(0) && agree_on_block(common) && fully_connected)
+                .then_some(())
         };
-        let agreed = (0..9).any(|_| soon(agree).is_some());
+        let agreed = (0..9).any(|_| poll_until(agree).is_some());
         assert!(
             agreed,
             "{:?} {:?}",
-            of_all("eth_blockNumber", &json!([])),
-            of_all("net_peerCount", &json!([]))
+            query_all("eth_blockNumber", &json!([])),
+            query_all("net_peerCount", &json!([]))
         );
     }
 }
@@ -100,7 +109,10 @@ fn three_hosts_seal_one_chain() {
             != "0"
     };
     let all_sealed = || (0..3).all(sealed).then_some(());
-    assert!(soon(all_sealed).or_else(|| soon(all_sealed)).is_some(), "a node never seals");
+    assert!(
+        poll_until(all_sealed).or_else(|| poll_until(all_sealed)).is_some(),
+        "a node never seals"
+    );
     hosts.unplug(2).unwrap();
     let height = || {
         chain
@@ -110,9 +122,9 @@ fn three_hosts_seal_one_chain() {
             .unwrap()
     };
     let before = height();
-    let later = || (height() > before + 2).then_some(());
+    let chain_advanced = || (height() > before + 2).then_some(());
     assert!(
-        (0..6).any(|_| soon(later).is_some()),
+        (0..6).any(|_| poll_until(chain_advanced).is_some()),
         "the chain stalls if one of three nodes is down"
     );
     hosts.plug(2).unwrap();
@@ -135,18 +147,21 @@ fn three_hosts_seal_one_chain() {
         "ethereum-1",
         "genesis of ethereum-0",
     );
-    chain.system.engine(&["apply", "--yes"], "site.yaml", &["--limit", "ethereum-1"]).expect(0);
+    chain
+        .system
+        .engine(&["apply", "--yes"], "site.yaml", &["--limit", "ethereum-1"])
+        .expect_exit(0);
     assert_eq!(hosts.sh(1, "cat /var/lib/ethereum/genesis.json"), genesis);
 
     // A killed service restarts automatically. A stopped one is reported and repaired.
     hosts.sh(1, "systemctl kill -s KILL ethereum");
     assert!(
-        soon(|| (hosts.sh(1, "systemctl is-active ethereum || true").trim() == "active")
+        poll_until(|| (hosts.sh(1, "systemctl is-active ethereum || true").trim() == "active")
             .then_some(()))
         .is_some()
     );
     hosts.sh(2, "systemctl kill -s KILL ethereum; systemctl stop ethereum");
-    let drift = chain.system.engine(&["drift", "-b"], "", &[]).expect(2);
+    let drift = chain.system.engine(&["drift", "-b"], "", &[]).expect_exit(2);
     assert!(drift.resources("ethereum-2").join("\n").contains("ethereum.service"), "{}", drift.out);
 
     // A wiped host fetches the chain from the others and continues it. A fourth host joins.
@@ -170,7 +185,7 @@ fn three_hosts_seal_one_chain() {
 
     chain.system.converge(&["-e", "ethereum_state=absent"]);
     for index in 0..4 {
-        let left = "ls -d /var/lib/ethereum /opt/ethereum /etc/systemd/system/ethereum.service 2>/dev/null || true; getent passwd ethereum || true";
-        assert_eq!(hosts.sh(index, left), "");
+        let list_leftovers = "ls -d /var/lib/ethereum /opt/ethereum /etc/systemd/system/ethereum.service 2>/dev/null || true; getent passwd ethereum || true";
+        assert_eq!(hosts.sh(index, list_leftovers), "");
     }
 }

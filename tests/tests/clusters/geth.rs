@@ -65,7 +65,7 @@ impl Api {
         serde_json::from_slice(&output.stdout).unwrap()
     }
 
-    fn nodes(&self, environment: &str) -> Value {
+    fn stateful_set(&self, environment: &str) -> Value {
         self.request(
             "GET",
             &format!("/apis/apps/v1/namespaces/geth-{environment}/statefulsets/geth"),
@@ -76,10 +76,11 @@ impl Api {
     /// Acts as the controller manager by reporting the nodes as ready.
     fn simulate_controller(&self, finalize_namespaces: bool) {
         for (environment, ..) in ENVIRONMENTS {
-            let nodes = self.nodes(environment);
-            let (count, seen) = (&nodes["spec"]["replicas"], &nodes["metadata"]["generation"]);
-            let status = json!({"replicas": count, "readyReplicas": count, "updatedReplicas": count, "observedGeneration": seen});
-            if count.is_u64() && nodes["status"]["observedGeneration"] != *seen {
+            let nodes = self.stateful_set(environment);
+            let (count, generation) =
+                (&nodes["spec"]["replicas"], &nodes["metadata"]["generation"]);
+            let status = json!({"replicas": count, "readyReplicas": count, "updatedReplicas": count, "observedGeneration": generation});
+            if count.is_u64() && nodes["status"]["observedGeneration"] != *generation {
                 let path =
                     format!("/apis/apps/v1/namespaces/geth-{environment}/statefulsets/geth/status");
                 self.request("PATCH", &path, &json!({"status": status}));
@@ -142,9 +143,9 @@ impl Environments {
             (format!("inventory/geth/{environment}.yaml"), format!("playbooks/geth/{playbook}"));
         let args = [command, &["-i", &inventory, &path], more].concat();
         let run = Program::engine(args, &self.checkout.home(), &self.checkout.root())
-            .with("GETH_JWT", JWT)
+            .with_env("GETH_JWT", JWT)
             // Otherwise the apply would hold root's lock on this machine, which other tests need.
-            .with("XDG_STATE_HOME", self.checkout.home().join("state"))
+            .with_env("XDG_STATE_HOME", self.checkout.home().join("state"))
             .run();
         assert!(
             !run.out.contains(&JWT[..12]) && !run.err.contains(&JWT[..12]),
@@ -157,13 +158,14 @@ impl Environments {
 
     #[track_caller]
     fn plan(&self, environment: &str, more: &[&str], code: i32) -> Run {
-        self.engine(&["plan", "--detailed-exitcode"], environment, "site.yaml", more).expect(code)
+        self.engine(&["plan", "--detailed-exitcode"], environment, "site.yaml", more)
+            .expect_exit(code)
     }
 
     /// Applies, then asserts that a plan has nothing left to do.
     #[track_caller]
     fn converge(&self, environment: &str, more: &[&str]) {
-        self.engine(&["apply", "--yes"], environment, "site.yaml", more).expect(0);
+        self.engine(&["apply", "--yes"], environment, "site.yaml", more).expect_exit(0);
         self.plan(environment, more, 0);
     }
 }
@@ -178,17 +180,21 @@ impl Drop for Environments {
 
 #[test]
 fn five_environments_from_one_playbook() {
-    let all = Environments::new();
+    let environments = Environments::new();
     for (environment, count, disk, service, objects) in ENVIRONMENTS {
-        let plan = all.plan(environment, &[], 2);
+        let plan = environments.plan(environment, &[], 2);
         assert_eq!(plan.resources(environment).len(), objects, "{}", plan.out);
-        assert_eq!(all.api.nodes(environment)["code"], 404, "a plan created something");
-        all.converge(environment, &[]);
-        all.engine(&["apply", "--yes"], environment, "check.yaml", &[]).expect(0);
-        let nodes = all.api.nodes(environment);
+        assert_eq!(
+            environments.api.stateful_set(environment)["code"],
+            404,
+            "a plan created something"
+        );
+        environments.converge(environment, &[]);
+        environments.engine(&["apply", "--yes"], environment, "check.yaml", &[]).expect_exit(0);
+        let nodes = environments.api.stateful_set(environment);
         let claim =
             &nodes["spec"]["volumeClaimTemplates"][0]["spec"]["resources"]["requests"]["storage"];
-        let rpc = all.api.request(
+        let rpc = environments.api.request(
             "GET",
             &format!("/api/v1/namespaces/geth-{environment}/services/geth-rpc"),
             &Value::Null,
@@ -201,12 +207,12 @@ fn five_environments_from_one_playbook() {
 
     // Changes are shown field by field, and other managers' fields are kept.
     let path = "/apis/apps/v1/namespaces/geth-qa/statefulsets/geth?fieldManager=somebody";
-    all.api.request(
+    environments.api.request(
         "PATCH",
         path,
         &json!({"metadata": {"annotations": {"theirs": "stays"}}, "spec": {"replicas": 5}}),
     );
-    let plan = all.plan("qa", &["-e", "geth_memory=12Gi"], 2);
+    let plan = environments.plan("qa", &["-e", "geth_memory=12Gi"], 2);
     let changes = [
         "spec.replicas",
         "spec.template.spec.containers[geth].resources.limits.memory",
@@ -218,47 +224,52 @@ fn five_environments_from_one_playbook() {
         plan.out
     );
     assert_eq!(plan.resources("qa").len(), 1, "{}", plan.out);
-    all.converge("qa", &["-e", "geth_memory=12Gi"]);
-    let nodes = all.api.nodes("qa");
+    environments.converge("qa", &["-e", "geth_memory=12Gi"]);
+    let nodes = environments.api.stateful_set("qa");
     assert_eq!(
         (&nodes["spec"]["replicas"], &nodes["metadata"]["annotations"]["theirs"]),
         (&json!(2), &json!("stays"))
     );
 
     // A namespace that someone else relabelled is still recognized as existing.
-    all.api.request(
+    environments.api.request(
         "PATCH",
         "/api/v1/namespaces/geth-qa",
         &json!({"metadata": {"labels": {"app.kubernetes.io/name": "other"}}}),
     );
-    let plan = all.plan("qa", &["-e", "geth_memory=12Gi"], 2);
+    let plan = environments.plan("qa", &["-e", "geth_memory=12Gi"], 2);
     assert_eq!(plan.resources("qa").len(), 1, "{}", plan.out);
     assert!(plan.out.contains("other -> geth"), "{}", plan.out);
 
     // The plan reports what the server would reject.
-    let plan = all.plan("qa", &["-e", "geth_storage=600Gi"], 3);
+    let plan = environments.plan("qa", &["-e", "geth_storage=600Gi"], 3);
     assert!(plan.out.contains("updates to statefulset spec"), "{}", plan.out);
 
     // A service that is no longer wanted is removed. Later, each environment is removed on its own.
-    let plan = all.plan("production", &["-e", "geth_p2p_service="], 2);
+    let plan = environments.plan("production", &["-e", "geth_p2p_service="], 2);
     assert_eq!(plan.resources("production").len(), 1, "{}", plan.out);
     assert!(
         plan.resources("production")[0].starts_with("- Service geth-production/geth-p2p"),
         "{}",
         plan.out
     );
-    all.converge("production", &["-e", "geth_p2p_service="]);
+    environments.converge("production", &["-e", "geth_p2p_service="]);
     // An environment that is still terminating is recreated completely.
-    all.engine(&["apply", "--yes"], "develop", "site.yaml", &["-e", "geth_state=absent"]).expect(0);
-    all.converge("develop", &[]);
+    environments
+        .engine(&["apply", "--yes"], "develop", "site.yaml", &["-e", "geth_state=absent"])
+        .expect_exit(0);
+    environments.converge("develop", &[]);
     assert_eq!(
-        all.api.nodes("develop")["spec"]["template"]["spec"]["securityContext"]["seccompProfile"],
+        environments.api.stateful_set("develop")["spec"]["template"]["spec"]["securityContext"]["seccompProfile"],
         json!({"type": "RuntimeDefault"})
     );
     for (environment, ..) in ENVIRONMENTS {
-        all.converge(environment, &["-e", "geth_state=absent"]);
-        let namespace =
-            all.api.request("GET", &format!("/api/v1/namespaces/geth-{environment}"), &Value::Null);
+        environments.converge(environment, &["-e", "geth_state=absent"]);
+        let namespace = environments.api.request(
+            "GET",
+            &format!("/api/v1/namespaces/geth-{environment}"),
+            &Value::Null,
+        );
         assert!(
             namespace["code"] == 404 || namespace["metadata"]["deletionTimestamp"].is_string(),
             "{namespace}"
@@ -268,38 +279,38 @@ fn five_environments_from_one_playbook() {
 
 #[test]
 fn a_consensus_client_and_a_snapshot_are_deployed_with_exec_credentials() {
-    let all = Environments::new();
-    let path = all.checkout.home().join(".kube/config");
+    let environments = Environments::new();
+    let path = environments.checkout.home().join(".kube/config");
     let mut config: Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
     let version = "client.authentication.k8s.io/v1beta1";
-    let credential = json!({"apiVersion": version, "kind": "ExecCredential", "status": {"token": all.api.token}});
+    let credential = json!({"apiVersion": version, "kind": "ExecCredential", "status": {"token": environments.api.token}});
     config["users"][0]["user"] = json!({"exec": {"apiVersion": version, "command": "echo", "args": [credential.to_string()]}});
     std::fs::write(path, config.to_string()).unwrap();
 
     let lighthouse = ["-e", "geth_consensus_image=sigp/lighthouse", "-e", "geth_snapshot=synced"];
-    assert!(all.plan("staging", &lighthouse, 3).out.contains("set geth_checkpoint_url"));
+    assert!(environments.plan("staging", &lighthouse, 3).out.contains("set geth_checkpoint_url"));
     let checkpoint = ["-e", "geth_checkpoint_url=https://beacon.example.org"];
-    all.converge("staging", &[&lighthouse[..], &checkpoint[..]].concat());
-    let spec = &all.api.nodes("staging")["spec"];
+    environments.converge("staging", &[&lighthouse[..], &checkpoint[..]].concat());
+    let spec = &environments.api.stateful_set("staging")["spec"];
     let arguments = spec["template"]["spec"]["containers"][1]["args"].as_array().unwrap();
     assert!(arguments.contains(&json!("--network=mainnet")), "{spec}");
     assert_eq!(spec["volumeClaimTemplates"][0]["spec"]["dataSource"]["name"], "synced");
 
     // A namespace that enforces the `restricted` standard admits the pod. The mock has no admission.
-    if all.control_plane.is_some() {
+    if environments.control_plane.is_some() {
         let namespace = "/api/v1/namespaces/geth-staging";
         let labels = json!({"pod-security.kubernetes.io/enforce": "restricted"});
-        all.api.request("PATCH", namespace, &json!({"metadata": {"labels": labels}}));
+        environments.api.request("PATCH", namespace, &json!({"metadata": {"labels": labels}}));
         let mut pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "geth-0"}, "spec": spec["template"]["spec"]});
         let volume = json!({"name": "data", "persistentVolumeClaim": {"claimName": "data-geth-0"}});
         pod["spec"]["volumes"].as_array_mut().unwrap().push(volume);
         let path = format!("{namespace}/pods?dryRun=All");
-        let admitted = all.api.send("POST", &path, "application/json", &pod);
+        let admitted = environments.api.send("POST", &path, "application/json", &pod);
         assert_eq!(admitted["kind"], "Pod", "{admitted}");
         pod["spec"]["securityContext"] = json!({});
-        assert_eq!(all.api.send("POST", &path, "application/json", &pod)["code"], 403);
+        assert_eq!(environments.api.send("POST", &path, "application/json", &pod)["code"], 403);
     }
-    all.converge("staging", &["-e", "geth_state=absent"]);
+    environments.converge("staging", &["-e", "geth_state=absent"]);
 }
 
 const PLAYBOOK_WITH_SECRET: &str = "- hosts: here
@@ -314,19 +325,21 @@ const PLAYBOOK_WITH_SECRET: &str = "- hosts: here
 
 #[test]
 fn secrets_are_not_stored_and_drift_queries_the_server() {
-    let all = Environments::new();
-    let (home, root) = (all.checkout.home(), all.checkout.root());
-    std::fs::create_dir_all(all.checkout.path("own")).unwrap();
-    std::fs::write(all.checkout.path("own/site.yaml"), PLAYBOOK_WITH_SECRET).unwrap();
-    std::fs::write(all.checkout.path("own/hosts"), "here ansible_connection=local\n").unwrap();
+    let environments = Environments::new();
+    let (home, root) = (environments.checkout.home(), environments.checkout.root());
+    std::fs::create_dir_all(environments.checkout.path("own")).unwrap();
+    std::fs::write(environments.checkout.path("own/site.yaml"), PLAYBOOK_WITH_SECRET).unwrap();
+    std::fs::write(environments.checkout.path("own/hosts"), "here ansible_connection=local\n")
+        .unwrap();
     let engine = |args: &[&str]| {
         let args = [args, &["-i", "own/hosts"]].concat();
-        Program::engine(args, &home, &root).with("XDG_STATE_HOME", home.join("state")).run()
+        Program::engine(args, &home, &root).with_env("XDG_STATE_HOME", home.join("state")).run()
     };
-    engine(&["apply", "--yes", "own/site.yaml"]).expect(0);
-    let solo = || all.api.request("GET", "/api/v1/namespaces/own/configmaps/solo", &Value::Null);
+    engine(&["apply", "--yes", "own/site.yaml"]).expect_exit(0);
+    let solo =
+        || environments.api.request("GET", "/api/v1/namespaces/own/configmaps/solo", &Value::Null);
     assert_eq!(solo()["data"], json!({"a": "1", "b": "2"}), "each task declares its own part");
-    let run = engine(&["apply", "--yes", "-vvv", "own/site.yaml"]).expect(0);
+    let run = engine(&["apply", "--yes", "-vvv", "own/site.yaml"]).expect_exit(0);
     assert!((run.out.clone() + &run.err).contains("no changes"), "{}\n{}", run.out, run.err);
     assert!(
         !run.out.contains("hunter2") && !run.err.contains("hunter2"),
@@ -339,59 +352,61 @@ fn secrets_are_not_stored_and_drift_queries_the_server() {
     assert_eq!(String::from_utf8_lossy(&found.stdout), "");
     assert!(
         engine(&["drift"])
-            .expect(0)
+            .expect_exit(0)
             .out
             .contains("Drift: no differences in what was checked on 1 host.\nNot checked: 1 task")
     );
-    all.api.request(
+    environments.api.request(
         "PATCH",
         "/api/v1/namespaces/own/configmaps/solo",
         &json!({"data": {"a": "drifted"}}),
     );
-    assert!(engine(&["drift"]).expect(2).out.contains("drifted -> 1"));
+    assert!(engine(&["drift"]).expect_exit(2).out.contains("drifted -> 1"));
     // Make the API server unreachable.
     let config = home.join(".kube/config");
-    let text =
-        std::fs::read_to_string(&config).unwrap().replace(&all.api.url, "http://127.0.0.1:1");
+    let text = std::fs::read_to_string(&config)
+        .unwrap()
+        .replace(&environments.api.url, "http://127.0.0.1:1");
     std::fs::write(&config, text).unwrap();
-    let run = engine(&["drift"]).expect(3);
+    let run = engine(&["drift"]).expect_exit(3);
     assert!(
         !run.out.contains("none") && run.out.contains("3 tasks could not be checked"),
         "{}",
         run.out
     );
-    engine(&["plan", "own/site.yaml"]).expect(3);
+    engine(&["plan", "own/site.yaml"]).expect_exit(3);
 }
 
 #[test]
 fn templates_of_the_controller_become_objects() {
-    let all = Environments::new();
-    let folder = all.checkout.path("own");
-    std::fs::create_dir_all(folder.join("templates")).unwrap();
+    let environments = Environments::new();
+    let directory = environments.checkout.path("own");
+    std::fs::create_dir_all(directory.join("templates")).unwrap();
     let template = "{% for name in names %}\n---\n{apiVersion: v1, kind: Namespace, metadata: {name: {{ name }}}}\n{% endfor %}\n";
-    std::fs::write(folder.join("templates/spaces.yaml.j2"), template).unwrap();
+    std::fs::write(directory.join("templates/spaces.yaml.j2"), template).unwrap();
     std::fs::write(
-        folder.join("templates/other.yaml.j2"),
+        directory.join("templates/other.yaml.j2"),
         "{apiVersion: v1, kind: Namespace, metadata: {name: << names[0] >>-x}}\n",
     )
     .unwrap();
     let playbook = format!(
         "- hosts: localhost\n  gather_facts: false\n  vars: {{names: [red, blue]}}\n  tasks:\n    - k8s:\n        host: {}\n        api_key: {}\n        \
          validate_certs: false\n        template: [spaces.yaml.j2, {{path: other.yaml.j2, variable_start_string: '<<', variable_end_string: '>>'}}]\n",
-        all.api.url, all.api.token
+        environments.api.url, environments.api.token
     );
-    std::fs::write(folder.join("site.yaml"), playbook).unwrap();
+    std::fs::write(directory.join("site.yaml"), playbook).unwrap();
     let engine = |command: &str| {
         Program::engine(
             [command, "own/site.yaml", "--yes"],
-            &all.checkout.home(),
-            &all.checkout.root(),
+            &environments.checkout.home(),
+            &environments.checkout.root(),
         )
         .run()
     };
-    let run = engine("apply").expect(0);
+    let run = engine("apply").expect_exit(0);
     for name in ["red", "blue", "red-x"] {
-        let namespace = all.api.request("GET", &format!("/api/v1/namespaces/{name}"), &Value::Null);
+        let namespace =
+            environments.api.request("GET", &format!("/api/v1/namespaces/{name}"), &Value::Null);
         assert_eq!(namespace["metadata"]["name"], json!(name), "{}", run.out);
     }
 }

@@ -8,8 +8,8 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use tests::checkout::Checkout;
-use tests::program::{built, repository};
-use tests::{Hosts, Program, Run, soon};
+use tests::program::{binary_path, repository_root};
+use tests::{Hosts, Program, Run, poll_until};
 
 const PROGRAMS: [&str; 4] = ["jubavisor", "jubactl", "jubaclassifier", "jubaclassifier_proxy"];
 
@@ -24,7 +24,7 @@ impl Cluster {
         let cluster = Cluster { hosts, checkout: Checkout::new() };
         std::fs::create_dir_all(cluster.programs()).unwrap();
         for name in PROGRAMS {
-            std::fs::copy(built("jubatus"), cluster.programs().join(name)).unwrap();
+            std::fs::copy(binary_path("jubatus"), cluster.programs().join(name)).unwrap();
         }
         Some(cluster)
     }
@@ -35,7 +35,8 @@ impl Cluster {
 
     /// Writes the sample inventory with `count` hosts and these variables.
     fn write_inventory(&self, count: usize, variables: &str) {
-        let text = std::fs::read_to_string(repository().join("inventory/jubatus.yaml")).unwrap();
+        let text =
+            std::fs::read_to_string(repository_root().join("inventory/jubatus.yaml")).unwrap();
         let (head, rest) = text.split_once("  hosts:\n").unwrap();
         let (_, tail) = rest.split_once("jubatus:\n").unwrap();
         let mut text = format!("{head}  hosts:\n");
@@ -62,19 +63,19 @@ impl Cluster {
     #[track_caller]
     fn plan(&self, more: &[&str], code: i32) -> Run {
         self.engine(&["plan", "--detailed-exitcode"], &["playbooks/jubatus/site.yaml"], more)
-            .expect(code)
+            .expect_exit(code)
     }
 
     /// Applies, then asserts that a plan has nothing left to do.
     #[track_caller]
     fn converge(&self, more: &[&str]) {
-        self.engine(&["apply", "--yes"], &["playbooks/jubatus/site.yaml"], more).expect(0);
+        self.engine(&["apply", "--yes"], &["playbooks/jubatus/site.yaml"], more).expect_exit(0);
         self.plan(more, 0);
     }
 
     #[track_caller]
     fn check(&self) {
-        self.engine(&["apply", "--yes"], &["playbooks/jubatus/check.yaml"], &[]).expect(0);
+        self.engine(&["apply", "--yes"], &["playbooks/jubatus/check.yaml"], &[]).expect_exit(0);
     }
 
     /// Queries the cluster through a host's proxy.
@@ -98,7 +99,7 @@ impl Cluster {
     fn expect_responding(&self, index: usize, nodes: &[String]) {
         let wanted: BTreeSet<String> = nodes.iter().cloned().collect();
         let answered =
-            soon(|| (self.responding_servers(index, wanted.len()) == wanted).then_some(()));
+            poll_until(|| (self.responding_servers(index, wanted.len()) == wanted).then_some(()));
         assert!(
             answered.is_some(),
             "{:?} respond, expected {wanted:?}",
@@ -123,9 +124,9 @@ impl Cluster {
     #[track_caller]
     fn expect_removed(&self, count: usize) {
         for index in 0..count {
-            let left = "ls -d /var/lib/zookeeper /var/lib/jubatus /etc/zookeeper /usr/local/bin/juba* /etc/systemd/system/*.service 2>/dev/null \
+            let list_leftovers = "ls -d /var/lib/zookeeper /var/lib/jubatus /etc/zookeeper /usr/local/bin/juba* /etc/systemd/system/*.service 2>/dev/null \
                         | grep -E 'zookeeper|juba'; systemctl list-units --all --plain --no-legend 'juba*' 'zookeeper*'; dpkg-query -W -f '${db:Status-Status}' zookeeper 2>/dev/null | grep -v not-installed || true";
-            assert_eq!(self.hosts.sh(index, left).trim(), "");
+            assert_eq!(self.hosts.sh(index, list_leftovers).trim(), "");
         }
     }
 }
@@ -138,7 +139,7 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     cluster.converge(&[]);
     cluster.check();
     (0..3).for_each(|index| cluster.expect_responding(index, &cluster.nodes(3)));
-    let status = cluster.engine(&["apply"], &["playbooks/jubatus/status.yaml"], &[]).expect(0);
+    let status = cluster.engine(&["apply"], &["playbooks/jubatus/status.yaml"], &[]).expect_exit(0);
     assert!(cluster.nodes(3).iter().all(|node| status.err.contains(node)), "{}", status.err);
 
     // Repeating the guide's manual steps loses nothing.
@@ -179,10 +180,10 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     // repaired.
     let leader = cluster.leader(3).unwrap();
     cluster.hosts.sh(leader, "systemctl stop zookeeper");
-    let other = soon(|| cluster.leader(3)).unwrap();
+    let other = poll_until(|| cluster.leader(3)).unwrap();
     assert_ne!(other, leader);
     cluster.expect_responding(other, &cluster.nodes(3));
-    let drift = cluster.engine(&["drift", "-b"], &[], &[]).expect(2);
+    let drift = cluster.engine(&["drift", "-b"], &[], &[]).expect_exit(2);
     assert!(
         drift.resources(&format!("juba-{leader}")).join("\n").contains("zookeeper.service"),
         "{}",
@@ -228,7 +229,7 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     // The cluster is stopped and started.
     cluster.converge(&["-e", "jubatus_state=stopped"]);
     assert_eq!(cluster.query_proxy(0)["error"], "no server is alive");
-    let status = cluster.engine(&["apply"], &["playbooks/jubatus/status.yaml"], &[]).expect(0);
+    let status = cluster.engine(&["apply"], &["playbooks/jubatus/status.yaml"], &[]).expect_exit(0);
     assert!(!cluster.nodes(3).iter().any(|node| status.err.contains(node)), "{}", status.err);
     cluster.converge(&[]);
 

@@ -5,9 +5,9 @@ use tests::{Program, kubernetes};
 
 #[test]
 fn definitions_are_found_in_a_role() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| {
-        let path = folder.path().join(name);
+        let path = directory.path().join(name);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, text).unwrap();
     };
@@ -18,7 +18,7 @@ fn definitions_are_found_in_a_role() {
     write("roles/shop/files/shop.yaml", &object("of-the-role"));
     write("files/beside.yaml", &object("beside-the-playbook"));
     write("own.yaml", &object("of-the-host"));
-    let own = folder.path().join("own.yaml").display().to_string();
+    let own = directory.path().join("own.yaml").display().to_string();
     let tasks = ["shop.yaml", "beside.yaml", &own]
         .map(|src| format!("- k8s: {{src: {src}, host: \"{{{{ server }}}}\"}}\n"))
         .concat();
@@ -28,7 +28,7 @@ fn definitions_are_found_in_a_role() {
     let engine = |words: &[&str]| {
         let common = ["-i", "hosts", "site.yaml", "-e", &server];
         let words = words.iter().chain(&common);
-        Program::engine(words, folder.path(), folder.path()).run().expect(0)
+        Program::engine(words, directory.path(), directory.path()).run().expect_exit(0)
     };
     let planned = engine(&["plan"]).out;
     for name in ["of-the-role", "beside-the-playbook", "of-the-host"] {

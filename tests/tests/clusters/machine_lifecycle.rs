@@ -63,15 +63,16 @@ impl Project {
     fn engine(&self, command: &str) -> Program {
         let (home, root) = (self.checkout.home(), self.checkout.root());
         let program = Program::engine(command.split(' ').chain(["-i", "vms.yaml"]), &home, &root)
-            .with("XDG_STATE_HOME", home.join("state"))
-            .with("PATH", format!("{}:{}", root.display(), std::env::var("PATH").unwrap()));
+            .with_env("XDG_STATE_HOME", home.join("state"))
+            .with_env("PATH", format!("{}:{}", root.display(), std::env::var("PATH").unwrap()));
         self.sandbox.unprivileged(program)
     }
 
     /// Runs a command with emulation, and returns its output.
     #[track_caller]
     fn run(&self, code: i32, command: &str) -> String {
-        let run = self.engine(command).with("ENGINE_ACCELERATOR", "tcg").run().expect(code);
+        let run =
+            self.engine(command).with_env("ENGINE_ACCELERATOR", "tcg").run().expect_exit(code);
         run.out + &run.err
     }
 
@@ -145,10 +146,11 @@ fn a_hypervisor_that_does_not_work_falls_back_to_emulation() {
     project.accept_logins();
     // The device can be opened, but QEMU cannot use it.
     let mock_kvm = r#"[ ! -e /dev/kvm ] || mount --bind /dev/null /dev/kvm && exec "$@""#;
-    let up = || project.engine("machines up").under(["unshare", "-m", "sh", "-c", mock_kvm, "sh"]);
-    let forced = up().with("ENGINE_ACCELERATOR", "kvm").run().expect(1);
+    let up =
+        || project.engine("machines up").wrapped_in(["unshare", "-m", "sh", "-c", mock_kvm, "sh"]);
+    let forced = up().with_env("ENGINE_ACCELERATOR", "kvm").run().expect_exit(1);
     assert!(forced.err.contains("QEMU failed to start"), "{}", forced.err);
-    let warned = up().run().expect(0);
+    let warned = up().run().expect_exit(0);
     assert_eq!(warned.err.matches("machines are emulated").count(), 1, "{}", warned.err);
     assert_eq!(project.qemu_count(), 3);
 }
@@ -157,7 +159,7 @@ fn a_hypervisor_that_does_not_work_falls_back_to_emulation() {
 fn the_debug_log_names_the_accelerator() {
     let Some(project) = Project::new(60) else { return };
     project.accept_logins();
-    let up = project.engine("machines up").with("ENGINE_ACCELERATOR", "tcg");
-    let log = up.with("ENGINE_LOG", "machines=debug").run().expect(0).err;
+    let up = project.engine("machines up").with_env("ENGINE_ACCELERATOR", "tcg");
+    let log = up.with_env("ENGINE_LOG", "machines=debug").run().expect_exit(0).err;
     assert!(log.contains("found QEMU") && log.contains("accelerator="), "{log}");
 }

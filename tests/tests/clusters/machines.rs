@@ -67,12 +67,12 @@ fn virtual_machines_run_loom_and_leave_nothing_behind() {
     let program = |command: &str, remote: &[&str]| {
         let arguments = command.split(' ').chain(["-i", INVENTORY]).chain(remote.iter().copied());
         Program::engine(arguments, &checkout.home(), &checkout.root())
-            .with("XDG_STATE_HOME", &state)
-            .with("ENGINE_ACCELERATOR", "tcg")
+            .with_env("XDG_STATE_HOME", &state)
+            .with_env("ENGINE_ACCELERATOR", "tcg")
     };
     let engine = |command: &str| sandbox.unprivileged(program(command, &[])).run();
     let ssh = |name: &str, line: &str| {
-        sandbox.unprivileged(program("machines ssh", &[name, "--", line])).run().expect(0).out
+        sandbox.unprivileged(program("machines ssh", &[name, "--", line])).run().expect_exit(0).out
     };
     let expect_nothing_left = || {
         assert_eq!(std::fs::read_dir(state.join("engine/machines")).unwrap().count(), 0);
@@ -86,31 +86,31 @@ fn virtual_machines_run_loom_and_leave_nothing_behind() {
             done
             kill -TERM $$
         ) & exec "$@""#;
-    let interrupted = program("machines up", &[]).under(["sh", "-c", interrupt, "sh"]);
-    sandbox.unprivileged(interrupted).run().expect(130);
+    let interrupted = program("machines up", &[]).wrapped_in(["sh", "-c", interrupt, "sh"]);
+    sandbox.unprivileged(interrupted).run().expect_exit(130);
     expect_nothing_left();
 
-    let first = engine("apply").expect(0);
+    let first = engine("apply").expect_exit(0);
     assert!(first.out.contains("Machines: 2 to create."), "{}", first.out);
     assert!(!first.err.contains("Downloading"), "{}", first.err);
     assert_eq!(ssh("loom-1", "hostname; systemctl is-active loom"), "loom-1\nactive\n");
     let process = || ssh("loom-0", "systemctl show loom --property=InvocationID");
     let before = process();
-    engine("plan --detailed-exitcode").expect(0);
-    let second = engine("apply").expect(0);
+    engine("plan --detailed-exitcode").expect_exit(0);
+    let second = engine("apply").expect_exit(0);
     assert!(!second.out.contains("Machines:"), "{}", second.out);
     assert_eq!(process(), before);
 
-    engine("machines stop").expect(0);
-    assert_eq!(engine("machines list").expect(0).out.matches("stopped").count(), 2);
-    assert!(engine("plan --detailed-exitcode").expect(2).out.contains("2 to start"));
-    engine("machines up").expect(0);
+    engine("machines stop").expect_exit(0);
+    assert_eq!(engine("machines list").expect_exit(0).out.matches("stopped").count(), 2);
+    assert!(engine("plan --detailed-exitcode").expect_exit(2).out.contains("2 to start"));
+    engine("machines up").expect_exit(0);
     assert_ne!(process(), before);
-    engine("apply playbooks/loom/check.yaml").expect(0);
-    engine("plan --detailed-exitcode").expect(0);
+    engine("apply playbooks/loom/check.yaml").expect_exit(0);
+    engine("plan --detailed-exitcode").expect_exit(0);
 
-    engine("machines destroy").expect(1);
-    assert_eq!(engine("machines list").expect(0).out.matches("running").count(), 2);
-    engine("machines destroy --yes").expect(0);
+    engine("machines destroy").expect_exit(1);
+    assert_eq!(engine("machines list").expect_exit(0).out.matches("running").count(), 2);
+    engine("machines destroy --yes").expect_exit(0);
     expect_nothing_left();
 }

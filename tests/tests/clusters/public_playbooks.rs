@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 use std::process::Command;
-use tests::program::built;
+use tests::program::binary_path;
 use tests::{Hosts, Program};
 
 /// Sets only addresses and keys in the inventory.
@@ -37,19 +37,19 @@ fn loom_playbooks_run_unmodified() {
     let source = std::env::var("ENGINE_LOOM_PLAYBOOKS")
         .expect("ENGINE_LOOM_PLAYBOOKS names a checkout of loomnetwork/loom-playbooks");
     let Some(hosts) = Hosts::for_test(4, &[]) else { return };
-    let folder = tempfile::tempdir().unwrap();
-    let work = folder.path().join("playbooks");
+    let directory = tempfile::tempdir().unwrap();
+    let work = directory.path().join("playbooks");
     assert!(Command::new("cp").arg("-r").arg(&source).arg(&work).status().unwrap().success());
     let inventory = std::fs::read_to_string(work.join("inventory.yml")).unwrap();
     std::fs::write(work.join("inventory.yml"), with_addresses(&inventory, &hosts)).unwrap();
     // The playbooks' first task expects the binary at this path on the controller.
     let build = format!("loom_build=case{}", std::process::id());
     let binary = format!("/tmp/loom-case{}", std::process::id());
-    std::fs::copy(built("loom"), &binary).unwrap();
+    std::fs::copy(binary_path("loom"), &binary).unwrap();
     let args = ["apply", "--yes", "-i", "inventory.yml", "loom-playbook.yml", "-e", &build];
-    let run = Program::engine(args, folder.path(), &work).run();
+    let run = Program::engine(args, directory.path(), &work).run();
     std::fs::remove_file(&binary).unwrap();
-    run.expect(0);
+    run.expect_exit(0);
     std::thread::sleep(std::time::Duration::from_secs(5));
     for index in 0..4 {
         let output = hosts.sh(index, "curl -sS --max-time 5 http://127.0.0.1:9999/status");

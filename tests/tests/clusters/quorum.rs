@@ -12,15 +12,15 @@ use std::sync::{Arc, Mutex};
 use tests::checkout::Checkout;
 use tests::http::{Request, serve};
 use tests::links::lock;
-use tests::program::{built, repository};
-use tests::{Hosts, Program, Run, soon};
+use tests::program::{binary_path, repository_root};
+use tests::{Hosts, Program, Run, poll_until};
 
 const BACKENDS: &str = "/etc/quorum-backends.cfg";
 
 /// The registrations, by node, in a mock Consul catalog.
 type Entries = Arc<Mutex<BTreeMap<String, Value>>>;
 
-fn catalog(entries: &Entries, request: &Request) -> (u16, Value) {
+fn handle_catalog_request(entries: &Entries, request: &Request) -> (u16, Value) {
     let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
     let node = body["Node"].as_str().unwrap_or_default().to_owned();
     let mut entries = lock(entries);
@@ -49,11 +49,13 @@ impl Cluster {
     fn new(count: usize) -> Option<Cluster> {
         let hosts = Hosts::for_test(count, &[])?;
         let listener = TcpListener::bind((hosts.gateway(), 0)).unwrap();
-        let (catalog_of, entries) =
+        let (catalog_url, entries) =
             (format!("http://{}", listener.local_addr().unwrap()), Entries::default());
         let shared = Arc::clone(&entries);
-        std::thread::spawn(move || serve(&listener, move |request| catalog(&shared, request)));
-        Some(Cluster { hosts, checkout: Checkout::new(), catalog: catalog_of, entries })
+        std::thread::spawn(move || {
+            serve(&listener, move |request| handle_catalog_request(&shared, request))
+        });
+        Some(Cluster { hosts, checkout: Checkout::new(), catalog: catalog_url, entries })
     }
 
     /// Asserts that the catalog and every load balancer's backend list name exactly these hosts.
@@ -75,13 +77,14 @@ impl Cluster {
     /// Writes the sample inventory with `count` hosts, of which those in `absent` are marked for
     /// removal.
     fn write_inventory(&self, count: usize, absent: &[usize]) {
-        let text = std::fs::read_to_string(repository().join("inventory/quorum.yaml")).unwrap();
+        let text =
+            std::fs::read_to_string(repository_root().join("inventory/quorum.yaml")).unwrap();
         let (head, _) = text.split_once("  hosts:\n").unwrap();
         let mut text = head.to_owned();
         for name in ["geth", "bootnode"] {
             text = text.replace(
                 &format!("{{{{ inventory_dir }}}}/../{name}"),
-                &built(name).to_string_lossy(),
+                &binary_path(name).to_string_lossy(),
             );
         }
         text += &format!("    quorum_catalog: {}\n    quorum_backends: {BACKENDS}\n", self.catalog);
@@ -111,7 +114,7 @@ impl Cluster {
 
     #[track_caller]
     fn plan(&self, code: i32) -> Run {
-        self.engine(&["plan", "--detailed-exitcode"], "site.yaml", &[]).expect(code)
+        self.engine(&["plan", "--detailed-exitcode"], "site.yaml", &[]).expect_exit(code)
     }
 
     fn plan_with(&self, more: &[&str]) -> Run {
@@ -121,7 +124,7 @@ impl Cluster {
     /// Applies, then asserts that a plan has nothing left to do.
     #[track_caller]
     fn converge(&self) {
-        self.engine(&["apply", "--yes"], "site.yaml", &[]).expect(0);
+        self.engine(&["apply", "--yes"], "site.yaml", &[]).expect_exit(0);
         self.plan(0);
     }
 
@@ -141,7 +144,7 @@ impl Cluster {
         answer["result"].as_array().unwrap().iter().map(|m| m["raftId"].as_u64().unwrap()).collect()
     }
 
-    fn list(&self, index: usize) -> String {
+    fn static_nodes(&self, index: usize) -> String {
         self.hosts.sh(index, "cat /var/lib/quorum/data/static-nodes.json")
     }
 
@@ -153,7 +156,7 @@ impl Cluster {
             "check.yaml",
             &["-e", &format!("quorum_transaction={transaction}")],
         )
-        .expect(0);
+        .expect_exit(0);
     }
 }
 
@@ -172,8 +175,8 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     cluster.expect_registered(&[0, 1, 2]);
     cluster.expect_blocks("0x01");
     assert_eq!(cluster.members(0), [1, 2, 3]);
-    let list = cluster.list(0);
-    assert!((1..3).all(|index| cluster.list(index) == list), "the lists differ");
+    let list = cluster.static_nodes(0);
+    assert!((1..3).all(|index| cluster.static_nodes(index) == list), "the lists differ");
 
     // The mistakes that the guide warns about: steps that are repeated or done too early.
     let key = cluster.hosts.sh(1, "cat /var/lib/quorum/data/nodekey");
@@ -195,7 +198,7 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
 
     // With --limit or an unreachable member, a node gets the same files as in a full run.
     let unreachable = unreachable_inventory(&cluster.checkout, "quorum-0");
-    let plan = cluster.plan_with(&["-i", &unreachable]).expect(4);
+    let plan = cluster.plan_with(&["-i", &unreachable]).expect_exit(4);
     assert!(
         plan.resources("quorum-1").is_empty() && !plan.err.contains("failed:"),
         "{}{}",
@@ -208,30 +211,34 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
         "quorum-2",
         "differs between members",
     );
-    cluster.engine(&["apply", "--yes"], "site.yaml", &["--limit", "quorum-2"]).expect(0);
+    cluster.engine(&["apply", "--yes"], "site.yaml", &["--limit", "quorum-2"]).expect_exit(0);
     cluster.plan(0);
 
     // A killed service restarts automatically. A stopped one is reported and repaired.
     cluster.hosts.sh(2, "systemctl kill -s KILL quorum");
     assert!(
-        soon(|| (cluster.hosts.sh(2, "systemctl is-active quorum || true").trim() == "active")
+        poll_until(|| (cluster.hosts.sh(2, "systemctl is-active quorum || true").trim()
+            == "active")
             .then_some(()))
         .is_some()
     );
     cluster.hosts.sh(2, "systemctl stop quorum");
-    let drift = cluster.engine(&["drift", "-b"], "", &[]).expect(2);
+    let drift = cluster.engine(&["drift", "-b"], "", &[]).expect_exit(2);
     assert!(drift.resources("quorum-2").join("\n").contains("quorum.service"), "{}", drift.out);
     assert!(cluster.plan(2).resources("quorum-2").join("\n").contains("quorum.service"));
     cluster.converge();
 
     // A new binary is rolled out one node at a time, so a majority keeps running.
     let upgrade = cluster.checkout.path("geth-2");
-    copy_as("24.4.1", &built("geth"), &upgrade).unwrap();
+    copy_as("24.4.1", &binary_path("geth"), &upgrade).unwrap();
     let binary = format!("quorum_binary={}", upgrade.display());
-    let (least, polls) = cluster.hosts.min_listening_during(3, 50400, || {
-        cluster.engine(&["apply", "--yes"], "site.yaml", &["-e", &binary]).expect(0);
+    let (min_listening, polls) = cluster.hosts.min_listening_during(3, 50400, || {
+        cluster.engine(&["apply", "--yes"], "site.yaml", &["-e", &binary]).expect_exit(0);
     });
-    assert!(least >= 2 && polls > 10, "only {least} nodes ran at a time, in {polls} polls");
+    assert!(
+        min_listening >= 2 && polls > 10,
+        "only {min_listening} nodes ran at a time, in {polls} polls"
+    );
     for index in 0..3 {
         let running = "tail -n 1 /proc/$(systemctl show -P MainPID quorum)/exe";
         assert_eq!(cluster.hosts.sh(index, running), "imitates release 24.4.1\n");
@@ -240,7 +247,7 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     // A binary that does not start takes down only one node, even if it is applied again.
     let broken = ["-e", "quorum_binary=/bin/false", "-e", "quorum_timeout=3"];
     for _ in 0..2 {
-        cluster.engine(&["apply", "--yes"], "site.yaml", &broken).expect(3);
+        cluster.engine(&["apply", "--yes"], "site.yaml", &broken).expect_exit(3);
         assert!((1..3).all(|index| cluster.members(index) == [1, 2, 3]));
     }
     cluster.converge();
@@ -249,11 +256,16 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     cluster.hosts.sh(1, "systemctl stop quorum && rm -rf /var/lib/quorum /etc/systemd/system/quorum.service && systemctl daemon-reload");
     let plan = cluster.plan(2);
     let planned = plan.resources("quorum-1");
-    let asks: Vec<&str> = ["Take out", "Add the node", "Promote it"]
+    let planned_steps: Vec<&str> = ["Take out", "Add the node", "Promote it"]
         .into_iter()
         .filter(|name| planned.iter().any(|p| p.contains(name)))
         .collect();
-    assert_eq!(asks.len(), 3, "the plan shows only that it will {asks:?}: {}", plan.out);
+    assert_eq!(
+        planned_steps.len(),
+        3,
+        "the plan shows only that it will {planned_steps:?}: {}",
+        plan.out
+    );
     assert!(plan.resources("quorum-0").is_empty(), "{}", plan.out);
     cluster.converge();
     assert_eq!(cluster.members(0), [1, 3, 4]);
@@ -262,18 +274,19 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     // A node joins through members that --limit excludes. The full run then adds it to their lists
     // of backends.
     cluster.write_inventory(4, &[]);
-    cluster.engine(&["apply", "--yes"], "site.yaml", &["--limit", "quorum-3"]).expect(0);
+    cluster.engine(&["apply", "--yes"], "site.yaml", &["--limit", "quorum-3"]).expect_exit(0);
     assert_eq!(cluster.members(3), [1, 3, 4, 5]);
     cluster.converge();
     assert_eq!(cluster.members(0), [1, 3, 4, 5]);
-    assert_eq!(cluster.list(0), list, "the initial member list changed");
-    let own: Vec<String> = serde_json::from_str(&cluster.list(3)).unwrap();
+    assert_eq!(cluster.static_nodes(0), list, "the initial member list changed");
+    let own: Vec<String> = serde_json::from_str(&cluster.static_nodes(3)).unwrap();
     assert!(own.len() == 1 && own[0].contains(&cluster.hosts.address(3)), "{own:?}");
     cluster.expect_registered(&[0, 1, 2, 3]);
     cluster.expect_blocks("0x03");
 
     // `-e quorum_state=absent` with --limit removes one node from a cluster that continues.
-    let plan = cluster.plan_with(&["--limit", "quorum-3", "-e", "quorum_state=absent"]).expect(2);
+    let plan =
+        cluster.plan_with(&["--limit", "quorum-3", "-e", "quorum_state=absent"]).expect_exit(2);
     assert!(
         plan.resources("quorum-3")
             .iter()
@@ -285,13 +298,15 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     // A node leaves.
     cluster.write_inventory(4, &[3]);
     cluster.converge();
-    assert!(soon(|| (cluster.members(0) == [1, 3, 4]).then_some(())).is_some());
+    assert!(poll_until(|| (cluster.members(0) == [1, 3, 4]).then_some(())).is_some());
     cluster.expect_registered(&[0, 1, 2]);
     assert_eq!(
         cluster.hosts.sh(3, "ls -d /var/lib/quorum /usr/local/bin/geth 2>/dev/null || true"),
         ""
     );
-    cluster.engine(&["apply", "--yes"], "site.yaml", &["-e", "quorum_balancer=nginx"]).expect(0);
+    cluster
+        .engine(&["apply", "--yes"], "site.yaml", &["-e", "quorum_balancer=nginx"])
+        .expect_exit(0);
     let servers: String =
         (0..3).map(|index| format!("  server {}:22000;\n", cluster.hosts.address(index))).collect();
     assert_eq!(
@@ -299,16 +314,16 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
         format!("upstream quorum {{\n{servers}}}\n")
     );
 
-    cluster.engine(&["apply", "--yes"], "site.yaml", &["-e", "quorum_state=absent"]).expect(0);
+    cluster.engine(&["apply", "--yes"], "site.yaml", &["-e", "quorum_state=absent"]).expect_exit(0);
     cluster
         .engine(&["plan", "--detailed-exitcode"], "site.yaml", &["-e", "quorum_state=absent"])
-        .expect(0);
+        .expect_exit(0);
     assert!(lock(&cluster.entries).is_empty());
     for index in 0..4 {
-        let left = format!(
+        let list_leftovers = format!(
             "ls -d /var/lib/quorum /usr/local/bin/geth /etc/systemd/system/quorum.service {BACKENDS} 2>/dev/null || true"
         );
-        assert_eq!(cluster.hosts.sh(index, &left), "");
+        assert_eq!(cluster.hosts.sh(index, &list_leftovers), "");
     }
 }
 
@@ -316,13 +331,13 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
 fn version_2_2_5_forms_a_cluster_that_grows_and_shrinks() {
     let Some(cluster) = Cluster::new(3) else { return };
     let geth = cluster.checkout.path("geth-2.2.5");
-    copy_as("2.2.5", &built("geth"), &geth).unwrap();
+    copy_as("2.2.5", &binary_path("geth"), &geth).unwrap();
     let binary = format!("quorum_binary={}", geth.display());
     let options = ["-e", binary.as_str(), "-e", r#"{"quorum_learner_first": false}"#];
     let converge = |count: usize, absent: &[usize], members: &[u64]| {
         cluster.write_inventory(count, absent);
-        cluster.engine(&["apply", "--yes"], "site.yaml", &options).expect(0);
-        cluster.plan_with(&options).expect(0);
+        cluster.engine(&["apply", "--yes"], "site.yaml", &options).expect_exit(0);
+        cluster.plan_with(&options).expect_exit(0);
         assert_eq!(cluster.members(0), members);
     };
     converge(2, &[], &[1, 2]);

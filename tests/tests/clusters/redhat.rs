@@ -3,7 +3,7 @@
 //! RHEL's names and layout.
 
 use std::process::Command;
-use tests::hosts::SERVICES;
+use tests::hosts::SERVICE_PACKAGES;
 use tests::system::System;
 
 /// Lists the RPM packages and their directories that are still present.
@@ -13,7 +13,7 @@ const LIST_LEFTOVERS: &str = "rpm -q docker-ce glusterfs-server postgresql15-ser
 #[test]
 fn swarm_cluster_is_installed_from_red_hat_packages_and_removed() {
     let Some(system) =
-        System::new("swarm", 3, &[&SERVICES[..], &["dnf", "rpm", "createrepo-c"]].concat())
+        System::new("swarm", 3, &[&SERVICE_PACKAGES[..], &["dnf", "rpm", "createrepo-c"]].concat())
     else {
         return;
     };
@@ -36,7 +36,7 @@ fn swarm_cluster_is_installed_from_red_hat_packages_and_removed() {
             });
         }
     });
-    let head = system.sample().replace("registry.example.com/app:1", "app:1")
+    let head = system.sample_inventory_head().replace("registry.example.com/app:1", "app:1")
         + &format!(
             "    cluster_secret: a long random text\n    cluster_repositories: [{{name: own, baseurl: 'file:///srv/rpms', gpgcheck: false}}]\n    \
              stack_archives: {{'app:1': {}}}\n    stack_nginx_image: app:1\n    \
@@ -48,8 +48,9 @@ fn swarm_cluster_is_installed_from_red_hat_packages_and_removed() {
     system.write_inventory(&head, 3, |_| String::new());
 
     // SELinux cannot run on the test hosts, so its tasks are only planned.
-    let plan =
-        system.engine(&["plan"], "site.yaml", &["-e", r#"{"cluster_selinux": true}"#]).expect(0);
+    let plan = system
+        .engine(&["plan"], "site.yaml", &["-e", r#"{"cluster_selinux": true}"#])
+        .expect_exit(0);
     for part in [
         "package docker-ce",
         "package postgresql15-server",
@@ -62,13 +63,13 @@ fn swarm_cluster_is_installed_from_red_hat_packages_and_removed() {
     }
 
     let extensions = ["-e", r#"{"postgres_extensions": ["pgcrypto"]}"#];
-    let plan = system.engine(&["plan"], "site.yaml", &extensions).expect(0);
+    let plan = system.engine(&["plan"], "site.yaml", &extensions).expect_exit(0);
     assert!(plan.out.contains("postgresql15-contrib"), "{}", plan.out);
 
-    system.engine(&["apply", "--yes"], "site.yaml", &[]).expect(0);
-    system.engine(&["plan", "--detailed-exitcode"], "site.yaml", &[]).expect(0);
-    system.engine(&["apply", "--yes"], "check.yaml", &[]).expect(0);
+    system.engine(&["apply", "--yes"], "site.yaml", &[]).expect_exit(0);
+    system.engine(&["plan", "--detailed-exitcode"], "site.yaml", &[]).expect_exit(0);
+    system.engine(&["apply", "--yes"], "check.yaml", &[]).expect_exit(0);
 
-    system.engine(&["apply", "--yes"], "site.yaml", &["-e", "cluster_state=absent"]).expect(0);
+    system.engine(&["apply", "--yes"], "site.yaml", &["-e", "cluster_state=absent"]).expect_exit(0);
     (0..3).for_each(|index| assert_eq!(hosts.sh(index, LIST_LEFTOVERS), ""));
 }

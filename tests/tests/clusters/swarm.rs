@@ -6,8 +6,8 @@
 use super::cluster::{expect_refused, unreachable_inventory};
 use std::time::{Duration, Instant};
 use tests::checkout::Checkout;
-use tests::hosts::SERVICES;
-use tests::program::repository;
+use tests::hosts::SERVICE_PACKAGES;
+use tests::program::repository_root;
 use tests::{Hosts, Program, Run, conda};
 
 const SECRET: &str = "a secret that nobody may see";
@@ -28,7 +28,7 @@ struct Cluster {
 
 impl Cluster {
     fn new(count: usize) -> Option<Cluster> {
-        let hosts = Hosts::for_test(count, &SERVICES)?;
+        let hosts = Hosts::for_test(count, &SERVICE_PACKAGES)?;
         (0..count).for_each(|index| close_ports(&hosts, index));
         hosts.sh(0, include_str!("swarm/image.sh"));
         let checkout = Checkout::new();
@@ -43,7 +43,7 @@ impl Cluster {
 
     /// Writes the sample inventory with `count` hosts and these variables.
     fn write_inventory(&self, count: usize, variables: &str) {
-        let text = std::fs::read_to_string(repository().join("inventory/swarm.yaml")).unwrap();
+        let text = std::fs::read_to_string(repository_root().join("inventory/swarm.yaml")).unwrap();
         let (head, _) = text.split_once("  hosts:\n").unwrap();
         let args = [
             "vault",
@@ -54,8 +54,10 @@ impl Cluster {
             "cluster_secret",
             SECRET,
         ];
-        let secret =
-            Program::engine(args, &self.checkout.home(), &self.checkout.home()).run().expect(0).out;
+        let secret = Program::engine(args, &self.checkout.home(), &self.checkout.home())
+            .run()
+            .expect_exit(0)
+            .out;
         let mut text = head.replace("registry.example.com/app:1", "app:1");
         text += &secret.lines().map(|line| format!("    {line}\n")).collect::<String>();
         let archive = self.checkout.path("app.tar.gz");
@@ -94,7 +96,7 @@ impl Cluster {
         let run = Program::engine(args, &self.checkout.home(), &self.checkout.root())
             // Otherwise Docker Compose would run under root's lock on this machine, which other
             // tests need.
-            .with("XDG_STATE_HOME", self.checkout.home().join("state"))
+            .with_env("XDG_STATE_HOME", self.checkout.home().join("state"))
             .run();
         for secret in [SECRET, "SWMTKN-", &self.password()] {
             assert!(
@@ -118,13 +120,13 @@ impl Cluster {
 
     #[track_caller]
     fn plan(&self, code: i32, more: &[&str]) -> Run {
-        self.engine(&["plan", "--detailed-exitcode"], "site.yaml", more).expect(code)
+        self.engine(&["plan", "--detailed-exitcode"], "site.yaml", more).expect_exit(code)
     }
 
     /// Applies, then asserts that a plan has nothing left to do.
     #[track_caller]
     fn converge(&self, more: &[&str]) {
-        self.engine(&["apply", "--yes"], "site.yaml", more).expect(0);
+        self.engine(&["apply", "--yes"], "site.yaml", more).expect_exit(0);
         self.plan(0, more);
     }
 
@@ -132,7 +134,7 @@ impl Cluster {
     #[track_caller]
     fn converge_and_check(&self) {
         self.converge(&[]);
-        self.engine(&["apply", "--yes"], "check.yaml", &[]).expect(0);
+        self.engine(&["apply", "--yes"], "check.yaml", &[]).expect_exit(0);
     }
 
     /// Queries the database from a host, through the virtual IP.
@@ -175,9 +177,10 @@ impl Cluster {
 
 /// Replaces the built-in stack of a running four-host cluster with the user's own Compose files.
 fn deploy_compose_files(cluster: &Cluster) {
-    let compose =
-        conda::programs("docker-compose", &["docker-compose"]).unwrap().join("docker-compose");
-    let files = repository().join("tests/tests/clusters/swarm/compose");
+    let compose = conda::ensure_installed("docker-compose", &["docker-compose"])
+        .unwrap()
+        .join("docker-compose");
+    let files = repository_root().join("tests/tests/clusters/swarm/compose");
     let write_inventory = |greeting: &str| {
         let variables = [
             format!("stack_compose_command: [{}]", compose.display()),
@@ -196,7 +199,7 @@ fn deploy_compose_files(cluster: &Cluster) {
 
     let plan = cluster.plan(2, &[]);
     assert!(plan.out.contains("pgcrypto") && !plan.out.contains("compose-token"), "{}", plan.out);
-    cluster.engine(&["apply", "--yes"], "site.yaml", &[]).expect(0);
+    cluster.engine(&["apply", "--yes"], "site.yaml", &[]).expect_exit(0);
     assert_eq!(cluster.page(3), "two\nfile\nfirst compose-token\n");
     assert_eq!(cluster.query(1, "SELECT length(digest('a', 'sha256'))"), "32");
     let hosts = cluster.hosts.sh(1, "docker service inspect app_app");
@@ -221,7 +224,7 @@ fn three_servers_become_a_cluster_that_survives_one() {
     cluster.hosts.sh(1, "echo file >/mnt/shared/word");
     (0..3).for_each(|index| assert_eq!(cluster.page(index), "one\nfile\n\n"));
     let keys = "sha256sum /mnt/shared/var/secret_key /mnt/shared/ssl/server.key /mnt/shared/ssl/server.crt";
-    let kept = cluster.hosts.sh(2, keys);
+    let key_digests = cluster.hosts.sh(2, keys);
 
     // Repeating the guide's manual steps loses nothing.
     for (line, refusal) in [
@@ -244,7 +247,7 @@ fn three_servers_become_a_cluster_that_survives_one() {
     cluster.plan(0, &[]);
     assert_eq!(
         (cluster.page(1).as_str(), cluster.hosts.sh(1, keys)),
-        ("one\nfile\n\n", kept.clone())
+        ("one\nfile\n\n", key_digests.clone())
     );
 
     // With --limit, a standby finds the primary and the swarm on the other keepers.
@@ -259,8 +262,8 @@ fn three_servers_become_a_cluster_that_survives_one() {
         &cluster.checkout.root(),
     )
     .run()
-    .expect(0);
-    cluster.engine(&["apply", "--yes"], "check.yaml", &["--limit", "swarm-1"]).expect(0);
+    .expect_exit(0);
+    cluster.engine(&["apply", "--yes"], "check.yaml", &["--limit", "swarm-1"]).expect_exit(0);
 
     // An unreachable standby does not stop the others. An unreachable primary does, without advice
     // to promote a standby.
@@ -317,7 +320,7 @@ fn three_servers_become_a_cluster_that_survives_one() {
     cluster.converge_and_check();
     assert_eq!(
         (cluster.page(0).as_str(), cluster.hosts.sh(0, keys)),
-        ("two\nfile\n\n", kept.clone())
+        ("two\nfile\n\n", key_digests.clone())
     );
     assert_eq!(
         cluster.hosts.sh(0, "docker node ls -q | wc -l").trim(),
@@ -327,7 +330,7 @@ fn three_servers_become_a_cluster_that_survives_one() {
 
     // A stopped service is reported, and the next apply repairs it.
     cluster.hosts.sh(1, "systemctl stop pgpool2");
-    let drift = cluster.engine(&["drift", "-b"], "", &[]).expect(2);
+    let drift = cluster.engine(&["drift", "-b"], "", &[]).expect_exit(2);
     assert!(drift.resources("swarm-1").join("\n").contains("pgpool2.service"), "{}", drift.out);
 
     // Changes to the application are shown, except for the values of its environment. A host also
@@ -348,13 +351,13 @@ fn three_servers_become_a_cluster_that_survives_one() {
     // Stopping the application keeps its data.
     cluster.converge(&["-e", "stack_state=absent"]);
     assert_eq!(cluster.hosts.sh(0, "docker ps -q | wc -l; cat /mnt/shared/word"), "0\nfile\n");
-    assert_eq!(cluster.hosts.sh(1, keys), kept);
+    assert_eq!(cluster.hosts.sh(1, keys), key_digests);
 
     cluster.converge(&["-e", "cluster_state=absent"]);
     for index in 0..3 {
-        let left = "ls -d /mnt/shared /var/lib/shared /var/lib/glusterd /var/lib/postgresql/15 /etc/pgpool2 2>/dev/null; \
+        let list_leftovers = "ls -d /mnt/shared /var/lib/shared /var/lib/glusterd /var/lib/postgresql/15 /etc/pgpool2 2>/dev/null; \
                     dpkg-query -W -f '${Package} ${db:Status-Status}\\n' docker.io glusterfs-server postgresql-15 pgpool2 2>/dev/null | grep ' installed' || true";
-        assert_eq!(cluster.hosts.sh(index, left), "");
+        assert_eq!(cluster.hosts.sh(index, list_leftovers), "");
         assert!(
             !cluster.hosts.sh(index, "nft list table inet filter").contains("5432"),
             "a port stayed open"
@@ -393,8 +396,8 @@ fn hosts_without_anything_installed_are_planned() {
         "+ file /mnt/shared/stack/stack.yaml",
     ] {
         let words: Vec<&str> = part.split(' ').collect();
-        let is_it =
+        let matches_part =
             |line: &String| line.starts_with("+ ") && words.iter().all(|word| line.contains(word));
-        assert!(planned.iter().any(is_it), "no `{part}`: {}", plan.out);
+        assert!(planned.iter().any(matches_part), "no `{part}`: {}", plan.out);
     }
 }

@@ -5,9 +5,9 @@
 
 use serde_json::Value;
 use std::process::Command;
-use tests::ethereum::client;
-use tests::hosts::SERVICES;
-use tests::program::{agents, built, repository};
+use tests::ethereum::client_archive;
+use tests::hosts::SERVICE_PACKAGES;
+use tests::program::{agents, binary_path, repository_root};
 use tests::readme::commands;
 use tests::{Hosts, Program};
 
@@ -30,12 +30,12 @@ struct Workstation {
 
 impl Workstation {
     /// Boots a host with `packages`. The command `image` builds the machine image from a Debian
-    /// archive that includes the packages `of`.
+    /// archive that includes the packages `image_packages`.
     fn new(
         provider: &'static str,
         packages: &[&str],
         image: &str,
-        of: &[&str],
+        image_packages: &[&str],
     ) -> Option<Workstation> {
         let hosts = Hosts::for_test(1, packages)?;
         let script = r#"set -e
@@ -47,17 +47,17 @@ impl Workstation {
             cp "$@" "$release"
             for name in jubavisor jubaclassifier jubaclassifier_proxy; do ln -s jubatus "$release/$name"; done"#;
         let mut copy = Command::new("sh");
-        copy.args(["-c", script, "copy"]).arg(repository()).arg(hosts.root(0));
-        copy.args(["engine", "loom", "geth", "bootnode", "jubatus"].map(built));
+        copy.args(["-c", script, "copy"]).arg(repository_root()).arg(hosts.root(0));
+        copy.args(["engine", "loom", "geth", "bootnode", "jubatus"].map(binary_path));
         copy.args(agents());
         assert!(copy.status().unwrap().success());
-        hosts.pipe_image_to(0, of, image).unwrap();
+        hosts.pipe_image_to(0, image_packages, image).unwrap();
         Some(Workstation { hosts, provider })
     }
 
     /// Uses the Docker provider, with these packages on each machine.
     fn with_docker(packages: &[&str]) -> Option<Workstation> {
-        Workstation::new("docker", &SERVICES, "docker import - debian:bookworm", packages)
+        Workstation::new("docker", &SERVICE_PACKAGES, "docker import - debian:bookworm", packages)
     }
 
     /// Runs a command in the project directory as a user would, and returns its output and exit
@@ -69,29 +69,29 @@ impl Workstation {
         );
         let line = format!("cd project && export {environment}; {line}");
         let output = self.hosts.run(0, &line).unwrap();
-        let words = String::from_utf8_lossy(&output.stdout).into_owned()
+        let text = String::from_utf8_lossy(&output.stdout).into_owned()
             + &String::from_utf8_lossy(&output.stderr);
-        (words, output.status.code().unwrap_or(-1))
+        (text, output.status.code().unwrap_or(-1))
     }
 
     #[track_caller]
     fn sh(&self, line: &str) -> String {
-        let (words, code) = self.try_sh(line);
-        assert_eq!(code, 0, "{line}\n{words}");
-        words
+        let (output, code) = self.try_sh(line);
+        assert_eq!(code, 0, "{line}\n{output}");
+        output
     }
 
     /// Runs a `vagrant/try` command and asserts that every step, from boot to teardown, succeeds.
     #[track_caller]
     fn assert_try_succeeds(&self, line: &str) {
-        let words = self.sh(line);
+        let output = self.sh(line);
         for step in ["up", "plan", "apply", "apply again", "no changes", "check", "destroy"] {
             assert!(
-                words.lines().any(|line| line.starts_with(step) && line.contains(" done ")),
-                "no {step}:\n{words}"
+                output.lines().any(|line| line.starts_with(step) && line.contains(" done ")),
+                "no {step}:\n{output}"
             );
         }
-        println!("{words}");
+        println!("{output}");
         assert_eq!(self.sh("docker ps --all --quiet; ls vagrant/logs/*/1-up.log | wc -l"), "1\n");
     }
 }
@@ -99,9 +99,11 @@ impl Workstation {
 #[test]
 fn vagrant_up_gives_the_cluster() {
     let Some(workstation) = Workstation::with_docker(&[]) else { return };
-    let all = commands();
-    let up =
-        all.iter().find(|line| line.contains("vagrant up")).expect("the README boots machines");
+    let readme_commands = commands();
+    let up = readme_commands
+        .iter()
+        .find(|line| line.contains("vagrant up"))
+        .expect("the README boots machines");
     workstation.sh(up);
 
     let inventory: Value =
@@ -129,24 +131,24 @@ fn vagrant_up_gives_the_cluster() {
             "{status}"
         );
     }
-    for line in all.iter().filter(|line| line.contains("-i vagrant/")) {
+    for line in readme_commands.iter().filter(|line| line.contains("-i vagrant/")) {
         workstation.sh(line);
     }
     workstation.sh("engine plan --detailed-exitcode -i vagrant/ playbooks/loom/site.yaml");
 
     workstation.sh("cd vagrant && vagrant halt loom-2");
-    let (words, code) = workstation.try_sh("engine plan -i vagrant/ playbooks/loom/site.yaml");
+    let (output, code) = workstation.try_sh("engine plan -i vagrant/ playbooks/loom/site.yaml");
     assert!(
-        code == 1 && words.contains("machine `loom-2` (stopped) is not running"),
-        "{code}: {words}"
+        code == 1 && output.contains("machine `loom-2` (stopped) is not running"),
+        "{code}: {output}"
     );
 }
 
 #[test]
 fn a_playbook_is_tried_on_fresh_machines() {
     let Some(workstation) = Workstation::with_docker(&[]) else { return };
-    let all = commands();
-    let line = all
+    let readme_commands = commands();
+    let line = readme_commands
         .iter()
         .find(|line| line.starts_with("vagrant/try"))
         .expect("the README tries a playbook");
@@ -154,18 +156,18 @@ fn a_playbook_is_tried_on_fresh_machines() {
 
     // A failing playbook is reported, and its machines are removed too.
     workstation.sh("printf -- '- hosts: bad\\n  tasks:\\n    - command: \"false\"\\n' >bad.yaml");
-    let (words, code) = workstation.try_sh("NODES=1 vagrant/try bad.yaml");
+    let (output, code) = workstation.try_sh("NODES=1 vagrant/try bad.yaml");
     assert!(
-        code == 1 && words.contains("apply        FAILED") && !words.contains("apply again"),
-        "{code}: {words}"
+        code == 1 && output.contains("apply        FAILED") && !output.contains("apply again"),
+        "{code}: {output}"
     );
     assert_eq!(workstation.sh("docker ps --all --quiet"), "");
 
     // A playbook that does not run on machines is rejected before any are booted.
-    let (words, code) = workstation.try_sh("vagrant/try geth");
+    let (output, code) = workstation.try_sh("vagrant/try geth");
     assert!(
-        code == 1 && words.contains("geth runs in Kubernetes") && !words.contains("up "),
-        "{code}: {words}"
+        code == 1 && output.contains("geth runs in Kubernetes") && !output.contains("up "),
+        "{code}: {output}"
     );
 }
 
@@ -184,7 +186,8 @@ fn jubatus_is_tried() {
 #[test]
 fn ethereum_is_tried() {
     let Some(workstation) = Workstation::with_docker(&["nodejs"]) else { return };
-    std::fs::copy(client(), workstation.hosts.root(0).join("root/ethereumjs.tar.gz")).unwrap();
+    std::fs::copy(client_archive(), workstation.hosts.root(0).join("root/ethereumjs.tar.gz"))
+        .unwrap();
     workstation.assert_try_succeeds(
         "NODES=2 vagrant/try ethereum -e ethereum_client=/root/ethereumjs.tar.gz",
     );
@@ -193,7 +196,7 @@ fn ethereum_is_tried() {
 /// These machines run their own containers, mount GlusterFS and host a database.
 #[test]
 fn swarm_is_tried() {
-    let Some(workstation) = Workstation::with_docker(&SERVICES) else { return };
+    let Some(workstation) = Workstation::with_docker(&SERVICE_PACKAGES) else { return };
     let image = "zcat /root/app.tar.gz | docker load && docker tag app:1 nginx:stable && docker save nginx:stable >/root/nginx.tar";
     workstation.hosts.sh(0, &format!("{}\n{image}", include_str!("swarm/image.sh")));
     // The machine image already has nginx on port 80.
@@ -224,11 +227,11 @@ const MOCK_PROJECT: &str = r#"set -e
 
 #[test]
 fn try_checks_programs_before_booting_and_keeps_relative_paths() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let sh = |script: &str| {
         let mut command = Command::new("sh");
-        command.args(["-c", script, "sh"]).arg(repository()).current_dir(folder.path());
-        let output = command.env("CALLS", folder.path().join("calls")).output().unwrap();
+        command.args(["-c", script, "sh"]).arg(repository_root()).current_dir(directory.path());
+        let output = command.env("CALLS", directory.path().join("calls")).output().unwrap();
         (output.status.success(), String::from_utf8_lossy(&output.stderr).into_owned())
     };
     assert_eq!(sh(MOCK_PROJECT), (true, String::new()));
@@ -238,10 +241,10 @@ fn try_checks_programs_before_booting_and_keeps_relative_paths() {
         let (succeeded, errors) = run("loom");
         assert!(!succeeded && errors.contains(expected), "{errors}");
         // The start of a macOS executable.
-        std::fs::write(folder.path().join("build/loom"), b"\xcf\xfa\xed\xfe").unwrap();
+        std::fs::write(directory.path().join("build/loom"), b"\xcf\xfa\xed\xfe").unwrap();
     }
-    assert!(!folder.path().join("calls").exists(), "Vagrant was run");
-    std::fs::copy(built("loom"), folder.path().join("build/loom")).unwrap();
+    assert!(!directory.path().join("calls").exists(), "Vagrant was run");
+    std::fs::copy(binary_path("loom"), directory.path().join("build/loom")).unwrap();
     for arguments in ["loom", "own.yaml -e @values.yaml", "$PWD/own.yaml"] {
         assert_eq!(run(arguments), (true, String::new()), "{arguments}");
     }
@@ -249,11 +252,12 @@ fn try_checks_programs_before_booting_and_keeps_relative_paths() {
 
 #[test]
 fn a_vagrantfile_without_vagrant_is_explained() {
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("Vagrantfile"), "").unwrap();
-    let engine = Program::engine(["inventory", "-i", ".", "--list"], folder.path(), folder.path())
-        .with("PATH", folder.path());
-    let run = engine.run().expect(1);
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("Vagrantfile"), "").unwrap();
+    let engine =
+        Program::engine(["inventory", "-i", ".", "--list"], directory.path(), directory.path())
+            .with_env("PATH", directory.path());
+    let run = engine.run().expect_exit(1);
     assert!(
         run.err.contains("as an inventory requires `vagrant`")
             && run.err.contains("hint: install Vagrant"),

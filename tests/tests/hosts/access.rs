@@ -52,8 +52,8 @@ const SITE: &str = r#"
 
 /// Returns a function that applies one change of [`SITE`], asserts the exit code and returns stderr.
 fn applier(hosts: &Hosts) -> impl Fn(i32, &str) -> String {
-    let folder = tempfile::tempdir().unwrap();
-    let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let write = |name: &str, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));
     write("site.yaml", SITE);
     write(
@@ -63,7 +63,7 @@ fn applier(hosts: &Hosts) -> impl Fn(i32, &str) -> String {
     move |code, change| {
         let change = format!("change={change}");
         let args = ["apply", "--yes", "-i", "hosts.yaml", "-T", "3", "-e", &change];
-        Program::engine(args, folder.path(), folder.path()).run().expect(code).err
+        Program::engine(args, directory.path(), directory.path()).run().expect_exit(code).err
     }
 }
 

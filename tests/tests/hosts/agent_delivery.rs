@@ -7,7 +7,7 @@
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use tests::bus::Bus;
-use tests::program::{agents, built};
+use tests::program::{agents, binary_path};
 use tests::{Hosts, Program};
 
 /// `find` is not in the core agent, so a host that receives the core agent first must also fetch
@@ -28,10 +28,10 @@ const CONTAINER_CLIENTS: [(&str, &str, &str); 6] = [
 ];
 
 /// Boots a host with the programs under test and the playbook in `/srv`.
-fn host() -> Option<Hosts> {
+fn boot_host() -> Option<Hosts> {
     let hosts = Hosts::for_test(1, &["opendoas", "systemd-container", "xz-utils"])?;
     let srv = hosts.root(0).join("srv");
-    for program in agents().into_iter().chain([built("engine")]) {
+    for program in agents().into_iter().chain([binary_path("engine")]) {
         std::fs::copy(&program, srv.join(program.file_name().unwrap())).unwrap();
     }
     std::fs::write(
@@ -44,12 +44,12 @@ fn host() -> Option<Hosts> {
 }
 
 fn apply(hosts: &Hosts, inventory: &str, arguments: &[&str]) {
-    let (folder, site) = (hosts.folder(), hosts.root(0).join("srv/site.yaml"));
-    std::fs::write(folder.join("delivery.yaml"), inventory).unwrap();
+    let (directory, site) = (hosts.directory(), hosts.root(0).join("srv/site.yaml"));
+    std::fs::write(directory.join("delivery.yaml"), inventory).unwrap();
     let arguments =
         [&["apply", "--yes", "-i", "delivery.yaml", site.to_str().unwrap()], arguments].concat();
-    let path = format!("{}:{}", folder.display(), std::env::var("PATH").unwrap());
-    Program::engine(arguments, folder, folder).with("PATH", path).run().expect(0);
+    let path = format!("{}:{}", directory.display(), std::env::var("PATH").unwrap());
+    Program::engine(arguments, directory, directory).with_env("PATH", path).run().expect_exit(0);
 }
 
 /// Asserts that the task ran as `user` and that the host received a small agent, if any. Then
@@ -59,7 +59,7 @@ fn check_and_reset(hosts: &Hosts, case: &str, user: &str, expects_upload: bool) 
     assert_eq!(hosts.sh(0, "cat /var/tmp/ran-as && rm /var/tmp/ran-as").trim(), user, "{case}");
     let sizes = hosts.sh(0, r"find /root /home /var/cache/engine /var/tmp /tmp -name 'agent-*' -printf '%s\n' -delete 2>/dev/null; true");
     let sizes: Vec<u64> = sizes.lines().map(|size| size.parse().unwrap()).collect();
-    let program = std::fs::metadata(built("engine")).unwrap().len();
+    let program = std::fs::metadata(binary_path("engine")).unwrap().len();
     assert_eq!(!sizes.is_empty(), expects_upload, "{case}");
     assert!(
         sizes.iter().all(|size| *size < program * 6 / 10),
@@ -69,7 +69,7 @@ fn check_and_reset(hosts: &Hosts, case: &str, user: &str, expects_upload: bool) 
 
 #[test]
 fn ssh_with_every_become_method_and_compression() {
-    let Some(hosts) = host() else { return };
+    let Some(hosts) = boot_host() else { return };
     let inventory = hosts.inventory("root");
     for method in BECOME_METHODS {
         apply(&hosts, &inventory, &["-b", "--become-user", "carol", "--become-method", method]);
@@ -86,7 +86,7 @@ fn ssh_with_every_become_method_and_compression() {
 
 #[test]
 fn local_with_every_become_method() {
-    let Some(hosts) = host() else { return };
+    let Some(hosts) = boot_host() else { return };
     let apply = "cd /srv && ./engine apply --yes -c local -i localhost, site.yaml";
     hosts.sh(0, apply);
     check_and_reset(&hosts, "local", "root", false);
@@ -109,7 +109,7 @@ fn write_client(path: &Path, arguments: &str, root: &Path) {
 
 #[test]
 fn containers_and_sockets() {
-    let Some(hosts) = host() else { return };
+    let Some(hosts) = boot_host() else { return };
     let root = hosts.root(0);
     let inventory = |connection: &str, address: &Path| {
         format!(
@@ -118,29 +118,29 @@ fn containers_and_sockets() {
         )
     };
     for (connection, client, arguments) in CONTAINER_CLIENTS {
-        write_client(&hosts.folder().join(client), arguments, root);
+        write_client(&hosts.directory().join(client), arguments, root);
         apply(&hosts, &inventory(connection, Path::new("web")), &[]);
         check_and_reset(&hosts, connection, "root", true);
     }
     apply(&hosts, &inventory("chroot", root), &[]);
     check_and_reset(&hosts, "chroot", "root", true);
 
-    hosts.sh(0, super::connections::SOCKET);
+    hosts.sh(0, super::connections::SOCKET_SETUP);
     apply(&hosts, &inventory("socket", &root.join("srv/agent.sock")), &[]);
     check_and_reset(&hosts, "socket", "root", false);
 }
 
 #[test]
 fn workers_and_hosts_on_a_bus() {
-    let Some(hosts) = host() else { return };
+    let Some(hosts) = boot_host() else { return };
     let Some(bus) = Bus::new() else { return };
     bus.trust(&["worker", "edge"]);
-    let _running = [bus.work("worker", &["worker"]), bus.work("edge", &["agent"])];
-    bus.apply(&hosts.inventory("root"), TASKS, &["-b", "--become-user", "carol"]).expect(0);
+    let _running = [bus.start_worker("worker", &["worker"]), bus.start_worker("edge", &["agent"])];
+    bus.apply(&hosts.inventory("root"), TASKS, &["-b", "--become-user", "carol"]).expect_exit(0);
     check_and_reset(&hosts, "worker", "carol", true);
 
     let written = bus.path("written");
     let task = format!("    - copy: {{dest: {}, content: over the bus}}\n", written.display());
-    bus.apply("all: {hosts: {edge: {ansible_connection: bus}}}", &task, &[]).expect(0);
+    bus.apply("all: {hosts: {edge: {ansible_connection: bus}}}", &task, &[]).expect_exit(0);
     assert_eq!(std::fs::read_to_string(written).unwrap(), "over the bus");
 }

@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 use tests::bus::Bus;
-use tests::{Hosts, Program, Run, soon};
+use tests::{Hosts, Program, Run, poll_until};
 
 /// Returns a run's stdout and stderr.
 fn combined_output(run: &Run) -> String {
     format!("{}{}", run.out, run.err)
 }
 
-fn contains_text(all: &[u8], text: &str) -> bool {
-    all.windows(text.len()).any(|part| part == text.as_bytes())
+fn contains_text(bytes: &[u8], text: &str) -> bool {
+    bytes.windows(text.len()).any(|part| part == text.as_bytes())
 }
 
 const OUTBOUND_INVENTORY: &str =
@@ -20,7 +20,7 @@ const OUTBOUND_INVENTORY: &str =
 fn outbound_host_is_applied_to_and_traffic_is_private() {
     let Some(bus) = Bus::new() else { return };
     bus.trust(&["edge"]);
-    let edge = bus.work("edge", &["agent"]);
+    let edge = bus.start_worker("edge", &["agent"]);
     let received = bus.tap();
     let made = bus.path("made");
     // The content is chosen so that compression alone would not hide it.
@@ -28,21 +28,21 @@ fn outbound_host_is_applied_to_and_traffic_is_private() {
         "    - copy: {{dest: {}, content: 'the-password-of-the-shop'}}\n      register: made\n",
         made.display()
     );
-    let first = bus.apply(OUTBOUND_INVENTORY, &tasks, &[]).expect(0);
+    let first = bus.apply(OUTBOUND_INVENTORY, &tasks, &[]).expect_exit(0);
     assert!(combined_output(&first).contains("1 changed"), "{}", combined_output(&first));
     assert_eq!(std::fs::read_to_string(&made).unwrap(), "the-password-of-the-shop");
     assert!(
-        combined_output(&bus.apply(OUTBOUND_INVENTORY, &tasks, &[]).expect(0))
+        combined_output(&bus.apply(OUTBOUND_INVENTORY, &tasks, &[]).expect_exit(0))
             .contains("no changes")
     );
-    let all = received.lock().unwrap().clone();
+    let traffic = received.lock().unwrap().clone();
     assert!(
-        contains_text(&all, "engine.tunnel.") && all.len() > 100_000,
+        contains_text(&traffic, "engine.tunnel.") && traffic.len() > 100_000,
         "{} bytes crossed the bus",
-        all.len()
+        traffic.len()
     );
     for secret in ["the-password-of-the-shop", made.to_str().unwrap(), "ENGINE-AGENT"] {
-        assert!(!contains_text(&all, secret), "`{secret}` can be read on the bus");
+        assert!(!contains_text(&traffic, secret), "`{secret}` can be read on the bus");
     }
 
     // A controller that is no longer trusted is rejected with an explanation.
@@ -68,13 +68,13 @@ fn outbound_host_is_applied_to_and_traffic_is_private() {
 fn stderr_is_complete_although_the_exit_code_arrives_first() {
     let Some(bus) = Bus::new() else { return };
     bus.trust(&["edge"]);
-    let _edge = bus.work("edge", &["agent"]);
+    let _edge = bus.start_worker("edge", &["agent"]);
     let tasks = "
     - raw: exec >&-; { sleep 0.05; echo late >&2; } &
       register: result
       failed_when: \"'late' not in result.stderr\"
 ";
-    bus.apply(OUTBOUND_INVENTORY, tasks, &[]).expect(0);
+    bus.apply(OUTBOUND_INVENTORY, tasks, &[]).expect_exit(0);
 }
 
 #[test]
@@ -82,10 +82,10 @@ fn offline_hosts_share_one_search() {
     let Some(bus) = Bus::new() else { return };
     let names: Vec<String> = (0..10).map(|number| format!("edge-{number}")).collect();
     bus.trust(&names.iter().map(String::as_str).collect::<Vec<_>>());
-    let _online = bus.work("edge-9", &["agent"]);
+    let _online = bus.start_worker("edge-9", &["agent"]);
     let traffic = bus.tap();
     let inventory = "all:\n  hosts:\n    edge-[0:9]: {ansible_connection: bus}\n";
-    let run = bus.apply(inventory, "    - raw: 'true'\n", &[]).expect(4);
+    let run = bus.apply(inventory, "    - raw: 'true'\n", &[]).expect_exit(4);
     assert!(run.err.contains("1 changed, 9 unreachable"), "{}", run.err);
     let queries =
         String::from_utf8_lossy(&traffic.lock().unwrap()).matches("MSG engine.workers ").count();
@@ -96,21 +96,21 @@ fn offline_hosts_share_one_search() {
 fn run_survives_a_broker_restart() {
     let Some(bus) = Bus::new() else { return };
     bus.trust(&["edge"]);
-    let _edge = bus.work("edge", &["agent"]);
+    let _edge = bus.start_worker("edge", &["agent"]);
     let mark = bus.path("mark");
     let tasks: String = (0..8)
         .map(|n| format!("    - shell: echo {n} >>{}; sleep 0.5\n", mark.display()))
         .collect();
     let run = std::thread::scope(|scope| {
         let applied = scope.spawn(|| bus.apply(OUTBOUND_INVENTORY, &tasks, &[]));
-        soon(|| std::fs::read_to_string(&mark).ok().filter(|text| text.contains('2')))
+        poll_until(|| std::fs::read_to_string(&mark).ok().filter(|text| text.contains('2')))
             .expect("the run has started");
-        bus.stop(0);
+        bus.stop_server(0);
         std::thread::sleep(Duration::from_secs(1));
-        bus.start(0);
+        bus.start_server(0);
         applied.join().unwrap()
     });
-    run.expect(0);
+    run.expect_exit(0);
     assert_eq!(
         std::fs::read_to_string(&mark).unwrap(),
         "0\n1\n2\n3\n4\n5\n6\n7\n",
@@ -122,7 +122,7 @@ fn run_survives_a_broker_restart() {
 fn run_continues_elsewhere_if_its_controller_dies() {
     let Some(bus) = Bus::with_permissions(&["edge"]) else { return };
     bus.exchange_keys(&["desk", "spare"], &["edge"]);
-    let _edge = bus.work("edge", &["agent"]);
+    let _edge = bus.start_worker("edge", &["agent"]);
     let mark = bus.path("mark");
     let task =
         |number: usize| format!("    - shell: sleep 1; echo {number} >>{}\n", mark.display());
@@ -131,15 +131,17 @@ fn run_continues_elsewhere_if_its_controller_dies() {
         (0..3).map(task).collect::<String>()
     );
     let (inventory, jobs) = ("hosts.yaml", "jobs: [{name: others, every: 1m, take_over: true}]\n");
-    let git = |name: &str, words: &[&str]| {
-        let mut line = std::process::Command::new("git");
-        line.current_dir(bus.path(name).join("shop"))
+    let git = |name: &str, args: &[&str]| {
+        let mut command = std::process::Command::new("git");
+        command
+            .current_dir(bus.path(name).join("shop"))
             .args(["-c", "user.name=me", "-c", "user.email=me@here"])
-            .args(words);
+            .args(args);
         // Fixed dates give both clones the same commit ID.
-        line.env("GIT_AUTHOR_DATE", "2026-01-01T00:00:00Z")
+        command
+            .env("GIT_AUTHOR_DATE", "2026-01-01T00:00:00Z")
             .env("GIT_COMMITTER_DATE", "2026-01-01T00:00:00Z");
-        assert!(line.status().unwrap().success(), "{words:?}");
+        assert!(command.status().unwrap().success(), "{args:?}");
     };
     for name in ["desk", "spare"] {
         let shop = bus.path(name).join("shop");
@@ -159,25 +161,25 @@ fn run_continues_elsewhere_if_its_controller_dies() {
         git(name, &["commit", "-q", "-m", "one"]);
     }
     let marks = || std::fs::read_to_string(&mark).unwrap_or_default();
-    let begin = || bus.run("desk", "shop", &["apply", "--yes", "-i", inventory]);
-    let look = || {
-        let mut looking = bus.run("spare", "shop", &["serve", "--once"]);
-        (looking.wait(), bus.output("spare"))
+    let start_apply = || bus.spawn_engine("desk", "shop", &["apply", "--yes", "-i", inventory]);
+    let run_standby = || {
+        let mut standby = bus.spawn_engine("spare", "shop", &["serve", "--once"]);
+        (standby.wait(), bus.output("spare"))
     };
-    assert_eq!(look(), (Some(0), String::new()));
+    assert_eq!(run_standby(), (Some(0), String::new()));
 
     // Kill the run while the standby is at a different commit.
-    let run = begin();
-    soon(|| (marks() == "0\n").then_some(())).expect("the run has started");
+    let run = start_apply();
+    poll_until(|| (marks() == "0\n").then_some(())).expect("the run has started");
     drop(run);
     git("spare", &["commit", "-q", "--allow-empty", "-m", "two"]);
-    let (code, reported) = look();
+    let (code, reported) = run_standby();
     assert!(
         code == Some(5) && reported.contains("yet: the local repository is at commit"),
         "{code:?} {reported}"
     );
     git("spare", &["reset", "-q", "--hard", "HEAD~1"]);
-    let (code, reported) = look();
+    let (code, reported) = run_standby();
     assert!(
         code == Some(0)
             && reported
@@ -185,10 +187,10 @@ fn run_continues_elsewhere_if_its_controller_dies() {
         "{code:?} {reported}"
     );
     assert_eq!(marks(), "0\n1\n2\n");
-    assert_eq!(look(), (Some(0), String::new()));
+    assert_eq!(run_standby(), (Some(0), String::new()));
 
     // A run that finished without reporting it to the bus is not repeated.
-    let mut ended = bus.run(
+    let mut ended = bus.spawn_engine(
         "spare",
         "shop",
         &["apply", "--yes", "-i", inventory, "--take-over", "20260101T000000Z-0001"],
@@ -202,12 +204,12 @@ fn run_continues_elsewhere_if_its_controller_dies() {
     assert_eq!(marks(), "0\n1\n2\n");
 
     // A run that the user interrupted is not taken over.
-    let run = begin();
-    soon(|| (marks().lines().count() == 4).then_some(())).expect("the run has started");
+    let run = start_apply();
+    poll_until(|| (marks().lines().count() == 4).then_some(())).expect("the run has started");
     run.signal("INT");
-    soon(|| bus.output("desk").contains("Interrupted").then_some(()))
+    poll_until(|| bus.output("desk").contains("Interrupted").then_some(()))
         .expect("the run received the interrupt");
-    assert_eq!(look(), (Some(0), String::new()));
+    assert_eq!(run_standby(), (Some(0), String::new()));
     drop(run);
 }
 
@@ -240,7 +242,7 @@ fn a_standby_resumes_only_with_the_original_environment() {
         let mut command = tests::program::engine_command(&bus.path("desk"), &shop);
         command.args(apply).env("RELEASE", "1.7").env("XDG_STATE_HOME", &state);
         let mut run = command.env_remove("XDG_CONFIG_HOME").spawn().unwrap();
-        let began = soon(|| shop.join("began").exists().then_some(()));
+        let began = poll_until(|| shop.join("began").exists().then_some(()));
         run.kill().unwrap();
         run.wait().unwrap();
         began.expect("the run has started");
@@ -251,19 +253,19 @@ fn a_standby_resumes_only_with_the_original_environment() {
     let take_over = |run: &str, name: &str, value: &str| {
         let arguments = apply.into_iter().chain(["--take-over", run]);
         let program = Program::engine(arguments, &bus.path("spare"), &shop);
-        program.with("XDG_STATE_HOME", &state).with(name, value).run()
+        program.with_env("XDG_STATE_HOME", &state).with_env(name, value).run()
     };
     let exists = |name: &str| shop.join(name).exists();
 
     let run = abandon_run();
-    let refused = take_over(&run, "ANSIBLE_SKIP_TAGS", "slow").expect(5);
+    let refused = take_over(&run, "ANSIBLE_SKIP_TAGS", "slow").expect_exit(5);
     assert!(refused.err.contains("variable `ANSIBLE_SKIP_TAGS`"), "{}", refused.err);
-    let stopped = take_over(&run, "RELEASE", "1.6").expect(5);
+    let stopped = take_over(&run, "RELEASE", "1.6").expect_exit(5);
     assert!(stopped.err.contains("variable `RELEASE`"), "{}", stopped.err);
     assert!(!exists("release") && !exists("last"));
 
     std::fs::remove_file(shop.join("began")).unwrap();
-    take_over(&abandon_run(), "RELEASE", "1.7").expect(0);
+    take_over(&abandon_run(), "RELEASE", "1.7").expect_exit(0);
     assert_eq!(std::fs::read_to_string(shop.join("release")).unwrap(), "1.7");
 }
 
@@ -271,17 +273,17 @@ fn a_standby_resumes_only_with_the_original_environment() {
 fn task_that_kills_an_outbound_host_is_not_repeated() {
     let Some(bus) = Bus::new() else { return };
     bus.trust(&["edge"]);
-    let edge = bus.work("edge", &["agent"]);
+    let edge = bus.start_worker("edge", &["agent"]);
     let mark = bus.path("mark");
     let tasks = format!("    - shell: echo down >>{}; sleep 60\n", mark.display());
     let run = std::thread::scope(|scope| {
         let applied = scope.spawn(|| bus.apply(OUTBOUND_INVENTORY, &tasks, &[]));
-        soon(|| mark.exists().then_some(())).expect("the run has started");
+        poll_until(|| mark.exists().then_some(())).expect("the run has started");
         drop(edge);
-        let _again = bus.work("edge", &["agent"]);
+        let _again = bus.start_worker("edge", &["agent"]);
         applied.join().unwrap()
     });
-    run.expect(4);
+    run.expect_exit(4);
     assert_eq!(std::fs::read_to_string(&mark).unwrap(), "down\n");
 }
 
@@ -290,70 +292,72 @@ fn workers_reach_the_hosts_of_their_site() {
     let Some(hosts) = Hosts::for_test(2, &[]) else { return };
     let Some(bus) = Bus::new() else { return };
     bus.trust(&["west-1", "west-2", "east-1", "edge"]);
-    let west = ["west-1", "west-2"].map(|name| bus.work(name, &["worker"]));
+    let west = ["west-1", "west-2"].map(|name| bus.start_worker(name, &["worker"]));
     let inventory = hosts.inventory("ubuntu");
     let tasks = "    - copy: {dest: ~/note, content: hello}\n    - command: cat /home/ubuntu/note\n      register: said\n\
                  \x20   - assert: {that: said.stdout == 'hello'}\n";
-    bus.apply(&inventory, tasks, &[]).expect(0);
+    bus.apply(&inventory, tasks, &[]).expect_exit(0);
     for host in 0..2 {
         assert_eq!(hosts.sh(host, "cat /home/ubuntu/note"), "hello");
     }
     // If one of two workers dies, the other does all the work.
     let [gone, _left] = west;
     drop(gone);
-    bus.apply(&inventory, tasks, &["-b"]).expect(0);
+    bus.apply(&inventory, tasks, &["-b"]).expect_exit(0);
     // Use more hosts than the worker's initial limit on open files allows.
     let (head, _) = inventory.split_once("    node-0:").unwrap();
     let names: String = (0..10)
         .map(|name| format!("    name-{name}: {{ansible_host: {}}}\n", hosts.address(name % 2)))
         .collect();
-    bus.apply(&format!("{head}{names}"), "    - ping:\n", &[]).expect(0);
+    bus.apply(&format!("{head}{names}"), "    - ping:\n", &[]).expect_exit(0);
 
     // A command's own exit code 255 is not a lost connection, so its output is complete.
     let exits = "    - raw: (sleep 1; echo late) & exit 255\n      register: ended\n      failed_when: ended.rc != 255 or 'late' not in ended.stdout\n";
-    let outward = "all:\n  hosts:\n    edge: {ansible_connection: bus}\n";
-    let _edge = bus.work("edge", &["agent"]);
-    bus.apply(outward, exits, &[]).expect(0);
+    let outbound_inventory = "all:\n  hosts:\n    edge: {ansible_connection: bus}\n";
+    let _edge = bus.start_worker("edge", &["agent"]);
+    bus.apply(outbound_inventory, exits, &[]).expect_exit(0);
     // A host that is lost behind a worker is unreachable.
-    bus.apply(&inventory, "    - raw: kill -9 $PPID; sleep 5\n", &["-l", "node-0"]).expect(4);
+    bus.apply(&inventory, "    - raw: kill -9 $PPID; sleep 5\n", &["-l", "node-0"]).expect_exit(4);
 
-    let placed = inventory.replace("  vars:\n", "  vars:\n    engine_site: east\n");
-    let alone = bus.apply(&placed, tasks, &[]);
+    let east_inventory = inventory.replace("  vars:\n", "  vars:\n    engine_site: east\n");
+    let without_worker = bus.apply(&east_inventory, tasks, &[]);
     assert!(
-        alone.code == 4 && combined_output(&alone).contains("no worker for site `east`"),
+        without_worker.code == 4
+            && combined_output(&without_worker).contains("no worker for site `east`"),
         "{}",
-        combined_output(&alone)
+        combined_output(&without_worker)
     );
-    let _east = bus.work("east-1", &["worker", "--site", "east"]);
-    bus.apply(&placed, tasks, &[]).expect(0);
+    let _east = bus.start_worker("east-1", &["worker", "--site", "east"]);
+    bus.apply(&east_inventory, tasks, &[]).expect_exit(0);
 }
 
 #[test]
 fn an_enrolled_host_needs_no_login() {
     let Some(hosts) = Hosts::for_test(1, &[]) else { return };
-    let Some(bus) = Bus::at(&hosts.gateway(), 1) else { return };
+    let Some(bus) = Bus::cluster(&hosts.gateway(), 1) else { return };
     bus.public_key_line("desk");
     let (desk, url) = (bus.path("desk"), bus.url());
     std::fs::write(desk.join("hosts.yaml"), hosts.inventory("ubuntu")).unwrap();
     let enroll = || {
         Program::engine(["enroll", "all", "--to", &url, "--yes", "-i", "hosts.yaml"], &desk, &desk)
             .run()
-            .expect(0)
+            .expect_exit(0)
     };
     enroll();
     assert!(combined_output(&enroll()).contains("no changes"));
-    let outward = "all:\n  hosts:\n    node-0:\n      ansible_connection: bus\n";
+    let outbound_inventory = "all:\n  hosts:\n    node-0:\n      ansible_connection: bus\n";
     // The host's service restarts two seconds after it is changed.
     let tasks = "    - copy: {dest: /root/note, content: hello}\n    - shell: systemctl stop ssh.socket ssh\n";
-    soon(|| (bus.apply(outward, tasks, &[]).code == 0).then_some(())).expect("it is there");
+    poll_until(|| (bus.apply(outbound_inventory, tasks, &[]).code == 0).then_some(()))
+        .expect("it is there");
     assert_eq!(std::fs::read_to_string(hosts.root(0).join("root/note")).unwrap(), "hello");
-    bus.apply(outward, "    - command: systemctl start ssh\n", &[]).expect(0);
+    bus.apply(outbound_inventory, "    - command: systemctl start ssh\n", &[]).expect_exit(0);
 }
 
 #[test]
 fn an_enrolled_host_behaves_like_one_with_ssh() {
     let Some(hosts) = Hosts::for_test(1, &["iptables"]) else { return };
-    let Some(bus) = Bus::at(&hosts.gateway(), 1) else { return };
+    let Some(bus) = Bus::cluster(&hosts.gateway(), 1) else { return };
     bus.public_key_line("desk");
     let (desk, url) = (bus.path("desk"), bus.url());
     // `other` matches the limit but not the pattern, and could not be reached.
@@ -361,7 +365,7 @@ fn an_enrolled_host_behaves_like_one_with_ssh() {
     std::fs::write(desk.join("hosts.yaml"), inventory).unwrap();
     let to = url.replace("nats://", "nats://edge:open%40sesame@");
     let enroll = ["enroll", "node-*", "-l", "node-0,other", "--to", &to, "-y", "-i", "hosts.yaml"];
-    let enrolled = Program::engine(enroll, &desk, &desk).run().expect(0);
+    let enrolled = Program::engine(enroll, &desk, &desk).run().expect_exit(0);
     assert!(!combined_output(&enrolled).contains("sesame"), "{}", combined_output(&enrolled));
     let search = "grep -rl 'open.*sesame' /etc/engine /etc/systemd /var/lib/engine; stat -c %a /etc/engine/bus/login";
     assert_eq!(hosts.sh(0, search), "/etc/engine/bus/login\n600\n");
@@ -372,17 +376,17 @@ fn an_enrolled_host_behaves_like_one_with_ssh() {
     );
 
     // The inventory keeps the address that the host was enrolled over.
-    let outward = |user: &str| {
+    let outbound_inventory = |user: &str| {
         hosts.inventory(user).replace("  vars:\n", "  vars:\n    ansible_connection: bus\n")
     };
     let who = "    - shell: echo $(id -un) $USER $HOME >~/who\n    - raw: pwd >>~/who\n\
                \x20   - {shell: id -un >>/home/ubuntu/who, become: true}\n";
-    bus.apply(&outward("ubuntu"), who, &[]).expect(0);
+    bus.apply(&outbound_inventory("ubuntu"), who, &[]).expect_exit(0);
     assert_eq!(
         hosts.sh(0, "cat /home/ubuntu/who"),
         "ubuntu ubuntu /home/ubuntu\n/home/ubuntu\nroot\n"
     );
-    let refused = bus.apply(&outward("dave"), who, &[]).expect(4);
+    let refused = bus.apply(&outbound_inventory("dave"), who, &[]).expect_exit(4);
     assert!(
         combined_output(&refused).contains("as `dave`: the user does not exist"),
         "{}",
@@ -393,13 +397,17 @@ fn an_enrolled_host_behaves_like_one_with_ssh() {
         let task = format!(
             "    - iptables: {{chain: OUTPUT, protocol: tcp, destination_port: '{port}', syn: match, jump: REJECT}}\n{keywords}"
         );
-        bus.apply(&outward("root"), &task, &[])
+        bus.apply(&outbound_inventory("root"), &task, &[])
     };
     let port = url.rsplit(':').next().unwrap();
-    reject("23", "").expect(0);
+    reject("23", "").expect_exit(0);
     for keywords in ["", "      revert_after: 3s\n"] {
-        let shut = reject(port, keywords).expect(3);
-        assert!(combined_output(&shut).contains("restored: rule"), "{}", combined_output(&shut));
+        let lockout = reject(port, keywords).expect_exit(3);
+        assert!(
+            combined_output(&lockout).contains("restored: rule"),
+            "{}",
+            combined_output(&lockout)
+        );
         let rules = hosts.sh(0, "iptables -S OUTPUT");
         assert!(rules.contains("--dport 23 ") && !rules.contains(port), "{rules}");
     }

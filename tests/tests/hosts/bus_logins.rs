@@ -12,8 +12,8 @@ const NKEY_SEED: &str = "SUANE7DBKNMOM34XAM727Q4AZEQBNAW7MKIPIZWVU4GLHOXOLMMHVXN
 const NKEY: &str = "UCREI5JE6YKOAPLBAVTHGE2ED4V5QJLQBRYKLITZADSZSWX3JYERJNF4";
 
 /// Checks that a server with this configuration refuses a controller until it has these files.
-fn login_needs(configuration: &str, files: &[(&str, String)]) {
-    let Some(bus) = Bus::configured(configuration) else { return };
+fn assert_login_needs(configuration: &str, files: &[(&str, String)]) {
+    let Some(bus) = Bus::with_configuration(configuration) else { return };
     bus.trust(&["edge"]);
     let install = |machine: &str| {
         for (name, text) in files {
@@ -21,24 +21,27 @@ fn login_needs(configuration: &str, files: &[(&str, String)]) {
         }
     };
     install("edge");
-    let _edge = bus.work("edge", &["agent"]);
+    let _edge = bus.start_worker("edge", &["agent"]);
     let refused = bus.apply(INVENTORY, "    - ping:\n", &[]);
     assert!(refused.code != 0 && refused.err.contains("cannot be used"), "{refused:?}");
     install("desk");
-    bus.apply(INVENTORY, "    - ping:\n", &[]).expect(0);
+    bus.apply(INVENTORY, "    - ping:\n", &[]).expect_exit(0);
 }
 
 #[test]
 fn a_password_or_token_is_read_from_a_file() {
     let login = "\u{feff}shop\r\nopen: sesame%40\r\n".to_owned();
-    login_needs("authorization {user: shop, password: 'open: sesame%40'}", &[("login", login)]);
-    login_needs("authorization {token: sesame}", &[("login", "sesame\n".to_owned())]);
+    assert_login_needs(
+        "authorization {user: shop, password: 'open: sesame%40'}",
+        &[("login", login)],
+    );
+    assert_login_needs("authorization {token: sesame}", &[("login", "sesame\n".to_owned())]);
 }
 
 #[test]
 fn an_nkey_signs_the_login() {
     let configuration = format!("authorization {{users = [{{nkey: {NKEY}}}]}}");
-    login_needs(&configuration, &[("nkey", format!("{NKEY_SEED}\r\n{NKEY}\r\n"))]);
+    assert_login_needs(&configuration, &[("nkey", format!("{NKEY_SEED}\r\n{NKEY}\r\n"))]);
 }
 
 #[test]
@@ -52,12 +55,12 @@ fn a_client_certificate_is_presented() {
             $new -subj /CN=$name -keyout $name-key.pem -out $name.pem -CA ca.pem -CAkey ca-key.pem \
                 -addext basicConstraints=CA:false -addext subjectAltName=IP:127.0.0.1
         done";
-    Program::new("sh", ["-ec", script], at, at).run().expect(0);
+    Program::new("sh", ["-ec", script], at, at).run().expect_exit(0);
     let configuration = format!(
         "tls {{cert_file: '{0}/server.pem', key_file: '{0}/server-key.pem', ca_file: '{0}/ca.pem', verify: true}}",
         at.display()
     );
     let files = ["ca.pem", "client.pem", "client-key.pem"]
         .map(|name| (name, std::fs::read_to_string(at.join(name)).unwrap()));
-    login_needs(&configuration, &files);
+    assert_login_needs(&configuration, &files);
 }

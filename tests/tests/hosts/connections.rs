@@ -8,19 +8,19 @@ use tests::hosts::CAROLS_PASSWORD;
 use tests::{Hosts, Program, Run};
 
 /// Test hosts, and a local directory for an inventory and playbooks.
-struct Case {
+struct Fixture {
     hosts: Hosts,
-    folder: TempDir,
+    directory: TempDir,
 }
 
-impl Case {
-    fn new(count: usize) -> Option<Case> {
+impl Fixture {
+    fn new(count: usize) -> Option<Fixture> {
         let hosts = Hosts::for_test(count, &[])?;
-        Some(Case { hosts, folder: tempfile::tempdir().unwrap() })
+        Some(Fixture { hosts, directory: tempfile::tempdir().unwrap() })
     }
 
     fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.directory.path().join(name)
     }
 
     /// Applies these tasks to every host of an inventory.
@@ -32,11 +32,11 @@ impl Case {
         )
         .unwrap();
         let all = ["apply", "--yes", "-i", "hosts.yaml", "site.yaml"].iter().chain(args);
-        Program::engine(all, self.folder.path(), self.folder.path()).run()
+        Program::engine(all, self.directory.path(), self.directory.path()).run()
     }
 
     /// Counts the logins that sshd has accepted.
-    fn logins(&self, index: usize) -> usize {
+    fn login_count(&self, index: usize) -> usize {
         self.hosts
             .sh(index, "journalctl -u ssh --no-pager | grep -c 'Accepted publickey'")
             .trim()
@@ -45,36 +45,45 @@ impl Case {
     }
 }
 
-const WHO: &str = "    - shell: id -un >~/who-i-am\n";
+const RECORD_USER_TASK: &str = "    - shell: id -un >~/who-i-am\n";
 
 #[test]
 fn users_become_root_or_stay_themselves() {
-    let Some(case) = Case::new(1) else { return };
+    let Some(case) = Fixture::new(1) else { return };
     assert_eq!(case.hosts.sh(0, "command -v python3 python || echo none").trim(), "none");
 
-    case.apply(&case.hosts.inventory("ubuntu"), WHO, &[]).expect(0);
+    case.apply(&case.hosts.inventory("ubuntu"), RECORD_USER_TASK, &[]).expect_exit(0);
     assert_eq!(case.hosts.sh(0, "cat /home/ubuntu/who-i-am").trim(), "ubuntu");
-    case.apply(&case.hosts.inventory("ubuntu"), WHO, &["-b"]).expect(0);
+    case.apply(&case.hosts.inventory("ubuntu"), RECORD_USER_TASK, &["-b"]).expect_exit(0);
     assert_eq!(case.hosts.sh(0, "cat /root/who-i-am").trim(), "root");
-    case.apply(&case.hosts.inventory("ubuntu"), WHO, &["-b", "--become-user", "carol"]).expect(0);
+    case.apply(
+        &case.hosts.inventory("ubuntu"),
+        RECORD_USER_TASK,
+        &["-b", "--become-user", "carol"],
+    )
+    .expect_exit(0);
     assert_eq!(case.hosts.sh(0, "cat /home/carol/who-i-am").trim(), "carol");
     case.hosts.sh(0, "rm /root/who-i-am /home/*/who-i-am");
 
     // A password from a variable, then from a file.
-    let with = |password: &str| {
+    let inventory_with_password = |password: &str| {
         case.hosts
             .inventory("carol")
             .replace("  vars:\n", &format!("  vars:\n    ansible_become_password: {password}\n"))
     };
-    case.apply(&with(CAROLS_PASSWORD), WHO, &["-b"]).expect(0);
+    case.apply(&inventory_with_password(CAROLS_PASSWORD), RECORD_USER_TASK, &["-b"]).expect_exit(0);
     assert_eq!(case.hosts.sh(0, "cat /root/who-i-am").trim(), "root");
     std::fs::write(case.path("password"), CAROLS_PASSWORD).unwrap();
-    case.apply(&case.hosts.inventory("carol"), WHO, &["-b", "--become-password-file", "password"])
-        .expect(0);
+    case.apply(
+        &case.hosts.inventory("carol"),
+        RECORD_USER_TASK,
+        &["-b", "--become-password-file", "password"],
+    )
+    .expect_exit(0);
 
-    let none = case.apply(&case.hosts.inventory("carol"), WHO, &["-b"]);
+    let none = case.apply(&case.hosts.inventory("carol"), RECORD_USER_TASK, &["-b"]);
     assert!(none.code != 0 && none.err.contains("password"), "{}", none.err);
-    let wrong = case.apply(&with("wrong"), WHO, &["-b"]);
+    let wrong = case.apply(&inventory_with_password("wrong"), RECORD_USER_TASK, &["-b"]);
     assert!(wrong.code != 0 && wrong.err.contains("password"), "{}", wrong.err);
     for run in [&none, &wrong] {
         assert!(
@@ -89,12 +98,12 @@ fn users_become_root_or_stay_themselves() {
 
 #[test]
 fn a_host_behind_another_is_reached_and_a_second_run_reuses_the_connection() {
-    let Some(case) = Case::new(2) else { return };
+    let Some(case) = Fixture::new(2) else { return };
     let direct = case.hosts.inventory("ubuntu");
-    case.apply(&direct, WHO, &[]).expect(0);
-    let before = case.logins(1);
-    case.apply(&direct, WHO, &[]).expect(0);
-    assert_eq!(case.logins(1), before, "the second run logged in again");
+    case.apply(&direct, RECORD_USER_TASK, &[]).expect_exit(0);
+    let before = case.login_count(1);
+    case.apply(&direct, RECORD_USER_TASK, &[]).expect_exit(0);
+    assert_eq!(case.login_count(1), before, "the second run logged in again");
 
     // From here on, only node-0 can reach node-1.
     case.hosts.sh(1, &format!("nft 'add table inet f; add chain inet f i {{ type filter hook input priority 0; }}; add rule inet f i tcp dport 22 ip saddr != {} drop'", case.hosts.address(0)));
@@ -110,7 +119,7 @@ fn a_host_behind_another_is_reached_and_a_second_run_reuses_the_connection() {
         case.hosts.address(1),
         case.hosts.key().display()
     );
-    case.apply(&inventory, "    - copy: {content: behind, dest: ~/behind}\n", &[]).expect(0);
+    case.apply(&inventory, "    - copy: {content: behind, dest: ~/behind}\n", &[]).expect_exit(0);
     assert_eq!(
         std::fs::read_to_string(case.hosts.root(1).join("home/ubuntu/behind")).unwrap(),
         "behind"
@@ -119,7 +128,7 @@ fn a_host_behind_another_is_reached_and_a_second_run_reuses_the_connection() {
 
 #[test]
 fn errors_are_reported() {
-    let Some(case) = Case::new(1) else { return };
+    let Some(case) = Fixture::new(1) else { return };
     let good = case.hosts.inventory("root");
     let mut settings = insta::Settings::clone_current();
     settings.set_omit_expression(true);
@@ -127,8 +136,8 @@ fn errors_are_reported() {
     settings.set_snapshot_path("snapshots/connections");
     settings.add_filter(r"\b\d+\.\d+ ?s\b", "[time]");
     settings.add_filter(r"10\.213\.\d+\.", "10.213.0.");
-    settings.add_filter(&case.folder.path().to_string_lossy(), "[folder]");
-    settings.add_filter(&case.hosts.folder().to_string_lossy(), "[hosts]");
+    settings.add_filter(&case.directory.path().to_string_lossy(), "[folder]");
+    settings.add_filter(&case.hosts.directory().to_string_lossy(), "[hosts]");
     settings.add_filter(r"SHA256:[\w+/]+", "SHA256:[key]");
     // A worker adds its name to the errors that it reports.
     settings.add_filter("note: worker `worker`\n", "");
@@ -177,12 +186,12 @@ fn errors_are_reported() {
 
 #[test]
 fn other_hosts_continue_if_an_agent_or_connection_dies() {
-    let Some(case) = Case::new(2) else { return };
+    let Some(case) = Fixture::new(2) else { return };
     let inventory = case.hosts.inventory("ubuntu");
     let slow = "    - shell: sleep 8\n    - copy: {dest: ~/after, content: after}\n";
-    let after = |index: usize| case.hosts.root(index).join("home/ubuntu/after").exists();
+    let last_task_ran = |index: usize| case.hosts.root(index).join("home/ubuntu/after").exists();
     let agent = "pgrep -u ubuntu -f 'agent-[0-9a-f]{64} agent( --claim|$)'";
-    let killed = |line: &str| {
+    let interrupt_with = |line: &str| {
         // Processes started by a killed agent's shell outlive the agent.
         case.hosts.sh(1, "pkill -x sleep -u ubuntu; true");
         std::thread::scope(|scope| {
@@ -192,27 +201,27 @@ fn other_hosts_continue_if_an_agent_or_connection_dies() {
                 "for i in $(seq 600); do pgrep -x sleep -u ubuntu && exit; sleep 0.1; done; exit 1",
             );
             case.hosts.sh(1, line);
-            run.join().unwrap().expect(4)
+            run.join().unwrap().expect_exit(4)
         })
     };
-    let run = killed(&format!("kill -9 $({agent})"));
+    let run = interrupt_with(&format!("kill -9 $({agent})"));
     assert!(run.err.contains("the agent on node-1 was killed"), "{}", run.err);
-    assert!(after(0) && !after(1), "{}", run.err);
+    assert!(last_task_ran(0) && !last_task_ran(1), "{}", run.err);
 
     std::fs::remove_file(case.hosts.root(0).join("home/ubuntu/after")).unwrap();
-    let run = killed(&case.hosts.disconnect_command("ubuntu"));
+    let run = interrupt_with(&case.hosts.disconnect_command("ubuntu"));
     assert!(run.err.contains("connection to node-1 lost"), "{}", run.err);
-    assert!(after(0) && !after(1), "{}", run.err);
+    assert!(last_task_ran(0) && !last_task_ran(1), "{}", run.err);
     let gone = format!("for i in $(seq 50); do {agent} || exit 0; sleep 0.1; done; exit 1");
     case.hosts.sh(1, &gone);
 
-    case.apply(&inventory, slow, &[]).expect(0);
-    assert!(after(1), "the next run does not connect again");
+    case.apply(&inventory, slow, &[]).expect_exit(0);
+    assert!(last_task_ran(1), "the next run does not connect again");
 }
 
 #[test]
 fn chroots_and_containers_are_hosts_too() {
-    let Some(case) = Case::new(1) else { return };
+    let Some(case) = Fixture::new(1) else { return };
     // The fake `docker` enters the same tree and logs its arguments.
     let root = case.hosts.root(0).display();
     let docker = format!(
@@ -238,40 +247,40 @@ fn chroots_and_containers_are_hosts_too() {
          - copy: {{src: {}, dest: '/srv/large-{{{{ inventory_hostname }}}}'}}\n",
         case.path("large").display()
     );
-    case.apply(&inventory, &tasks, &[]).expect(0);
+    case.apply(&inventory, &tasks, &[]).expect_exit(0);
     assert_eq!(
         case.hosts.sh(0, "cat /srv/tree /srv/web; cat /srv/large-* | wc -c"),
         "of tree of web 18874368\n"
     );
     let calls = std::fs::read_to_string(case.path("calls")).unwrap();
     assert!(calls.starts_with("exec -i -u root web sh -c "), "{calls}");
-    let again = case.apply(&inventory, &tasks, &[]).expect(0);
+    let again = case.apply(&inventory, &tasks, &[]).expect_exit(0);
     assert!(again.err.contains("no changes"), "{}", again.err);
 }
 
 /// The systemd units that serve an agent on a socket.
-pub(crate) const SOCKET: &str = "printf '[Socket]\\nListenStream=/srv/agent.sock\\nAccept=yes\\n' >/etc/systemd/system/agent.socket
+pub(crate) const SOCKET_SETUP: &str = "printf '[Socket]\\nListenStream=/srv/agent.sock\\nAccept=yes\\n' >/etc/systemd/system/agent.socket
 printf '[Service]\\nExecStart=/srv/engine agent\\nStandardInput=socket\\nStandardError=journal\\n' >/etc/systemd/system/agent@.service
 systemctl daemon-reload && systemctl start agent.socket";
 
 #[test]
 fn agent_serves_a_socket() {
-    let Some(case) = Case::new(1) else { return };
+    let Some(case) = Fixture::new(1) else { return };
     let root = case.hosts.root(0).to_path_buf();
-    std::fs::copy(tests::program::built("engine"), root.join("srv/engine")).unwrap();
-    case.hosts.sh(0, SOCKET);
+    std::fs::copy(tests::program::binary_path("engine"), root.join("srv/engine")).unwrap();
+    case.hosts.sh(0, SOCKET_SETUP);
     let inventory = format!(
         "web: {{hosts: {{web1: {{ansible_connection: socket, ansible_host: {}/srv/agent.sock}}}}}}\n",
         root.display()
     );
     let tasks =
         "    - copy: {content: here, dest: /srv/said}\n    - command: id -un\n      become: true\n";
-    case.apply(&inventory, tasks, &[]).expect(0);
+    case.apply(&inventory, tasks, &[]).expect_exit(0);
     assert_eq!(case.hosts.sh(0, "cat /srv/said"), "here");
-    let run = case.apply(&inventory, "    - raw: id\n", &[]).expect(3);
+    let run = case.apply(&inventory, "    - raw: id\n", &[]).expect_exit(3);
     assert!(run.err.contains("is served by an agent, not a shell"), "{}", run.err);
     case.hosts.sh(0, "systemctl stop agent.socket; rm -f /srv/agent.sock");
-    let run = case.apply(&inventory, tasks, &[]).expect(4);
+    let run = case.apply(&inventory, tasks, &[]).expect_exit(4);
     assert!(run.err.contains("cannot connect to the agent for web1"), "{}", run.err);
 }
 
@@ -302,7 +311,7 @@ const TWO_USERS: &str = r#"
 
 #[test]
 fn plan_continues_across_connections_of_other_users() {
-    let Some(case) = Case::new(1) else { return };
+    let Some(case) = Fixture::new(1) else { return };
     // An `ansible_user` in the inventory would override `remote_user` in every play.
     std::fs::write(
         case.path("hosts.yaml"),
@@ -313,9 +322,9 @@ fn plan_continues_across_connections_of_other_users() {
     let key = format!("key={}.pub", case.hosts.key().display());
     let engine = |args: &[&str]| {
         let all = [args, &["-i", "hosts.yaml", "-e", &key, "site.yaml"]].concat();
-        Program::engine(all, case.folder.path(), case.folder.path()).run()
+        Program::engine(all, case.directory.path(), case.directory.path()).run()
     };
-    let plan = engine(&["plan", "--detailed-exitcode"]).expect(2);
+    let plan = engine(&["plan", "--detailed-exitcode"]).expect_exit(2);
     let reported = [
         "+ user deploy",
         "/home/deploy/note  content \"deploy Debian\"",
@@ -324,7 +333,7 @@ fn plan_continues_across_connections_of_other_users() {
         "+four",
     ];
     assert!(reported.iter().all(|part| plan.out.contains(part)), "{}", plan.out);
-    engine(&["apply", "--yes"]).expect(0);
+    engine(&["apply", "--yes"]).expect_exit(0);
     assert_eq!(
         case.hosts.sh(0, "cat /srv/one /home/deploy/note"),
         "one\ntwo\nfour\ndeploy Debian\n"
@@ -357,7 +366,7 @@ const EXTRA_KEY_AND_PORT: &str = r#"
 
 #[test]
 fn plan_continues_if_it_creates_the_access_itself() {
-    let Some(case) = Case::new(1) else { return };
+    let Some(case) = Fixture::new(1) else { return };
     std::fs::write(
         case.path("hosts.yaml"),
         case.hosts.inventory("root").replace("    ansible_user: root\n", ""),
@@ -368,15 +377,15 @@ fn plan_continues_if_it_creates_the_access_itself() {
     let key = format!("key={}.pub", case.hosts.key().display());
     let engine = |args: &[&str]| {
         let all = [args, &["-i", "hosts.yaml", "-e", &key, "site.yaml"]].concat();
-        Program::engine(all, case.folder.path(), case.folder.path()).run()
+        Program::engine(all, case.directory.path(), case.directory.path()).run()
     };
-    let plan = engine(&["plan", "--detailed-exitcode"]).expect(2);
+    let plan = engine(&["plan", "--detailed-exitcode"]).expect_exit(2);
     let reported = ["+ file /home/ops/note", "owner ops", "line 2 \"two\""];
     assert!(reported.iter().all(|part| plan.out.contains(part)), "{}", plan.out);
     let warned =
         ["refused the login of `ops`: planning continues", "port 2222: planning continues"];
     assert!(warned.iter().all(|part| plan.err.contains(part)), "{}", plan.err);
-    engine(&["apply", "--yes"]).expect(0);
+    engine(&["apply", "--yes"]).expect_exit(0);
     assert_eq!(
         case.hosts.sh(0, "cat /home/ops/note; stat -c %U /home/ops/note"),
         "one\ntwo\nops\n"

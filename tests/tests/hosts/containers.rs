@@ -1,7 +1,7 @@
 //! Replacing containers, sharing their namespaces and pruning them, with a real Docker Engine.
 
-use tests::hosts::SERVICES;
-use tests::tasks::Bench;
+use tests::hosts::SERVICE_PACKAGES;
+use tests::tasks::HostFixture;
 
 /// Builds two versions of an image with a data volume, without a registry.
 const IMAGES: &str = r#"
@@ -16,7 +16,7 @@ const LIST_CONTAINERS: &str = "docker ps -a --format '{{.Names}} {{.State}} {{.P
 
 #[test]
 fn a_container_stays_until_its_successor_runs() {
-    let Some(bench) = Bench::new(&SERVICES) else { return };
+    let Some(bench) = HostFixture::new(&SERVICE_PACKAGES) else { return };
     bench.sh(IMAGES);
     bench.sh("docker network create --subnet 172.40.1.0/24 front; docker network create --subnet 172.40.2.0/24 taken");
     bench.sh("docker run -d --name web -p 8080:80 --network front --ip 172.40.1.9 --network-alias site box:1 httpd -f -p 80");
@@ -34,7 +34,7 @@ fn a_container_stays_until_its_successor_runs() {
         let task = format!(
             "- docker_container: {{name: web, image: 'box:1', stop_timeout: 1, {change}}}\n"
         );
-        let run = bench.engine(&["apply", "--yes"], &task).expect(3);
+        let run = bench.engine(&["apply", "--yes"], &task).expect_exit(3);
         let output = format!("{}{}", run.out, run.err);
         assert!(
             output.contains(why) && output.contains("the container web is as it was before"),
@@ -47,31 +47,31 @@ fn a_container_stays_until_its_successor_runs() {
         );
     }
     // A network that cannot be recreated is kept too, with its containers attached.
-    let place = "docker inspect -f '{{.NetworkSettings.Networks.front.IPAddress}} {{.NetworkSettings.Networks.front.Aliases}}' web";
-    let (names, before) = (bench.sh(place), bench.sh(LIST_CONTAINERS));
+    let inspect_network = "docker inspect -f '{{.NetworkSettings.Networks.front.IPAddress}} {{.NetworkSettings.Networks.front.Aliases}}' web";
+    let (names, before) = (bench.sh(inspect_network), bench.sh(LIST_CONTAINERS));
     bench.sh("docker run --name asleep --network front box:1 cat /dev/null");
     let run = bench
         .engine(
             &["apply", "--yes"],
             "- docker_network: {name: front, ipam_config: [{subnet: 172.40.2.0/25}]}\n",
         )
-        .expect(3);
+        .expect_exit(3);
     assert!(
         run.err.contains("the network front is as it was before")
             || run.out.contains("the network front is as it was before")
     );
-    assert_eq!(bench.sh(place), names);
+    assert_eq!(bench.sh(inspect_network), names);
     // A recreated network keeps its subnet and its containers' aliases and addresses. Stopped
     // containers can still start.
     bench.converge("- docker_network: {name: front, labels: {tier: front}}\n");
-    assert_eq!(bench.sh(place), names);
+    assert_eq!(bench.sh(inspect_network), names);
     bench.sh("docker start asleep && docker rm -f asleep");
     assert_eq!(bench.sh(LIST_CONTAINERS), before);
 }
 
 #[test]
 fn container_data_is_carried_over_to_its_replacement() {
-    let Some(bench) = Bench::new(&SERVICES) else { return };
+    let Some(bench) = HostFixture::new(&SERVICE_PACKAGES) else { return };
     bench.sh(IMAGES);
     bench.sh("docker run -d --name db box:1; docker exec db sh -c 'echo precious >/data/table'");
     bench.sh("docker network create --subnet 172.40.1.0/24 back; docker network connect --ip 172.40.1.7 --alias store back db");
@@ -83,8 +83,12 @@ fn container_data_is_carried_over_to_its_replacement() {
         ),
         "precious\nsleep 100002"
     );
-    let place = "docker inspect -f '{{.NetworkSettings.Networks.back.IPAddress}} {{.NetworkSettings.Networks.back.Aliases}}' db";
-    assert!(bench.sh(place).starts_with("172.40.1.7 [store"), "{}", bench.sh(place));
+    let inspect_network = "docker inspect -f '{{.NetworkSettings.Networks.back.IPAddress}} {{.NetworkSettings.Networks.back.Aliases}}' db";
+    assert!(
+        bench.sh(inspect_network).starts_with("172.40.1.7 [store"),
+        "{}",
+        bench.sh(inspect_network)
+    );
     // Repeat with a strict comparison of volumes.
     bench.converge(
         "- docker_container: {name: db, image: 'box:1', volumes: ['more:/more'], comparisons: {volumes: strict}, stop_timeout: 1}\n",
@@ -99,7 +103,7 @@ fn container_data_is_carried_over_to_its_replacement() {
 
 #[test]
 fn dependent_containers_are_recreated_too() {
-    let Some(bench) = Bench::new(&SERVICES) else { return };
+    let Some(bench) = HostFixture::new(&SERVICE_PACKAGES) else { return };
     bench.sh(IMAGES);
     bench.sh("docker run -d --name main --ipc shareable box:1");
     let id = bench.sh("docker inspect -f '{{.Id}}' main");
@@ -122,7 +126,7 @@ fn dependent_containers_are_recreated_too() {
 
 #[test]
 fn a_plan_names_what_is_pruned() {
-    let Some(bench) = Bench::new(&SERVICES) else { return };
+    let Some(bench) = HostFixture::new(&SERVICE_PACKAGES) else { return };
     bench.sh(IMAGES);
     bench
         .sh("docker run -d --name web -v pages:/data box:1; docker run --name nightly -v sales:/data box:2 sh -c 'echo precious >/data/x'");

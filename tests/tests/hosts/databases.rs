@@ -1,10 +1,10 @@
 //! Failure cases for database accounts and dumps, with real servers.
 
-use tests::tasks::Bench;
+use tests::tasks::HostFixture;
 
 #[test]
 fn root_password_does_not_lock_users_out_of_mariadb() {
-    let Some(bench) = Bench::new(&["mariadb-server"]) else { return };
+    let Some(bench) = HostFixture::new(&["mariadb-server"]) else { return };
     bench.sh("systemctl start mariadb");
     let task = |more: &str| {
         format!(
@@ -20,14 +20,14 @@ fn root_password_does_not_lock_users_out_of_mariadb() {
     // A task can change the password of its own login.
     bench.sh("mariadb -e \"create user admin identified by 'old'; grant all on *.* to admin with grant option\"");
     let own = "- mysql_user: {name: admin, host: '%', password: new, login_host: 127.0.0.1, login_user: admin, login_password: old}\n";
-    bench.engine(&["apply", "--yes"], own).expect(0);
+    bench.engine(&["apply", "--yes"], own).expect_exit(0);
     assert_eq!(bench.sh("mariadb -h127.0.0.1 -uadmin -pnew -Ne 'select 3'"), "3");
 
     // At least one account that can manage the others must remain.
     bench.sh("mariadb -e \"drop user admin; drop user if exists mysql@localhost\"");
     for last in ["state: absent", "locked: true", "priv: 'shop.*:SELECT'"] {
         for verb in [&["plan"][..], &["apply", "--yes"]] {
-            let run = bench.engine(verb, &task(last)).expect(3);
+            let run = bench.engine(verb, &task(last)).expect_exit(3);
             assert!(
                 format!("{}{}", run.out, run.err)
                     .contains("is the last account that may manage others"),
@@ -46,7 +46,7 @@ fn root_password_does_not_lock_users_out_of_mariadb() {
             &["apply", "--yes"],
             "- mysql_db: {name: shop, state: dump, target: /root/shop.sql.gz}\n",
         )
-        .expect(0);
+        .expect_exit(0);
     bench.sh("gzip -dc /root/shop.sql.gz | head -n -3 | gzip >/root/half.sql.gz; head -c 200 /root/shop.sql.gz >/root/cut.sql.gz");
     for (file, why) in [("half", "is incomplete"), ("cut", "cannot be decompressed")] {
         let run = bench
@@ -56,7 +56,7 @@ fn root_password_does_not_lock_users_out_of_mariadb() {
                     "- mysql_db: {{name: copy, state: import, target: /root/{file}.sql.gz}}\n"
                 ),
             )
-            .expect(3);
+            .expect_exit(3);
         assert!(format!("{}{}", run.out, run.err).contains(why), "{}{}", run.out, run.err);
     }
     assert_eq!(bench.sh("mariadb -Ne 'show tables from copy'"), "");
@@ -65,13 +65,13 @@ fn root_password_does_not_lock_users_out_of_mariadb() {
             &["apply", "--yes"],
             "- mysql_db: {name: copy, state: import, target: /root/shop.sql.gz}\n",
         )
-        .expect(0);
+        .expect_exit(0);
     assert_eq!(bench.sh("mariadb -Ne 'show tables from copy'"), "t");
 }
 
 #[test]
 fn postgresql_restores_are_atomic() {
-    let Some(bench) = Bench::new(&tests::hosts::SERVICES) else { return };
+    let Some(bench) = HostFixture::new(&tests::hosts::SERVICE_PACKAGES) else { return };
     let psql =
         |sql: &str| bench.sh(&format!("cd /; su postgres -c \"psql -Atqc \\\"{sql}\\\" shop\""));
     bench.sh("cd /; su postgres -c 'createdb shop'");
@@ -82,7 +82,7 @@ fn postgresql_restores_are_atomic() {
             "- postgresql_db: {{name: shop, state: restore, target: /var/tmp/shop.sql, {more}}}\n  become: true\n  become_user: postgres\n"
         )
     };
-    let run = bench.engine(&["apply", "--yes"], &restore("")).expect(3);
+    let run = bench.engine(&["apply", "--yes"], &restore("")).expect_exit(3);
     assert!(
         format!("{}{}", run.out, run.err).contains(r#"type "citext" does not exist"#),
         "{}{}",
@@ -93,7 +93,7 @@ fn postgresql_restores_are_atomic() {
     // A best-effort restore must be requested explicitly, and its errors are reported.
     let run = bench
         .engine(&["apply", "--yes"], &restore("target_opts: '--set=ON_ERROR_STOP=0'"))
-        .expect(0);
+        .expect_exit(0);
     assert!(
         format!("{}{}", run.out, run.err).contains("continued after errors"),
         "{}{}",
@@ -106,16 +106,16 @@ fn postgresql_restores_are_atomic() {
         "cd /; su postgres -c \"psql -c \\\"create role admin superuser login password 'old'\\\"\"",
     );
     let own = "- postgresql_user: {name: admin, password: new, login_host: 127.0.0.1, login_user: admin, login_password: old}\n";
-    bench.engine(&["apply", "--yes"], own).expect(0);
+    bench.engine(&["apply", "--yes"], own).expect_exit(0);
     // At least one superuser who can log in must remain.
-    let by = |user: &str, more: &str| {
+    let user_task = |user: &str, more: &str| {
         format!(
             "- postgresql_user: {{name: {user}, {more}}}\n  become: true\n  become_user: postgres\n"
         )
     };
-    bench.engine(&["apply", "--yes"], &by("admin", "state: absent")).expect(0);
+    bench.engine(&["apply", "--yes"], &user_task("admin", "state: absent")).expect_exit(0);
     for last in ["role_attr_flags: NOLOGIN", "role_attr_flags: NOSUPERUSER", "state: absent"] {
-        let run = bench.engine(&["apply", "--yes"], &by("postgres", last)).expect(3);
+        let run = bench.engine(&["apply", "--yes"], &user_task("postgres", last)).expect_exit(3);
         assert!(
             format!("{}{}", run.out, run.err).contains("is the last superuser who may log in"),
             "{last}: {}{}",
@@ -126,6 +126,6 @@ fn postgresql_restores_are_atomic() {
     // A dump that creates its own database cannot be restored in a single transaction.
     bench.sh("cd /; su postgres -c 'pg_dump -C --clean shop >/var/tmp/whole.sql; dropdb shop; createdb shop; createdb start'");
     let task = restore("").replace("name: shop", "name: start").replace("shop.sql", "whole.sql");
-    bench.engine(&["apply", "--yes"], &task).expect(0);
+    bench.engine(&["apply", "--yes"], &task).expect_exit(0);
     assert_eq!(psql("select count(*) from customers"), "1");
 }

@@ -1,21 +1,21 @@
 //! Data on real hosts is kept unless a task explicitly allows removing it: devices with data,
 //! nested mounts and home directories.
 
-use tests::tasks::Bench;
+use tests::tasks::HostFixture;
 
 /// Asserts that both plan and apply refuse the tasks with this message.
 #[track_caller]
-fn assert_refused(bench: &Bench, tasks: &str, words: &str) {
+fn assert_refused(bench: &HostFixture, tasks: &str, message: &str) {
     for run in [["plan", "--verbose"], ["apply", "--yes"]] {
-        let run = bench.engine(&run, tasks).expect(3);
+        let run = bench.engine(&run, tasks).expect_exit(3);
         let output = format!("{}{}", run.out, run.err);
-        assert!(output.contains(words), "{words}: {output}");
+        assert!(output.contains(message), "{message}: {output}");
     }
 }
 
 #[test]
 fn devices_with_data_are_used_only_with_force() {
-    let Some(bench) = Bench::new(&["lvm2", "parted", "e2fsprogs"]) else { return };
+    let Some(bench) = HostFixture::new(&["lvm2", "parted", "e2fsprogs"]) else { return };
     // Loop devices are shared with this machine, so an interrupted test may have left one attached.
     bench.sh("losetup -d /dev/loop7 2>/dev/null || true");
     bench.sh("truncate -s 64M /var/a.img /var/b.img; mkfs.ext4 -q /var/a.img; losetup /dev/loop7 /var/a.img; ln -s loop7 /dev/second");
@@ -70,7 +70,7 @@ fn devices_with_data_are_used_only_with_force() {
 
 #[test]
 fn mounts_match_their_declarations() {
-    let Some(bench) = Bench::new(&["e2fsprogs"]) else { return };
+    let Some(bench) = HostFixture::new(&["e2fsprogs"]) else { return };
     bench.sh("mkdir -p /mnt/data /srv/old /srv/new/in; touch /srv/old/old /srv/new/new");
     let data = |source: &str| {
         format!(
@@ -82,10 +82,10 @@ fn mounts_match_their_declarations() {
     bench.converge(&data("/srv/new"));
     assert_eq!(bench.sh("ls -m /mnt/data; grep -c /mnt/data /etc/fstab"), "in, new\n1");
     bench.sh("mount -t tmpfs none /mnt/data");
-    bench.engine(&["apply", "--yes"], &data("/srv/new")).expect(0);
+    bench.engine(&["apply", "--yes"], &data("/srv/new")).expect_exit(0);
     // A busy mount cannot be replaced, and fstab keeps the entry that matches it.
     bench.sh("cd /mnt/data && { setsid sleep 600 >/dev/null 2>&1 & echo $! >/run/user-of-data; }");
-    bench.engine(&["apply", "--yes"], &data("/srv/old")).expect(3);
+    bench.engine(&["apply", "--yes"], &data("/srv/old")).expect_exit(3);
     assert_eq!(bench.sh("grep -c '^/srv/new /mnt/data' /etc/fstab"), "1");
     bench.sh("kill $(cat /run/user-of-data)");
     bench.sh("truncate -s 32M /var/d.img; mkfs.ext4 -q -U 11111111-2222-3333-4444-555555555555 /var/d.img; losetup /dev/loop6 /var/d.img");
@@ -101,11 +101,11 @@ fn mounts_match_their_declarations() {
 
 #[test]
 fn trees_are_removed_without_their_nested_mounts() {
-    let Some(bench) = Bench::new(&["rsync"]) else { return };
+    let Some(bench) = HostFixture::new(&["rsync"]) else { return };
     bench.sh("mkdir -p /srv/app/releases/1/uploads /srv/share /srv/from; echo precious >/srv/share/photo; useradd -m dora");
     bench.sh("mkdir -p /home/dora/share; chown dora: /home/dora/share");
     bench.sh("mount --bind /srv/share /srv/app/releases/1/uploads; mount --bind /srv/share /home/dora/share");
-    for (tasks, words) in [
+    for (tasks, message) in [
         (
             "- file: {path: /srv/app, state: absent}\n",
             "/srv/app/releases/1/uploads is mounted below it",
@@ -123,7 +123,7 @@ fn trees_are_removed_without_their_nested_mounts() {
             "is mounted below it",
         ),
     ] {
-        assert_refused(&bench, tasks, words);
+        assert_refused(&bench, tasks, message);
     }
     assert_eq!(
         bench.sh("cat /srv/share/photo; id -un dora; ls /srv/a.tgz 2>&1 | grep -c 'No such'"),
@@ -131,13 +131,15 @@ fn trees_are_removed_without_their_nested_mounts() {
     );
     bench.sh("umount /srv/app/releases/1/uploads; umount /home/dora/share; mount -t tmpfs none /srv/app; echo x >/srv/app/file");
     bench.sh("mkdir -p /srv/all; mkdir /srv/all/in; mount -t tmpfs none /srv/all/in; echo kept >/srv/all/in/file; echo old >/srv/all/old");
-    let alike = |more: &str| {
+    let synchronize_task = |more: &str| {
         format!(
             "- synchronize: {{src: /srv/from/, dest: /srv/all, delete: true{more}}}\n  delegate_to: \"{{{{ inventory_hostname }}}}\"\n"
         )
     };
-    assert_refused(&bench, &alike(""), "something is mounted at /srv/all/in");
-    bench.engine(&["apply", "--yes"], &alike(", rsync_opts: [--exclude=/in]")).expect(0);
+    assert_refused(&bench, &synchronize_task(""), "something is mounted at /srv/all/in");
+    bench
+        .engine(&["apply", "--yes"], &synchronize_task(", rsync_opts: [--exclude=/in]"))
+        .expect_exit(0);
     assert_eq!(bench.sh("cat /srv/all/in/file; ls /srv/all"), "kept\nin");
     bench.converge("- user: {name: dora, state: absent, remove: true}\n");
     assert_eq!(bench.sh("ls -d /home/dora 2>/dev/null; cat /srv/share/photo"), "precious");

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 use tests::program::engine_command;
-use tests::{Hosts, Program, soon};
+use tests::{Hosts, Program, poll_until};
 
 const SITE: &str = r#"
 - hosts: all
@@ -30,58 +30,59 @@ const SITE: &str = r#"
 #[test]
 fn changes_that_block_ssh_are_rolled_back() {
     let Some(hosts) = Hosts::for_test(1, &["iptables"]) else { return };
-    let folder = tempfile::tempdir().unwrap();
-    let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let write = |name: &str, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));
     write("site.yaml", SITE);
     let program = |args: &[&str]| {
         Program::engine(
             args.iter().chain(&["-i", "hosts.yaml", "-T", "3"]),
-            folder.path(),
-            folder.path(),
+            directory.path(),
+            directory.path(),
         )
     };
-    let apply = |with: &str| program(&["apply", "--yes", "-e", with]).run();
+    let apply = |extra_vars: &str| program(&["apply", "--yes", "-e", extra_vars]).run();
     let rules = || hosts.sh(0, "iptables -S INPUT");
 
-    apply("port=23").expect(0);
+    apply("port=23").expect_exit(0);
     assert!(rules().contains("--dport 23"), "{}", rules());
-    let shut = apply("port=22").expect(3);
+    let lockout = apply("port=22").expect_exit(3);
     assert!(
-        shut.err.contains("accepted no new connection within 8 s")
-            && shut.err.contains("restored: rule"),
+        lockout.err.contains("accepted no new connection within 8 s")
+            && lockout.err.contains("restored: rule"),
         "{}",
-        shut.err
+        lockout.err
     );
     assert!(!rules().contains("--dport 22") && rules().contains("--dport 23"), "{}", rules());
 
-    let shut = apply("door=2222").expect(3);
+    let lockout = apply("door=2222").expect_exit(3);
     assert!(
-        shut.err.contains("Open it")
-            && shut.err.contains("restored: file /etc/ssh/sshd_config.d/door.conf"),
+        lockout.err.contains("Open it")
+            && lockout.err.contains("restored: file /etc/ssh/sshd_config.d/door.conf"),
         "{}",
-        shut.err
+        lockout.err
     );
     assert_eq!(
         hosts.sh(0, "ls /etc/ssh/sshd_config.d/door.conf 2>/dev/null; systemctl is-active ssh"),
         "active\n"
     );
 
-    let refused = program(&["plan", "-e", "package=1"]).run().expect(3);
+    let refused = program(&["plan", "-e", "package=1"]).run().expect_exit(3);
     assert!(refused.out.contains("the package cron cannot be restored"), "{}", refused.out);
 
     // Kill the controller mid-run, so that it never confirms the change.
-    let mut run = engine_command(folder.path(), folder.path());
+    let mut run = engine_command(directory.path(), directory.path());
     run.args(["apply", "--yes", "-i", "hosts.yaml", "-T", "3", "-e", "port=22", "-e", "time=6s"]);
     let mut run = run.stderr(std::process::Stdio::null()).spawn().unwrap();
     std::thread::sleep(Duration::from_secs(4));
     run.kill().unwrap();
     run.wait().unwrap();
-    soon(|| Some(()).filter(|()| !rules().contains("--dport 22"))).expect("the rule stays");
-    let kept = || hosts.sh(0, "ls -A /var/lib/engine/guards 2>/dev/null | wc -l").trim().to_owned();
-    assert_ne!(kept(), "0", "rollback data is kept until a run succeeds");
-    apply("port=24").expect(0);
-    assert_eq!(kept(), "0");
+    poll_until(|| Some(()).filter(|()| !rules().contains("--dport 22"))).expect("the rule stays");
+    let saved_guard_count =
+        || hosts.sh(0, "ls -A /var/lib/engine/guards 2>/dev/null | wc -l").trim().to_owned();
+    assert_ne!(saved_guard_count(), "0", "rollback data is kept until a run succeeds");
+    apply("port=24").expect_exit(0);
+    assert_eq!(saved_guard_count(), "0");
 }
 
 /// For each firewall, a working configuration and a change that can block ssh. The variables `open`
@@ -131,14 +132,14 @@ const FIREWALLS: &str = r#"
 #[test]
 fn every_firewall_rolls_back_a_lockout() {
     let Some(hosts) = Hosts::for_test(1, &["firewalld", "ufw"]) else { return };
-    let folder = tempfile::tempdir().unwrap();
-    let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let write = |name: &str, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));
     write("site.yaml", FIREWALLS);
-    let apply = |code, firewall: &str, with: &str| {
-        let firewall = format!("firewall='{firewall}' {with}");
+    let apply = |code, firewall: &str, extra_vars: &str| {
+        let firewall = format!("firewall='{firewall}' {extra_vars}");
         let args = ["apply", "--yes", "-i", "hosts.yaml", "-T", "3", "-e", &firewall];
-        let run = Program::engine(args, folder.path(), folder.path()).run().expect(code);
+        let run = Program::engine(args, directory.path(), directory.path()).run().expect_exit(code);
         assert_eq!(code == 3, run.err.contains("and rolled it back"), "{}", run.err);
         // Open a new connection, because an established one proves nothing about the firewall.
         let new = ["-F", &hosts.ssh_config().display().to_string(), "-S", "none", "node-0", "true"]

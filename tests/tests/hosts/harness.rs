@@ -2,8 +2,8 @@
 
 use std::path::Path;
 use tests::Hosts;
+use tests::host_state::HostState;
 use tests::hosts::CAROLS_PASSWORD;
-use tests::tree::State;
 
 #[test]
 fn hosts_match_their_specification() {
@@ -49,12 +49,12 @@ fn hosts_match_their_specification() {
 #[test]
 fn state_diff_shows_only_actual_changes() {
     let Some(hosts) = Hosts::for_test(1, &[]) else { return };
-    let before = State::of(&hosts, 0, &[]);
+    let before = HostState::capture(&hosts, 0, &[]);
     hosts.sh(0, "cat /etc/passwd; systemctl list-units");
     std::thread::sleep(std::time::Duration::from_secs(2));
-    assert_eq!(before.difference(&State::of(&hosts, 0, &[])), Vec::<String>::new());
+    assert_eq!(before.difference(&HostState::capture(&hosts, 0, &[])), Vec::<String>::new());
     hosts.sh(0, "touch /etc/passwd; echo x >/usr/local/x; systemctl restart cron");
-    let lines = before.difference(&State::of(&hosts, 0, &[]));
+    let lines = before.difference(&HostState::capture(&hosts, 0, &[]));
     let starts: Vec<&str> = lines.iter().map(|l| l.split(": ").next().unwrap()).collect();
     assert_eq!(
         starts,
@@ -73,13 +73,13 @@ fn host_sets_are_isolated_and_cleaned_up() {
     second.unplug(0).unwrap();
     assert!(!second.run(0, "true").unwrap().status.success());
     second.plug(0).unwrap();
-    let (folder, root) = (second.folder().to_owned(), second.root(0).to_owned());
+    let (directory, root) = (second.directory().to_owned(), second.root(0).to_owned());
     drop(second);
-    assert!(!folder.exists());
+    assert!(!directory.exists());
     let mounts = std::fs::read_to_string("/proc/mounts").unwrap();
     assert!(!mounts.contains(&*root.to_string_lossy()));
     first.sh(0, "true");
-    let set = folder.file_name().unwrap().to_string_lossy().into_owned();
+    let set = directory.file_name().unwrap().to_string_lossy().into_owned();
     assert!(!Path::new(&format!("/sys/class/net/et{set}")).exists());
     assert!(!Path::new(&format!("/sys/class/net/vb-e{set}-0")).exists());
 }

@@ -8,13 +8,14 @@ const PRUNE: &str = "apply --yes --prune --prune-max 99";
 
 struct Site {
     hosts: Hosts,
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
 }
 
 impl Site {
     fn new() -> Option<Site> {
-        let site = Site { hosts: Hosts::for_test(1, &[])?, folder: tempfile::tempdir().unwrap() };
-        std::fs::write(site.folder.path().join("hosts.yaml"), site.hosts.inventory("root"))
+        let site =
+            Site { hosts: Hosts::for_test(1, &[])?, directory: tempfile::tempdir().unwrap() };
+        std::fs::write(site.directory.path().join("hosts.yaml"), site.hosts.inventory("root"))
             .unwrap();
         Some(site)
     }
@@ -23,12 +24,14 @@ impl Site {
     #[track_caller]
     fn engine(&self, code: i32, command: &str, tasks: &str) -> String {
         std::fs::write(
-            self.folder.path().join("site.yaml"),
+            self.directory.path().join("site.yaml"),
             format!("- hosts: all\n  gather_facts: false\n  tasks:{tasks}\n"),
         )
         .unwrap();
         let args = command.split(' ').chain(["-i", "hosts.yaml", "-T", "3"]);
-        let run = Program::engine(args, self.folder.path(), self.folder.path()).run().expect(code);
+        let run = Program::engine(args, self.directory.path(), self.directory.path())
+            .run()
+            .expect_exit(code);
         run.out + &run.err
     }
 
@@ -50,10 +53,13 @@ fn an_account_is_pruned_with_what_was_created_for_it() {
     assert!(site.engine(0, "drift", team).contains("Drift: none"));
     site.sh("echo notes >/home/bob/notes; usermod -s /bin/dash dora");
     site.engine(0, "plan --prune --prune-max 99 --out plan.json", " []");
-    let run =
-        Program::engine(["apply", "--yes", "plan.json"], site.folder.path(), site.folder.path())
-            .run()
-            .expect(0);
+    let run = Program::engine(
+        ["apply", "--yes", "plan.json"],
+        site.directory.path(),
+        site.directory.path(),
+    )
+    .run()
+    .expect_exit(0);
     let left = site.sh("grep -oE '^(ann|bob|dora)' /etc/passwd; ls -A /home/bob /var/spool/cron/crontabs; ls /home | grep -x ann; true");
     assert_eq!(left, "dora\n/home/bob:\nnotes\n\n/var/spool/cron/crontabs:\n", "{}", run.err);
     let output = site.engine(0, PRUNE, " []");
@@ -124,7 +130,7 @@ fn root_login_can_be_closed_for_an_administrator_or_on_request() {
     let reopen =
         || site.engine(0, "run all -e ansible_user=ubuntu -b -m script -a reopen.sh", " []");
     std::fs::write(
-        site.folder.path().join("reopen.sh"),
+        site.directory.path().join("reopen.sh"),
         "#!/bin/sh\nrm /etc/ssh/sshd_config.d/00-root.conf; systemctl reload ssh; sleep 1",
     )
     .unwrap();

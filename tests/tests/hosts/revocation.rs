@@ -7,7 +7,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use std::process::{Child, Stdio};
 use std::time::Duration;
 use tests::program::engine_command;
-use tests::{Hosts, soon};
+use tests::{Hosts, poll_until};
 
 /// Longer than a host takes to detect a cut connection and roll back.
 const ROLLBACK_DEADLINE: Duration = Duration::from_secs(45);
@@ -27,24 +27,24 @@ struct Apply<'a> {
 impl<'a> Apply<'a> {
     /// `last_command` runs at the start of the long task.
     fn start(hosts: &'a Hosts, index: usize, tasks: &str, last_command: &str) -> Apply<'a> {
-        let folder = hosts.folder().join(format!("controller-{index}"));
-        std::fs::create_dir_all(&folder).unwrap();
-        std::fs::write(folder.join("hosts.yaml"), hosts.inventory("root")).unwrap();
+        let directory = hosts.directory().join(format!("controller-{index}"));
+        std::fs::create_dir_all(&directory).unwrap();
+        std::fs::write(directory.join("hosts.yaml"), hosts.inventory("root")).unwrap();
         // The pause lets the controller receive the earlier results.
         let long_task = format!("    - shell: sleep 1; touch /srv/busy; {last_command}; sleep 300");
         std::fs::write(
-            folder.join("site.yaml"),
+            directory.join("site.yaml"),
             format!("- hosts: node-{index}\n  gather_facts: false\n  tasks:{tasks}\n{long_task}"),
         )
         .unwrap();
         hosts.sh(index, "echo '# bob' >>/root/.ssh/authorized_keys");
-        let mut command = engine_command(&folder, &folder);
+        let mut command = engine_command(&directory, &directory);
         command.args(["apply", "--yes", "-T", "3", "-i", "hosts.yaml"]).stdin(Stdio::null());
         let process =
-            command.stderr(std::fs::File::create(folder.join("log")).unwrap()).spawn().unwrap();
+            command.stderr(std::fs::File::create(directory.join("log")).unwrap()).spawn().unwrap();
         let apply = Apply { hosts, index, process };
         assert!(
-            soon(|| hosts.root(index).join("srv/busy").exists().then_some(())).is_some(),
+            poll_until(|| hosts.root(index).join("srv/busy").exists().then_some(())).is_some(),
             "{}",
             apply.log()
         );
@@ -69,8 +69,10 @@ impl<'a> Apply<'a> {
     }
 
     fn log(&self) -> String {
-        std::fs::read_to_string(self.hosts.folder().join(format!("controller-{}/log", self.index)))
-            .unwrap()
+        std::fs::read_to_string(
+            self.hosts.directory().join(format!("controller-{}/log", self.index)),
+        )
+        .unwrap()
     }
 
     /// Reads the host's tree from outside, since a login would cancel a scheduled rollback.
@@ -92,7 +94,7 @@ impl<'a> Apply<'a> {
         // enough.
         let is_reachable =
             || self.hosts.run(self.index, "systemctl is-active ssh").unwrap().status.success();
-        assert!(soon(|| is_reachable().then_some(())).is_some(), "{}", self.log());
+        assert!(poll_until(|| is_reachable().then_some(())).is_some(), "{}", self.log());
     }
 }
 
@@ -179,11 +181,14 @@ fn an_ssh_lockout_is_rolled_back_when_the_controller_is_stopped() {
 
     killed.wait_until_reachable();
     killed.assert_credentials_revoked();
-    let folder = hosts.folder().join("controller-0");
+    let directory = hosts.directory().join("controller-0");
     let plan = || {
-        tests::Program::engine(["plan", "-i", "hosts.yaml"], &folder, &folder).run().expect(0).err
+        tests::Program::engine(["plan", "-i", "hosts.yaml"], &directory, &directory)
+            .run()
+            .expect_exit(0)
+            .err
     };
-    let is_reported = soon(|| {
+    let is_reported = poll_until(|| {
         plan().contains("rolled back: file /etc/ssh/sshd_config.d/typo.conf").then_some(())
     })
     .is_some();

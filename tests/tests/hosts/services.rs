@@ -7,19 +7,19 @@ struct Site(tempfile::TempDir);
 
 impl Site {
     fn new(hosts: &Hosts, playbook: &str) -> Site {
-        let folder = tempfile::tempdir().expect("the directory can be created");
+        let directory = tempfile::tempdir().expect("the directory can be created");
         for (name, text) in
             [("hosts.yaml", hosts.inventory("root").as_str()), ("site.yaml", playbook)]
         {
-            std::fs::write(folder.path().join(name), text).expect("the file can be written");
+            std::fs::write(directory.path().join(name), text).expect("the file can be written");
         }
-        Site(folder)
+        Site(directory)
     }
 
     /// Applies the playbook and returns stderr.
     fn apply(&self, more: &[&str]) -> String {
-        let words = ["apply", "--yes", "-i", "hosts.yaml"].iter().chain(more);
-        Program::engine(words, self.0.path(), self.0.path()).run().expect(0).err
+        let args = ["apply", "--yes", "-i", "hosts.yaml"].iter().chain(more);
+        Program::engine(args, self.0.path(), self.0.path()).run().expect_exit(0).err
     }
 }
 
@@ -44,7 +44,7 @@ const SERVICE: &str = r#"
 fn unit_files_are_read_when_they_changed_and_only_then() {
     let Some(hosts) = Hosts::for_test(1, &[]) else { return };
     let site = Site::new(&hosts, SERVICE);
-    let reads = || {
+    let reload_count = || {
         hosts
             .sh(0, "journalctl --sync; journalctl -b --no-pager | grep -c Reloading || :")
             .trim()
@@ -53,9 +53,9 @@ fn unit_files_are_read_when_they_changed_and_only_then() {
     };
     // Applies and returns the number of daemon reloads.
     let apply = || {
-        let before = reads();
+        let before = reload_count();
         site.apply(&[]);
-        reads() - before
+        reload_count() - before
     };
     assert_eq!(apply(), 1, "enabled, started and, by the handler, restarted");
     assert_eq!(apply(), 0, "nothing changed");

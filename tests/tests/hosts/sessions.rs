@@ -24,10 +24,10 @@ const PACKAGE: &str = r#"cd "$(mktemp -d)" && mkdir -p slow/DEBIAN && printf 'Pa
     dpkg-deb -b slow /var/cache/slow.deb >/dev/null; rm -r "$PWD"; rm -f /srv/*; dpkg -P slow 2>/dev/null"#;
 
 /// Configures logind to kill every user's leftover processes, including root's.
-const STRICT: &str = "mkdir -p /etc/systemd/logind.conf.d; \
+const STRICT_LOGIND_SETUP: &str = "mkdir -p /etc/systemd/logind.conf.d; \
     printf '[Login]\nKillUserProcesses=yes\nKillExcludeUsers=\n' >/etc/systemd/logind.conf.d/strict.conf; systemctl restart systemd-logind";
 
-fn wait(hosts: &Hosts, file: &str) {
+fn wait_for_file(hosts: &Hosts, file: &str) {
     let began = Instant::now();
     while !hosts.root(0).join(file).exists() {
         assert!(began.elapsed() < Duration::from_secs(40), "timed out waiting for /{file}");
@@ -38,22 +38,22 @@ fn wait(hosts: &Hosts, file: &str) {
 #[test]
 fn package_managers_outlive_the_session_and_the_service_that_began_them() {
     let Some(hosts) = Hosts::for_test(1, &["libpam-systemd"]) else { return };
-    let folder = tempfile::tempdir().unwrap();
-    let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let write = |name: &str, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));
     write("site.yaml", SITE);
-    let reported = |what: &str| {
+    let assert_installed_once = |what: &str| {
         assert_eq!(hosts.sh(0, "cat /srv/told; dpkg --audit"), "slow\t1\n", "{what}");
         assert!(hosts.sh(0, "cat /srv/begun").contains("/system.slice/engine-"), "{what}");
     };
-    hosts.sh(0, STRICT);
+    hosts.sh(0, STRICT_LOGIND_SETUP);
 
     hosts.sh(0, PACKAGE);
-    let mut apply = engine_command(folder.path(), folder.path());
+    let mut apply = engine_command(directory.path(), directory.path());
     apply.args(["apply", "--yes", "-i", "hosts.yaml"]);
     let mut apply =
         apply.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
-    wait(&hosts, "srv/begun");
+    wait_for_file(&hosts, "srv/begun");
     hosts.sh(0, "loginctl terminate-user ubuntu");
     // A connection to the bus is not part of the session, so that run lasts until its agent exits.
     if !hosts.are_outbound() {
@@ -63,47 +63,50 @@ fn package_managers_outlive_the_session_and_the_service_that_began_them() {
     assert_eq!(apply.wait().unwrap().code(), Some(4));
     Program::engine(
         ["apply", "--yes", "--resume", "-i", "hosts.yaml"],
-        folder.path(),
-        folder.path(),
+        directory.path(),
+        directory.path(),
     )
     .run()
-    .expect(0);
-    reported("the end of the session");
+    .expect_exit(0);
+    assert_installed_once("the end of the session");
 
     // Repeat with the host applying to itself from a service.
     hosts.sh(0, PACKAGE);
-    std::fs::copy(tests::program::built("engine"), hosts.root(0).join("usr/local/bin/engine"))
-        .unwrap();
+    std::fs::copy(
+        tests::program::binary_path("engine"),
+        hosts.root(0).join("usr/local/bin/engine"),
+    )
+    .unwrap();
     std::fs::write(hosts.root(0).join("srv/site.yaml"), SITE).unwrap();
     std::fs::write(hosts.root(0).join("srv/hosts"), "here ansible_connection=local\n").unwrap();
     let engine = "engine apply --yes -i /srv/hosts /srv/site.yaml";
     hosts.sh(0, &format!("systemd-run --unit=runner -- {engine}"));
-    wait(&hosts, "srv/begun");
+    wait_for_file(&hosts, "srv/begun");
     hosts.sh(0, "systemctl stop runner");
     assert!(!hosts.root(0).join("srv/done").exists(), "the package manager is still running");
     hosts.sh(0, &format!("{engine} --resume"));
-    reported("the end of the service");
+    assert_installed_once("the end of the service");
 }
 
 #[test]
 fn a_terminated_agent_exits_after_the_package_manager_although_its_connection_stays_open() {
     let Some(hosts) = Hosts::for_test(1, &[]) else { return };
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
-    std::fs::write(folder.path().join("site.yaml"), SITE).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    std::fs::write(directory.path().join("site.yaml"), SITE).unwrap();
     hosts.sh(0, PACKAGE);
     let apply = |options: &[&str]| {
         let args = ["apply", "--yes", "-i", "hosts.yaml"].iter().chain(options);
-        Program::engine(args, folder.path(), folder.path())
-            .under(["timeout", "-s", "KILL", "90"])
+        Program::engine(args, directory.path(), directory.path())
+            .wrapped_in(["timeout", "-s", "KILL", "90"])
             .run()
     };
     std::thread::scope(|scope| {
         let run = scope.spawn(|| apply(&[]));
-        wait(&hosts, "srv/begun");
+        wait_for_file(&hosts, "srv/begun");
         hosts.sh(0, "pkill -TERM -f 'agent-[0-9a-f]{64} agent'");
-        run.join().unwrap().expect(4);
+        run.join().unwrap().expect_exit(4);
     });
-    apply(&["--resume"]).expect(0);
+    apply(&["--resume"]).expect_exit(0);
     assert_eq!(hosts.sh(0, "cat /srv/told; dpkg --audit"), "slow\t1\n");
 }

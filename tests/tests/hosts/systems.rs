@@ -6,18 +6,18 @@
 use std::net::{SocketAddr, TcpStream};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
-use tests::program::built;
-use tests::soon;
-use tests::tasks::Bench;
+use tests::poll_until;
+use tests::program::binary_path;
+use tests::tasks::HostFixture;
 
 /// Whether the host accepts connections to a port.
-fn accepts(bench: &Bench, port: u16) -> bool {
+fn accepts(bench: &HostFixture, port: u16) -> bool {
     let address: SocketAddr = format!("{}:{port}", bench.hosts.address(0)).parse().unwrap();
     TcpStream::connect_timeout(&address, Duration::from_secs(1)).is_ok()
 }
 
 /// Starts a service that listens on `port`.
-fn listen(bench: &Bench, port: u16) {
+fn listen(bench: &HostFixture, port: u16) {
     let unit = "[Socket]\\nListenStream=%s\\nAccept=yes\\n";
     bench.sh(&format!("printf '{unit}' {port} >/etc/systemd/system/greet.socket"));
     bench.sh("printf '[Service]\\nExecStart=/bin/echo hello\\nStandardOutput=socket\\n' >/etc/systemd/system/greet@.service");
@@ -26,7 +26,7 @@ fn listen(bench: &Bench, port: u16) {
 
 #[test]
 fn packet_filters_filter() {
-    let Some(bench) = Bench::new(&["firewalld", "ufw"]) else { return };
+    let Some(bench) = HostFixture::new(&["firewalld", "ufw"]) else { return };
     listen(&bench, 8080);
     bench.converge("- service: {name: firewalld, state: started, enabled: true}\n");
     assert!(!accepts(&bench, 8080), "firewalld allows a port that should be blocked");
@@ -79,13 +79,13 @@ fn packet_filters_filter() {
     assert!(!accepts(&bench, 8080), "nftables allows a port that should be blocked");
     bench
         .engine(&["apply", "--yes"], &rules.replace("PORT", ", 8080").replace("STATE", "reloaded"))
-        .expect(0);
+        .expect_exit(0);
     assert!(accepts(&bench, 8080), "nftables blocks an added port");
 }
 
 #[test]
 fn file_systems_are_made_and_mounted() {
-    let Some(bench) = Bench::new(&["xfsprogs", "e2fsprogs"]) else { return };
+    let Some(bench) = HostFixture::new(&["xfsprogs", "e2fsprogs"]) else { return };
     let tasks = r#"
 - command: truncate -s 400M /var/{{ item }}.img
   args: {creates: "/var/{{ item }}.img"}
@@ -105,7 +105,7 @@ fn file_systems_are_made_and_mounted() {
     // After a reboot, the file systems must be mounted from fstab.
     let reboot = "- reboot: {reboot_timeout: 120}\n- command: cat /mnt/{{ item }}/kept\n  loop: [ext4, xfs]\n";
     let boot = bench.sh("cat /proc/sys/kernel/random/boot_id");
-    bench.engine(&["apply", "--yes"], reboot).expect(0);
+    bench.engine(&["apply", "--yes"], reboot).expect_exit(0);
     assert_ne!(bench.sh("cat /proc/sys/kernel/random/boot_id"), boot, "the host did not reboot");
     assert_eq!(bench.sh("cat /mnt/ext4/kept /mnt/xfs/kept"), "on ext4\non xfs");
     bench.converge(
@@ -123,7 +123,7 @@ fn file_systems_are_made_and_mounted() {
 
 #[test]
 fn users_log_in_and_their_jobs_run() {
-    let Some(bench) = Bench::new(&["supervisor", "git"]) else { return };
+    let Some(bench) = HostFixture::new(&["supervisor", "git"]) else { return };
     let started = Instant::now();
     let key = bench.path().join("id");
     let made = Command::new("ssh-keygen")
@@ -177,7 +177,9 @@ fn users_log_in_and_their_jobs_run() {
 - service: {name: supervisor, state: started}
 "#,
     );
-    bench.engine(&["apply", "--yes"], "- supervisorctl: {name: nap, state: present}\n").expect(0);
+    bench
+        .engine(&["apply", "--yes"], "- supervisorctl: {name: nap, state: present}\n")
+        .expect_exit(0);
     bench.converge("- supervisorctl: {name: nap, state: started}\n");
     assert!(bench.sh("supervisorctl status nap").contains("RUNNING"));
     bench.converge("- supervisorctl: {name: nap, state: stopped}\n");
@@ -203,21 +205,21 @@ fn users_log_in_and_their_jobs_run() {
     }
     assert_eq!(bench.sh("cat /tmp/told"), "dora", "the job did not run");
     // A user with running processes cannot be removed.
-    soon(|| bench.sh("pgrep -u dora || true").is_empty().then_some(()));
+    poll_until(|| bench.sh("pgrep -u dora || true").is_empty().then_some(()));
     bench.converge("- cron: {name: tell, user: dora, state: absent}\n- user: {name: dora, state: absent, remove: true}\n");
     assert_eq!(login("id -un"), "");
 }
 
 #[test]
 fn packages_come_and_go() {
-    let Some(bench) = Bench::new(&["gpg", "gpg-agent"]) else { return };
+    let Some(bench) = HostFixture::new(&["gpg", "gpg-agent"]) else { return };
     let script = include_str!("../../differential/modules/files/repository.sh");
     std::fs::write(bench.hosts.root(0).join("root/repository.sh"), script).unwrap();
     bench.sh("sh /root/repository.sh >/dev/null; rm /etc/apt/sources.list.d/*; cd /root/repo; \
          gpg -q --batch --passphrase '' --quick-gen-key tests@example.com ed25519 sign never 2>/dev/null; \
          gpg -q --batch --yes --clearsign -o InRelease Release; gpg --armor --export tests@example.com >/root/key.asc; apt-get -q update 2>&1");
     let refused = "- apt_repository: {repo: 'deb file:/root/repo ./', filename: tests, update_cache_retries: 0}\n";
-    let run = bench.engine(&["apply", "--yes"], refused).expect(3);
+    let run = bench.engine(&["apply", "--yes"], refused).expect_exit(3);
     assert!(run.err.contains("Failed to update apt cache"), "{}", run.err);
     assert_eq!(bench.sh("ls /etc/apt/sources.list.d"), "", "an unsigned repository stayed");
     bench.sh("cd /root/repo; gpg -q --batch --yes --clearsign -o InRelease Release");
@@ -238,7 +240,7 @@ fn packages_come_and_go() {
     assert_eq!(version(), "1.0 installed");
     bench.converge("- apt: {name: [one, two], state: latest}\n");
     assert_eq!(version(), "2.0 installed");
-    bench.engine(&["apply", "--yes"], "- apt: {name: one=1.0}\n").expect(3);
+    bench.engine(&["apply", "--yes"], "- apt: {name: one=1.0}\n").expect_exit(3);
     bench.converge("- apt: {name: one=1.0, allow_downgrade: true}\n- dpkg_selections: {name: one, selection: hold}\n");
     assert_eq!(
         (version(), bench.sh("apt-mark showhold")),
@@ -246,8 +248,8 @@ fn packages_come_and_go() {
     );
     let gone = "- dpkg_selections: {name: one, selection: install}\n- apt: {name: [one, two], state: absent}\n";
     // A current hold does not fail the plan. Removing a package changes its selection again.
-    bench.engine(&["plan"], gone).expect(0);
-    bench.engine(&["apply", "--yes"], gone).expect(0);
+    bench.engine(&["plan"], gone).expect_exit(0);
+    bench.engine(&["apply", "--yes"], gone).expect_exit(0);
     assert_eq!(
         (version(), bench.sh("ls /etc/one.conf")),
         ("1.0 config-files".to_owned(), "/etc/one.conf".to_owned())
@@ -256,8 +258,9 @@ fn packages_come_and_go() {
     assert_eq!(bench.sh("ls /etc/one.conf 2>/dev/null || echo gone"), "gone");
     bench.converge("- apt: {name: 'one=?.*0'}\n");
     assert_eq!(version(), "2.0 installed");
-    let older =
-        bench.engine(&["apply", "--yes"], "- apt: {deb: /root/repo/one_1.0_all.deb}\n").expect(3);
+    let older = bench
+        .engine(&["apply", "--yes"], "- apt: {deb: /root/repo/one_1.0_all.deb}\n")
+        .expect_exit(3);
     assert!(older.err.contains("A later version is already installed"), "{}", older.err);
     bench.converge("- apt: {deb: /root/repo/one_1.0_all.deb, allow_downgrade: true}\n");
     assert_eq!(version(), "1.0 installed");
@@ -267,7 +270,7 @@ fn packages_come_and_go() {
 
 #[test]
 fn a_masked_unit_is_disabled_and_mount_options_are_restored() {
-    let Some(bench) = Bench::new(&[]) else { return };
+    let Some(bench) = HostFixture::new(&[]) else { return };
     let links = || bench.sh("find /etc/systemd/system/*.wants -name cron.service");
     for before in ["true", "systemctl unmask cron; systemctl enable cron; systemctl mask cron"] {
         bench.sh(before);
@@ -284,7 +287,7 @@ fn a_masked_unit_is_disabled_and_mount_options_are_restored() {
 
 #[test]
 fn detached_work_survives_a_lost_connection() {
-    let Some(bench) = Bench::new(&[]) else { return };
+    let Some(bench) = HostFixture::new(&[]) else { return };
     let start = r#"
 - shell: sleep 6; echo done >/root/late
   async: 60
@@ -293,7 +296,7 @@ fn detached_work_survives_a_lost_connection() {
 - copy: {content: "{{ job.ansible_job_id }}", dest: "{{ playbook_dir }}/job"}
   delegate_to: localhost
 "#;
-    bench.engine(&["apply", "--yes"], start).expect(0);
+    bench.engine(&["apply", "--yes"], start).expect_exit(0);
     let config = bench.hosts.ssh_config();
     // End the connection's processes on both sides.
     let _ = Command::new("ssh").arg("-F").arg(&config).args(["-O", "exit", "node-0"]).output();
@@ -305,35 +308,35 @@ fn detached_work_survives_a_lost_connection() {
     let wait = format!(
         "- async_status: {{jid: '{job}'}}\n  register: job\n  until: job.finished\n  retries: 20\n  delay: 1\n- assert: {{that: job.rc == 0}}\n"
     );
-    bench.engine(&["apply", "--yes"], &wait).expect(0);
+    bench.engine(&["apply", "--yes"], &wait).expect_exit(0);
     assert_eq!(bench.sh("cat /root/late"), "done");
 }
 
 #[test]
 fn prompts_work_at_a_terminal() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let site = "- hosts: localhost\n  connection: local\n  gather_facts: false\n  vars_prompt:\n    - {name: word, prompt: Which word, private: false}\n\
                 \x20   - {name: secret, prompt: And the secret, private: true}\n  tasks:\n    - copy: {dest: \"{{ playbook_dir }}/said\", content: \"{{ word }} {{ secret }}\"}\n";
-    std::fs::write(folder.path().join("site.yaml"), site).unwrap();
-    let line = format!("{} apply --yes site.yaml", built("engine").display());
+    std::fs::write(directory.path().join("site.yaml"), site).unwrap();
+    let line = format!("{} apply --yes site.yaml", binary_path("engine").display());
     let mut script = Command::new("script");
     script
         .args(["-q", "-e", "-c", &line, "/dev/null"])
-        .current_dir(folder.path())
-        .env("HOME", folder.path())
+        .current_dir(directory.path())
+        .env("HOME", directory.path())
         .env("NO_COLOR", "1");
     let mut child =
         script.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    let mut typed = child.stdin.take().unwrap();
+    let mut stdin = child.stdin.take().unwrap();
     std::thread::sleep(Duration::from_millis(1500));
-    std::io::Write::write_all(&mut typed, b"plain\n").unwrap();
+    std::io::Write::write_all(&mut stdin, b"plain\n").unwrap();
     std::thread::sleep(Duration::from_millis(500));
-    std::io::Write::write_all(&mut typed, b"hidden\n").unwrap();
-    let printed = soon(|| std::fs::read_to_string(folder.path().join("said")).ok());
-    drop(typed);
+    std::io::Write::write_all(&mut stdin, b"hidden\n").unwrap();
+    let answers = poll_until(|| std::fs::read_to_string(directory.path().join("said")).ok());
+    drop(stdin);
     let output = child.wait_with_output().unwrap();
     let shown = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert_eq!(printed.as_deref(), Some("plain hidden"), "{shown}");
+    assert_eq!(answers.as_deref(), Some("plain hidden"), "{shown}");
     assert!(shown.contains("Which word") && shown.contains("And the secret"), "{shown}");
     assert!(!shown.contains("hidden"), "a private answer is shown: {shown}");
 }

@@ -9,13 +9,13 @@
 
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
-use tests::bus::{Bus, Running};
+use tests::bus::{Bus, RunningProcess};
 use tests::program::engine_command;
 use tests::{Hosts, Program};
 
 const FAULT_POINTS: usize = 60;
 const DEFAULT_SAMPLE_SIZE: usize = 3;
-const TASKS: usize = 10;
+const TASK_COUNT: usize = 10;
 const WORKERS: [(&str, &str); 4] =
     [("west-1", "west"), ("west-2", "west"), ("east-1", "east"), ("east-2", "east")];
 const CONTROLLERS: [&str; 2] = ["desk", "other"];
@@ -32,9 +32,9 @@ const FAULTS: [&str; 5] = [
 struct Fleet {
     hosts: Hosts,
     bus: Bus,
-    workers: Vec<Option<Running>>,
+    workers: Vec<Option<RunningProcess>>,
     /// The second controller, which waits for runs to take over.
-    _standby: Running,
+    _standby: RunningProcess,
 }
 
 /// The standby controller's jobs.
@@ -43,7 +43,7 @@ const JOBS: &str = "jobs:\n  - {name: others, every: 5s, take_over: true}\n";
 impl Fleet {
     fn new() -> Option<Fleet> {
         let hosts = Hosts::for_test(4, &[])?;
-        let bus = Bus::at("127.0.0.1", 3)?;
+        let bus = Bus::cluster("127.0.0.1", 3)?;
         bus.exchange_keys(&CONTROLLERS, &WORKERS.map(|(name, _)| name));
         let mut inventory = hosts.inventory("root");
         for (index, (_, site)) in WORKERS.iter().enumerate() {
@@ -53,13 +53,13 @@ impl Fleet {
         // A running command dies with its connection and is restarted, so it writes its mark only
         // at the end.
         let mark = |number: usize| format!("    - shell: sleep 0.3; echo {number} >>/srv/marks\n");
-        let tasks: String = (0..TASKS).map(mark).collect();
+        let tasks: String = (0..TASK_COUNT).map(mark).collect();
         // Each controller has a clone of the same repository.
-        for folder in CONTROLLERS.map(|controller| bus.path(controller).join("shop")) {
-            std::fs::create_dir(&folder).unwrap();
-            std::fs::write(folder.join("hosts.yaml"), &inventory).unwrap();
+        for directory in CONTROLLERS.map(|controller| bus.path(controller).join("shop")) {
+            std::fs::create_dir(&directory).unwrap();
+            std::fs::write(directory.join("hosts.yaml"), &inventory).unwrap();
             std::fs::write(
-                folder.join("site.yaml"),
+                directory.join("site.yaml"),
                 format!("- hosts: all\n  gather_facts: false\n  tasks:\n{tasks}"),
             )
             .unwrap();
@@ -67,15 +67,15 @@ impl Fleet {
         let workers = WORKERS.iter().map(|_| None).collect();
         let home = bus.path(CONTROLLERS[1]);
         std::fs::write(home.join("shop/serve.yaml"), JOBS).unwrap();
-        let standby = bus.run(CONTROLLERS[1], "shop", &["serve", "--listen", "off"]);
+        let standby = bus.spawn_engine(CONTROLLERS[1], "shop", &["serve", "--listen", "off"]);
         let mut fleet = Fleet { hosts, bus, workers, _standby: standby };
-        (0..WORKERS.len()).for_each(|number| fleet.work(number));
+        (0..WORKERS.len()).for_each(|number| fleet.start_worker(number));
         Some(fleet)
     }
 
-    fn work(&mut self, number: usize) {
+    fn start_worker(&mut self, number: usize) {
         let (name, site) = WORKERS[number];
-        self.workers[number] = Some(self.bus.work(name, &["worker", "--site", site]));
+        self.workers[number] = Some(self.bus.start_worker(name, &["worker", "--site", site]));
     }
 
     fn apply_args(&self) -> [String; 7] {
@@ -85,8 +85,9 @@ impl Fleet {
 
     fn start_apply(&self) -> Child {
         let home = self.bus.path(CONTROLLERS[0]);
-        let mut line = engine_command(&home, &home.join("shop"));
-        line.args(self.apply_args())
+        let mut command = engine_command(&home, &home.join("shop"));
+        command
+            .args(self.apply_args())
             .env_remove("XDG_CONFIG_HOME")
             .stdin(Stdio::null())
             .stdout(Stdio::null())
@@ -100,11 +101,11 @@ impl Fleet {
     }
 
     /// Waits for the standby to take over and finish a run. Returns the exit code and the standby's
-    /// output after the prefix `received`.
-    fn wait_for_takeover(&self, received: &str) -> (Option<i32>, String) {
+    /// output after the prefix `earlier_output`.
+    fn wait_for_takeover(&self, earlier_output: &str) -> (Option<i32>, String) {
         let began = Instant::now();
         loop {
-            let output = self.bus.output(CONTROLLERS[1])[received.len()..].to_owned();
+            let output = self.bus.output(CONTROLLERS[1])[earlier_output.len()..].to_owned();
             let code = output
                 .split_once("others: exited with code ")
                 .and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
@@ -119,10 +120,10 @@ impl Fleet {
     fn fail_at(&mut self, fault_point: usize) -> Option<String> {
         let began = Instant::now();
         (0..4).for_each(|index| drop(self.hosts.sh(index, "rm -f /srv/marks")));
-        let received = self.bus.output(CONTROLLERS[1]);
+        let earlier_output = self.bus.output(CONTROLLERS[1]);
         let mut run = self.start_apply();
         let (fault, which) = (FAULTS[fault_point % FAULTS.len()], fault_point / FAULTS.len());
-        while self.marks(which % 4).lines().count() <= which % (TASKS - 1) {
+        while self.marks(which % 4).lines().count() <= which % (TASK_COUNT - 1) {
             assert!(
                 began.elapsed() < Duration::from_secs(90) && run.try_wait().unwrap().is_none(),
                 "the run has not started"
@@ -133,9 +134,9 @@ impl Fleet {
             0 => self.workers[which % 4] = None,
             1 => run.kill().unwrap(),
             2 => {
-                self.bus.stop(which % 3);
+                self.bus.stop_server(which % 3);
                 std::thread::sleep(Duration::from_secs(2));
-                self.bus.start(which % 3);
+                self.bus.start_server(which % 3);
             }
             length => {
                 self.hosts.unplug(which % 4).unwrap();
@@ -146,40 +147,41 @@ impl Fleet {
         let code = run.wait().unwrap().code();
         let mut output =
             std::fs::read_to_string(self.bus.path(CONTROLLERS[0]).join("said")).unwrap();
-        let mut last = code;
+        let mut final_code = code;
         if fault_point % FAULTS.len() == 1 {
-            let taken = self.wait_for_takeover(&received);
+            let taken = self.wait_for_takeover(&earlier_output);
             output += &format!("\nthen, by itself:\n{}", taken.1);
-            last = taken.0;
+            final_code = taken.0;
         } else if code != Some(0) {
             let home = self.bus.path(CONTROLLERS[1]);
-            let words = self.apply_args().into_iter().chain(["--resume".to_owned()]);
-            let again = Program::engine(words, &home, &home.join("shop")).run();
+            let args = self.apply_args().into_iter().chain(["--resume".to_owned()]);
+            let again = Program::engine(args, &home, &home.join("shop")).run();
             output += &format!("\nthen:\n{}{}", again.err, again.out);
-            last = Some(again.code);
+            final_code = Some(again.code);
         }
         if fault_point.is_multiple_of(FAULTS.len()) {
-            self.work(which % 4);
+            self.start_worker(which % 4);
         }
-        let once: String = (0..TASKS).map(|number| format!("{number}\n")).collect();
+        let expected_marks: String = (0..TASK_COUNT).map(|number| format!("{number}\n")).collect();
         let wrong: Vec<String> = (0..4)
             .map(|index| self.marks(index))
-            .filter(|marks| *marks != once)
+            .filter(|marks| *marks != expected_marks)
             .map(|marks| marks.replace('\n', " "))
             .collect();
         eprintln!(
-            "fault point {fault_point}, {fault}: exit {code:?}, then {last:?}, {} wrong, {:.0} s",
+            "fault point {fault_point}, {fault}: exit {code:?}, then {final_code:?}, {} wrong, {:.0} s",
             wrong.len(),
             began.elapsed().as_secs_f64()
         );
         // The other faults must need neither intervention nor a takeover.
-        let alone = code == Some(0) || matches!(fault_point % FAULTS.len(), 1 | 4);
-        let alone = alone
+        let recovered_unaided = code == Some(0) || matches!(fault_point % FAULTS.len(), 1 | 4);
+        let recovered_unaided = recovered_unaided
             && (fault_point % FAULTS.len() == 1
-                || !self.bus.output(CONTROLLERS[1])[received.len()..]
+                || !self.bus.output(CONTROLLERS[1])[earlier_output.len()..]
                     .contains("is gone; resuming its run"));
-        (last != Some(0) || !alone || !wrong.is_empty())
-            .then(|| format!("fault point {fault_point}, {fault}: {last:?} {wrong:?}\n{output}"))
+        (final_code != Some(0) || !recovered_unaided || !wrong.is_empty()).then(|| {
+            format!("fault point {fault_point}, {fault}: {final_code:?} {wrong:?}\n{output}")
+        })
     }
 }
 
@@ -207,7 +209,7 @@ fn each_task_runs_once_despite_bus_faults() {
     let Some(mut fleet) = Fleet::new() else { return };
     let fault_points = selected_fault_points();
     eprintln!("fault points (ENGINE_FAULTS): {fault_points:?}");
-    let wrong: Vec<String> =
+    let failures: Vec<String> =
         fault_points.into_iter().filter_map(|fault_point| fleet.fail_at(fault_point)).collect();
-    assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
+    assert!(failures.is_empty(), "{}", failures.join("\n\n"));
 }

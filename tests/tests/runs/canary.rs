@@ -9,15 +9,15 @@ use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
 use tests::hosts::CAROLS_PASSWORD;
-use tests::program::built;
+use tests::program::binary_path;
 use tests::{Hosts, Program};
 
 /// The prefix of every secret.
-const MARK: &str = "c4nary";
+const CANARY_PREFIX: &str = "c4nary";
 
 /// Programs that modules call but the hosts lack. Each is replaced with a stub that succeeds
 /// silently.
-const STAND_INS: &str = "docker podman helm kubectl virsh gluster mysql psql npm pip3 gem composer supervisorctl semanage svn rpm dnf zypper \
+const STUBBED_PROGRAMS: &str = "docker podman helm kubectl virsh gluster mysql psql npm pip3 gem composer supervisorctl semanage svn rpm dnf zypper \
     apk pacman locale-gen parted vgs lvs pvs mkfs.ext4 a2enmod udevadm nmcli ovs-vsctl rabbitmqctl rabbitmq-plugins mongosh";
 
 /// Modules to skip: those that control the run and take no plain strings, and those that would take
@@ -70,13 +70,13 @@ const SEARCHED_PATHS: &str =
 
 #[test]
 fn secrets_are_never_shown() {
-    let (part, of) = tests::shard();
+    let (part, shard_count) = tests::shard();
     // Split the modules between two hosts to halve the run time.
-    let count = if of == 1 { 2 } else { 1 };
+    let count = if shard_count == 1 { 2 } else { 1 };
     let Some(hosts) = Hosts::for_test(count, &["strace", "git"]) else { return };
     let home = tempfile::tempdir().unwrap();
     let known =
-        Program::engine(["modules", "--json"], home.path(), home.path()).run().expect(0).out;
+        Program::engine(["modules", "--json"], home.path(), home.path()).run().expect_exit(0).out;
     let known: Vec<Value> = serde_json::from_str(&known).unwrap();
     let mut known: Vec<&Value> = known
         .iter()
@@ -91,17 +91,17 @@ fn secrets_are_never_shown() {
     let modules: Vec<&Value> = known
         .into_iter()
         .enumerate()
-        .filter(|(number, _)| number % of == part - 1)
+        .filter(|(number, _)| number % shard_count == part - 1)
         .map(|(_, module)| module)
         .collect();
     thread::scope(|scope| {
-        let try_some = |index: usize| {
+        let spawn_check = |index: usize| {
             let (hosts, some) =
                 (&hosts, modules.iter().skip(index).step_by(count).copied().collect::<Vec<_>>());
-            scope.spawn(move || try_all(hosts, index, &some))
+            scope.spawn(move || assert_no_leaks(hosts, index, &some))
         };
         (0..count)
-            .map(try_some)
+            .map(spawn_check)
             .collect::<Vec<_>>()
             .into_iter()
             .for_each(|some| some.join().unwrap());
@@ -109,16 +109,16 @@ fn secrets_are_never_shown() {
 }
 
 /// Passes secrets to modules on one host and searches for leaks.
-fn try_all(hosts: &Hosts, index: usize, modules: &[&Value]) {
+fn assert_no_leaks(hosts: &Hosts, index: usize, modules: &[&Value]) {
     let root = hosts.root(index);
     std::fs::create_dir_all(root.join("srv/case/group_vars/all")).unwrap();
     let write = |name: &str, text: Value| {
         std::fs::write(root.join("srv/case").join(name), format!("{text:#}\n")).unwrap()
     };
-    let (mut hidden, mut plain, mut given) = (Map::new(), Map::new(), BTreeMap::new());
+    let (mut hidden, mut plain, mut argument_by_canary) = (Map::new(), Map::new(), BTreeMap::new());
     let mut tasks: Vec<Value> = modules
         .iter()
-        .flat_map(|module| tasks(module, &mut hidden, &mut plain, &mut given))
+        .flat_map(|module| canary_tasks(module, &mut hidden, &mut plain, &mut argument_by_canary))
         .collect();
     tasks
         .push(json!({"git": {"repo": "http://me:{{ door }}@127.0.0.1:9/app", "dest": "/srv/app"}}));
@@ -128,10 +128,10 @@ fn try_all(hosts: &Hosts, index: usize, modules: &[&Value]) {
     write("group_vars/all/hidden.json", hidden.into());
     write("group_vars/all/plain.json", plain.into());
     // Login passwords, like those in URLs, must not leak either.
-    let there = json!({"hosts": "there", "gather_facts": false, "become": true, "tasks": [{"command": "id -u"}]});
+    let login_play = json!({"hosts": "there", "gather_facts": false, "become": true, "tasks": [{"command": "id -u"}]});
     write(
         "site.json",
-        json!([there, {"hosts": "here", "gather_facts": false, "ignore_errors": true, "tasks": tasks}]),
+        json!([login_play, {"hosts": "here", "gather_facts": false, "ignore_errors": true, "tasks": tasks}]),
     );
     let login = json!({"ansible_host": "127.0.0.1", "ansible_user": "carol", "ansible_password": "{{ door }}",
         "ansible_become_password": "{{ door }}", "ansible_host_key_checking": false});
@@ -139,75 +139,85 @@ fn try_all(hosts: &Hosts, index: usize, modules: &[&Value]) {
         "hosts.json",
         json!({"all": {"hosts": {"here": {"ansible_connection": "local"}, "there": login}}}),
     );
-    std::fs::copy(built("engine"), root.join("usr/local/bin/engine")).unwrap();
+    std::fs::copy(binary_path("engine"), root.join("usr/local/bin/engine")).unwrap();
     let run = |line: &str| {
-        let way = "way='-i hosts.json --vault-password-file hosts.json'; with=\"$way site.json\"";
-        let output = hosts.run(index, &format!("cd /srv/case; {way}; {line}")).unwrap();
+        let set_options =
+            "way='-i hosts.json --vault-password-file hosts.json'; with=\"$way site.json\"";
+        let output = hosts.run(index, &format!("cd /srv/case; {set_options}; {line}")).unwrap();
         String::from_utf8_lossy(&output.stdout).into_owned()
             + &String::from_utf8_lossy(&output.stderr)
     };
     run(&format!(
-        "cd /usr/local/bin; ln -s engine ansible-playbook; for name in {STAND_INS}; do \
+        "cd /usr/local/bin; ln -s engine ansible-playbook; for name in {STUBBED_PROGRAMS}; do \
          command -v $name || {{ echo '#!/bin/sh' >$name; chmod +x $name; }}; done"
     ));
     run("engine vault encrypt --vault-password-file hosts.json group_vars/all/hidden.json");
 
-    let mut shown = Vec::new();
+    let mut output_leaks = Vec::new();
     for line in COMMANDS {
         let printed = run(line);
         let found = printed.lines().filter(|line| {
-            !leaked_arguments(line, &given).is_empty() || line.contains(CAROLS_PASSWORD)
+            !leaked_arguments(line, &argument_by_canary).is_empty()
+                || line.contains(CAROLS_PASSWORD)
         });
-        shown.extend(found.map(|found| {
+        output_leaks.extend(found.map(|found| {
             format!(
                 "{line}: {} {}",
-                leaked_arguments(found, &given).join(" "),
+                leaked_arguments(found, &argument_by_canary).join(" "),
                 &found[..found.len().min(200)]
             )
         }));
     }
-    assert_eq!(shown, Vec::<String>::new());
-    let kept = run(&format!(
-        "cat trace; journalctl; grep -rhiaE '{MARK}|{CAROLS_PASSWORD}' {SEARCHED_PATHS}"
+    assert_eq!(output_leaks, Vec::<String>::new());
+    let traces_and_logs = run(&format!(
+        "cat trace; journalctl; grep -rhiaE '{CANARY_PREFIX}|{CAROLS_PASSWORD}' {SEARCHED_PATHS}"
     ));
-    assert!(kept.matches("execve(").count() > 100 && !kept.contains(CAROLS_PASSWORD));
-    let is_name = |what: &str| {
+    assert!(
+        traces_and_logs.matches("execve(").count() > 100
+            && !traces_and_logs.contains(CAROLS_PASSWORD)
+    );
+    let is_public = |what: &str| {
         PUBLIC_ARGUMENTS
             .iter()
             .flat_map(|(_, names)| names.split(' '))
             .any(|name| matches_pattern(name, what))
     };
-    let kept: BTreeSet<&str> = kept
+    let leaks: BTreeSet<&str> = traces_and_logs
         .lines()
-        .flat_map(|line| leaked_arguments(line, &given))
-        .filter(|what| !is_name(what))
+        .flat_map(|line| leaked_arguments(line, &argument_by_canary))
+        .filter(|what| !is_public(what))
         .collect();
-    assert_eq!(kept, BTreeSet::new(), "in command lines, files or logs");
+    assert_eq!(leaks, BTreeSet::new(), "in command lines, files or logs");
 }
 
 /// Returns the arguments whose secrets occur in `text`.
-fn leaked_arguments<'a>(text: &str, given: &'a BTreeMap<String, String>) -> Vec<&'a str> {
+fn leaked_arguments<'a>(
+    text: &str,
+    argument_by_canary: &'a BTreeMap<String, String>,
+) -> Vec<&'a str> {
     let text = text.to_lowercase();
-    let words = text.match_indices(MARK).filter_map(|(at, _)| text.get(at..at + MARK.len() + 16));
-    words.filter_map(|word| given.get(word)).map(String::as_str).collect()
+    let words = text
+        .match_indices(CANARY_PREFIX)
+        .filter_map(|(at, _)| text.get(at..at + CANARY_PREFIX.len() + 16));
+    words.filter_map(|word| argument_by_canary.get(word)).map(String::as_str).collect()
 }
 
 /// Whether a pattern such as `*.name` matches an argument.
-fn matches_pattern(pattern: &str, what: &str) -> bool {
+fn matches_pattern(pattern: &str, argument: &str) -> bool {
     match pattern.split_once('*') {
-        Some((start, end)) => what.starts_with(start) && what.ends_with(end),
-        None => pattern == what,
+        Some((start, end)) => argument.starts_with(start) && argument.ends_with(end),
+        None => pattern == argument,
     }
 }
 
 /// Builds a task for each string argument of a module: the module's example, with a secret in that
 /// argument. Passwords are secret by themselves; other values are secret because they are encrypted
 /// or because the task has `no_log`.
-fn tasks(
+fn canary_tasks(
     module: &Value,
     hidden: &mut Map<String, Value>,
     plain: &mut Map<String, Value>,
-    given: &mut BTreeMap<String, String>,
+    argument_by_canary: &mut BTreeMap<String, String>,
 ) -> Vec<Value> {
     let name = module["name"].as_str().unwrap();
     let example = module["examples"].get(0).cloned().unwrap_or_else(|| json!({}));
@@ -225,8 +235,8 @@ fn tasks(
         let is_password = kind == "string" && argument.contains("password");
         let is_name = kind == "path" || ["path", "dest", "name"].contains(&argument);
         // Other tasks can discover a file's owner by inspecting the file.
-        let is_found = is_name || ["owner", "group"].contains(&argument);
-        let (secrets, list) = if is_password || !is_found && number % 2 == 1 {
+        let is_discoverable = is_name || ["owner", "group"].contains(&argument);
+        let (secrets, list) = if is_password || !is_discoverable && number % 2 == 1 {
             (&mut *plain, "plain")
         } else {
             (&mut *hidden, "hidden")
@@ -235,12 +245,12 @@ fn tasks(
         let value = json!(format!("{{{{ {key} }}}}"));
         // Use paths outside the test's directory, where messages would mention files with these
         // names.
-        let place = if is_name && argument != "name" { "/srv/" } else { "" };
+        let path_prefix = if is_name && argument != "name" { "/srv/" } else { "" };
         // Make the secrets dissimilar, so that no "did you mean" hint suggests another one.
         let digits: String =
             Sha256::digest(&key).iter().take(8).map(|byte| format!("{byte:02x}")).collect();
-        secrets.insert(key, format!("{place}{MARK}{digits}").into());
-        given.insert(format!("{MARK}{digits}"), format!("{name}.{argument}"));
+        secrets.insert(key, format!("{path_prefix}{CANARY_PREFIX}{digits}").into());
+        argument_by_canary.insert(format!("{CANARY_PREFIX}{digits}"), format!("{name}.{argument}"));
         let value = match kind {
             "dictionary" => json!({"key": value}),
             "list of dictionary" => json!([{"key": value}]),

@@ -15,7 +15,7 @@ use modules::registry::{MODULES, find};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use tests::hosts::SERVICES;
+use tests::hosts::SERVICE_PACKAGES;
 use tests::{Hosts, Program, Run, program};
 
 /// The name of the only host in each inventory.
@@ -31,7 +31,7 @@ struct Task {
 }
 
 fn contract_dir() -> PathBuf {
-    program::repository().join("tests/contract")
+    program::repository_root().join("tests/contract")
 }
 
 fn read_yaml(path: &Path) -> Value {
@@ -93,16 +93,16 @@ fn check_contract(group: &str, inventory: &str) {
 
     let setup = format!("setup/{group}.yaml");
     if dir.join(&setup).exists() {
-        engine(&["apply", "--yes", "-i", &inventory_path, &setup]).expect(0);
+        engine(&["apply", "--yes", "-i", &inventory_path, &setup]).expect_exit(0);
     }
     let playbook = format!("{group}.yaml");
     let plan_run =
-        engine(&["plan", "-i", &inventory_path, &playbook, "--out", &plan_path]).expect(0);
+        engine(&["plan", "-i", &inventory_path, &playbook, "--out", &plan_path]).expect_exit(0);
     let plan: Value = serde_json::from_str(&std::fs::read_to_string(&plan_path).unwrap()).unwrap();
     // This fails if a task makes a change that the plan does not list.
-    let first_apply = engine(&["apply", "--yes", "--verbose", &plan_path]).expect(0);
+    let first_apply = engine(&["apply", "--yes", "--verbose", &plan_path]).expect_exit(0);
     let second_apply =
-        engine(&["apply", "--yes", "--verbose", "-i", &inventory_path, &playbook]).expect(0);
+        engine(&["apply", "--yes", "--verbose", "-i", &inventory_path, &playbook]).expect_exit(0);
 
     let mut violations = Vec::new();
     for task in read_tasks(group) {
@@ -249,7 +249,7 @@ fn dnf() {
 
 #[test]
 fn docker() {
-    check_on_test_host("docker", &SERVICES);
+    check_on_test_host("docker", &SERVICE_PACKAGES);
 }
 
 #[test]
@@ -264,7 +264,7 @@ fn firewalls() {
 
 #[test]
 fn gluster() {
-    check_on_test_host("gluster", &SERVICES);
+    check_on_test_host("gluster", &SERVICE_PACKAGES);
 }
 
 #[test]
@@ -289,7 +289,7 @@ fn podman() {
 
 #[test]
 fn postgresql() {
-    check_on_test_host("postgresql", &SERVICES);
+    check_on_test_host("postgresql", &SERVICE_PACKAGES);
 }
 
 #[test]

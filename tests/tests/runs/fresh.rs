@@ -6,11 +6,11 @@
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::Path;
-use tests::tree::State;
+use tests::host_state::HostState;
 use tests::{Hosts, Program, program};
 
 /// Iterates over the tasks of a single-host saved plan, each with its result.
-fn rows(plan: &Value) -> impl Iterator<Item = (&Value, &Value)> {
+fn task_results(plan: &Value) -> impl Iterator<Item = (&Value, &Value)> {
     let tasks =
         plan["plays"].as_array().unwrap().iter().flat_map(|play| play["tasks"].as_array().unwrap());
     tasks.flat_map(|task| task["hosts"].as_object().unwrap().values().map(move |row| (task, row)))
@@ -41,18 +41,22 @@ fn lines_to_write(playbook: &Value) -> Vec<String> {
 #[test]
 fn usual_playbooks_show_what_they_will_write() {
     let Some(hosts) = Hosts::for_test(1, &[]) else { return };
-    let folder = program::repository().join("tests/fresh");
+    let directory = program::repository_root().join("tests/fresh");
     let home = tempfile::tempdir().unwrap();
     std::fs::write(home.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     let inventory = home.path().join("hosts.yaml").display().to_string();
     let plan = |name: &str, more: &[&str]| {
-        Program::engine(["plan", "-i", &inventory, name].iter().chain(more), home.path(), &folder)
-            .run()
-            .expect(0)
-            .out
+        Program::engine(
+            ["plan", "-i", &inventory, name].iter().chain(more),
+            home.path(),
+            &directory,
+        )
+        .run()
+        .expect_exit(0)
+        .out
     };
-    let (mut all, mut unknown, mut hidden) = (0, Vec::new(), Vec::new());
-    let mut names: Vec<_> = std::fs::read_dir(&folder)
+    let (mut changing_tasks, mut unknown, mut hidden) = (0, Vec::new(), Vec::new());
+    let mut names: Vec<_> = std::fs::read_dir(&directory)
         .unwrap()
         .map(|entry| entry.unwrap().file_name().into_string().unwrap())
         .collect();
@@ -60,15 +64,15 @@ fn usual_playbooks_show_what_they_will_write() {
     names.sort();
     for name in &names {
         let saved: Value = serde_json::from_str(&plan(name, &["--format", "json"])).unwrap();
-        for (task, row) in rows(&saved).filter(|(_, row)| row["changed"] != "no") {
-            all += 1;
+        for (task, row) in task_results(&saved).filter(|(_, row)| row["changed"] != "no") {
+            changing_tasks += 1;
             if row["status"] == "unknown" {
                 unknown.push(format!("{name}: {}: {}", task["name"], row["reason"]));
             }
         }
         let shown = plan(name, &[]);
         let playbook: Value =
-            serde_yaml::from_str(&std::fs::read_to_string(folder.join(name)).unwrap()).unwrap();
+            serde_yaml::from_str(&std::fs::read_to_string(directory.join(name)).unwrap()).unwrap();
         hidden.extend(
             lines_to_write(&playbook)
                 .into_iter()
@@ -76,11 +80,11 @@ fn usual_playbooks_show_what_they_will_write() {
                 .map(|line| format!("{name}: {line}")),
         );
     }
-    assert!(names.len() >= 20 && all > 100);
+    assert!(names.len() >= 20 && changing_tasks > 100);
     assert_eq!(hidden, Vec::<String>::new(), "lines that no plan shows");
     assert!(
-        unknown.len() * 10 <= all,
-        "{} of {all} are known after apply:\n{}",
+        unknown.len() * 10 <= changing_tasks,
+        "{} of {changing_tasks} are known after apply:\n{}",
         unknown.len(),
         unknown.join("\n")
     );
@@ -90,10 +94,10 @@ fn usual_playbooks_show_what_they_will_write() {
 struct Rng(u64);
 
 impl Rng {
-    fn below(&mut self, sides: usize) -> usize {
+    fn below(&mut self, limit: usize) -> usize {
         self.0 =
             self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33) as usize % sides
+        (self.0 >> 33) as usize % limit
     }
 
     fn one_of<'a>(&mut self, all: &[&'a str]) -> &'a str {
@@ -135,11 +139,11 @@ const FILES: [&str; 9] = [
     "/etc/own.conf",
     "/usr/local/bin/own",
 ];
-const FOLDERS: [&str; 5] =
+const DIRECTORIES: [&str; 5] =
     ["/etc/plum", "/etc/plum/conf.d", "/var/lib/plum", "/var/lib/quince", "/srv/data"];
 
 /// Generates a random task.
-fn task(rng: &mut Rng, number: usize) -> Value {
+fn random_task(rng: &mut Rng, number: usize) -> Value {
     let file = rng.one_of(&FILES);
     let text = ["size = 1\n", "size = 2\n", "from = plum\nsize = 1\n"][rng.below(3)];
     let mut task = match rng.below(14) {
@@ -153,7 +157,7 @@ fn task(rng: &mut Rng, number: usize) -> Value {
         6 => json!({"blockinfile": {"path": file, "block": "more = 1", "create": true}}),
         7 => json!({"file": {"path": file, "state": "absent"}}),
         8 => {
-            json!({"file": {"path": rng.one_of(&FOLDERS), "state": "directory", "mode": rng.one_of(&["0755", "0750"])}})
+            json!({"file": {"path": rng.one_of(&DIRECTORIES), "state": "directory", "mode": rng.one_of(&["0755", "0750"])}})
         }
         9 => {
             json!({"user": {"name": rng.one_of(&["plum", "own"]), "system": true, "create_home": false, "shell": "/bin/sh"}})
@@ -194,34 +198,35 @@ const IGNORED_PATHS: [&str; 12] = [
 #[test]
 fn what_a_plan_says_of_random_tasks_is_what_their_apply_does() {
     let Some(hosts) = Hosts::for_test(1, &[]) else { return };
-    let folder = tempfile::tempdir().unwrap();
-    let write = |name: &str, text: String| std::fs::write(folder.path().join(name), text).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let write =
+        |name: &str, text: String| std::fs::write(directory.path().join(name), text).unwrap();
     write("hosts.yaml", hosts.inventory("root"));
-    let engine = |args: &[&str]| Program::engine(args, folder.path(), folder.path()).run();
+    let engine = |args: &[&str]| Program::engine(args, directory.path(), directory.path()).run();
     let count: u64 = std::env::var("ENGINE_PLAYBOOKS").map_or(12, |count| count.parse().unwrap());
     let clean = "apt-get -qq -y purge plum plum-common quince quince-extras >/dev/null 2>&1; userdel plum; userdel own; \
         rm -rf /etc/plum /etc/quince.conf /etc/default/plum /etc/own.conf /srv/own.conf /srv/seen /srv/link /srv/data /usr/local/bin/own \
         /var/lib/plum /var/lib/quince /etc/logrotate.d/quince; systemctl daemon-reload; systemctl reset-failed; true";
     hosts.remove_debian_sources(0);
     hosts.sh(0, PACKAGES);
-    let mut wrong = Vec::new();
+    let mut mismatches = Vec::new();
     for seed in 0..count {
         let mut rng = Rng(seed * 7919 + 1);
-        let tasks: Vec<Value> = (0..12).map(|number| task(&mut rng, number)).collect();
+        let tasks: Vec<Value> = (0..12).map(|number| random_task(&mut rng, number)).collect();
         write(
             "site.yaml",
             format!("{:#}", json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}])),
         );
         hosts.run(0, clean).unwrap();
-        let before = State::of(&hosts, 0, &IGNORED_PATHS).without_timestamps();
+        let before = HostState::capture(&hosts, 0, &IGNORED_PATHS).without_timestamps();
         let planned = engine(&["plan", "-i", "hosts.yaml", "site.yaml", "--out", "plan.json"]);
         let plan: Value = serde_json::from_str(
-            &std::fs::read_to_string(folder.path().join("plan.json")).unwrap(),
+            &std::fs::read_to_string(directory.path().join("plan.json")).unwrap(),
         )
         .unwrap();
         let applied = engine(&["apply", "--yes", "plan.json"]);
         let mut report = |what: String| {
-            wrong.push(format!(
+            mismatches.push(format!(
                 "ENGINE_PLAYBOOKS={} (seed {seed}): {what}\n{}\n{}",
                 seed + 1,
                 planned.out,
@@ -232,21 +237,22 @@ fn what_a_plan_says_of_random_tasks_is_what_their_apply_does() {
             report(format!("the reviewed plan ended with {}", applied.code));
             continue;
         }
-        let changed = before.changes(&State::of(&hosts, 0, &IGNORED_PATHS).without_timestamps());
+        let changed =
+            before.changes(&HostState::capture(&hosts, 0, &IGNORED_PATHS).without_timestamps());
         for why in plan_mismatches(&plan, &changed, hosts.root(0)) {
             report(why);
         }
     }
-    assert!(wrong.is_empty(), "{} mismatches:\n{}", wrong.len(), wrong.join("\n\n"));
+    assert!(mismatches.is_empty(), "{} mismatches:\n{}", mismatches.len(), mismatches.join("\n\n"));
 }
 
 /// Lists the ways in which the host differs from what the plan predicted.
 fn plan_mismatches(plan: &Value, changed: &[String], root: &Path) -> Vec<String> {
-    let (mut texts, mut named, mut open) = (BTreeMap::new(), Vec::new(), false);
-    for (_, row) in rows(plan) {
+    let (mut texts, mut named, mut has_unknown_task) = (BTreeMap::new(), Vec::new(), false);
+    for (_, row) in task_results(plan) {
         // A later task with unknown effects may change any of the files.
         if row["status"] == "unknown" {
-            (texts, open) = (BTreeMap::new(), true);
+            (texts, has_unknown_task) = (BTreeMap::new(), true);
         }
         for change in changes(row) {
             let name = change["name"].as_str().unwrap();
@@ -265,12 +271,12 @@ fn plan_mismatches(plan: &Value, changed: &[String], root: &Path) -> Vec<String>
             );
         }
     }
-    let mut wrong = Vec::new();
+    let mut mismatches = Vec::new();
     for (name, text) in texts.iter().filter_map(|(name, text)| Some((name, (*text)?))) {
         let found =
             std::fs::read_to_string(root.join(name.trim_start_matches('/'))).unwrap_or_default();
         if found != text {
-            wrong.push(format!("{name} was to hold {text:?}, and holds {found:?}"));
+            mismatches.push(format!("{name} was to hold {text:?}, and holds {found:?}"));
         }
     }
     let lists = std::fs::read_dir(root.join("var/lib/dpkg/info"))
@@ -278,25 +284,25 @@ fn plan_mismatches(plan: &Value, changed: &[String], root: &Path) -> Vec<String>
         .flatten()
         .map(|entry| entry.path());
     let lists = lists.filter(|list| list.extension().is_some_and(|end| end == "list"));
-    let own = lists
+    let package_lists = lists
         .filter(|list| ["plum", "quince"].iter().any(|name| list.to_string_lossy().contains(name)));
-    let brought: Vec<String> = own
+    let package_paths: Vec<String> = package_lists
         .flat_map(|list| {
             std::fs::read_to_string(list).unwrap().lines().map(String::from).collect::<Vec<_>>()
         })
         .collect();
-    let of_accounts =
+    let account_files =
         ["/etc/passwd", "/etc/group", "/etc/shadow", "/etc/gshadow", "/etc/subuid", "/etc/subgid"];
-    for line in changed.iter().filter(|_| !open) {
+    for line in changed.iter().filter(|_| !has_unknown_task) {
         // dpkg writes its version of a configuration file next to one that a task created earlier.
         let path = line[2..].split_once(": ").map_or(&line[2..], |(path, _)| path);
         let path = path.strip_suffix(".dpkg-dist").unwrap_or(path);
-        let is_told = of_accounts.contains(&path)
+        let is_predicted = account_files.contains(&path)
             || named.contains(&path)
-            || brought.iter().any(|brought| brought == path);
-        if path.starts_with('/') && !is_told {
-            wrong.push(format!("the plan omits {line}"));
+            || package_paths.iter().any(|brought| brought == path);
+        if path.starts_with('/') && !is_predicted {
+            mismatches.push(format!("the plan omits {line}"));
         }
     }
-    wrong
+    mismatches
 }

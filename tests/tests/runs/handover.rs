@@ -5,33 +5,33 @@
 
 use std::process::Stdio;
 use std::time::{Duration, Instant};
-use tests::program::{built, engine_command};
+use tests::program::{binary_path, engine_command};
 use tests::{Hosts, Program, Run};
 
 /// A host, and a working directory that contains both agents.
 struct Fixture {
     hosts: Hosts,
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
 }
 
 impl Fixture {
     fn new() -> Option<Fixture> {
-        let (hosts, folder) = (Hosts::for_test(1, &[])?, tempfile::tempdir().unwrap());
-        std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+        let (hosts, directory) = (Hosts::for_test(1, &[])?, tempfile::tempdir().unwrap());
+        std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
         for agent in ["engine-agent", "engine-core-agent"] {
             std::fs::copy(
-                built(agent),
-                folder.path().join(format!("{agent}-{}", std::env::consts::ARCH)),
+                binary_path(agent),
+                directory.path().join(format!("{agent}-{}", std::env::consts::ARCH)),
             )
             .unwrap();
         }
-        Some(Fixture { hosts, folder })
+        Some(Fixture { hosts, directory })
     }
 
     /// Writes the playbook and removes all agents from the host.
     fn prepare(&self, tasks: &str) {
         std::fs::write(
-            self.folder.path().join("site.yaml"),
+            self.directory.path().join("site.yaml"),
             format!("- hosts: all\n  gather_facts: false\n  tasks:{tasks}"),
         )
         .unwrap();
@@ -39,9 +39,9 @@ impl Fixture {
     }
 
     fn engine(&self, args: &[&str]) -> Run {
-        let folder = self.folder.path();
-        Program::engine(args.iter().chain(&["-i", "hosts.yaml"]), folder, folder)
-            .with("ENGINE_AGENTS", folder)
+        let directory = self.directory.path();
+        Program::engine(args.iter().chain(&["-i", "hosts.yaml"]), directory, directory)
+            .with_env("ENGINE_AGENTS", directory)
             .run()
     }
 
@@ -53,7 +53,9 @@ impl Fixture {
     fn agents(&self) -> Vec<&'static str> {
         let sizes = self.sh("stat -c %s .cache/engine/agent-*");
         let has = |name: &&str| {
-            sizes.lines().any(|size| size == built(name).metadata().unwrap().len().to_string())
+            sizes
+                .lines()
+                .any(|size| size == binary_path(name).metadata().unwrap().len().to_string())
         };
         ["engine-core-agent", "engine-agent"].into_iter().filter(has).collect()
     }
@@ -67,7 +69,7 @@ impl Fixture {
     }
 }
 
-const BOTH: [&str; 2] = ["engine-core-agent", "engine-agent"];
+const BOTH_AGENTS: [&str; 2] = ["engine-core-agent", "engine-agent"];
 
 /// `ini_file` is not in the core agent.
 const TASKS: &str = r#"
@@ -85,111 +87,111 @@ const TASKS: &str = r#"
 
 #[test]
 fn full_agent_continues_plans_and_runs_of_the_core_agent() {
-    let Some(desk) = Fixture::new() else { return };
-    desk.prepare("\n    - stat: {path: /srv}");
+    let Some(fixture) = Fixture::new() else { return };
+    fixture.prepare("\n    - stat: {path: /srv}");
     for _ in 0..2 {
-        desk.engine(&["plan"]).expect(0);
-        assert_eq!(desk.agents(), ["engine-core-agent"]);
+        fixture.engine(&["plan"]).expect_exit(0);
+        assert_eq!(fixture.agents(), ["engine-core-agent"]);
     }
 
-    desk.prepare(TASKS);
-    let plan = desk.engine(&["plan", "--diff"]).expect(0).out;
-    assert_eq!(desk.agents(), BOTH);
+    fixture.prepare(TASKS);
+    let plan = fixture.engine(&["plan", "--diff"]).expect_exit(0).out;
+    assert_eq!(fixture.agents(), BOTH_AGENTS);
     assert!(plan.contains("b = 2") && !plan.contains("swordfish"), "{plan}");
-    let files = desk.sh("ls -i .cache/engine/agent-*");
+    let files = fixture.sh("ls -i .cache/engine/agent-*");
     assert_eq!(
-        desk.engine(&["plan", "--diff"]).expect(0).out,
+        fixture.engine(&["plan", "--diff"]).expect_exit(0).out,
         plan,
         "the full agent plans the same by itself"
     );
-    assert_eq!(desk.sh("ls -i .cache/engine/agent-*"), files, "the agent is not sent again");
+    assert_eq!(fixture.sh("ls -i .cache/engine/agent-*"), files, "the agent is not sent again");
 
-    desk.prepare(TASKS);
-    let run = desk.engine(&["apply", "--yes", "--diff"]).expect(0);
+    fixture.prepare(TASKS);
+    let run = fixture.engine(&["apply", "--yes", "--diff"]).expect_exit(0);
     assert!(!format!("{}{}", run.out, run.err).contains("swordfish"), "{}", run.err);
     assert_eq!(
-        desk.sh("wc -l </srv/process; uniq /srv/process | wc -l; cat /srv/app/ini"),
+        fixture.sh("wc -l </srv/process; uniq /srv/process | wc -l; cat /srv/app/ini"),
         "2\n1\n[one]\na = 1\nb = 2\n"
     );
     assert_eq!(
-        desk.sh("find /var/lib/engine/runs /run/engine -type f"),
+        fixture.sh("find /var/lib/engine/runs /run/engine -type f"),
         "",
         "no journal and no lock is left"
     );
 
     // The ledger has each task once, and a plan still declares those from before the handover.
     let modules =
-        desk.sh("grep -oE '\"module\": ?\"(file|copy|ini_file|lineinfile)\"' /var/lib/engine/ledger.json | cut -d'\"' -f4 | xargs");
+        fixture.sh("grep -oE '\"module\": ?\"(file|copy|ini_file|lineinfile)\"' /var/lib/engine/ledger.json | cut -d'\"' -f4 | xargs");
     assert_eq!(modules, "file copy copy ini_file lineinfile\n");
-    desk.prepare(&TASKS.replace("/srv/app/ini", "/srv/app/other"));
-    let plan = desk.engine(&["plan", "--prune"]).expect(0).out;
+    fixture.prepare(&TASKS.replace("/srv/app/ini", "/srv/app/other"));
+    let plan = fixture.engine(&["plan", "--prune"]).expect_exit(0).out;
     assert!(plan.contains("/srv/app/ini") && !plan.contains("- file /srv/app/key"), "{plan}");
 }
 
 #[test]
 fn a_run_that_fails_before_and_after_a_handover_is_resumed() {
-    let Some(desk) = Fixture::new() else { return };
+    let Some(fixture) = Fixture::new() else { return };
     let tasks = "
     - shell: echo once >>/srv/log
     - file: {path: /srv/first, state: file}
     - ini_file: {path: /srv/ini, section: one, option: a, value: 1}
     - file: {path: /srv/second, state: file}
     - shell: echo last >>/srv/log";
-    desk.prepare(tasks);
-    desk.engine(&["apply", "--yes"]).expect(3);
-    assert_eq!(desk.agents(), ["engine-core-agent"], "pipelined tasks are not started");
+    fixture.prepare(tasks);
+    fixture.engine(&["apply", "--yes"]).expect_exit(3);
+    assert_eq!(fixture.agents(), ["engine-core-agent"], "pipelined tasks are not started");
 
-    desk.sh("touch /srv/first");
-    desk.engine(&["apply", "--yes", "--resume"]).expect(3);
-    assert_eq!(desk.agents(), BOTH);
-    desk.sh("touch /srv/second");
-    desk.engine(&["apply", "--yes", "--resume"]).expect(0);
-    assert_eq!(desk.sh("cat /srv/log; grep -c 'a = 1' /srv/ini"), "once\nlast\n1\n");
+    fixture.sh("touch /srv/first");
+    fixture.engine(&["apply", "--yes", "--resume"]).expect_exit(3);
+    assert_eq!(fixture.agents(), BOTH_AGENTS);
+    fixture.sh("touch /srv/second");
+    fixture.engine(&["apply", "--yes", "--resume"]).expect_exit(0);
+    assert_eq!(fixture.sh("cat /srv/log; grep -c 'a = 1' /srv/ini"), "once\nlast\n1\n");
 }
 
 #[test]
 fn damaged_agent_is_not_started_after_tasks_alter_its_directory() {
-    let Some(desk) = Fixture::new() else { return };
-    for spoils in [
+    let Some(fixture) = Fixture::new() else { return };
+    for break_cache in [
         "rm -r .cache/engine",
         "mount -B -o ro .cache/engine .cache/engine",
         "mount -B -o noexec .cache/engine .cache/engine",
     ] {
         let job = "{ini_file: {path: /srv/ini, option: a, value: 1}, async: 60, poll: 1}";
-        desk.prepare(&format!(
-            "\n    - shell: cd; {spoils}\n    - find: {{paths: /srv}}\n    - {job}"
+        fixture.prepare(&format!(
+            "\n    - shell: cd; {break_cache}\n    - find: {{paths: /srv}}\n    - {job}"
         ));
-        desk.engine(&["apply", "--yes"]).expect(0);
-        desk.sh("umount -l .cache/engine; rm /srv/ini");
+        fixture.engine(&["apply", "--yes"]).expect_exit(0);
+        fixture.sh("umount -l .cache/engine; rm /srv/ini");
     }
-    desk.prepare("\n    - ping:\n    - {shell: 'echo more | tee -a engine-agent-*', delegate_to: localhost}\n    - find: {paths: /srv}");
-    let output = desk.engine(&["apply", "--yes"]).expect(3).err;
+    fixture.prepare("\n    - ping:\n    - {shell: 'echo more | tee -a engine-agent-*', delegate_to: localhost}\n    - find: {paths: /srv}");
+    let output = fixture.engine(&["apply", "--yes"]).expect_exit(3).err;
     assert!(
         output.contains("could not be transferred to the host: it arrived damaged"),
         "{output}"
     );
-    assert_eq!(desk.agents(), ["engine-core-agent"]);
+    assert_eq!(fixture.agents(), ["engine-core-agent"]);
 }
 
 #[test]
 fn lock_and_lockout_rollback_survive_a_handover() {
-    let Some(desk) = Fixture::new() else { return };
-    desk.prepare(
+    let Some(fixture) = Fixture::new() else { return };
+    fixture.prepare(
         "
     - copy: {dest: /etc/ssh/sshd_config.d/who.conf, content: AllowUsers nobody}
     - systemd: {name: ssh, state: stopped}
     - find: {paths: /srv}
     - shell: touch /srv/begun; sleep 600",
     );
-    let mut apply = engine_command(desk.folder.path(), desk.folder.path());
+    let mut apply = engine_command(fixture.directory.path(), fixture.directory.path());
     apply.args(["apply", "--yes", "-i", "hosts.yaml"]).stdin(Stdio::null()).stderr(Stdio::null());
-    let mut apply = apply.env("ENGINE_AGENTS", desk.folder.path()).spawn().unwrap();
-    desk.wait_for("test -e /srv/begun");
-    assert_eq!(desk.agents(), BOTH);
-    let second = desk.engine(&["apply", "--yes", "--lock-timeout", "0"]);
+    let mut apply = apply.env("ENGINE_AGENTS", fixture.directory.path()).spawn().unwrap();
+    fixture.wait_for("test -e /srv/begun");
+    assert_eq!(fixture.agents(), BOTH_AGENTS);
+    let second = fixture.engine(&["apply", "--yes", "--lock-timeout", "0"]);
     assert!(second.code != 0 && second.err.contains("is still being changed"), "{}", second.err);
     apply.kill().unwrap();
     apply.wait().unwrap();
     // The full agent finds sshd down, and undoes what the core agent changed.
-    desk.wait_for("test ! -e /etc/ssh/sshd_config.d/who.conf && systemctl is-active ssh");
+    fixture.wait_for("test ! -e /etc/ssh/sshd_config.d/who.conf && systemctl is-active ssh");
 }

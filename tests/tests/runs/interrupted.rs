@@ -12,8 +12,8 @@ use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
+use tests::host_state::HostState;
 use tests::program::engine_command;
-use tests::tree::State;
 use tests::{Hosts, Program, Run};
 
 /// The number of interruption points, and how many are picked at random by default.
@@ -21,7 +21,7 @@ const FAULT_POINTS: usize = 40;
 const DEFAULT_SAMPLE_SIZE: usize = 3;
 
 /// How many hosts are tested in parallel. They spend most of their time waiting.
-const HOSTS: usize = 4;
+const HOST_COUNT: usize = 4;
 
 const SITE: &str = r##"
 - hosts: all
@@ -124,22 +124,24 @@ fn selected_fault_points() -> Vec<usize> {
     let seed =
         std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap().subsec_nanos()
             as usize;
-    let by_chance = |count: usize| {
+    let random_sample = |count: usize| {
         (0..count)
             .map(|at| (seed / 1000 + at * (FAULT_POINTS / count + 1)) % FAULT_POINTS)
             .collect()
     };
     match asked.as_str() {
         "" => match tests::shard() {
-            (1, 1) => by_chance(DEFAULT_SAMPLE_SIZE),
+            (1, 1) => random_sample(DEFAULT_SAMPLE_SIZE),
             // Take one point from each group, at a shifting offset so that the faults vary.
-            (part, of) => (0..FAULT_POINTS)
-                .filter(|fault_point| (fault_point + fault_point / of) % of == part % of)
+            (part, shard_count) => (0..FAULT_POINTS)
+                .filter(|fault_point| {
+                    (fault_point + fault_point / shard_count) % shard_count == part % shard_count
+                })
                 .collect(),
         },
         "all" => (0..FAULT_POINTS).collect(),
         one if !one.contains(',') => {
-            by_chance(one.parse::<usize>().unwrap().clamp(1, FAULT_POINTS))
+            random_sample(one.parse::<usize>().unwrap().clamp(1, FAULT_POINTS))
         }
         some => some
             .split(',')
@@ -153,28 +155,28 @@ fn selected_fault_points() -> Vec<usize> {
 struct Fixture<'a> {
     hosts: &'a Hosts,
     index: usize,
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
 }
 
 impl Fixture<'_> {
     fn new(hosts: &Hosts, index: usize) -> Fixture<'_> {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let write =
-            |name: &str, text: &[u8]| std::fs::write(folder.path().join(name), text).unwrap();
+            |name: &str, text: &[u8]| std::fs::write(directory.path().join(name), text).unwrap();
         write("hosts.yaml", hosts.inventory("root").as_bytes());
         write("site.yaml", SITE.as_bytes());
         write("main.j2", b"{% for user in users %}\nuser {{ user }}\n{% endfor %}\nlisten {{ listen }}\n{{ ansible_facts.os_family }}\n");
         write("large", "a large file\n".repeat(2 << 20).as_bytes());
         for at in 0..40 {
-            std::fs::create_dir_all(folder.path().join(format!("tree/d{}", at % 5))).unwrap();
+            std::fs::create_dir_all(directory.path().join(format!("tree/d{}", at % 5))).unwrap();
             write(&format!("tree/d{}/{at}", at % 5), format!("{at}\n").repeat(1000).as_bytes());
         }
         let packed = Command::new("tar")
             .args(["-czf", "tree.tgz", "tree"])
-            .current_dir(folder.path())
+            .current_dir(directory.path())
             .status();
         assert!(packed.unwrap().success());
-        Fixture { hosts, index, folder }
+        Fixture { hosts, index, directory }
     }
 
     fn apply_args(&self, more: &[&str]) -> Vec<String> {
@@ -187,19 +189,19 @@ impl Fixture<'_> {
     }
 
     fn apply(&self, more: &[&str]) -> Run {
-        Program::engine(self.apply_args(more), self.folder.path(), self.folder.path()).run()
+        Program::engine(self.apply_args(more), self.directory.path(), self.directory.path()).run()
     }
 
-    fn state(&self) -> (String, State) {
+    fn state(&self) -> (String, HostState) {
         (
             self.hosts.sh(self.index, STATUS_SCRIPT),
-            State::of(self.hosts, self.index, &IGNORED_PATHS).without_timestamps(),
+            HostState::capture(self.hosts, self.index, &IGNORED_PATHS).without_timestamps(),
         )
     }
 
     /// Starts an apply and interrupts it shortly after it has printed `fault_point` lines.
     fn interrupt_apply(&self, fault_point: usize) {
-        let mut apply = engine_command(self.folder.path(), self.folder.path());
+        let mut apply = engine_command(self.directory.path(), self.directory.path());
         apply.args(self.apply_args(&[])).env("NO_COLOR", "1");
         let mut apply = apply
             .stdin(Stdio::null())
@@ -240,57 +242,64 @@ impl Fixture<'_> {
     }
 
     /// Interrupts an apply, runs it again, and returns a description of anything that went wrong.
-    fn check_recovery(&self, fault_point: usize, undisturbed: &(String, State)) -> Option<String> {
+    fn check_recovery(
+        &self,
+        fault_point: usize,
+        undisturbed: &(String, HostState),
+    ) -> Option<String> {
         let began = Instant::now();
         self.hosts.replace(self.index).unwrap();
         self.hosts.sh(self.index, PACKAGES);
         self.interrupt_apply(fault_point);
-        let way = if fault_point.is_multiple_of(2) { &[][..] } else { &["--resume"] };
-        let mut again = self.apply(way);
+        let retry_options = if fault_point.is_multiple_of(2) { &[][..] } else { &["--resume"] };
+        let mut again = self.apply(retry_options);
         if again.code == 1 && again.err.contains("was interrupted on these hosts") {
             // The run had already finished or not yet started.
             again = self.apply(&[]);
         }
         let now = self.state();
-        let mut differs = undisturbed.1.difference(&now.1);
+        let mut differences = undisturbed.1.difference(&now.1);
         if now.0 != undisturbed.0 {
-            differs.push(format!("status:\n{}\nexpected:\n{}", now.0, undisturbed.0));
+            differences.push(format!("status:\n{}\nexpected:\n{}", now.0, undisturbed.0));
         }
-        let what =
-            format!("fault point {fault_point}, {}, {way:?}", FAULTS[fault_point % FAULTS.len()]);
+        let what = format!(
+            "fault point {fault_point}, {}, {retry_options:?}",
+            FAULTS[fault_point % FAULTS.len()]
+        );
         eprintln!(
             "{what}: exit {}, {} differences, {:.0} s",
             again.code,
-            differs.len(),
+            differences.len(),
             began.elapsed().as_secs_f64()
         );
-        (again.code != 0 || !differs.is_empty())
-            .then(|| format!("{what}: exit {}\n{}\n{}", again.code, differs.join("\n"), again.err))
+        (again.code != 0 || !differences.is_empty()).then(|| {
+            format!("{what}: exit {}\n{}\n{}", again.code, differences.join("\n"), again.err)
+        })
     }
 }
 
 #[test]
 fn apply_converges_after_any_interruption() {
     let fault_points = selected_fault_points();
-    let count = HOSTS.min(fault_points.len());
+    let count = HOST_COUNT.min(fault_points.len());
     let Some(hosts) = Hosts::for_test(count, &["cron"]) else { return };
     eprintln!("fault points (ENGINE_MOMENTS): {fault_points:?}");
     let next = Mutex::new(fault_points.into_iter());
     let interrupt_apply = |index: usize| {
         let host = Fixture::new(&hosts, index);
         hosts.sh(index, PACKAGES);
-        host.apply(&[]).expect(0);
+        host.apply(&[]).expect_exit(0);
         let undisturbed = host.state();
         let fault_points = std::iter::from_fn(|| next.lock().unwrap().next());
         fault_points
             .filter_map(|fault_point| host.check_recovery(fault_point, &undisturbed))
             .collect::<Vec<_>>()
     };
-    let wrong: Vec<String> = std::thread::scope(|scope| {
+    let failures: Vec<String> = std::thread::scope(|scope| {
         let interrupt_apply = &interrupt_apply;
         let all: Vec<_> =
             (0..count).map(|index| scope.spawn(move || interrupt_apply(index))).collect();
         all.into_iter().flat_map(|one| one.join().unwrap()).collect()
     });
-    assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
+    assert!(failures.is_empty(), "{}", failures.join("\n\n"));
 }

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::process::Command;
 use tests::{Hosts, Program};
 
-const FRUIT: [&str; 7] = ["plum", "skin", "apple", "sour", "cherry", "peach", "lime"];
+const LIBRARY_NAMES: [&str; 7] = ["plum", "skin", "apple", "sour", "cherry", "peach", "lime"];
 
 /// Builds wheels for all libraries but one, including one with a dependency, and a pip wrapper that
 /// counts installs.
@@ -32,7 +32,8 @@ printf '#!/bin/sh\n[ "$1" != install ] || echo >>/srv/runs\nexec /srv/venv/bin/p
 fn playbook(module: &str, args: &Value, report_path: &str) -> String {
     let mut args = args.clone();
     args["name"] = json!("fruit-{{ item }}");
-    let task = json!({module: args, "loop": FRUIT, "register": "all", "ignore_errors": true});
+    let task =
+        json!({module: args, "loop": LIBRARY_NAMES, "register": "all", "ignore_errors": true});
     let output = "{% for one in all.results %}{{ one.item }}: {{ 'failed' if one.failed | default(false) else one.changed }}\n{% endfor %}";
     let tasks = [task, json!({"copy": {"dest": report_path, "content": output}})];
     json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string()
@@ -46,29 +47,30 @@ fn playbook_of_tasks(module: &str, args: &Value, report_path: &str) -> String {
         json!({module: args, "register": name})
     };
     let output = |name: &&str| format!("{name}: {{{{ {name}.changed }}}}\n");
-    let there: Vec<&str> = FRUIT.into_iter().filter(|name| *name != "sour").collect();
-    let copy = json!({"copy": {"dest": report_path, "content": there.iter().map(output).collect::<String>()}});
-    let tasks: Vec<Value> = there.iter().map(task).chain([copy]).collect();
+    let available: Vec<&str> = LIBRARY_NAMES.into_iter().filter(|name| *name != "sour").collect();
+    let copy = json!({"copy": {"dest": report_path, "content": available.iter().map(output).collect::<String>()}});
+    let tasks: Vec<Value> = available.iter().map(task).chain([copy]).collect();
     json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string()
 }
 
 #[test]
 fn python_packages_are_installed_one_after_another() {
     let Some(hosts) = Hosts::for_test(2, &["python3-venv"]) else { return };
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     let args =
         json!({"executable": "/srv/pip", "extra_args": "--no-index --find-links /srv/wheels"});
-    std::fs::write(folder.path().join("site.yaml"), playbook("pip", &args, "/srv/told")).unwrap();
+    std::fs::write(directory.path().join("site.yaml"), playbook("pip", &args, "/srv/told"))
+        .unwrap();
     (0..2).for_each(|host| drop(hosts.sh(host, WHEELS)));
     let apply = || {
         Program::engine(
             ["apply", "--yes", "-i", "hosts.yaml", "site.yaml"],
-            folder.path(),
-            folder.path(),
+            directory.path(),
+            directory.path(),
         )
         .run()
-        .expect(0);
+        .expect_exit(0);
         hosts.sh(0, "cat /srv/told")
     };
     assert_eq!(
@@ -82,8 +84,11 @@ fn python_packages_are_installed_one_after_another() {
 
     let remove = "rm /srv/runs; /srv/venv/bin/pip uninstall -q -y $(/srv/pip list --format=freeze | grep -o '^fruit[^=]*')";
     (0..2).for_each(|host| drop(hosts.sh(host, remove)));
-    std::fs::write(folder.path().join("site.yaml"), playbook_of_tasks("pip", &args, "/srv/told"))
-        .unwrap();
+    std::fs::write(
+        directory.path().join("site.yaml"),
+        playbook_of_tasks("pip", &args, "/srv/told"),
+    )
+    .unwrap();
     assert_eq!(
         apply(),
         "plum: True\nskin: False\napple: True\ncherry: True\npeach: True\nlime: True\n"
@@ -98,8 +103,8 @@ fn python_packages_are_installed_one_after_another() {
     assert!(!apply().contains("True"), "nothing changes again");
 }
 
-/// Serves one request with a file from `folder`.
-fn answer(mut stream: TcpStream, folder: &Path) -> std::io::Result<()> {
+/// Serves one request with a file from `directory`.
+fn serve_file(mut stream: TcpStream, directory: &Path) -> std::io::Result<()> {
     let mut request = Vec::new();
     while !request.ends_with(b"\r\n\r\n") {
         let mut byte = [0];
@@ -112,7 +117,7 @@ fn answer(mut stream: TcpStream, folder: &Path) -> std::io::Result<()> {
         .unwrap_or("/")
         .trim_start_matches('/')
         .to_owned();
-    let (status, body) = std::fs::read(folder.join(path))
+    let (status, body) = std::fs::read(directory.join(path))
         .map_or_else(|_| ("404 Not Found", b"{}".to_vec()), |body| ("200 OK", body));
     write!(
         stream,
@@ -123,31 +128,31 @@ fn answer(mut stream: TcpStream, folder: &Path) -> std::io::Result<()> {
 }
 
 /// Starts an npm registry with one version of each library, and returns its URL.
-fn registry(folder: &Path, names: &[&str]) -> String {
+fn start_registry(directory: &Path, names: &[&str]) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = format!("http://{}", listener.local_addr().unwrap());
     for name in names {
         let name = format!("fruit-{name}");
-        let own = json!({"name": name, "version": "1.0.0"});
-        std::fs::create_dir_all(folder.join("package")).unwrap();
-        std::fs::write(folder.join("package/package.json"), own.to_string()).unwrap();
+        let manifest = json!({"name": name, "version": "1.0.0"});
+        std::fs::create_dir_all(directory.join("package")).unwrap();
+        std::fs::write(directory.join("package/package.json"), manifest.to_string()).unwrap();
         let packed = Command::new("tar")
             .args(["-czf", &format!("{name}.tgz"), "package"])
-            .current_dir(folder)
+            .current_dir(directory)
             .status()
             .unwrap();
         assert!(packed.success());
         let version = json!({"name": name, "version": "1.0.0", "dist": {"tarball": format!("{address}/{name}.tgz")}});
         let all =
             json!({"name": name, "dist-tags": {"latest": "1.0.0"}, "versions": {"1.0.0": version}});
-        std::fs::write(folder.join(&name), all.to_string()).unwrap();
+        std::fs::write(directory.join(&name), all.to_string()).unwrap();
     }
-    let folder = folder.to_owned();
+    let directory = directory.to_owned();
     std::thread::spawn(move || {
         for stream in listener.incoming().flatten() {
-            let folder = folder.clone();
+            let directory = directory.clone();
             // Ignore errors from clients that disconnect early.
-            std::thread::spawn(move || drop(answer(stream, &folder)));
+            std::thread::spawn(move || drop(serve_file(stream, &directory)));
         }
     });
     address
@@ -159,11 +164,11 @@ fn node_libraries_are_installed_one_after_another() {
         // This test needs npm.
         return;
     }
-    let folder = tempfile::tempdir().unwrap();
-    let path = |name: &str| folder.path().join(name).display().to_string();
-    let served = folder.path().join("served");
+    let directory = tempfile::tempdir().unwrap();
+    let path = |name: &str| directory.path().join(name).display().to_string();
+    let served = directory.path().join("served");
     std::fs::create_dir(&served).unwrap();
-    let registry = registry(&served, &["plum", "skin", "apple", "cherry", "peach", "lime"]);
+    let registry = start_registry(&served, &["plum", "skin", "apple", "cherry", "peach", "lime"]);
     std::fs::write(
         path("npm"),
         format!("#!/bin/sh\n[ \"$1\" != install ] || echo >>{}\nexec npm \"$@\"\n", path("runs")),
@@ -175,11 +180,11 @@ fn node_libraries_are_installed_one_after_another() {
     let apply = || {
         Program::engine(
             ["apply", "--yes", "-i", "localhost,", "-c", "local", "site.yaml"],
-            folder.path(),
-            folder.path(),
+            directory.path(),
+            directory.path(),
         )
         .run()
-        .expect(0);
+        .expect_exit(0);
         std::fs::read_to_string(path("told")).unwrap()
     };
     assert_eq!(

@@ -26,7 +26,7 @@ apt-get -qq -o Dir::Etc::sourcelist=sources.list.d/own.list -o Dir::Etc::sourcep
 
 /// The order matters: first a package with dependencies, then one of those dependencies, and the
 /// failing package among the rest.
-const FRUIT: [&str; 14] = [
+const PACKAGE_NAMES: [&str; 14] = [
     "plum", "skin", "apple", "pear", "quince", "sour", "cherry", "peach", "lemon", "lime",
     "orange", "stone", "fig", "grape",
 ];
@@ -43,14 +43,17 @@ fn playbook(looped: bool, sequential: bool) -> String {
         task
     };
     let mut tasks: Vec<Value> =
-        FRUIT.iter().enumerate().map(|(number, name)| task(name, number)).collect();
+        PACKAGE_NAMES.iter().enumerate().map(|(number, name)| task(name, number)).collect();
     let mut output = format!(
         "[{}]",
-        (0..FRUIT.len()).map(|number| format!("result{number}")).collect::<Vec<_>>().join(", ")
+        (0..PACKAGE_NAMES.len())
+            .map(|number| format!("result{number}"))
+            .collect::<Vec<_>>()
+            .join(", ")
     );
     if looped {
         let mut task = task("{{ item }}", 0);
-        task["loop"] = json!(FRUIT);
+        task["loop"] = json!(PACKAGE_NAMES);
         (tasks, output) = (vec![task], "result0.results".into());
     }
     // Omit `changed` for failed tasks. That lookup has a short timeout, so its result depends on
@@ -60,7 +63,7 @@ fn playbook(looped: bool, sequential: bool) -> String {
     );
     tasks.push(json!({"copy": {"dest": "/srv/told", "content": reported}}));
     let handler = |name: &str| json!({"name": format!("after {name}"), "command": format!("touch /srv/handled-{name}")});
-    let handlers: Vec<Value> = FRUIT.iter().map(|name| handler(name)).collect();
+    let handlers: Vec<Value> = PACKAGE_NAMES.iter().map(|name| handler(name)).collect();
     format!(
         "{:#}",
         json!([{"hosts": "all", "gather_facts": false, "tasks": tasks, "handlers": handlers}])
@@ -70,25 +73,25 @@ fn playbook(looped: bool, sequential: bool) -> String {
 #[test]
 fn package_tasks_that_are_sent_ahead_run_one_after_another() {
     let Some(hosts) = Hosts::for_test(4, &[]) else { return };
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
-    let mut left = Vec::new();
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    let mut results = Vec::new();
     for (host, (looped, sequential)) in
         [(true, false), (true, true), (false, false), (false, true)].into_iter().enumerate()
     {
         hosts.remove_debian_sources(host);
         hosts.sh(host, REPOSITORY);
-        std::fs::write(folder.path().join("site.yaml"), playbook(looped, sequential)).unwrap();
+        std::fs::write(directory.path().join("site.yaml"), playbook(looped, sequential)).unwrap();
         let apply = || {
             let limit = format!("node-{host}");
             Program::engine(
                 ["apply", "--yes", "-i", "hosts.yaml", "site.yaml", "--limit", &limit],
-                folder.path(),
-                folder.path(),
+                directory.path(),
+                directory.path(),
             )
             .run()
         };
-        let first = apply().expect(0);
+        let first = apply().expect_exit(0);
         assert!(
             first.err.contains("too sour"),
             "the package's own task reports the cause:\n{}",
@@ -98,18 +101,18 @@ fn package_tasks_that_are_sent_ahead_run_one_after_another() {
             hosts.sh(host, "grep -c Start-Date /var/log/apt/history.log").trim().parse().unwrap();
         let reported = hosts.sh(host, "cat /srv/told");
         let state = hosts.sh(host, "dpkg -l 'fruit-*'; apt-mark showmanual; ls /srv");
-        apply().expect(0);
+        apply().expect_exit(0);
         let again = hosts.sh(host, "cat /srv/told");
         assert!(!again.contains("True"), "nothing changes again:\n{again}");
-        left.push(([reported, state, again], runs));
+        results.push(([reported, state, again], runs));
     }
-    let [together, alone, tasks_together, tasks_alone] = &left[..] else { panic!("four hosts") };
+    let [together, alone, tasks_together, tasks_alone] = &results[..] else { panic!("four hosts") };
     assert_eq!(together.0, alone.0, "with a loop");
     assert_eq!(tasks_together.0, tasks_alone.0, "with separate tasks");
     assert_eq!(
         together.0[0].lines().filter(|line| *line == "True").count(),
-        FRUIT.len() - 1,
-        "{left:?}"
+        PACKAGE_NAMES.len() - 1,
+        "{results:?}"
     );
     assert_eq!((together.1, tasks_together.1), (alone.1, tasks_alone.1), "transactions");
 }
@@ -144,26 +147,29 @@ fn packages_by_task(plan: &str, host: &str) -> Vec<String> {
 #[test]
 fn a_plan_resolves_upgrades_removals_and_unknown_packages_together() {
     let Some(hosts) = Hosts::for_test(2, &[]) else { return };
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     let names =
         ["x-old", "x-part", "x-new", "x-a", "x-watch", "x-b", "x-c", "x-sundial", "x-d", "x-none"];
     let [together, alone] = [false, true].map(|sequential| {
         let (host, limit) = (usize::from(sequential), format!("node-{}", usize::from(sequential)));
         hosts.remove_debian_sources(host);
         hosts.sh(host, OUTDATED_PACKAGES);
-        count_runs(&hosts, host, "apt-get");
-        let engine = |words: &[&str], names: &[&str]| {
-            std::fs::write(folder.path().join("site.yaml"), tasks_for("apt", names, sequential))
-                .unwrap();
-            let words = words.iter().copied().chain(["-i", "hosts.yaml", "--limit", &limit]);
-            Program::engine(words, folder.path(), folder.path()).run().expect(0).out
+        log_runs(&hosts, host, "apt-get");
+        let engine = |args: &[&str], names: &[&str]| {
+            std::fs::write(
+                directory.path().join("site.yaml"),
+                package_playbook("apt", names, sequential),
+            )
+            .unwrap();
+            let args = args.iter().copied().chain(["-i", "hosts.yaml", "--limit", &limit]);
+            Program::engine(args, directory.path(), directory.path()).run().expect_exit(0).out
         };
         let plan = packages_by_task(
             &engine(&["plan", "--format", "json"], &[&names[..7], &names[8..]].concat()),
             &limit,
         );
-        let simulations = runs(&hosts, host, "--simulate|--print-uris");
+        let simulations = take_run_count(&hosts, host, "--simulate|--print-uris");
         engine(&["apply", "--yes"], &names);
         let state = hosts.sh(host, "cat /srv/told; dpkg-query -W 'x-*'; apt-mark showmanual");
         let transactions = hosts
@@ -171,7 +177,10 @@ fn a_plan_resolves_upgrades_removals_and_unknown_packages_together() {
             .trim()
             .parse::<usize>()
             .unwrap();
-        ((plan, state), [simulations, runs(&hosts, host, "--simulate|--print-uris"), transactions])
+        (
+            (plan, state),
+            [simulations, take_run_count(&hosts, host, "--simulate|--print-uris"), transactions],
+        )
     });
     assert_eq!(together.0, alone.0);
     assert_eq!(
@@ -190,26 +199,27 @@ fn a_plan_resolves_upgrades_removals_and_unknown_packages_together() {
 #[test]
 fn a_saved_plan_installs_what_was_reviewed_and_nothing_else() {
     let Some(hosts) = Hosts::for_test(1, &[]) else { return };
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     hosts.remove_debian_sources(0);
     hosts.sh(0, OUTDATED_PACKAGES);
-    let engine =
-        |words: &[&str]| Program::engine(words.iter().copied(), folder.path(), folder.path()).run();
+    let engine = |args: &[&str]| {
+        Program::engine(args.iter().copied(), directory.path(), directory.path()).run()
+    };
     let each = |names: &[&str]| json!({"apt": {"name": "{{ item }}"}, "loop": names});
     let save = |tasks: Value| {
         std::fs::write(
-            folder.path().join("site.yaml"),
+            directory.path().join("site.yaml"),
             json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string(),
         )
         .unwrap();
-        engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]).expect(0);
+        engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]).expect_exit(0);
     };
     // One item names a dependency of an earlier item, and one task removes what an earlier task
     // installs.
     let removes = json!({"apt": {"name": "x-b", "state": "absent"}});
     save(json!([each(&["x-a", "x-new", "x-b", "x-watch"]), each(&["x-old", "x-part"]), removes]));
-    engine(&["apply", "plan.json"]).expect(0);
+    engine(&["apply", "plan.json"]).expect_exit(0);
     assert_eq!(
         hosts.sh(0, "grep -c Start-Date /var/log/apt/history.log").trim(),
         "6",
@@ -218,13 +228,14 @@ fn a_saved_plan_installs_what_was_reviewed_and_nothing_else() {
 
     // The first task changes the last item's dependencies, which no plan can predict.
     let needs_more = "s/^Package: x-e$/&\\nDepends: x-f/";
-    let spoil = json!({"command": {"argv": ["sed", "-i", needs_more, "/srv/repository/Packages"]}});
-    save(json!([spoil, each(&["x-c", "x-d", "x-e"])]));
+    let add_dependency =
+        json!({"command": {"argv": ["sed", "-i", needs_more, "/srv/repository/Packages"]}});
+    save(json!([add_dependency, each(&["x-c", "x-d", "x-e"])]));
     hosts.sh(
         0,
         r#"echo 'DPkg::Pre-Install-Pkgs { "cat >>/run/offered"; };' >/etc/apt/apt.conf.d/99own"#,
     );
-    let refused = engine(&["apply", "plan.json"]).expect(5);
+    let refused = engine(&["apply", "plan.json"]).expect_exit(5);
     assert!(refused.err.contains("package x-f: expected no change"), "{}", refused.err);
     assert_eq!(
         hosts.sh(0, "xargs -n1 basename </run/offered").trim(),
@@ -246,31 +257,38 @@ apt-get -qq -o Dir::Etc::sourcelist=sources.list.d/own.list -o Dir::Etc::sourcep
 #[test]
 fn a_pin_that_one_task_installs_applies_to_the_next() {
     let Some(hosts) = Hosts::for_test(1, &[]) else { return };
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
-    std::fs::write(folder.path().join("site.yaml"), tasks_for("apt", &["x-base", "x-tool"], false))
-        .unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    std::fs::write(
+        directory.path().join("site.yaml"),
+        package_playbook("apt", &["x-base", "x-tool"], false),
+    )
+    .unwrap();
     hosts.remove_debian_sources(0);
     hosts.sh(0, PINNED);
-    Program::engine(["apply", "--yes", "-i", "hosts.yaml"], folder.path(), folder.path())
+    Program::engine(["apply", "--yes", "-i", "hosts.yaml"], directory.path(), directory.path())
         .run()
-        .expect(0);
+        .expect_exit(0);
     assert_eq!(hosts.sh(0, "dpkg-query -W x-tool").trim(), "x-tool\t1");
 }
 
 #[test]
 fn apt_installs_even_if_its_hook_fails() {
     let Some(hosts) = Hosts::for_test(1, &[]) else { return };
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     hosts.remove_debian_sources(0);
     hosts.sh(0, OUTDATED_PACKAGES);
     let apply = |names: &[&str]| {
-        std::fs::write(folder.path().join("site.yaml"), tasks_for("apt", names, false)).unwrap();
-        let applied =
-            Program::engine(["apply", "--yes", "-i", "hosts.yaml"], folder.path(), folder.path())
-                .run()
-                .expect(0);
+        std::fs::write(directory.path().join("site.yaml"), package_playbook("apt", names, false))
+            .unwrap();
+        let applied = Program::engine(
+            ["apply", "--yes", "-i", "hosts.yaml"],
+            directory.path(),
+            directory.path(),
+        )
+        .run()
+        .expect_exit(0);
         (hosts.sh(0, "cat /srv/told"), applied.err)
     };
     // The host's own hook reads its standard input to the end.
@@ -300,25 +318,25 @@ apt-get -qq -o Dir::Etc::sourcelist=sources.list.d/own.list -o Dir::Etc::sourcep
 #[test]
 fn host_with_a_package_provides_its_file_list_to_a_new_host() {
     let Some(hosts) = Hosts::for_test(2, &[]) else { return };
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     (0..2).for_each(|host| drop(hosts.sh(host, UNNAMED_REPOSITORY)));
     let copy = |dest: &str| json!({"copy": {"dest": dest, "content": "2\n"}});
     let tasks =
         json!([{"apt": {"name": "tool"}}, copy("/etc/elsewhere/settings"), copy("/srv/own")]);
     std::fs::write(
-        folder.path().join("site.yaml"),
+        directory.path().join("site.yaml"),
         json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string(),
     )
     .unwrap();
-    let may_come = || {
+    let possible_package_files = || {
         let plan = Program::engine(
             ["plan", "-i", "hosts.yaml", "site.yaml", "--format", "json"],
-            folder.path(),
-            folder.path(),
+            directory.path(),
+            directory.path(),
         )
         .run();
-        let plan: Value = serde_json::from_str(&plan.expect(0).out).unwrap();
+        let plan: Value = serde_json::from_str(&plan.expect_exit(0).out).unwrap();
         let tasks = plan["plays"][0]["tasks"].as_array().unwrap().clone();
         let new = tasks.iter().flat_map(|task| {
             task["hosts"]["node-1"]["changes"].as_array().cloned().unwrap_or_default()
@@ -327,13 +345,17 @@ fn host_with_a_package_provides_its_file_list_to_a_new_host() {
             .map(|change| change["name"].clone())
             .collect::<Vec<_>>()
     };
-    assert_eq!(may_come(), ["/etc/elsewhere/settings", "/srv/own"], "the package is unknown");
+    assert_eq!(
+        possible_package_files(),
+        ["/etc/elsewhere/settings", "/srv/own"],
+        "the package is unknown"
+    );
     hosts.sh(0, "apt-get -qq -y install tool >/dev/null");
-    assert_eq!(may_come(), ["/etc/elsewhere/settings"]);
+    assert_eq!(possible_package_files(), ["/etc/elsewhere/settings"]);
 }
 
 /// The tools for building and installing RPM packages.
-const RPM: [&str; 4] = ["dnf", "rpm", "createrepo-c", "zypper"];
+const RPM_TOOLS: [&str; 4] = ["dnf", "rpm", "createrepo-c", "zypper"];
 
 /// Builds RPM packages in a dnf repository: `web` and `shop` require `lib`, and `mail` is resolved
 /// through a virtual provide.
@@ -346,9 +368,9 @@ printf '[own]\nname=own\nbaseurl=file:///srv/rpms\ngpgcheck=0\n' >/etc/yum.repos
 
 #[test]
 fn dnf_tasks_that_are_sent_ahead_run_one_after_another() {
-    let Some(hosts) = Hosts::for_test(2, &RPM) else { return };
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    let Some(hosts) = Hosts::for_test(2, &RPM_TOOLS) else { return };
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     let playbook = |sequential: bool| {
         let task = |name: &str| {
             let mut task = json!({"dnf": {"name": name, "disable_gpg_check": true}, "register": name, "ignore_errors": true});
@@ -368,10 +390,10 @@ fn dnf_tasks_that_are_sent_ahead_run_one_after_another() {
     let seen = [false, true].map(|sequential| {
         let host = usize::from(sequential);
         hosts.sh(host, RPMS);
-        std::fs::write(folder.path().join("site.yaml"), playbook(sequential)).unwrap();
+        std::fs::write(directory.path().join("site.yaml"), playbook(sequential)).unwrap();
         let limit = format!("node-{host}");
         let args = ["apply", "--yes", "-i", "hosts.yaml", "site.yaml", "--limit", &limit];
-        Program::engine(args, folder.path(), folder.path()).run().expect(0);
+        Program::engine(args, directory.path(), directory.path()).run().expect_exit(0);
         let runs = hosts.sh(host, "dnf history list | grep -cE '^ *[0-9]+ '");
         (hosts.sh(host, "cat /srv/told; rpm -qa | sort"), runs.trim().parse::<usize>().unwrap())
     });
@@ -393,15 +415,15 @@ make game; make game-levels 'Supplements: game'
 for number in 1 2 3 4 5 6; do make tool$number 'Requires: lib'; done
 createrepo_c -q /srv/rpms; dnf -q makecache"#;
 
-/// Wraps a program so that it logs each invocation; [`runs`] counts them.
-fn count_runs(hosts: &Hosts, host: usize, program: &str) {
+/// Wraps a program so that it logs each invocation; [`take_run_count`] counts them.
+fn log_runs(hosts: &Hosts, host: usize, program: &str) {
     let wrapper =
         format!("#!/bin/sh\nprintf \"%s\\n\" \"$*\" >>/run/runs\nexec /usr/bin/{program} \"$@\"");
     hosts.sh(host, &format!("echo '{wrapper}' >/usr/local/sbin/{program}; chmod 755 /usr/local/sbin/{program}; : >/run/runs"));
 }
 
 /// Counts the invocations that match `pattern` since the last count.
-fn runs(hosts: &Hosts, host: usize, pattern: &str) -> usize {
+fn take_run_count(hosts: &Hosts, host: usize, pattern: &str) -> usize {
     hosts
         .sh(host, &format!("grep -cE -- '{pattern}' /run/runs; : >/run/runs"))
         .trim()
@@ -411,7 +433,7 @@ fn runs(hosts: &Hosts, host: usize, pattern: &str) -> usize {
 
 /// Builds a playbook with one task per package and a final task that records their results.
 /// `sequential` disables pipelining.
-fn tasks_for(module: &str, names: &[&str], sequential: bool) -> String {
+fn package_playbook(module: &str, names: &[&str], sequential: bool) -> String {
     let task = |(number, name): (usize, &&str)| {
         let mut task = json!({module: {"name": name}, "register": format!("result{number}"), "ignore_errors": true});
         if sequential {
@@ -431,22 +453,25 @@ fn tasks_for(module: &str, names: &[&str], sequential: bool) -> String {
 
 #[test]
 fn plan_resolves_all_dnf_packages_once_and_attributes_them_to_tasks() {
-    let Some(hosts) = Hosts::for_test(1, &RPM) else { return };
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    let Some(hosts) = Hosts::for_test(1, &RPM_TOOLS) else { return };
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     hosts.sh(0, &format!("{RPMS}{MORE_RPMS}"));
-    count_runs(&hosts, 0, "dnf");
+    log_runs(&hosts, 0, "dnf");
     let plan = |names: &[&str], sequential: bool| {
-        std::fs::write(folder.path().join("site.yaml"), tasks_for("dnf", names, sequential))
-            .unwrap();
+        std::fs::write(
+            directory.path().join("site.yaml"),
+            package_playbook("dnf", names, sequential),
+        )
+        .unwrap();
         let plan = Program::engine(
             ["plan", "-i", "hosts.yaml", "--format", "json"],
-            folder.path(),
-            folder.path(),
+            directory.path(),
+            directory.path(),
         )
         .run()
-        .expect(0);
-        (packages_by_task(&plan.out, "node-0"), runs(&hosts, 0, "."))
+        .expect_exit(0);
+        (packages_by_task(&plan.out, "node-0"), take_run_count(&hosts, 0, "."))
     };
     let tools = ["tool1", "tool2", "tool3", "tool4", "tool5", "tool6"];
     let names = [
@@ -467,12 +492,12 @@ fn plan_resolves_all_dnf_packages_once_and_attributes_them_to_tasks() {
 
 /// Adds the packages of [`RPMS`] as a zypper repository. zypper expects the RPM database at SUSE's
 /// path.
-const FOR_ZYPPER: &str = "
+const ZYPPER_SETUP: &str = "
 mkdir -p /etc/rpm; echo '%_dbpath /var/lib/rpm' >/etc/rpm/macros; rpm --initdb
 zypper -q addrepo --no-gpgcheck file:///srv/rpms own; zypper -q refresh";
 
 /// The same packages in a pacman repository.
-const FOR_PACMAN: &str = r#"set -e; mkdir -p /srv/packages /var/lib/pacman; cd "$(mktemp -d)"
+const PACMAN_SETUP: &str = r#"set -e; mkdir -p /srv/packages /var/lib/pacman; cd "$(mktemp -d)"
 make() { printf 'pkgname = %s\npkgver = 1-1\narch = any\nsize = 0\n%s\n' $1 "$2" >.PKGINFO; bsdtar -czf /srv/packages/$1-1-1-any.pkg.tar.gz .PKGINFO; }
 make lib; make web 'depend = lib'; make shop 'depend = lib'; make mail 'provides = smtp-server'; make blog 'depend = smtp-server'
 repo-add -q /srv/packages/own.db.tar.gz /srv/packages/*.pkg.tar.gz
@@ -487,24 +512,30 @@ fn compare_pipelined_and_sequential(
     (installs, listing): (&str, &str),
 ) {
     let Some(hosts) = Hosts::for_test(2, packages) else { return };
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     let [together, alone] = [false, true].map(|sequential| {
         let host = usize::from(sequential);
         hosts.sh(host, setup);
-        count_runs(&hosts, host, manager);
+        log_runs(&hosts, host, manager);
         [&["web", "lib", "shop"][..], &["blog", "nowhere", "mail", "web"]].map(|names| {
-            std::fs::write(folder.path().join("site.yaml"), tasks_for(manager, names, sequential))
-                .unwrap();
+            std::fs::write(
+                directory.path().join("site.yaml"),
+                package_playbook(manager, names, sequential),
+            )
+            .unwrap();
             let limit = format!("node-{host}");
             Program::engine(
                 ["apply", "--yes", "-i", "hosts.yaml", "--limit", &limit],
-                folder.path(),
-                folder.path(),
+                directory.path(),
+                directory.path(),
             )
             .run()
-            .expect(0);
-            (runs(&hosts, host, installs), hosts.sh(host, &format!("cat /srv/told; {listing}")))
+            .expect_exit(0);
+            (
+                take_run_count(&hosts, host, installs),
+                hosts.sh(host, &format!("cat /srv/told; {listing}")),
+            )
         })
     });
     assert_eq!([&together[0].1, &together[1].1], [&alone[0].1, &alone[1].1]);
@@ -521,8 +552,8 @@ fn compare_pipelined_and_sequential(
 fn zypper_tasks_that_are_sent_ahead_run_one_after_another() {
     compare_pipelined_and_sequential(
         "zypper",
-        &RPM,
-        &format!("{RPMS}{FOR_ZYPPER}"),
+        &RPM_TOOLS,
+        &format!("{RPMS}{ZYPPER_SETUP}"),
         (" install ", "rpm -qa | sort"),
     );
 }
@@ -533,7 +564,7 @@ fn pacman_tasks_that_are_sent_ahead_run_one_after_another() {
     compare_pipelined_and_sequential(
         "pacman",
         &["pacman-package-manager", "makepkg", "libarchive-tools"],
-        FOR_PACMAN,
+        PACMAN_SETUP,
         (" -S --needed", listing),
     );
 }

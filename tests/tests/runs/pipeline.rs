@@ -37,12 +37,12 @@ const SITE: &str = r#"
 "#;
 
 /// Marks the end of the first play. Tasks inserted here run on every host.
-const WEB: &str = "- name: Web\n";
+const WEB_PLAY_HEADER: &str = "- name: Web\n";
 
 /// A repository, its hosts and its most recently saved plan.
 struct Team<'h> {
     hosts: &'h Hosts,
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
     /// The files of the latest commit.
     files: BTreeMap<&'static str, String>,
     names: [&'static str; 3],
@@ -56,7 +56,7 @@ impl Team<'_> {
         let names = ["web-1", "web-2", "db-1"];
         let mut team = Team {
             hosts,
-            folder: tempfile::tempdir().unwrap(),
+            directory: tempfile::tempdir().unwrap(),
             files: BTreeMap::new(),
             names,
             sites_of_db: "[c, a]",
@@ -77,8 +77,11 @@ impl Team<'_> {
     }
 
     /// Adds tasks for every host.
-    fn add(&mut self, tasks: &str) {
-        self.commit("site.yaml", SITE.replacen(WEB, &format!("{}{WEB}", tasks), 1));
+    fn add_tasks(&mut self, tasks: &str) {
+        self.commit(
+            "site.yaml",
+            SITE.replacen(WEB_PLAY_HEADER, &format!("{}{WEB_PLAY_HEADER}", tasks), 1),
+        );
     }
 
     fn name_hosts(&mut self, names: [&'static str; 3]) {
@@ -96,15 +99,15 @@ impl Team<'_> {
     }
 
     /// Creates a fresh clone at a new path for the next job.
-    fn clone(&mut self) -> PathBuf {
+    fn fresh_clone(&mut self) -> PathBuf {
         self.jobs += 1;
-        let folder = self.folder.path().join(format!(
+        let directory = self.directory.path().join(format!(
             "builds/{}/{}",
             self.jobs,
             ["src", "shop", "checkout"][self.jobs % 3]
         ));
         for (file, text) in &self.files {
-            let path = folder.join(file);
+            let path = directory.join(file);
             std::fs::create_dir_all(path.parent().unwrap()).unwrap();
             std::fs::write(&path, text).unwrap();
             if text.starts_with("#!") {
@@ -114,57 +117,57 @@ impl Team<'_> {
         let remote =
             ["https://ci:token@git.example.org/team/shop.git", "git@git.example.org:team/shop.git"]
                 [self.jobs % 2];
-        std::fs::create_dir_all(folder.join(".git")).unwrap();
+        std::fs::create_dir_all(directory.join(".git")).unwrap();
         std::fs::write(
-            folder.join(".git/config"),
+            directory.join(".git/config"),
             format!("[remote \"origin\"]\n\turl = {remote}\n"),
         )
         .unwrap();
-        folder
+        directory
     }
 
     fn engine(&self, clone: &Path, args: &[&str]) -> Run {
         let user = format!("user-{}", self.jobs);
-        let home = self.folder.path().join(&user);
+        let home = self.directory.path().join(&user);
         std::fs::create_dir_all(&home).unwrap();
-        Program::engine(args, &home, clone).with("USER", user).run()
+        Program::engine(args, &home, clone).with_env("USER", user).run()
     }
 
     /// Runs the pipeline's plan job, with absolute paths as CI scripts often use.
     fn plan(&mut self, args: &[&str]) -> Run {
-        let clone = self.clone();
+        let clone = self.fresh_clone();
         let [inventory, playbook] =
             ["hosts.yaml", "site.yaml"].map(|name| clone.join(name).display().to_string());
         let all =
             [&["plan", "-i", &inventory, &playbook, "--out", "plan.json", "--timeout", "4"], args]
                 .concat();
         let run = self.engine(&clone, &all);
-        std::fs::copy(clone.join("plan.json"), self.folder.path().join("artifact"))
+        std::fs::copy(clone.join("plan.json"), self.directory.path().join("artifact"))
             .unwrap_or_default();
         run
     }
 
     /// Runs the apply job, which fetches the saved plan.
     fn apply(&mut self, args: &[&str]) -> Run {
-        let clone = self.clone();
-        std::fs::copy(self.folder.path().join("artifact"), clone.join("plan.json")).unwrap();
+        let clone = self.fresh_clone();
+        std::fs::copy(self.directory.path().join("artifact"), clone.join("plan.json")).unwrap();
         self.engine(&clone, &[&["apply", "--yes", "plan.json", "--timeout", "4"], args].concat())
     }
 
     /// Plans, applies the plan, and asserts that nothing is left to do.
     #[track_caller]
     fn plan_and_apply(&mut self, reported: &[&str]) -> Run {
-        let plan = self.plan(&[]).expect(0);
+        let plan = self.plan(&[]).expect_exit(0);
         assert_output_contains(&plan, reported);
-        self.apply(&[]).expect(0);
-        let again = self.plan(&["--detailed-exitcode"]).expect(0);
+        self.apply(&[]).expect_exit(0);
+        let again = self.plan(&["--detailed-exitcode"]).expect_exit(0);
         assert_output_contains(&again, &["no changes."]);
         plan
     }
 
     /// Runs any other command in its own clone.
     fn run_in_clone(&mut self, args: &[&str]) -> Run {
-        let clone = self.clone();
+        let clone = self.fresh_clone();
         self.engine(&clone, &[args, &["-i", "hosts.yaml", "--timeout", "4"]].concat())
     }
 
@@ -209,11 +212,11 @@ fn seventeen_days_of_a_small_team() {
     );
 
     // Day 2: someone clicks "Re-run job".
-    team.add("    - {name: Pay the bills, shell: echo paid >>/srv/payments}\n");
-    assert_output_contains(&team.plan(&[]).expect(0), &["3 to run"]);
-    team.apply(&[]).expect(0);
+    team.add_tasks("    - {name: Pay the bills, shell: echo paid >>/srv/payments}\n");
+    assert_output_contains(&team.plan(&[]).expect_exit(0), &["3 to run"]);
+    team.apply(&[]).expect_exit(0);
     assert_output_contains(
-        &team.apply(&[]).expect(0),
+        &team.apply(&[]).expect_exit(0),
         &["Nothing to do: the plan `plan.json` was applied on ", " by user-"],
     );
     assert_eq!(team.on_each("cat /srv/payments"), ["paid\n"; 3]);
@@ -226,9 +229,9 @@ fn seventeen_days_of_a_small_team() {
 
     // Day 4: in a serial rollout, one server was edited by hand after the review.
     team.commit("group_vars/all.yaml", "motd: \"new\\nsecond line\"\nport: 80\n");
-    team.plan(&[]).expect(0);
+    team.plan(&[]).expect_exit(0);
     hosts.sh(0, "echo 'back up before Friday' >>/srv/motd");
-    let refused = team.apply(&[]).expect(5);
+    let refused = team.apply(&[]).expect_exit(5);
     assert_output_contains(
         &refused,
         &["web-1 no longer matches the plan", "+back up before Friday", "file /srv/motd"],
@@ -242,10 +245,10 @@ fn seventeen_days_of_a_small_team() {
     // Day 5: a server is down during the plan.
     team.commit("group_vars/all.yaml", "motd: fifth\nport: 81\n");
     hosts.unplug(2).unwrap();
-    assert_output_contains(&team.plan(&[]).expect(4), &["1 unreachable"]);
+    assert_output_contains(&team.plan(&[]).expect_exit(4), &["1 unreachable"]);
     hosts.plug(2).unwrap();
     assert_output_contains(
-        &team.apply(&[]).expect(5),
+        &team.apply(&[]).expect_exit(5),
         &["db-1 could not be reached when the plan was made; nothing is changed there"],
     );
     assert_eq!(team.on_each("tail -n 1 /srv/reloaded"), ["81\n", "81\n", "80\n"]);
@@ -253,10 +256,10 @@ fn seventeen_days_of_a_small_team() {
 
     // Day 6: another server goes down between the two jobs.
     team.commit("group_vars/all.yaml", "motd: sixth\nport: 81\n");
-    team.plan(&[]).expect(0);
+    team.plan(&[]).expect_exit(0);
     hosts.unplug(1).unwrap();
     let began = Instant::now();
-    let refused = team.apply(&[]).expect(5);
+    let refused = team.apply(&[]).expect_exit(5);
     assert_output_contains(&refused, &["web-2 cannot be reached now"]);
     assert_output_lacks(&refused, "no such change is needed");
     assert!(began.elapsed() < Duration::from_secs(30), "{:?}", began.elapsed());
@@ -265,10 +268,10 @@ fn seventeen_days_of_a_small_team() {
     team.plan_and_apply(&["no changes: web-1, db-1"]);
 
     // Day 7: a harmful commit is reverted.
-    team.add("    - {name: Job that does harm, copy: {dest: /srv/job, content: \"x\\n\"}}\n");
+    team.add_tasks("    - {name: Job that does harm, copy: {dest: /srv/job, content: \"x\\n\"}}\n");
     team.plan_and_apply(&["+ file /srv/job"]);
     team.commit("site.yaml", SITE);
-    let reverted = team.plan(&[]).expect(0);
+    let reverted = team.plan(&[]).expect_exit(0);
     assert_output_contains(
         &reverted,
         &[
@@ -278,29 +281,29 @@ fn seventeen_days_of_a_small_team() {
         ],
     );
     assert_output_contains(
-        &team.plan(&["--prune"]).expect(0),
+        &team.plan(&["--prune"]).expect_exit(0),
         &["no longer declared:", "- file /srv/job", "3 to remove"],
     );
-    team.apply(&[]).expect(0);
+    team.apply(&[]).expect_exit(0);
     assert_eq!(team.on_each("ls /srv/job 2>/dev/null; true"), [""; 3]);
 
     // Day 8: many resources are removed from the playbook at once.
-    team.add("    - {name: Pages, copy: {dest: \"/srv/page-{{ item }}\", content: x}, loop: [1, 2, 3, 4, 5, 6]}\n");
+    team.add_tasks("    - {name: Pages, copy: {dest: \"/srv/page-{{ item }}\", content: x}, loop: [1, 2, 3, 4, 5, 6]}\n");
     team.plan_and_apply(&["18 to create"]);
     team.commit("site.yaml", SITE);
     assert_output_contains(
-        &team.plan(&["--prune"]).expect(3),
+        &team.plan(&["--prune"]).expect_exit(3),
         &["file /srv/page-1", "file /srv/page-6", "--prune-max 6"],
     );
     assert_output_contains(
-        &team.plan(&["--prune", "--prune-max", "6"]).expect(0),
+        &team.plan(&["--prune", "--prune-max", "6"]).expect_exit(0),
         &["18 to remove"],
     );
-    team.apply(&[]).expect(0);
+    team.apply(&[]).expect_exit(0);
 
     // Day 9: another team's repository manages the same hosts and is cloned to a directory with the
     // same name.
-    let other = team.folder.path().join("mail/src");
+    let other = team.directory.path().join("mail/src");
     std::fs::create_dir_all(other.join(".git")).unwrap();
     std::fs::write(
         other.join(".git/config"),
@@ -311,17 +314,17 @@ fn seventeen_days_of_a_small_team() {
     let mail =
         "- hosts: all\n  gather_facts: false\n  tasks: [{copy: {dest: /srv/mail, content: x}}]\n";
     std::fs::write(other.join("site.yaml"), mail).unwrap();
-    team.engine(&other, &["apply", "--yes", "-i", "hosts.yaml", "--prune"]).expect(0);
-    assert_output_contains(&team.plan(&["--prune"]).expect(0), &["no changes."]);
-    team.apply(&[]).expect(0);
+    team.engine(&other, &["apply", "--yes", "-i", "hosts.yaml", "--prune"]).expect_exit(0);
+    assert_output_contains(&team.plan(&["--prune"]).expect_exit(0), &["no changes."]);
+    team.apply(&[]).expect_exit(0);
     assert_eq!(team.on_each("ls /srv/mail /srv/page"), ["/srv/mail\n/srv/page\n"; 3]);
 
     // Day 10: someone merges a change between review and apply.
     team.commit("group_vars/all.yaml", "motd: tenth\nport: 81\n");
-    team.plan(&[]).expect(0);
+    team.plan(&[]).expect_exit(0);
     team.commit("group_vars/all.yaml", "motd: not reviewed\nport: 81\n");
     assert_output_contains(
-        &team.apply(&[]).expect(5),
+        &team.apply(&[]).expect_exit(5),
         &["`group_vars/all.yaml` has changed since"],
     );
     assert_eq!(team.on_each("cat /srv/motd"), ["sixth\n"; 3]);
@@ -329,35 +332,38 @@ fn seventeen_days_of_a_small_team() {
 
     // Day 11: a server is renamed, and one of its resources is removed from the playbook at the
     // same time.
-    team.add("    - {name: Rights, copy: {dest: /srv/rights, content: x}}\n");
+    team.add_tasks("    - {name: Rights, copy: {dest: /srv/rights, content: x}}\n");
     team.plan_and_apply(&["3 to create"]);
     team.commit("site.yaml", SITE);
     team.name_hosts(["web-1", "web-2", "data-1"]);
     hosts.sh(2, "echo by hand >>/srv/settings");
-    let drift = team.run_in_clone(&["drift"]).expect(2);
+    let drift = team.run_in_clone(&["drift"]).expect_exit(2);
     assert_output_contains(&drift, &["data-1 was known as db-1 until", "\"by hand\""]);
-    let plan = team.plan(&["--prune"]).expect(0);
+    let plan = team.plan(&["--prune"]).expect_exit(0);
     assert_output_contains(&plan, &["data-1 was known as db-1 until", "3 to remove"]);
-    team.apply(&[]).expect(0);
+    team.apply(&[]).expect_exit(0);
     assert_eq!(team.on_each("ls /srv/rights 2>/dev/null; true"), [""; 3]);
-    assert_output_contains(&team.run_in_clone(&["drift"]).expect(0), &["Drift: none on 3 hosts."]);
+    assert_output_contains(
+        &team.run_in_clone(&["drift"]).expect_exit(0),
+        &["Drift: none on 3 hosts."],
+    );
 
     // Day 12: a server is reinstalled overnight.
     hosts.replace(1).unwrap();
     assert_output_contains(
-        &team.run_in_clone(&["drift"]).expect(0),
+        &team.run_in_clone(&["drift"]).expect_exit(0),
         &["no recorded state for web-2", "Drift: none on 2 hosts. Not known for 1 host."],
     );
     team.plan_and_apply(&["+ file /srv/motd", "no changes: web-1, data-1"]);
 
     // Day 13: a secret was changed by hand. The change is reported, but not the value.
-    team.add("    - {name: Key, copy: {dest: /srv/key, content: \"{{ key }}\\nend\\n\", mode: '0600'}, no_log: true}\n");
+    team.add_tasks("    - {name: Key, copy: {dest: /srv/key, content: \"{{ key }}\\nend\\n\", mode: '0600'}, no_log: true}\n");
     team.commit("group_vars/all.yaml", "motd: not reviewed\nport: 81\nkey: canary-1\n");
     team.plan_and_apply(&["3 to create"]);
     team.commit("group_vars/all.yaml", "motd: not reviewed\nport: 81\nkey: canary-2\n");
-    team.plan(&[]).expect(0);
+    team.plan(&[]).expect_exit(0);
     hosts.sh(0, "echo canary-3 >/srv/key");
-    let refused = team.apply(&[]).expect(5);
+    let refused = team.apply(&[]).expect_exit(5);
     assert_output_contains(&refused, &["web-1 no longer matches the plan", "/srv/key"]);
     assert_output_lacks(&refused, "canary");
     assert_eq!(team.on_each("head -n 1 /srv/key"), ["canary-3\n", "canary-2\n", "canary-2\n"]);
@@ -366,18 +372,21 @@ fn seventeen_days_of_a_small_team() {
     // Day 14: a task fails halfway, and the job is rerun with `--resume`.
     team.commit("group_vars/all.yaml", "motd: not reviewed\nport: 81\n");
     let tasks = "    - {name: Count, shell: echo once >>/srv/once}\n    - {name: Needs a disk, command: test -e /srv/disk}\n    - {name: After, copy: {dest: /srv/after, content: x}}\n";
-    team.add(tasks);
-    team.plan(&[]).expect(0);
+    team.add_tasks(tasks);
+    team.plan(&[]).expect_exit(0);
     hosts.sh(0, "touch /srv/disk");
     hosts.sh(1, "touch /srv/disk");
-    assert_output_contains(&team.apply(&[]).expect(3), &["`--resume` retries the failed tasks"]);
+    assert_output_contains(
+        &team.apply(&[]).expect_exit(3),
+        &["`--resume` retries the failed tasks"],
+    );
     hosts.sh(2, "touch /srv/disk");
-    team.apply(&["--resume"]).expect(0);
+    team.apply(&["--resume"]).expect_exit(0);
     assert_eq!(team.on_each("cat /srv/once; ls /srv/after"), ["once\n/srv/after\n"; 3]);
 
     // Day 15: the dynamic inventory has an extra server when the plan is applied.
     team.commit("site.yaml", SITE);
-    let list = team.folder.path().join("cloud");
+    let list = team.directory.path().join("cloud");
     let script = format!("#!/bin/sh\nexec cat {}\n", list.display());
     let write_dynamic_inventory = |team: &Team<'_>, count: usize| {
         let args = format!("-o UserKnownHostsFile={}", hosts.known_hosts().display());
@@ -401,32 +410,39 @@ fn seventeen_days_of_a_small_team() {
     team.commit("hosts.yaml", script);
     team.commit("group_vars/all.yaml", "motd: fifteenth\nport: 81\n");
     write_dynamic_inventory(&team, 2);
-    assert_output_contains(&team.plan(&[]).expect(0), &["Plan: 2 hosts"]);
+    assert_output_contains(&team.plan(&[]).expect_exit(0), &["Plan: 2 hosts"]);
     write_dynamic_inventory(&team, 3);
     assert_output_contains(
-        &team.apply(&[]).expect(5),
+        &team.apply(&[]).expect_exit(5),
         &["data-1 was not in the inventory when the plan was made"],
     );
     assert_eq!(team.on_each("cat /srv/motd"), ["fifteenth\n", "fifteenth\n", "not reviewed\n"]);
-    team.plan(&[]).expect(0);
+    team.plan(&[]).expect_exit(0);
     write_dynamic_inventory(&team, 2);
-    assert_output_contains(&team.apply(&[]).expect(5), &["data-1 is no longer in the inventory"]);
+    assert_output_contains(
+        &team.apply(&[]).expect_exit(5),
+        &["data-1 is no longer in the inventory"],
+    );
     team.commit("hosts.yaml", written);
     team.plan_and_apply(&["+fifteenth"]);
 
     // Day 16: the daily drift check finds a change.
-    assert_output_contains(&team.run_in_clone(&["drift"]).expect(0), &["Drift: none on 3 hosts."]);
+    assert_output_contains(
+        &team.run_in_clone(&["drift"]).expect_exit(0),
+        &["Drift: none on 3 hosts."],
+    );
     hosts.sh(1, "rm /srv/page");
     assert_output_contains(
-        &team.run_in_clone(&["drift"]).expect(2),
+        &team.run_in_clone(&["drift"]).expect_exit(2),
         &["+ file /srv/page", "Drift: 1 resource on 1 of 3 hosts."],
     );
     team.plan_and_apply(&["+ file /srv/page"]);
 
     // Day 17: the history shows a single project, whatever the clones were named.
     let history: serde_json::Value =
-        serde_json::from_str(&team.run_in_clone(&["history", "--json"]).expect(0).out).unwrap();
-    let of = |host: &str| {
+        serde_json::from_str(&team.run_in_clone(&["history", "--json"]).expect_exit(0).out)
+            .unwrap();
+    let projects_of = |host: &str| {
         history[host]
             .as_array()
             .unwrap()
@@ -435,7 +451,7 @@ fn seventeen_days_of_a_small_team() {
             .collect::<Vec<_>>()
     };
     for host in team.names {
-        let mut projects = of(host);
+        let mut projects = projects_of(host);
         projects.sort_unstable();
         projects.dedup();
         let all = ["git.example.org/team/mail/site.yaml", "git.example.org/team/shop/site.yaml"];

@@ -1,6 +1,6 @@
 //! Plans for fresh hosts, where most of what tasks depend on does not exist yet.
 
-use tests::tree::State;
+use tests::host_state::HostState;
 use tests::{Hosts, Program};
 
 /// Every task depends on an earlier one, through a user, unit, directory, output or file.
@@ -52,20 +52,24 @@ const FRESH: &str = r#"
 #[test]
 fn a_plan_of_a_fresh_host_shows_what_it_can_and_does_not_fail() {
     let Some(hosts) = Hosts::for_test(1, &[]) else { return };
-    let folder = tempfile::tempdir().unwrap();
-    let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let write = |name: &str, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));
     write("site.yaml", FRESH);
     write("app.j2", "uid={{ made.uid }}\n");
     write("app.yaml", "- copy: {dest: /srv/app/included, content: included}\n");
     let engine = |args: &[&str]| {
-        Program::engine(args.iter().chain(&["-i", "hosts.yaml"]), folder.path(), folder.path())
-            .run()
+        Program::engine(
+            args.iter().chain(&["-i", "hosts.yaml"]),
+            directory.path(),
+            directory.path(),
+        )
+        .run()
     };
 
-    let before = State::of(&hosts, 0, &["root/.cache", "home/ubuntu/.cache"]);
-    let plan = engine(&["plan", "--detailed-exitcode"]).expect(2);
-    let after = State::of(&hosts, 0, &["root/.cache", "home/ubuntu/.cache"]);
+    let before = HostState::capture(&hosts, 0, &["root/.cache", "home/ubuntu/.cache"]);
+    let plan = engine(&["plan", "--detailed-exitcode"]).expect_exit(2);
+    let after = HostState::capture(&hosts, 0, &["root/.cache", "home/ubuntu/.cache"]);
     assert_eq!(before.difference(&after), Vec::<String>::new(), "a plan changed it");
     for shown in [
         "+ group appers",
@@ -82,12 +86,12 @@ fn a_plan_of_a_fresh_host_shows_what_it_can_and_does_not_fail() {
         assert!(plan.out.contains(shown), "{shown}:\n{}", plan.out);
     }
 
-    engine(&["apply", "--yes"]).expect(0);
+    engine(&["apply", "--yes"]).expect_exit(0);
     assert_eq!(
         hosts.sh(0, "stat -c %U /srv/app/mine; cat /srv/app/included; systemctl is-active app"),
         "app\nincludedactive\n"
     );
-    let again = engine(&["plan", "--detailed-exitcode"]).expect(0);
+    let again = engine(&["plan", "--detailed-exitcode"]).expect_exit(0);
     assert!(again.out.contains("no changes"), "{}", again.out);
 }
 
@@ -119,28 +123,32 @@ const SERVICE: &str = r#"
 #[test]
 fn undeclared_service_is_removed() {
     let Some(hosts) = Hosts::for_test(2, &[]) else { return };
-    let folder = tempfile::tempdir().unwrap();
-    let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let write = |name: &str, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));
     write("site.yaml", SERVICE);
     let engine = |args: &[&str]| {
-        Program::engine(args.iter().chain(&["-i", "hosts.yaml"]), folder.path(), folder.path())
-            .run()
+        Program::engine(
+            args.iter().chain(&["-i", "hosts.yaml"]),
+            directory.path(),
+            directory.path(),
+        )
+        .run()
     };
     let states = || {
         (0..2)
-            .map(|index| State::of(&hosts, index, &["root/.cache", "home/ubuntu/.cache"]))
+            .map(|index| HostState::capture(&hosts, index, &["root/.cache", "home/ubuntu/.cache"]))
             .collect::<Vec<_>>()
     };
 
-    engine(&["apply", "--yes"]).expect(0);
+    engine(&["apply", "--yes"]).expect_exit(0);
     assert_eq!(hosts.sh(1, "systemctl is-active app; grep -c app.example /etc/hosts; crontab -l -u app | grep -c tidy"), "active\n1\n1\n");
     hosts.sh(1, "echo more >> /etc/app/app.conf");
     let (head, _) = SERVICE.split_once("    - group:").unwrap();
     write("site.yaml", head);
     let before = states();
     let prune = ["--prune", "--prune-max", "20"];
-    let plan = engine(&[&["plan", "--detailed-exitcode"], &prune[..]].concat()).expect(2);
+    let plan = engine(&[&["plan", "--detailed-exitcode"], &prune[..]].concat()).expect_exit(2);
     for (before, after) in before.iter().zip(states()) {
         assert_eq!(before.difference(&after), Vec::<String>::new(), "a plan changed it");
     }
@@ -153,14 +161,17 @@ fn undeclared_service_is_removed() {
     ] {
         assert!(plan.out.contains(shown), "{shown}:\n{}", plan.out);
     }
-    let applied = engine(&[&["apply", "--yes", "--diff"], &prune[..]].concat()).expect(0);
-    let gone = "systemctl is-active app; ls /etc/systemd/system/app.service; id app; getent group appers; grep app.example /etc/hosts; ls -A /etc/app";
+    let applied = engine(&[&["apply", "--yes", "--diff"], &prune[..]].concat()).expect_exit(0);
+    let list_leftovers = "systemctl is-active app; ls /etc/systemd/system/app.service; id app; getent group appers; grep app.example /etc/hosts; ls -A /etc/app";
     let left = |index: usize| {
-        hosts.sh(index, &format!("({gone}) 2>/dev/null; systemctl is-active cron; ls /etc/kept"))
+        hosts.sh(
+            index,
+            &format!("({list_leftovers}) 2>/dev/null; systemctl is-active cron; ls /etc/kept"),
+        )
     };
     assert_eq!(left(0), "inactive\nactive\n/etc/kept\n", "{}", applied.out);
     assert_eq!(left(1), "inactive\napp.conf\nactive\n/etc/kept\n", "{}", applied.out);
-    engine(&[&["plan", "--detailed-exitcode"], &prune[..]].concat()).expect(0);
+    engine(&[&["plan", "--detailed-exitcode"], &prune[..]].concat()).expect_exit(0);
 }
 
 /// Accounts whose group, home and skeleton come from the host's settings, and tasks that query
@@ -194,7 +205,7 @@ fn a_plan_derives_new_accounts_from_the_settings_of_the_host() {
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     std::fs::write(directory.path().join("site.yaml"), ACCOUNTS).unwrap();
     let engine = |arguments: &[&str]| {
-        Program::engine(arguments, directory.path(), directory.path()).run().expect(0).out
+        Program::engine(arguments, directory.path(), directory.path()).run().expect_exit(0).out
     };
     let plan = engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]);
     for expected in
@@ -225,7 +236,7 @@ fn a_plan_without_become_fails_as_its_apply_would() {
         .unwrap();
         let ran = Program::engine(["plan", "-i", "hosts.yaml"], directory.path(), directory.path())
             .run()
-            .expect(3);
+            .expect_exit(3);
         assert!(ran.err.contains("does it need `become: true`?"), "{task}\n{}", ran.err);
     }
 }
@@ -270,7 +281,7 @@ fn a_saved_plan_applies_after_tasks_with_uncertain_effects() {
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     std::fs::write(directory.path().join("site.yaml"), AFTER_UNCERTAIN_TASKS).unwrap();
     let engine = |arguments: &[&str]| {
-        Program::engine(arguments, directory.path(), directory.path()).run().expect(0).out
+        Program::engine(arguments, directory.path(), directory.path()).run().expect_exit(0).out
     };
     let plan = engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]);
     assert!(

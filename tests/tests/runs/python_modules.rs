@@ -32,20 +32,21 @@ const PLAYBOOK: &str = "
 #[test]
 fn each_user_has_an_interpreter_that_ends_with_the_run() {
     let Some(hosts) = Hosts::for_test(1, &["python3-venv"]) else { return };
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::create_dir(folder.path().join("library")).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::create_dir(directory.path().join("library")).unwrap();
     for (name, text) in [
         ("hosts.yaml", hosts.inventory("ubuntu").as_str()),
         ("site.yaml", PLAYBOOK),
         ("library/identity.py", MODULE),
     ] {
-        std::fs::write(folder.path().join(name), text).unwrap();
+        std::fs::write(directory.path().join(name), text).unwrap();
     }
     let arguments = ["apply", "--yes", "-i", "hosts.yaml", "site.yaml"];
-    Program::engine(arguments, folder.path(), folder.path()).run().expect(0);
+    Program::engine(arguments, directory.path(), directory.path()).run().expect_exit(0);
     let owners = "stat -c '%U %a' /root/.cache/engine/python /home/carol/.cache/engine/python";
     assert_eq!(hosts.sh(0, owners).trim(), "root 700\ncarol 700");
-    let left = "pgrep -x python3 || ls -d /tmp/engine-*/*/library.zip 2>/dev/null";
-    let wait = format!("for _ in $(seq 100); do ({left}) >/dev/null || break; sleep 0.1; done");
-    assert_eq!(hosts.sh(0, &format!("{wait}; {left}; true")).trim(), "");
+    let list_leftovers = "pgrep -x python3 || ls -d /tmp/engine-*/*/library.zip 2>/dev/null";
+    let wait =
+        format!("for _ in $(seq 100); do ({list_leftovers}) >/dev/null || break; sleep 0.1; done");
+    assert_eq!(hosts.sh(0, &format!("{wait}; {list_leftovers}; true")).trim(), "");
 }

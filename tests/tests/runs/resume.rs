@@ -5,8 +5,8 @@
 
 use std::process::Stdio;
 use std::time::{Duration, Instant};
+use tests::host_state::HostState;
 use tests::program::engine_command;
-use tests::tree::State;
 use tests::{Hosts, Program};
 
 /// Some changes last only until the next boot, and some values are known only to the run that
@@ -44,14 +44,14 @@ const SITE: &str = r#"
 const STATUS_SCRIPT: &str = "cat /srv/log; systemctl is-active app; iptables -S INPUT";
 
 /// Creates a working directory with an inventory and a playbook.
-fn folder(inventory: &str, playbook: &str) -> tempfile::TempDir {
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("hosts.yaml"), inventory).unwrap();
-    std::fs::write(folder.path().join("site.yaml"), playbook).unwrap();
-    folder
+fn directory(inventory: &str, playbook: &str) -> tempfile::TempDir {
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("hosts.yaml"), inventory).unwrap();
+    std::fs::write(directory.path().join("site.yaml"), playbook).unwrap();
+    directory
 }
 
-fn wait(what: &str, done: impl Fn() -> bool) {
+fn wait_until(what: &str, done: impl Fn() -> bool) {
     let began = Instant::now();
     while !done() {
         assert!(began.elapsed() < Duration::from_secs(90), "timed out waiting for: {what}");
@@ -63,21 +63,21 @@ fn wait(what: &str, done: impl Fn() -> bool) {
 fn reboots_and_lost_connections_leave_no_trace() {
     let Some(hosts) = Hosts::for_test(4, &[]) else { return };
     let keepalive = "ansible_ssh_common_args: -o ServerAliveInterval=2 -o ServerAliveCountMax=2";
-    let folder =
-        folder(&hosts.inventory("ubuntu").replace("ansible_ssh_common_args:", keepalive), SITE);
-    let boot = || {
+    let directory =
+        directory(&hosts.inventory("ubuntu").replace("ansible_ssh_common_args:", keepalive), SITE);
+    let boot_id = || {
         hosts
             .run(0, "cat /proc/sys/kernel/random/boot_id")
             .ok()
             .filter(|output| output.status.success())
             .map(|o| o.stdout)
     };
-    let first_boot = boot().unwrap();
-    let mut apply = engine_command(folder.path(), folder.path());
+    let first_boot = boot_id().unwrap();
+    let mut apply = engine_command(directory.path(), directory.path());
     apply.args(["apply", "--yes", "-i", "hosts.yaml", "-T", "5"]);
     let apply =
         apply.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
-    wait("the long task begins", || {
+    wait_until("the long task begins", || {
         (0..3).all(|index| hosts.root(index).join("srv/begun").exists())
     });
     // One host reboots, one loses its session, and one drops off the network.
@@ -93,14 +93,18 @@ fn reboots_and_lost_connections_leave_no_trace() {
         "{printed}"
     );
     hosts.plug(2).unwrap();
-    wait("the host boots", || boot().is_some_and(|now| now != first_boot));
+    wait_until("the host boots", || boot_id().is_some_and(|now| now != first_boot));
 
     let engine = |args: &[&str]| {
-        Program::engine(args.iter().chain(&["-i", "hosts.yaml"]), folder.path(), folder.path())
-            .run()
+        Program::engine(
+            args.iter().chain(&["-i", "hosts.yaml"]),
+            directory.path(),
+            directory.path(),
+        )
+        .run()
     };
-    engine(&["apply", "--yes", "--resume"]).expect(0);
-    let own = [
+    engine(&["apply", "--yes", "--resume"]).expect_exit(0);
+    let ignored_paths = [
         "home/ubuntu/.cache",
         "home/ubuntu/.local",
         "root/.cache",
@@ -111,7 +115,10 @@ fn reboots_and_lost_connections_leave_no_trace() {
         "srv/id",
         "srv/app/conf",
     ];
-    let undisturbed = (hosts.sh(3, STATUS_SCRIPT), State::of(&hosts, 3, &own).without_timestamps());
+    let undisturbed = (
+        hosts.sh(3, STATUS_SCRIPT),
+        HostState::capture(&hosts, 3, &ignored_paths).without_timestamps(),
+    );
     assert!(
         undisturbed.0.starts_with("once\nlong\nafter\nreloaded\nactive\n"),
         "{}",
@@ -119,13 +126,13 @@ fn reboots_and_lost_connections_leave_no_trace() {
     );
     for index in 0..3 {
         assert_eq!(hosts.sh(index, STATUS_SCRIPT), undisturbed.0, "node-{index}");
-        let state = State::of(&hosts, index, &own).without_timestamps();
+        let state = HostState::capture(&hosts, index, &ignored_paths).without_timestamps();
         assert_eq!(undisturbed.1.difference(&state), Vec::<String>::new(), "node-{index}");
     }
 }
 
 /// The only agent runs as root, so the login user can see its journal's name but not its content.
-const SLOW: &str = r#"
+const SLOW_PLAYBOOK: &str = r#"
 - hosts: all
   become: true
   gather_facts: false
@@ -138,15 +145,15 @@ const SLOW: &str = r#"
 #[test]
 fn live_run_is_not_resumed() {
     let Some(hosts) = Hosts::for_test(1, &[]) else { return };
-    let folder = folder(&hosts.inventory("ubuntu"), SLOW);
+    let directory = directory(&hosts.inventory("ubuntu"), SLOW_PLAYBOOK);
     let apply = |more: &[&str]| {
         let args = ["apply", "--yes", "-i", "hosts.yaml"].iter().chain(more);
-        Program::engine(args, folder.path(), folder.path()).run()
+        Program::engine(args, directory.path(), directory.path()).run()
     };
     std::thread::scope(|scope| {
-        let first = scope.spawn(|| apply(&[]).expect(0));
-        wait("the long task begins", || hosts.root(0).join("srv/begun").exists());
-        let output = apply(&["--resume"]).expect(4);
+        let first = scope.spawn(|| apply(&[]).expect_exit(0));
+        wait_until("the long task begins", || hosts.root(0).join("srv/begun").exists());
+        let output = apply(&["--resume"]).expect_exit(4);
         assert!(
             output.err.contains(
                 "the apply that was to be resumed on node-0 has finished in the meantime"
@@ -160,7 +167,7 @@ fn live_run_is_not_resumed() {
 }
 
 /// A command with a secret, and one that is interrupted.
-const SECRET: &str = r#"
+const SECRET_PLAYBOOK: &str = r#"
 - hosts: all
   gather_facts: false
   tasks:
@@ -172,22 +179,22 @@ const SECRET: &str = r#"
 #[test]
 fn a_machine_with_the_same_key_repeats_no_command_with_secrets() {
     let Some(hosts) = Hosts::for_test(1, &[]) else { return };
-    let folder = folder(&hosts.inventory("root"), SECRET);
+    let directory = directory(&hosts.inventory("root"), SECRET_PLAYBOOK);
     // Separate state directories simulate two controllers.
     let apply = |machine: &str| {
-        let mut apply = engine_command(folder.path(), folder.path());
+        let mut apply = engine_command(directory.path(), directory.path());
         apply
             .args(["apply", "--yes", "-i", "hosts.yaml"])
-            .env("XDG_STATE_HOME", folder.path().join(machine))
+            .env("XDG_STATE_HOME", directory.path().join(machine))
             .stdin(Stdio::null())
             .stdout(Stdio::null());
         apply
     };
     let mut first = apply("first").spawn().unwrap();
-    wait("the long task begins", || hosts.root(0).join("srv/begun").exists());
+    wait_until("the long task begins", || hosts.root(0).join("srv/begun").exists());
     first.kill().unwrap();
     first.wait().unwrap();
-    let key = |machine: &str| folder.path().join(machine).join("engine/key");
+    let key = |machine: &str| directory.path().join(machine).join("engine/key");
     std::fs::create_dir_all(key("second").parent().unwrap()).unwrap();
     std::fs::copy(key("first"), key("second")).unwrap();
     assert!(apply("second").arg("--resume").status().unwrap().success());

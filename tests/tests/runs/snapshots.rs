@@ -15,12 +15,12 @@ const PLAYBOOK: &str = "
 #[test]
 fn a_snapshot_has_unit_aliases_and_versions() {
     let Some(hosts) = Hosts::for_test(1, &[]) else { return };
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("ubuntu")).unwrap();
-    std::fs::write(folder.path().join("site.yaml"), PLAYBOOK).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("ubuntu")).unwrap();
+    std::fs::write(directory.path().join("site.yaml"), PLAYBOOK).unwrap();
     let args = ["plan", "-i", "hosts.yaml", "--record", "snapshot.json"];
-    Program::engine(args, folder.path(), folder.path()).run().expect(0);
-    let snapshot = std::fs::read_to_string(folder.path().join("snapshot.json")).unwrap();
+    Program::engine(args, directory.path(), directory.path()).run().expect_exit(0);
+    let snapshot = std::fs::read_to_string(directory.path().join("snapshot.json")).unwrap();
     assert!(snapshot.contains(r#""kmod": "systemd-modules-load.service""#), "{snapshot}");
     assert!(snapshot.contains("OpenSSH_") && !snapshot.contains("journald"), "{snapshot}");
 }

@@ -13,12 +13,12 @@ const TOOLS: [&str; 4] =
 /// Returns the tools' directory, installing them on first use. Returns `None` if PyPI is
 /// unreachable.
 fn tools() -> Option<PathBuf> {
-    let venv = tests::hosts::cache().join("tools-1");
+    let venv = tests::hosts::cache_dir().join("tools-1");
     let ready = venv.join("ready");
     std::fs::create_dir_all(venv.parent()?).unwrap();
     // Tests run in parallel, so take a lock and install only once.
-    let turn = std::fs::File::create(venv.with_extension("lock")).unwrap();
-    turn.lock().unwrap();
+    let lock_file = std::fs::File::create(venv.with_extension("lock")).unwrap();
+    lock_file.lock().unwrap();
     if !ready.exists() {
         let made =
             Command::new("python3").args(["-m", "venv", "--clear"]).arg(&venv).status().unwrap();
@@ -55,28 +55,34 @@ fn workspace(files: &[(&str, &str)]) -> tempfile::TempDir {
         "ansible-playbook",
         "ansible-vault",
     ] {
-        symlink(program::built("engine"), workspace.path().join("bin").join(name)).unwrap();
+        symlink(program::binary_path("engine"), workspace.path().join("bin").join(name)).unwrap();
     }
     workspace
 }
 
 /// Runs a tool with `engine` first on `PATH`.
-fn run(tools: &Path, workspace: &Path, folder: &str, tool: &str, args: &[&str]) -> tests::Run {
+fn run_tool(
+    tools: &Path,
+    workspace: &Path,
+    directory: &str,
+    tool: &str,
+    args: &[&str],
+) -> tests::Run {
     let path = format!(
         "{}:{}:{}",
         workspace.join("bin").display(),
         tools.display(),
         std::env::var("PATH").unwrap()
     );
-    Program::new(tools.join(tool), args, workspace, &workspace.join(folder))
-        .with("PATH", path)
-        .with("PYTHONWARNINGS", "ignore")
+    Program::new(tools.join(tool), args, workspace, &workspace.join(directory))
+        .with_env("PATH", path)
+        .with_env("PYTHONWARNINGS", "ignore")
         .run()
 }
 
 #[test]
 fn molecule_tests_a_role() {
-    if std::env::var("ENGINE_TESTS").is_ok_and(|wish| wish == "local") {
+    if std::env::var("ENGINE_TESTS").is_ok_and(|value| value == "local") {
         return;
     }
     let Some(tools) = tools() else { return };
@@ -99,7 +105,8 @@ fn molecule_tests_a_role() {
             "- hosts: all\n  gather_facts: false\n  tasks: [{command: cat DESK/made, register: made}, {assert: {that: made.stdout == 'hello'}}]\n",
         ),
     ]);
-    let tested = run(&tools, workspace.path(), "roles/shop", "molecule", &["test"]).expect(0);
+    let tested =
+        run_tool(&tools, workspace.path(), "roles/shop", "molecule", &["test"]).expect_exit(0);
     for step in ["converge", "idempotence", "verify"] {
         assert!(
             tested.err.contains(step) || tested.out.contains(step),
@@ -113,7 +120,7 @@ fn molecule_tests_a_role() {
 
 #[test]
 fn ansible_runner_receives_every_event() {
-    if std::env::var("ENGINE_TESTS").is_ok_and(|wish| wish == "local") {
+    if std::env::var("ENGINE_TESTS").is_ok_and(|value| value == "local") {
         return;
     }
     let Some(tools) = tools() else { return };
@@ -122,14 +129,14 @@ fn ansible_runner_receives_every_event() {
         ("job/inventory/hosts", "here ansible_connection=local\n"),
         ("job/project/site.yml", site),
     ]);
-    run(
+    run_tool(
         &tools,
         workspace.path(),
         ".",
         "ansible-runner",
         &["run", "job", "-p", "site.yml", "-i", "one"],
     )
-    .expect(0);
+    .expect_exit(0);
     let mut events: Vec<(u32, String)> =
         std::fs::read_dir(workspace.path().join("job/artifacts/one/job_events"))
             .unwrap()
@@ -156,7 +163,7 @@ fn ansible_runner_receives_every_event() {
 
 #[test]
 fn testinfra_inspects_hosts() {
-    if std::env::var("ENGINE_TESTS").is_ok_and(|wish| wish == "local") {
+    if std::env::var("ENGINE_TESTS").is_ok_and(|value| value == "local") {
         return;
     }
     let Some(tools) = tools() else { return };
@@ -167,6 +174,6 @@ fn testinfra_inspects_hosts() {
         ("test_host.py", test),
     ]);
     let args = ["-q", "--hosts=ansible://all", "--ansible-inventory=hosts", "test_host.py"];
-    let tested = run(&tools, workspace.path(), ".", "pytest", &args).expect(0);
+    let tested = run_tool(&tools, workspace.path(), ".", "pytest", &args).expect_exit(0);
     assert!(tested.out.contains("1 passed"), "{}", tested.out);
 }

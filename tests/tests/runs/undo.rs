@@ -50,7 +50,7 @@ const SITE: &str = r#"
 "#;
 
 /// Prints everything that the playbook changes, apart from the new package.
-const STATE: &str = "
+const STATE_SCRIPT: &str = "
 sort /etc/passwd; sort /etc/group | cut -d: -f1,3; cut -d: -f1,2,4- /etc/shadow | sort
 for user in ann bob web; do id $user; crontab -l -u $user; done 2>&1
 find /home/ann /home/bob /home/web /srv /etc/sysctl.d /etc/systemd/system -printf '%p %u %g %m %l\\n' 2>&1 | sort
@@ -63,27 +63,31 @@ true
 #[test]
 fn services_accounts_and_system_settings_are_restored() {
     let Some(hosts) = Hosts::for_test(1, &["iptables"]) else { return };
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("ubuntu")).unwrap();
-    std::fs::write(folder.path().join("site.yaml"), SITE).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("ubuntu")).unwrap();
+    std::fs::write(directory.path().join("site.yaml"), SITE).unwrap();
     let engine = |args: &[&str]| {
-        Program::engine(args.iter().chain(&["-i", "hosts.yaml"]), folder.path(), folder.path())
-            .run()
+        Program::engine(
+            args.iter().chain(&["-i", "hosts.yaml"]),
+            directory.path(),
+            directory.path(),
+        )
+        .run()
     };
     hosts.sh(0, SETUP);
-    let original = hosts.sh(0, STATE);
-    engine(&["apply", "--yes"]).expect(0);
-    let applied = hosts.sh(0, STATE);
-    let history = engine(&["history", "--json"]).expect(0).out;
+    let original = hosts.sh(0, STATE_SCRIPT);
+    engine(&["apply", "--yes"]).expect_exit(0);
+    let applied = hosts.sh(0, STATE_SCRIPT);
+    let history = engine(&["history", "--json"]).expect_exit(0).out;
     let history: serde_json::Value = serde_json::from_str(&history).unwrap();
     let run = history.as_object().unwrap().values().next().unwrap()[0]["id"].as_str().unwrap();
 
-    let plan = engine(&["undo", "--yes"]).expect(2).out;
+    let plan = engine(&["undo", "--yes"]).expect_exit(2).out;
     assert!(plan.contains("may restore access") && plan.contains("package own-new"), "{plan}");
-    assert_eq!(hosts.sh(0, STATE), original);
-    engine(&["undo", "--yes", "--to", run]).expect(0);
-    assert_eq!(hosts.sh(0, STATE), applied);
-    engine(&["undo", "--yes", "--remove-packages"]).expect(0);
-    assert_eq!(hosts.sh(0, STATE), original);
+    assert_eq!(hosts.sh(0, STATE_SCRIPT), original);
+    engine(&["undo", "--yes", "--to", run]).expect_exit(0);
+    assert_eq!(hosts.sh(0, STATE_SCRIPT), applied);
+    engine(&["undo", "--yes", "--remove-packages"]).expect_exit(0);
+    assert_eq!(hosts.sh(0, STATE_SCRIPT), original);
     assert_eq!(hosts.sh(0, "dpkg-query -W own-new 2>/dev/null || echo removed"), "removed\n");
 }

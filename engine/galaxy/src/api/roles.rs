@@ -1,7 +1,7 @@
 //! Role operations of the Galaxy API (version 1).
 
 use super::Api;
-use crate::servers::escaped;
+use crate::servers::percent_encode;
 use host::clients::http::Request;
 use language::diagnostic::{Diagnostic, Result};
 use serde_json::Value as Json;
@@ -44,9 +44,9 @@ impl Api {
             ("tags_autocomplete", &search.tags),
         ];
         for (name, value) in parts {
-            url.extend(value.iter().map(|value| format!("&{name}={}", escaped(value))));
+            url.extend(value.iter().map(|value| format!("&{name}={}", percent_encode(value))));
         }
-        let json = self.server.json(&url)?.unwrap_or_default();
+        let json = self.server.fetch_json(&url)?.unwrap_or_default();
         let results = json["results"].as_array().ok_or_else(|| {
             Box::new(self.unexpected_response(&url, "the response is not a list"))
         })?;
@@ -75,10 +75,10 @@ impl Api {
         let url = format!(
             "{}roles/?owner__username={}&name={}",
             self.roles_url()?,
-            escaped(owner),
-            escaped(role_name)
+            percent_encode(owner),
+            percent_encode(role_name)
         );
-        let json = self.server.json(&url)?.unwrap_or_default();
+        let json = self.server.fetch_json(&url)?.unwrap_or_default();
         Ok(json["results"].as_array().and_then(|results| results.first()).cloned())
     }
 
@@ -111,17 +111,17 @@ impl Api {
     fn send(&self, method: &str, url: &str, fields: &[(&str, &str)]) -> Result<Json> {
         let body = fields
             .iter()
-            .map(|(name, value)| format!("{name}={}", escaped(value)))
+            .map(|(name, value)| format!("{name}={}", percent_encode(value)))
             .collect::<Vec<_>>()
             .join("&");
-        let mut request = self.server.request(url)?;
+        let mut request = self.server.build_request(url)?;
         if !fields.is_empty() {
             request
                 .headers
                 .push(("Content-Type".into(), "application/x-www-form-urlencoded".into()));
         }
         let body = (!fields.is_empty()).then(|| body.into_bytes());
-        let response = self.server.ask(Request { method: method.into(), body, ..request })?;
+        let response = self.server.send(Request { method: method.into(), body, ..request })?;
         if !matches!(response.status, Some(200..300)) {
             return Err(Box::new(self.server.http_error(url, &response)));
         }
@@ -156,7 +156,7 @@ impl Api {
     /// Fails if the request fails or the response is malformed.
     pub fn integrations(&self) -> Result<Vec<Json>> {
         let url = format!("{}notification_secrets", self.roles_url()?);
-        let json = self.server.json(&url)?.unwrap_or_default();
+        let json = self.server.fetch_json(&url)?.unwrap_or_default();
         let list = json.as_array().or_else(|| json["results"].as_array()).cloned();
         list.ok_or_else(|| Box::new(self.unexpected_response(&url, "the response is not a list")))
     }
@@ -178,8 +178,8 @@ impl Api {
         let url = format!(
             "{}removerole/?github_user={}&github_repo={}",
             self.roles_url()?,
-            escaped(user),
-            escaped(repository)
+            percent_encode(user),
+            percent_encode(repository)
         );
         let json = self.send("DELETE", &url, &[])?;
         let removed = json["deleted_roles"].as_array().into_iter().flatten();
@@ -196,12 +196,12 @@ impl Api {
     /// Fails if the server has no such import.
     pub fn imports(&self, query: &ImportQuery<'_>) -> Result<Vec<Json>> {
         match query {
-            ImportQuery::Number(id) => self.import(u128::from(*id)),
+            ImportQuery::Number(id) => self.import_by_id(u128::from(*id)),
             // By default, the oldest import comes first.
             ImportQuery::Of(user, repository) => self.find_imports(&format!(
                 "github_user={}&github_repo={}&order_by=-created",
-                escaped(user),
-                escaped(repository)
+                percent_encode(user),
+                percent_encode(repository)
             )),
         }
     }
@@ -210,14 +210,16 @@ impl Api {
     ///
     /// # Errors
     /// Fails if the server has no such import.
-    pub fn import(&self, id: u128) -> Result<Vec<Json>> {
+    pub fn import_by_id(&self, id: u128) -> Result<Vec<Json>> {
         self.find_imports(&format!("id={id}"))
     }
 
     /// Returns the role imports that match a URL query string, and fails if there are none.
     fn find_imports(&self, query: &str) -> Result<Vec<Json>> {
-        let json =
-            self.server.json(&format!("{}imports?{query}", self.roles_url()?))?.unwrap_or_default();
+        let json = self
+            .server
+            .fetch_json(&format!("{}imports?{query}", self.roles_url()?))?
+            .unwrap_or_default();
         let found = json["results"].as_array().or_else(|| json["data"].as_array());
         let found = found.filter(|results| !results.is_empty()).cloned();
         found.ok_or_else(|| {

@@ -60,10 +60,10 @@ struct Settings {
 struct Rule {
     includes: bool,
     /// The components that the path must start with.
-    start: Vec<String>,
+    prefix: Vec<String>,
     /// The components that the path must end with, anywhere below `prefix`. With `None`, `prefix`
     /// is the whole path.
-    end: Option<Vec<String>>,
+    suffix: Option<Vec<String>>,
 }
 
 impl Rule {
@@ -76,12 +76,12 @@ impl Rule {
                     .zip(names)
                     .all(|(pattern, name)| wildcard::matches(pattern, name))
         };
-        let Some(end) = &self.end else { return all_match(&self.start, path) };
-        let Some((start, rest)) = path.split_at_checked(self.start.len()) else { return false };
+        let Some(end) = &self.suffix else { return all_match(&self.prefix, path) };
+        let Some((start, rest)) = path.split_at_checked(self.prefix.len()) else { return false };
         // At the top level, a pattern's leading slash matches the start of the path.
-        let rest = if self.start.is_empty() { [&[""][..], rest].concat() } else { rest.to_vec() };
+        let rest = if self.prefix.is_empty() { [&[""][..], rest].concat() } else { rest.to_vec() };
         let last = rest.len().checked_sub(end.len()).map(|offset| &rest[offset..]);
-        all_match(&self.start, start) && last.is_some_and(|last| all_match(end, last))
+        all_match(&self.prefix, start) && last.is_some_and(|last| all_match(end, last))
     }
 }
 
@@ -95,12 +95,12 @@ fn parse_directive(directive: &str) -> Result<Vec<Rule>, String> {
     // the user meant to exclude are not published.
     let directory =
         |name: &str| components(if includes { name } else { name.trim_end_matches('/') });
-    let exact_rule = |pattern: &&str| Rule { includes, start: components(pattern), end: None };
+    let exact_rule = |pattern: &&str| Rule { includes, prefix: components(pattern), suffix: None };
     // The pattern may start in the middle of a name: `global-exclude .key` matches `site.key`.
     let recursive_rule = |start: Vec<String>, pattern: &str| Rule {
         includes,
-        start,
-        end: Some(components(&format!("*{pattern}"))),
+        prefix: start,
+        suffix: Some(components(&format!("*{pattern}"))),
     };
     let is_action = |word: &str| word.ends_with("include") || !includes || word == "graft";
     Ok(match words.as_slice() {

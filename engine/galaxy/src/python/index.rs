@@ -3,7 +3,7 @@
 use super::Wheel;
 use crate::fetch;
 use crate::servers::Server;
-use host::clients::http::{Request, joined, without_password};
+use host::clients::http::{Request, join_url, without_credentials};
 use host::files::content::large_content::LargeContent;
 use std::path::Path;
 
@@ -13,12 +13,13 @@ const MAX_PAGE_BYTES: u64 = 32 << 20;
 /// Fetches a wheel without verifying it. The error is the reason why it is unavailable.
 pub(super) fn fetch(index: &str, wheel: &Wheel) -> Result<LargeContent, String> {
     if !index.starts_with("https://") && !index.starts_with("http://") {
-        return fetch::file(&Path::new(index).join(&wheel.file)).map_err(|error| error.summary);
+        return fetch::read_archive(&Path::new(index).join(&wheel.file))
+            .map_err(|error| error.summary);
     }
-    let server = Server::named(index, None);
+    let server = Server::anonymous(index, None);
     let url = format!("{}/{}/", index.trim_end_matches('/'), wheel.name);
-    let display_url = without_password(&url);
-    let request = server.request(&url).map_err(|error| error.summary)?;
+    let display_url = without_credentials(&url);
+    let request = server.build_request(&url).map_err(|error| error.summary)?;
     let page = server
         .send_with_retries(&Request { limit: MAX_PAGE_BYTES, use_netrc: true, ..request })
         .map_err(|why| format!("{display_url} cannot be read: {why}"))?;
@@ -33,7 +34,7 @@ pub(super) fn fetch(index: &str, wheel: &Wheel) -> Result<LargeContent, String> 
         .ok_or_else(|| format!("{display_url} does not list {}", wheel.file))?;
     // The final URL has no credentials, which links to the same server need.
     let base = if page.url == display_url { &url } else { &page.url };
-    fetch::download(&joined(base, &link), &server).map_err(|error| error.summary)
+    fetch::download(&join_url(base, &link), &server).map_err(|error| error.summary)
 }
 
 /// Returns the target of a page's link to a file, without its fragment.

@@ -15,9 +15,9 @@ use std::sync::Arc;
 struct HostScope {
     inventory: Arc<Inventory>,
     host: String,
-    extra: Arc<Map>,
+    extra_vars: Arc<Map>,
     /// Additional data that a plugin provides about the host.
-    facts: Arc<Map>,
+    plugin_data: Arc<Map>,
 }
 
 impl Scope for HostScope {
@@ -34,15 +34,16 @@ impl Scope for HostScope {
             }
             _ => {}
         }
-        if let Some(value) = self.extra.get(name).or_else(|| self.facts.get(name)) {
+        if let Some(value) = self.extra_vars.get(name).or_else(|| self.plugin_data.get(name)) {
             return Some(Binding::Value(value.clone()));
         }
-        let layers = self.inventory.variables(&self.host, Some(&self.inventory.playbook_vars));
+        let layers =
+            self.inventory.variable_layers(&self.host, Some(&self.inventory.playbook_vars));
         layers.iter().rev().find_map(|layer| layer.get(name)).map(Var::binding)
     }
     fn names(&self) -> Vec<String> {
         self.inventory
-            .variables(&self.host, Some(&self.inventory.playbook_vars))
+            .variable_layers(&self.host, Some(&self.inventory.playbook_vars))
             .iter()
             .flat_map(|layer| layer.keys().cloned())
             .collect()
@@ -57,8 +58,8 @@ pub(crate) fn host_scope(inventory: &Arc<Inventory>, host: &str) -> Arc<dyn Scop
     Arc::new(HostScope {
         inventory: inventory.clone(),
         host: host.to_owned(),
-        extra: Arc::default(),
-        facts: Arc::default(),
+        extra_vars: Arc::default(),
+        plugin_data: Arc::default(),
     })
 }
 
@@ -77,24 +78,24 @@ pub(crate) fn sanitize_group_name(name: &str, allow_dashes: bool) -> String {
 
 /// The `constructed` plugin: adds variables (`compose`) and groups (`groups`, `keyed_groups`) to
 /// the hosts read so far.
-pub(crate) fn constructed(config: &Node, builder: &mut InventoryBuilder) -> Result<()> {
-    let read_options = builder.reading.clone();
+pub(crate) fn run_constructed(config: &Node, builder: &mut InventoryBuilder) -> Result<()> {
+    let read_options = builder.options.clone();
     let options = Options::new(config, &read_options);
     if options.flag("use_vars_plugins", false)? {
         builder.read_vars_dirs();
     }
-    let hosts: Vec<KnownHost> =
+    let hosts: Vec<HostWithData> =
         builder.inventory.hosts.keys().map(|host| (host.clone(), Arc::default())).collect();
-    construct_for_hosts(&options, &hosts, &Rules::default(), builder)
+    construct_for_hosts(&options, &hosts, &PluginQuirks::default(), builder)
 }
 
 /// A host name, and the data that expressions can read in addition to its variables.
-pub(crate) type KnownHost = (String, Arc<Map>);
+pub(crate) type HostWithData = (String, Arc<Map>);
 
 /// How a plugin's handling of `compose`, `groups` and `keyed_groups` differs from that of the
 /// `constructed` plugin.
 #[derive(Debug, Default)]
-pub(crate) struct Rules {
+pub(crate) struct PluginQuirks {
     /// If true, a failing `compose` expression is an error even without `strict`.
     pub(crate) strict_compose: bool,
     /// If true, group names are not sanitised.
@@ -116,18 +117,18 @@ pub(crate) struct Rules {
 /// plugin found.
 pub(crate) fn construct_for_hosts(
     options: &Options<'_>,
-    hosts: &[KnownHost],
-    rules: &Rules,
+    hosts: &[HostWithData],
+    quirks: &PluginQuirks,
     builder: &mut InventoryBuilder,
 ) -> Result<()> {
     let constructor = Constructor {
         options,
-        rules,
+        quirks,
         strict: options.flag("strict", false)?,
-        dashes: options.flag("use_contrib_script_compatible_sanitization", false)?,
+        allow_dashes: options.flag("use_contrib_script_compatible_sanitization", false)?,
         leading_separator: options.flag("leading_separator", true)?,
-        extra: if options.flag("use_extra_vars", false)? {
-            options.reading.extra.clone()
+        extra_vars: if options.flag("use_extra_vars", false)? {
+            options.read_options.extra.clone()
         } else {
             Arc::default()
         },
@@ -139,9 +140,9 @@ pub(crate) fn construct_for_hosts(
         builder.set_host_var(&host, &name, Var::Data(value));
     }
     // Unlike `compose`, groups see a host's own variables in preference to the plugin's data.
-    let visible_data = |(host, facts): &KnownHost| {
+    let visible_data = |(host, facts): &HostWithData| {
         let inventory_host =
-            builder.inventory.hosts.get(host).filter(|_| !rules.data_hides_variables);
+            builder.inventory.hosts.get(host).filter(|_| !quirks.data_hides_variables);
         let mut facts = Map::clone(facts);
         facts.retain(|name, _| {
             inventory_host
@@ -149,8 +150,8 @@ pub(crate) fn construct_for_hosts(
         });
         (host.clone(), Arc::new(facts))
     };
-    let hosts: Vec<KnownHost> = hosts.iter().map(visible_data).collect();
-    let groups = constructor.groups(&hosts, builder)?;
+    let hosts: Vec<HostWithData> = hosts.iter().map(visible_data).collect();
+    let groups = constructor.evaluate_groups(&hosts, builder)?;
     for (host, group, parent) in groups {
         builder.add_host(&host, &group);
         if let Some(parent) = parent.filter(|parent| *parent != group) {
@@ -166,40 +167,40 @@ type GroupAssignment = (String, String, Option<String>);
 /// Evaluates the `compose`, `groups` and `keyed_groups` of one inventory file.
 struct Constructor<'a> {
     options: &'a Options<'a>,
-    rules: &'a Rules,
+    quirks: &'a PluginQuirks,
     strict: bool,
     /// Whether group names may contain dashes.
-    dashes: bool,
+    allow_dashes: bool,
     /// Whether a group name without a prefix starts with the separator.
     leading_separator: bool,
-    extra: Arc<Map>,
+    extra_vars: Arc<Map>,
 }
 
 impl Constructor<'_> {
     /// Returns each host's name with the variables that expressions see for it.
     fn scopes(
         &self,
-        hosts: &[KnownHost],
+        hosts: &[HostWithData],
         builder: &InventoryBuilder,
     ) -> Vec<(String, Arc<dyn Scope>)> {
         let inventory = Arc::new(builder.inventory.clone());
-        let scope = |(host, facts): &KnownHost| {
-            let names = HostScope {
+        let scope = |(host, facts): &HostWithData| {
+            let host_scope = HostScope {
                 inventory: inventory.clone(),
                 host: host.clone(),
-                extra: self.extra.clone(),
-                facts: facts.clone(),
+                extra_vars: self.extra_vars.clone(),
+                plugin_data: facts.clone(),
             };
-            (host.clone(), Arc::new(names) as Arc<dyn Scope>)
+            (host.clone(), Arc::new(host_scope) as Arc<dyn Scope>)
         };
         hosts.iter().map(scope).collect()
     }
 
     fn group_name(&self, name: &str) -> String {
-        if self.rules.raw_group_names {
+        if self.quirks.raw_group_names {
             name.to_owned()
         } else {
-            sanitize_group_name(name, self.dashes)
+            sanitize_group_name(name, self.allow_dashes)
         }
     }
 
@@ -220,20 +221,20 @@ impl Constructor<'_> {
     /// Evaluates `compose` for each host. Returns host, variable name and value.
     fn evaluate_compose(
         &self,
-        hosts: &[KnownHost],
+        hosts: &[HostWithData],
         builder: &InventoryBuilder,
     ) -> Result<Vec<(String, String, Value)>> {
         let mut out = Vec::new();
-        if self.rules.skip_compose {
+        if self.quirks.skip_compose {
             return Ok(out);
         }
         let expressions = self.options.entries("compose")?;
         for (host, scope) in self.scopes(hosts, builder) {
             for (name, expression) in expressions {
                 if let Some(value) =
-                    self.evaluate(expression, &scope, self.strict || self.rules.strict_compose)?
+                    self.evaluate(expression, &scope, self.strict || self.quirks.strict_compose)?
                 {
-                    out.push((host.clone(), name.raw().to_string(), value));
+                    out.push((host.clone(), name.raw_value().to_string(), value));
                 }
             }
         }
@@ -241,16 +242,16 @@ impl Constructor<'_> {
     }
 
     /// Evaluates `groups` and `keyed_groups` for each host. Returns host, group and parent group.
-    fn groups(
+    fn evaluate_groups(
         &self,
-        hosts: &[KnownHost],
+        hosts: &[HostWithData],
         builder: &InventoryBuilder,
     ) -> Result<Vec<GroupAssignment>> {
         let mut out = Vec::new();
         let mut conditions = Vec::new();
-        if let Some(option) = self.rules.extra_groups_option {
+        if let Some(option) = self.quirks.extra_groups_option {
             for (name, condition) in self.options.entries(option)? {
-                conditions.push((name, condition, self.rules.strict_extra_groups));
+                conditions.push((name, condition, self.quirks.strict_extra_groups));
             }
         }
         for (name, condition) in self.options.entries("groups")? {
@@ -258,14 +259,16 @@ impl Constructor<'_> {
         }
         let keyed = self.options.items("keyed_groups")?;
         for (host, scope) in self.scopes(hosts, builder) {
-            if self.rules.compose_only.contains(&host) {
+            if self.quirks.compose_only.contains(&host) {
                 continue;
             }
             for &(name, condition, strict) in &conditions {
-                match self.options.templates.condition(condition, &scope) {
-                    Ok(Condition::True) => {
-                        out.push((host.clone(), self.group_name(&name.raw().to_string()), None))
-                    }
+                match self.options.templates.evaluate_condition(condition, &scope) {
+                    Ok(Condition::True) => out.push((
+                        host.clone(),
+                        self.group_name(&name.raw_value().to_string()),
+                        None,
+                    )),
                     Err(error) if strict => return Err(error),
                     _ => {}
                 }
@@ -292,11 +295,12 @@ impl Constructor<'_> {
             ));
         };
         let Some(value) = self.evaluate(key, scope, self.strict)? else { return Ok(Vec::new()) };
-        let text =
-            |name: &str| entry.get(name).filter(|n| !n.is_null()).map(|n| n.raw().to_string());
+        let text = |name: &str| {
+            entry.get(name).filter(|n| !n.is_null()).map(|n| n.raw_value().to_string())
+        };
         let prefix = text("prefix").unwrap_or_default();
         let separator =
-            entry.get("separator").map_or_else(|| "_".to_owned(), |s| s.raw().to_string());
+            entry.get("separator").map_or_else(|| "_".to_owned(), |s| s.raw_value().to_string());
         let default_value = text("default_value");
         let trailing_separator = self.options.nested_flag(entry, "trailing_separator", true)?;
         let names = raw_names(&value, &separator, default_value.as_deref(), trailing_separator).ok_or_else(|| {
@@ -305,7 +309,8 @@ impl Constructor<'_> {
             Box::new(Diagnostic::input(summary).at(key.place()))
         })?;
         if names.is_empty() && self.strict && !value.truthy() {
-            let summary = format!("No key or key resulted empty for key {} in host", key.raw());
+            let summary =
+                format!("No key or key resulted empty for key {} in host", key.raw_value());
             return Err(Box::new(Diagnostic::input(summary).at(key.place())));
         }
         let leading_separator = !prefix.is_empty() || self.leading_separator;
@@ -314,7 +319,7 @@ impl Constructor<'_> {
         // `parent_group` is the only field that is a template.
         let parent = match entry.get("parent_group").filter(|node| !node.is_null()) {
             None => None,
-            Some(node) => match self.options.templates.value(node, scope) {
+            Some(node) => match self.options.templates.render_value(node, scope) {
                 Ok(name) => Some(self.group_name(&name.to_string())),
                 Err(error) if self.strict => return Err(error),
                 Err(_) => return Ok(Vec::new()),
@@ -361,7 +366,7 @@ fn raw_names(
 
 /// The `generator` plugin: adds a host for every combination of `layers`, in the groups named by
 /// its `parents`.
-pub(crate) fn generator(config: &Node, builder: &mut InventoryBuilder) -> Result<()> {
+pub(crate) fn run_generator(config: &Node, builder: &mut InventoryBuilder) -> Result<()> {
     let missing_error = |what: &str| {
         Box::new(
             Diagnostic::input(format!("the inventory plugin `generator` needs {what}"))
@@ -372,7 +377,7 @@ pub(crate) fn generator(config: &Node, builder: &mut InventoryBuilder) -> Result
     let name = hosts.get("name").ok_or_else(|| missing_error("a `name` in `hosts`"))?;
     let layers =
         config.get("layers").and_then(Node::as_map).ok_or_else(|| missing_error("`layers`"))?;
-    let read_options = builder.reading.clone();
+    let read_options = builder.options.clone();
     let extra = if Options::new(config, &read_options).flag("use_extra_vars", false)? {
         (*read_options.extra).clone()
     } else {
@@ -384,17 +389,17 @@ pub(crate) fn generator(config: &Node, builder: &mut InventoryBuilder) -> Result
         let extend_combination = |partial: &Map| -> Vec<Map> {
             let with_value = |value: &Node| {
                 let mut map = partial.clone();
-                map.insert(layer.raw(), value.raw());
+                map.insert(layer.raw_value(), value.raw_value());
                 map
             };
             values.iter().map(with_value).collect()
         };
         combinations = combinations.iter().flat_map(extend_combination).collect();
     }
-    let templates = Templates::decrypting(builder.reading.vault.clone());
+    let templates = Templates::with_vault(builder.options.vault.clone());
     for combination in combinations {
         let scope: Arc<dyn Scope> = Arc::new(FixedScope(Arc::new(combination)));
-        let host = templates.value(name, &scope)?.to_string();
+        let host = templates.render_value(name, &scope)?.to_string();
         if let Some(why) = host_names::invalid_name_reason(&host) {
             return Err(Box::new(
                 Diagnostic::input(format!("`{}` is not a valid host name", host.escape_debug()))
@@ -403,7 +408,7 @@ pub(crate) fn generator(config: &Node, builder: &mut InventoryBuilder) -> Result
             ));
         }
         let host_generator = Generator { templates: &templates, scope };
-        let groups = host_generator.parents(hosts, &host, builder)?;
+        let groups = host_generator.add_parent_groups(hosts, &host, builder)?;
         if groups.is_empty() {
             builder.add_host(&host, "ungrouped");
         }
@@ -420,7 +425,7 @@ struct Generator<'a> {
 impl Generator<'_> {
     /// Creates an element's parent groups recursively, with their variables. Returns the direct
     /// parents.
-    fn parents(
+    fn add_parent_groups(
         &self,
         element: &Node,
         name: &str,
@@ -432,18 +437,18 @@ impl Generator<'_> {
                 let error = Diagnostic::input(format!("Element {name} has a parent with no name."));
                 return Err(Box::new(error.at(parent.place())));
             };
-            let group = self.templates.value(name_node, &self.scope)?.to_string();
+            let group = self.templates.render_value(name_node, &self.scope)?.to_string();
             builder.ensure_group(&group);
-            for ancestor in self.parents(parent, &group, builder)? {
+            for ancestor in self.add_parent_groups(parent, &group, builder)? {
                 builder.add_child(&ancestor, &group, name_node.place());
             }
             for (name, value) in parent.get("vars").and_then(Node::as_map).unwrap_or_default() {
                 // Nested templates are rendered when they are used.
                 let var = match value.as_str() {
-                    Some(_) => Var::Data(self.templates.value(value, &self.scope)?),
+                    Some(_) => Var::Data(self.templates.render_value(value, &self.scope)?),
                     None => Var::Source(value.clone()),
                 };
-                builder.set_group_var(&group, &name.raw().to_string(), var);
+                builder.set_group_var(&group, &name.raw_value().to_string(), var);
             }
             groups.push(group);
         }

@@ -4,7 +4,7 @@ use super::python_literal;
 use crate::Var;
 use crate::builder::InventoryBuilder;
 use language::diagnostic::Diagnostic;
-use language::source::{Place, Source};
+use language::source::{Source, SourceLocation};
 use std::collections::HashSet;
 
 enum Section {
@@ -19,7 +19,7 @@ struct GroupDeclarations {
     groups: HashSet<String>,
     /// Each reference to a group that did not exist yet: the name, the location, and the start of
     /// the error message to use if the group is never declared.
-    used: Vec<(String, Place, &'static str)>,
+    references: Vec<(String, SourceLocation, &'static str)>,
 }
 
 /// Parses an INI inventory into `builder`, where it also records errors.
@@ -34,7 +34,7 @@ pub(crate) fn read(source: &Source, builder: &mut InventoryBuilder) {
         let indentation = line.chars().take_while(|c| c.is_whitespace()).count();
         let column = u32::try_from(indentation + 1).unwrap_or(u32::MAX);
         let length = u32::try_from(text.chars().count()).unwrap_or(u32::MAX);
-        let place = Place { source: source.clone(), line: number, column, length };
+        let place = SourceLocation { source: source.clone(), line: number, column, length };
         if text.starts_with('[')
             && let Some(header) = parse_header(text, &place, builder, &mut declared)
         {
@@ -51,14 +51,14 @@ pub(crate) fn read(source: &Source, builder: &mut InventoryBuilder) {
     }
     let known_groups: Vec<String> =
         builder.inventory.groups.keys().filter(|g| !is_undeclared(g, &declared)).cloned().collect();
-    for (name, place, usage) in &declared.used {
+    for (name, place, usage) in &declared.references {
         if !declared.groups.contains(name) && !known_groups.contains(name) {
             let error =
                 Diagnostic::input(format!("{usage} the group `{name}`, which is not declared"))
                     .at(place);
             builder.errors.push(
                 error
-                    .nearest(name, known_groups.iter().map(String::as_str))
+                    .suggest_similar(name, known_groups.iter().map(String::as_str))
                     .hint(format!("declare it with a line `[{name}]`")),
             );
         }
@@ -67,14 +67,14 @@ pub(crate) fn read(source: &Source, builder: &mut InventoryBuilder) {
 
 /// Returns true for a group that this file mentions but does not declare.
 fn is_undeclared(name: &str, declared: &GroupDeclarations) -> bool {
-    !declared.groups.contains(name) && declared.used.iter().any(|(used, _, _)| used == name)
+    !declared.groups.contains(name) && declared.references.iter().any(|(used, _, _)| used == name)
 }
 
 /// Parses a section header, `[name]` or `[name:kind]`, and declares its group. Returns `None` for a
 /// host line that starts with `[`: an IPv6 address or a range.
 fn parse_header(
     text: &str,
-    place: &Place,
+    place: &SourceLocation,
     builder: &mut InventoryBuilder,
     declared: &mut GroupDeclarations,
 ) -> Option<Section> {
@@ -101,13 +101,13 @@ fn parse_header(
         }
         "vars" => {
             if !exists {
-                declared.used.push((name.clone(), place.clone(), "variables are set for"));
+                declared.references.push((name.clone(), place.clone(), "variables are set for"));
             }
             Section::Vars(name)
         }
         _ => {
             let error = Diagnostic::input(format!("unknown kind of section `{kind}`")).at(place);
-            builder.errors.push(error.nearest(kind, ["vars", "children", "hosts"]));
+            builder.errors.push(error.suggest_similar(kind, ["vars", "children", "hosts"]));
             Section::Hosts(name)
         }
     })
@@ -117,7 +117,7 @@ fn parse_header(
 fn parse_child_line(
     text: &str,
     parent: &str,
-    place: &Place,
+    place: &SourceLocation,
     builder: &mut InventoryBuilder,
     declared: &mut GroupDeclarations,
 ) {
@@ -127,16 +127,21 @@ fn parse_child_line(
             .record_error(place, "each line in a `children` section must be one group name");
     }
     if !builder.inventory.groups.contains_key(name) {
-        declared.used.push((name.to_owned(), place.clone(), "`children` lists"));
+        declared.references.push((name.to_owned(), place.clone(), "`children` lists"));
     }
     builder.add_child(parent, name, place);
 }
 
 /// Parses a `name=value` line of a `[group:vars]` section and sets the group's variable.
-fn parse_variable_line(text: &str, group: &str, place: &Place, builder: &mut InventoryBuilder) {
+fn parse_variable_line(
+    text: &str,
+    group: &str,
+    place: &SourceLocation,
+    builder: &mut InventoryBuilder,
+) {
     match text.split_once('=') {
         Some((name, value)) => {
-            let value = python_literal::value(value.trim(), place);
+            let value = python_literal::parse_or_string(value.trim(), place);
             builder.set_group_var(group, name.trim(), Var::Source(value));
         }
         None => builder.record_error(place, "expected `name=value`"),
@@ -144,7 +149,12 @@ fn parse_variable_line(text: &str, group: &str, place: &Place, builder: &mut Inv
 }
 
 /// Parses a host line, and adds its hosts to `group` with their `name=value` variables.
-fn parse_host_line(text: &str, group: &str, place: &Place, builder: &mut InventoryBuilder) {
+fn parse_host_line(
+    text: &str,
+    group: &str,
+    place: &SourceLocation,
+    builder: &mut InventoryBuilder,
+) {
     let words = match split_shell_words(text) {
         Ok(words) => words,
         Err(why) => {
@@ -154,9 +164,9 @@ fn parse_host_line(text: &str, group: &str, place: &Place, builder: &mut Invento
         }
     };
     let Some((name, assignments)) = words.split_first() else { return };
-    let names = builder.add_host_range(&name.text, group, &name.at(place));
+    let names = builder.add_host_range(&name.text, group, &name.location_in(place));
     for word in assignments {
-        let place = word.at(place);
+        let place = word.location_in(place);
         let Some((key, value)) = word.text.split_once('=') else {
             let error = Diagnostic::input("expected `name=value`").at(&place);
             builder
@@ -164,7 +174,7 @@ fn parse_host_line(text: &str, group: &str, place: &Place, builder: &mut Invento
                 .push(error.hint("write one host per line, and quote values that contain spaces"));
             continue;
         };
-        let value = python_literal::value(value, &place);
+        let value = python_literal::parse_or_string(value, &place);
         for name in &names {
             builder.set_host_var(name, key, Var::Source(value.clone()));
         }
@@ -180,9 +190,9 @@ struct Word {
 
 impl Word {
     /// Returns the source position of this word, given that of its line.
-    fn at(&self, line: &Place) -> Place {
+    fn location_in(&self, line: &SourceLocation) -> SourceLocation {
         let number = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
-        Place {
+        SourceLocation {
             column: line.column.saturating_add(number(self.start)),
             length: number(self.length),
             ..line.clone()

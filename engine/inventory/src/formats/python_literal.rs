@@ -1,16 +1,16 @@
 //! Parses values in INI inventories as Python literals
 //! (<https://docs.python.org/3/reference/lexical_analysis.html#literals>), falling back to strings.
 
-use language::source::Place;
+use language::source::SourceLocation;
 use language::yaml::{Data, Node};
 
 /// The maximum nesting depth of lists and dictionaries.
 const DEPTH_LIMIT: usize = 100;
 
 /// Parses the text after `=` as a Python literal, or keeps it as a string if it is not one.
-pub fn value(text: &str, place: &Place) -> Node {
+pub fn parse_or_string(text: &str, place: &SourceLocation) -> Node {
     let mut reader = Reader { rest: text.trim_start_matches([' ', '\t']), place, depth: 0 };
-    let literal = reader.line().filter(|_| {
+    let literal = reader.parse_top_level().filter(|_| {
         reader.skip_space();
         reader.rest.is_empty()
     });
@@ -19,7 +19,7 @@ pub fn value(text: &str, place: &Place) -> Node {
 
 struct Reader<'a> {
     rest: &'a str,
-    place: &'a Place,
+    place: &'a SourceLocation,
     depth: usize,
 }
 
@@ -48,15 +48,15 @@ impl Reader<'_> {
     }
 
     /// Parses one value, or a tuple without parentheses such as `1, 2`.
-    fn line(&mut self) -> Option<Node> {
-        let first = self.expression()?;
+    fn parse_top_level(&mut self) -> Option<Node> {
+        let first = self.parse_expression()?;
         if !self.consume(',') {
             return Some(first);
         }
         let mut items = vec![first];
         self.skip_space();
         while !self.rest.is_empty() {
-            items.push(self.expression()?);
+            items.push(self.parse_expression()?);
             if !self.consume(',') {
                 break;
             }
@@ -64,7 +64,7 @@ impl Reader<'_> {
         Some(self.node(Data::List(items)))
     }
 
-    fn expression(&mut self) -> Option<Node> {
+    fn parse_expression(&mut self) -> Option<Node> {
         self.skip_space();
         self.depth += 1;
         if self.depth > DEPTH_LIMIT {
@@ -74,8 +74,8 @@ impl Reader<'_> {
             '[' => self.parse_sequence('[', ']').map(|(items, _)| self.node(Data::List(items))),
             '(' => self.parse_parenthesized(),
             '{' => self.parse_dict_or_set(),
-            _ if self.prefix().is_some() => self.parse_adjacent_strings(),
-            '0'..='9' | '.' | '-' | '+' => self.number(),
+            _ if self.string_prefix_len().is_some() => self.parse_adjacent_strings(),
+            '0'..='9' | '.' | '-' | '+' => self.parse_number(),
             _ => self.parse_keyword(),
         };
         self.depth -= 1;
@@ -92,7 +92,7 @@ impl Reader<'_> {
             if !items.is_empty() && !has_comma {
                 return None;
             }
-            items.push(self.expression()?);
+            items.push(self.parse_expression()?);
             if self.consume(',') {
                 has_comma = true;
             } else {
@@ -118,10 +118,10 @@ impl Reader<'_> {
         let mut items = Vec::new();
         self.consume('{');
         while !self.consume('}') {
-            let key = self.expression()?;
+            let key = self.parse_expression()?;
             if self.consume(':') {
-                let value = self.expression()?;
-                pairs.retain(|(k, _)| k.raw() != key.raw());
+                let value = self.parse_expression()?;
+                pairs.retain(|(k, _)| k.raw_value() != key.raw_value());
                 pairs.push((key, value));
             } else {
                 items.push(key);
@@ -141,7 +141,7 @@ impl Reader<'_> {
     }
 
     /// Returns the prefix length if a string literal starts here: `'`, `r'`, `u'`, `b'` or `rb'`.
-    fn prefix(&self) -> Option<usize> {
+    fn string_prefix_len(&self) -> Option<usize> {
         let prefix_length = self.rest.find(['\'', '"'])?;
         let is_valid = ["", "r", "u", "b", "rb", "br"]
             .contains(&self.rest.get(..prefix_length)?.to_ascii_lowercase().as_str());
@@ -151,7 +151,7 @@ impl Reader<'_> {
     /// Parses a string, concatenating adjacent literals.
     fn parse_adjacent_strings(&mut self) -> Option<Node> {
         let mut text = String::new();
-        while let Some(prefix_length) = self.prefix() {
+        while let Some(prefix_length) = self.string_prefix_len() {
             let raw = self.rest[..prefix_length].contains(['r', 'R']);
             self.rest = &self.rest[prefix_length..];
             text.push_str(&self.parse_quoted_string(raw)?);
@@ -180,7 +180,7 @@ impl Reader<'_> {
         None
     }
 
-    fn number(&mut self) -> Option<Node> {
+    fn parse_number(&mut self) -> Option<Node> {
         let (negative, body) = match self.rest.strip_prefix('-') {
             Some(rest) => (true, rest),
             None => (false, self.rest.strip_prefix('+').unwrap_or(self.rest)),
@@ -349,12 +349,16 @@ mod tests {
             ("'open", "\"'open\""),
         ];
         for (text, expected) in table {
-            let node = value(text, &Place::synthetic("t"));
+            let node = parse_or_string(text, &SourceLocation::synthetic("t"));
             let shown = node
                 .as_str()
-                .map_or_else(|| node.raw().to_string(), protocol::value::python_quoted);
+                .map_or_else(|| node.raw_value().to_string(), protocol::value::python_quoted);
             assert_eq!(shown, expected, "{text}");
         }
-        assert!(value(&"[".repeat(100_000), &Place::synthetic("t")).as_str().is_some());
+        assert!(
+            parse_or_string(&"[".repeat(100_000), &SourceLocation::synthetic("t"))
+                .as_str()
+                .is_some()
+        );
     }
 }

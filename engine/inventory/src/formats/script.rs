@@ -5,7 +5,7 @@ use crate::builder::InventoryBuilder;
 use crate::{Var, host_names};
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Result};
-use language::source::Place;
+use language::source::SourceLocation;
 use playbook::library;
 use protocol::value::{Map, Value};
 use std::path::Path;
@@ -18,7 +18,7 @@ use std::process::{Command, Stdio};
 /// stderr.
 pub(crate) fn read(path: &Path, builder: &mut InventoryBuilder) -> Result<()> {
     if language::confinement::is_active() {
-        return super::stand_ins::read(path, builder);
+        return super::substitute_hosts::read(path, builder);
     }
     // A bare file name would be looked up in `PATH`.
     let program = path.canonicalize().unwrap_or_else(|_| path.to_owned());
@@ -31,11 +31,11 @@ pub(crate) fn run_ansible_plugin(
     path: &Path,
     builder: &mut InventoryBuilder,
 ) -> Option<Result<()>> {
-    let python = &library::installed()?.python;
+    let python = &library::ansible_installation()?.python;
     let run_script = |args: &[&str]| {
         run(
             path,
-            language::python::module(python, "ansible")
+            language::python::module_command(python, "ansible")
                 .args(["inventory", "--export", "-i"])
                 .arg(path)
                 .args(args),
@@ -52,7 +52,7 @@ fn load_script_output(
     builder: &mut InventoryBuilder,
 ) -> Result<()> {
     let output = run_script(&["--list"])?;
-    let place = Place::synthetic(&path.display().to_string());
+    let place = SourceLocation::synthetic(&path.display().to_string());
     let Some(groups) = output.as_map() else {
         return Err(Box::new(
             Diagnostic::input("an inventory script must print a JSON dictionary").at(&place),
@@ -110,7 +110,7 @@ fn set_host_variables(host: &str, vars: &Value, builder: &mut InventoryBuilder) 
 fn add_group(
     name: &str,
     body: &Value,
-    place: &Place,
+    place: &SourceLocation,
     builder: &mut InventoryBuilder,
 ) -> Result<()> {
     builder.ensure_group(name);
@@ -157,7 +157,7 @@ fn list<'a>(map: &'a Map, key: &str) -> Option<&'a [Value]> {
 fn add_host(
     host: &Value,
     group: &str,
-    place: &Place,
+    place: &SourceLocation,
     builder: &mut InventoryBuilder,
 ) -> Result<()> {
     let name = host.to_string();
@@ -177,10 +177,10 @@ fn run(path: &Path, command: &mut Command) -> Result<Value> {
     let args: Vec<_> = command.get_args().map(|word| word.to_string_lossy().into_owned()).collect();
     let command_line = format!("{} {}", path.display(), args.join(" "));
     let script_error = |summary: String| {
-        Diagnostic::input(summary).at(&Place::synthetic(&path.display().to_string()))
+        Diagnostic::input(summary).at(&SourceLocation::synthetic(&path.display().to_string()))
     };
-    let output =
-        language::files::output::of(command.stdin(Stdio::null()), &command_line).map_err(|e| {
+    let output = language::files::output::capture(command.stdin(Stdio::null()), &command_line)
+        .map_err(|e| {
             Box::new(match e.kind() {
                 std::io::ErrorKind::Other => {
                     script_error(format!("the inventory script cannot be used: {e}"))

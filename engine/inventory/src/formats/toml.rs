@@ -2,7 +2,7 @@
 //! list of names.
 
 use language::diagnostic::{Diagnostic, Result};
-use language::source::{Place, Source};
+use language::source::{Source, SourceLocation};
 use language::yaml::{Data, Node};
 use std::ops::Range;
 use toml::de::{DeTable, DeValue};
@@ -14,14 +14,14 @@ use toml::de::{DeTable, DeValue};
 pub(crate) fn parse(source: &Source) -> Result<Node> {
     let text = source.text();
     let document = DeTable::parse(text).map_err(|error| {
-        let place = place(source, &error.span().unwrap_or_default());
+        let place = span_location(source, &error.span().unwrap_or_default());
         Box::new(
             Diagnostic::input(format!("this is not valid TOML: {}", error.message())).at(&place),
         )
     })?;
     let groups = table_to_pairs(source, document.get_ref());
     let groups = groups.into_iter().map(|(name, body)| (name, convert_group(&body)));
-    Ok(Node::new(place(source, &(0..0)), Data::Map(groups.collect())))
+    Ok(Node::new(span_location(source, &(0..0)), Data::Map(groups.collect())))
 }
 
 /// Converts a group's `children` list to the dictionary that YAML inventories use.
@@ -42,7 +42,8 @@ fn convert_group(body: &Node) -> Node {
 fn table_to_pairs(source: &Source, table: &DeTable<'_>) -> Vec<(Node, Node)> {
     let pair = |(key, value): (&toml::Spanned<_>, &toml::Spanned<DeValue<'_>>)| {
         let key: &toml::Spanned<std::borrow::Cow<'_, str>> = key;
-        let name = Node::new(place(source, &key.span()), Data::Str(key.get_ref().as_ref().into()));
+        let name =
+            Node::new(span_location(source, &key.span()), Data::Str(key.get_ref().as_ref().into()));
         (name, value_to_node(source, value))
     };
     table.iter().map(pair).collect()
@@ -66,11 +67,11 @@ fn value_to_node(source: &Source, value: &toml::Spanned<DeValue<'_>>) -> Node {
         }
         DeValue::Table(table) => Data::Map(table_to_pairs(source, table)),
     };
-    Node::new(place(source, &value.span()), data)
+    Node::new(span_location(source, &value.span()), data)
 }
 
 /// Converts a byte range to a source position.
-fn place(source: &Source, range: &Range<usize>) -> Place {
+fn span_location(source: &Source, range: &Range<usize>) -> SourceLocation {
     let before = source.text().get(..range.start).unwrap_or_default();
     let line = before.bytes().filter(|byte| *byte == b'\n').count() + 1;
     let column = before.rsplit('\n').next().unwrap_or_default().chars().count() + 1;
@@ -84,7 +85,7 @@ fn place(source: &Source, range: &Range<usize>) -> Place {
         .chars()
         .count();
     let number = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
-    Place {
+    SourceLocation {
         source: source.clone(),
         line: number(line),
         column: number(column),

@@ -6,7 +6,7 @@ use crate::{Var, host_names};
 use host::formats::shell::quoted;
 use language::commands::{last_lines, split_args};
 use language::diagnostic::{Diagnostic, Result};
-use language::source::Place;
+use language::source::SourceLocation;
 use protocol::value::Value;
 use std::io::Write;
 use std::path::Path;
@@ -19,7 +19,7 @@ const NETWORK_PROBE_SCRIPT: &str = "for b in /sys/class/net/*/bridge; do b=${b%/
     ip -4 route show default; ip -4 -o address show scope global";
 
 /// SSH options that map to host variables.
-const VARIABLES: [(&str, &str); 4] = [
+const SSH_OPTION_VARS: [(&str, &str); 4] = [
     ("HostName", "ansible_host"),
     ("User", "ansible_user"),
     ("Port", "ansible_port"),
@@ -43,12 +43,12 @@ const BUSY_TIMEOUT: Duration = Duration::from_secs(60);
 /// Fails if Vagrant is not installed, has no machines here, or some machines are not running.
 pub(crate) fn read(vagrantfile: &Path, builder: &mut InventoryBuilder) -> Result<()> {
     if language::confinement::is_active() {
-        return super::stand_ins::read(vagrantfile, builder);
+        return super::substitute_hosts::read(vagrantfile, builder);
     }
-    let folder = vars_dir_of(vagrantfile);
-    let place = Place::synthetic(&vagrantfile.display().to_string());
+    let directory = vars_dir_of(vagrantfile);
+    let place = SourceLocation::synthetic(&vagrantfile.display().to_string());
     let run_ssh_config =
-        || vagrant(&folder, &["ssh-config"]).map_err(|error| Box::new(error.at(&place)));
+        || run_vagrant(&directory, &["ssh-config"]).map_err(|error| Box::new(error.at(&place)));
     let (started_at, mut output) = (Instant::now(), run_ssh_config()?);
     // `vagrant up` boots machines in parallel, and their configuration is unavailable until they
     // are ready.
@@ -57,7 +57,7 @@ pub(crate) fn read(vagrantfile: &Path, builder: &mut InventoryBuilder) -> Result
         output = run_ssh_config()?;
     }
     if !output.status.success() {
-        return Err(Box::new(ssh_config_error(&folder, &output).at(&place)));
+        return Err(Box::new(ssh_config_error(&directory, &output).at(&place)));
     }
     let config = String::from_utf8_lossy(&output.stdout);
     let machines = parse_host_blocks(&config)?;
@@ -75,7 +75,7 @@ pub(crate) fn read(vagrantfile: &Path, builder: &mut InventoryBuilder) -> Result
         let group = name_without_number(&machine.name)
             .filter(|group| machines.iter().all(|other| other.name != *group));
         builder.add_host(&machine.name, group.unwrap_or("ungrouped"));
-        for (name, value) in variables(machine) {
+        for (name, value) in connection_vars(machine) {
             builder.set_host_var(&machine.name, name, Var::Data(value));
         }
         match address {
@@ -96,15 +96,15 @@ pub(crate) fn read(vagrantfile: &Path, builder: &mut InventoryBuilder) -> Result
     Ok(())
 }
 
-fn vagrant(folder: &Path, args: &[&str]) -> Result<Output> {
+fn run_vagrant(directory: &Path, args: &[&str]) -> Result<Output> {
     let mut command = Command::new("vagrant");
-    command.args(args).current_dir(folder).stdin(Stdio::null());
+    command.args(args).current_dir(directory).stdin(Stdio::null());
     // The working directory selects the machines. Vagrant's update check would only add delay.
     command
         .env_remove("VAGRANT_CWD")
         .env("VAGRANT_CHECKPOINT_DISABLE", "1")
         .env("VAGRANT_NO_COLOR", "1");
-    language::files::output::of(&mut command, &format!("vagrant {}", args.join(" "))).map_err(
+    language::files::output::capture(&mut command, &format!("vagrant {}", args.join(" "))).map_err(
         |error| {
             Box::new(match error.kind() {
                 std::io::ErrorKind::NotFound => {
@@ -129,8 +129,8 @@ fn is_busy(output: &Output) -> bool {
 
 /// Returns the error for a failed `vagrant ssh-config`. It names the machines that are not running,
 /// which is the usual cause.
-fn ssh_config_error(folder: &Path, output: &Output) -> Diagnostic {
-    let states = vagrant(folder, &["status", "--machine-readable"])
+fn ssh_config_error(directory: &Path, output: &Output) -> Diagnostic {
+    let states = run_vagrant(directory, &["status", "--machine-readable"])
         .map(|o| String::from_utf8_lossy(&o.stdout).into_owned());
     let stopped: Vec<String> = states
         .iter()
@@ -146,7 +146,7 @@ fn ssh_config_error(folder: &Path, output: &Output) -> Diagnostic {
     let (noun, verb) = if stopped.len() == 1 { ("machine", "is") } else { ("machines", "are") };
     Diagnostic::input(format!("{noun} {} {verb} not running", stopped.join(", "))).hint(format!(
         "start the stopped machines: cd {} && vagrant up",
-        quoted(&folder.display().to_string())
+        quoted(&directory.display().to_string())
     ))
 }
 
@@ -183,11 +183,11 @@ fn parse_host_blocks(config: &str) -> Result<Vec<Machine>> {
 
 /// Converts a machine's SSH options to variables. Options without a matching variable become `ssh`
 /// arguments.
-fn variables(machine: &Machine) -> Vec<(&'static str, Value)> {
+fn connection_vars(machine: &Machine) -> Vec<(&'static str, Value)> {
     let mut vars: Vec<(&'static str, Value)> = Vec::new();
     let mut args = Vec::new();
     for (key, value) in &machine.options {
-        match VARIABLES.iter().find(|(option, _)| option == key) {
+        match SSH_OPTION_VARS.iter().find(|(option, _)| option == key) {
             Some((_, name)) if vars.iter().all(|(existing, _)| existing != name) => {
                 vars.push((
                     name,
@@ -288,7 +288,7 @@ mod tests {
         let machines = parse_host_blocks(CONFIG).unwrap();
         assert_eq!(machines.iter().map(|m| m.name.as_str()).collect::<Vec<_>>(), ["web-1", "db"]);
         let shown = |machine| {
-            variables(machine)
+            connection_vars(machine)
                 .iter()
                 .map(|(name, value)| format!("{name}: {value}"))
                 .collect::<Vec<_>>()

@@ -5,14 +5,14 @@ use crate::builder::InventoryBuilder;
 use language::diagnostic::Diagnostic;
 use language::yaml::Node;
 
-const KEYS: [&str; 3] = ["hosts", "vars", "children"];
+const GROUP_KEYS: [&str; 3] = ["hosts", "vars", "children"];
 
 /// Adds the groups of a YAML inventory to `builder`, or runs the plugin named by its `plugin` key.
 /// Records errors in `builder`.
 pub(crate) fn read(root: &Node, builder: &mut InventoryBuilder) {
     let pairs = root.as_map().unwrap_or_default();
     if let Some((key, value)) = pairs.iter().find(|(k, _)| k.as_str() == Some("plugin")) {
-        let name = value.raw();
+        let name = value.raw_value();
         let full_name = name.as_str().unwrap_or_default();
         let short_name = playbook::short_name(full_name);
         if let Err(error) = builder.check_plugin_enabled(
@@ -23,11 +23,11 @@ pub(crate) fn read(root: &Node, builder: &mut InventoryBuilder) {
             return;
         }
         let result = match short_name {
-            "constructed" => super::constructed::constructed(root, builder),
+            "constructed" => super::constructed::run_constructed(root, builder),
             "machines" if full_name == short_name => super::machines::read(root, builder),
-            "generator" => super::constructed::generator(root, builder),
+            "generator" => super::constructed::run_generator(root, builder),
             _ if language::confinement::is_active() => {
-                super::stand_ins::read(root.place().source.path(), builder)
+                super::substitute_hosts::read(root.place().source.path(), builder)
             }
             _ => crate::plugins::read(root, full_name, builder)
                 .or_else(|| super::script::run_ansible_plugin(root.place().source.path(), builder))
@@ -41,7 +41,10 @@ pub(crate) fn read(root: &Node, builder: &mut InventoryBuilder) {
     }
 }
 
-fn unknown_plugin(name: &protocol::value::Value, place: &language::source::Place) -> Diagnostic {
+fn unknown_plugin(
+    name: &protocol::value::Value,
+    place: &language::source::SourceLocation,
+) -> Diagnostic {
     let error =
         Diagnostic::input(format!("the inventory plugin `{name}` is not supported")).at(place);
     error.hint("install ansible-core to use it, or use an executable script that prints JSON")
@@ -50,7 +53,7 @@ fn unknown_plugin(name: &protocol::value::Value, place: &language::source::Place
 /// Adds a group with its hosts, variables and children, and returns its name. Warns and returns
 /// `None` if its body is not a dictionary.
 fn add_group(key: &Node, body: &Node, builder: &mut InventoryBuilder) -> Option<String> {
-    let name = key.raw().to_string();
+    let name = key.raw_value().to_string();
     let Some(pairs) = body.as_map().or_else(|| body.is_null().then_some(&[])) else {
         let warning = Diagnostic::input(format!("skipping `{name}`: a group must be a dictionary"))
             .at(body.place());
@@ -63,13 +66,15 @@ fn add_group(key: &Node, body: &Node, builder: &mut InventoryBuilder) -> Option<
     };
     builder.ensure_group(&name);
     for (key, value) in pairs {
-        let section = key.raw().to_string();
-        if !KEYS.contains(&section.as_str()) {
+        let section = key.raw_value().to_string();
+        if !GROUP_KEYS.contains(&section.as_str()) {
             let warning =
                 Diagnostic::input(format!("skipping unknown key `{section}` in group `{name}`"))
                     .at(key.place());
             builder.warn(
-                warning.label("a group has `hosts`, `vars` and `children`").nearest(&section, KEYS),
+                warning
+                    .label("a group has `hosts`, `vars` and `children`")
+                    .suggest_similar(&section, GROUP_KEYS),
             );
             continue;
         }
@@ -107,7 +112,9 @@ fn add_group(key: &Node, body: &Node, builder: &mut InventoryBuilder) -> Option<
 /// Adds one entry of the section `vars`, `children` or `hosts` to the group `owner`.
 fn add_entry(section: &str, owner: &str, key: &Node, value: &Node, builder: &mut InventoryBuilder) {
     match section {
-        "vars" => builder.set_group_var(owner, &key.raw().to_string(), Var::Source(value.clone())),
+        "vars" => {
+            builder.set_group_var(owner, &key.raw_value().to_string(), Var::Source(value.clone()))
+        }
         "children" => {
             if let Some(child) = add_group(key, value, builder) {
                 builder.add_child(owner, &child, key.place());
@@ -131,13 +138,13 @@ fn add_hosts(owner: &str, key: &Node, value: &Node, builder: &mut InventoryBuild
     if matches!(key.data(), language::yaml::Data::Int(_) | language::yaml::Data::Float(_)) {
         let text = format!(
             "Host pattern {} must be a string. Enclose integers/floats in quotation marks.",
-            key.raw()
+            key.raw_value()
         );
         return builder.errors.push(Diagnostic::input(text).at(key.place()));
     }
-    for name in builder.add_host_range(&key.raw().to_string(), owner, key.place()) {
+    for name in builder.add_host_range(&key.raw_value().to_string(), owner, key.place()) {
         for (key, value) in vars {
-            builder.set_host_var(&name, &key.raw().to_string(), Var::Source(value.clone()));
+            builder.set_host_var(&name, &key.raw_value().to_string(), Var::Source(value.clone()));
         }
     }
 }

@@ -14,17 +14,17 @@ const VERSION: i64 = 1;
 
 /// The settings outside an inventory file that select an account, a project or an endpoint. They
 /// are part of the cache key, so that one account's hosts are never returned for another.
-pub(super) struct Selectors {
+pub(super) struct CacheKeyInputs {
     /// The prefixes of environment variables. The files that such variables name are included.
-    pub(super) variables: &'static [&'static str],
+    pub(super) env_prefixes: &'static [&'static str],
     /// Returns the paths of configuration files, which need not exist.
     pub(super) files: fn(&Options<'_>) -> Result<Vec<PathBuf>>,
 }
 
-impl Selectors {
+impl CacheKeyInputs {
     /// Returns the inputs of a plugin that reads only environment variables with these prefixes.
-    pub(super) const fn variables(variables: &'static [&'static str]) -> Selectors {
-        Selectors { variables, files: |_| Ok(Vec::new()) }
+    pub(super) const fn from_env_prefixes(variables: &'static [&'static str]) -> CacheKeyInputs {
+        CacheKeyInputs { env_prefixes: variables, files: |_| Ok(Vec::new()) }
     }
 }
 
@@ -39,7 +39,7 @@ struct CacheFile {
 /// service and, if caching is on, stores the response.
 pub(super) fn cached_or_fetch(plugin: &Plugin, options: &Options<'_>) -> Result<Value> {
     let Some(cache) = cache_file(plugin, options)? else { return (plugin.query_service)(options) };
-    if let Some(entry) = cache.read().filter(|_| !options.reading.fresh)
+    if let Some(entry) = cache.read().filter(|_| !options.read_options.fresh)
         && entry.get("version").and_then(Value::as_int) == Some(VERSION)
         && let Some(response) = entry.get("response")
     {
@@ -54,7 +54,7 @@ pub(super) fn cached_or_fetch(plugin: &Plugin, options: &Options<'_>) -> Result<
     let entry = Value::map([
         ("version", Value::Int(VERSION)),
         ("warnings", Value::from(options.warnings())),
-        ("response", response.revealed()),
+        ("response", response.reveal_deep()),
     ]);
     let text = entry.to_json().to_string();
     cache.write(&text).map_err(|e| {
@@ -70,7 +70,10 @@ pub(super) fn cached_or_fetch(plugin: &Plugin, options: &Options<'_>) -> Result<
 fn cache_file(plugin: &Plugin, options: &Options<'_>) -> Result<Option<CacheFile>> {
     let text = |name: &str| {
         Ok::<_, Box<Diagnostic>>(
-            options.setting(name)?.map(|value| value.to_string()).filter(|text| !text.is_empty()),
+            options
+                .value_or_global(name)?
+                .map(|value| value.to_string())
+                .filter(|text| !text.is_empty()),
         )
     };
     let kind = text("cache_plugin")?.unwrap_or_else(|| "memory".into());
@@ -83,7 +86,7 @@ fn cache_file(plugin: &Plugin, options: &Options<'_>) -> Result<Option<CacheFile
         ));
         return Ok(None);
     }
-    let folder = text("cache_connection")?.ok_or_else(|| {
+    let directory = text("cache_connection")?.ok_or_else(|| {
         let error = Diagnostic::input("the cache plugin `jsonfile` needs a directory")
             .at(options.file.place());
         Box::new(error.hint("set `cache_connection`"))
@@ -99,24 +102,27 @@ fn cache_file(plugin: &Plugin, options: &Options<'_>) -> Result<Option<CacheFile
         })?,
     };
     let prefix = options
-        .setting("cache_prefix")?
+        .value_or_global("cache_prefix")?
         .map_or_else(|| "ansible_inventory_".to_owned(), |value| value.to_string());
-    let name =
-        format!("{prefix}{}_engine_{}", plugin.name, &cache_key(&plugin.selectors, options)?[..16]);
+    let name = format!(
+        "{prefix}{}_engine_{}",
+        plugin.name,
+        &cache_key(&plugin.cache_key_inputs, options)?[..16]
+    );
     Ok(Some(CacheFile {
-        file: options.environment.path(&folder).join(name),
+        file: options.environment.expand_path(&directory).join(name),
         time_to_live: (seconds > 0).then(|| Duration::from_secs(seconds)),
     }))
 }
 
 /// Returns a digest of everything that the response depends on: the inventory file, the variables
 /// that its templates may read, and the environment variables and files in `inputs`.
-fn cache_key(selectors: &Selectors, options: &Options<'_>) -> Result<String> {
+fn cache_key(inputs: &CacheKeyInputs, options: &Options<'_>) -> Result<String> {
     let source = &options.file.place().source;
     let text: &str = source.text();
     let mut variables = options.environment.pairs();
     variables.sort();
-    let mut files = (selectors.files)(options)?;
+    let mut files = (inputs.files)(options)?;
     files.push(source.path().to_path_buf());
     let mut parts = vec![text.to_owned()];
     // A name is a whole word, so that the variable `_` does not match every file.
@@ -124,22 +130,22 @@ fn cache_key(selectors: &Selectors, options: &Options<'_>) -> Result<String> {
         text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == name)
     };
     for (name, value) in variables {
-        if is_mentioned(&name) || selectors.variables.iter().any(|prefix| name.starts_with(prefix))
+        if is_mentioned(&name) || inputs.env_prefixes.iter().any(|prefix| name.starts_with(prefix))
         {
             files.extend(std::env::split_paths(&value).filter(|path| path.is_file()));
             parts.push(format!("{name}={value}"));
         }
     }
-    for (name, value) in options.reading.extra.iter().filter(|_| text.contains("{{")) {
-        parts.push(format!("{name}={}", value.revealed()));
+    for (name, value) in options.read_options.extra.iter().filter(|_| text.contains("{{")) {
+        parts.push(format!("{name}={}", value.reveal_deep()));
     }
     for path in files.iter().filter_map(|path| path.canonicalize().ok()) {
         // For a directory or an unreadable file, only the path is hashed.
         let content =
             if path.is_file() { std::fs::read(&path).unwrap_or_default() } else { Vec::new() };
-        parts.push(format!("{} {}", path.display(), digest::content(&content)));
+        parts.push(format!("{} {}", path.display(), digest::content_hash(&content)));
     }
-    Ok(digest::content(parts.join("\0").as_bytes()))
+    Ok(digest::content_hash(parts.join("\0").as_bytes()))
 }
 
 impl CacheFile {
@@ -157,10 +163,10 @@ impl CacheFile {
     }
 
     fn write(&self, text: &str) -> std::io::Result<()> {
-        let folder = self.file.parent().unwrap_or(Path::new("."));
-        std::fs::create_dir_all(folder)?;
+        let directory = self.file.parent().unwrap_or(Path::new("."));
+        std::fs::create_dir_all(directory)?;
         // The temporary file makes the write atomic and is readable only by its owner.
-        let mut file = tempfile::NamedTempFile::new_in(folder)?;
+        let mut file = tempfile::NamedTempFile::new_in(directory)?;
         std::io::Write::write_all(&mut file, text.as_bytes())?;
         file.persist(&self.file)?;
         Ok(())

@@ -5,19 +5,19 @@
 //! <https://developer.hashicorp.com/consul/commands#environment-variables> for the environment
 //! variables.
 
-use super::{DiscoveredInventory, FoundHost, Plugin, Selectors};
+use super::{CacheKeyInputs, DiscoveredInventory, FoundHost, Plugin};
 use crate::options::Options;
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
-use services::{Api, Failure, encoded};
+use services::{Api, Failure, percent_encode};
 
 pub(super) const PLUGIN: Plugin = Plugin {
     name: "engine.consul",
     former_names: &[],
     file_suffixes: &[],
     unsupported_options: &[],
-    selectors: Selectors::variables(&["CONSUL_"]),
+    cache_key_inputs: CacheKeyInputs::from_env_prefixes(&["CONSUL_"]),
     group: Some("consul"),
     query_service,
     hosts,
@@ -27,7 +27,7 @@ pub(super) const PLUGIN: Plugin = Plugin {
 fn query_service(options: &Options<'_>) -> Result<Value> {
     let environment = &options.environment;
     let address = options
-        .text_or_env(&["url"], &["CONSUL_HTTP_ADDR"])?
+        .string_or_env(&["url"], &["CONSUL_HTTP_ADDR"])?
         .unwrap_or_else(|| "127.0.0.1:8500".into());
     let scheme = if environment.flag("CONSUL_HTTP_SSL") { "https" } else { "http" };
     let root = if address.contains("://") { address } else { format!("{scheme}://{address}") };
@@ -36,15 +36,15 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     let mut api = Api {
         validate_certs: options.flag("validate_certs", verify_by_default)?,
         ca_path: options
-            .text_or_env(&["ca_path"], &["CONSUL_CACERT"])?
-            .map(|path| environment.path(&path)),
+            .string_or_env(&["ca_path"], &["CONSUL_CACERT"])?
+            .map(|path| environment.expand_path(&path)),
         ..Api::new("Consul", format!("{}/v1", root.trim_end_matches('/')), environment)
     };
-    let path = |variable: &str| environment.get(variable).map(|path| environment.path(path));
+    let path = |variable: &str| environment.get(variable).map(|path| environment.expand_path(path));
     api.client_certificate =
         path("CONSUL_CLIENT_CERT").map(|certificate| (certificate, path("CONSUL_CLIENT_KEY")));
     // Without its token, Consul silently omits the nodes that anonymous users may not see.
-    let token = match (options.text(&["token"])?, path("CONSUL_HTTP_TOKEN_FILE")) {
+    let token = match (options.string(&["token"])?, path("CONSUL_HTTP_TOKEN_FILE")) {
         (None, Some(file)) => {
             let text = std::fs::read_to_string(&file).map_err(|e| {
                 options.service_error(
@@ -66,8 +66,8 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         ("partition", "partition", "CONSUL_PARTITION"),
         ("filter", "filter", ""),
     ] {
-        if let Some(value) = options.text_or_env(&[option], &[variable])? {
-            query += &format!("&{name}={}", encoded(&value));
+        if let Some(value) = options.string_or_env(&[option], &[variable])? {
+            query += &format!("&{name}={}", percent_encode(&value));
         }
     }
     let query = query.trim_start_matches('&');
@@ -83,8 +83,8 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     // The filter applies only to the node list.
     let query: Vec<&str> = query.split('&').filter(|part| !part.starts_with("filter=")).collect();
     let query = query.join("&");
-    let response = services::side_by_side(&names, |name| {
-        api.get(&format!("/catalog/node-services/{}?{query}", encoded(name)))
+    let response = services::map_parallel(&names, |name| {
+        api.get(&format!("/catalog/node-services/{}?{query}", percent_encode(name)))
     });
     Ok(Value::from_json(&Json::Array(response.map_err(to_diagnostic)?)))
 }

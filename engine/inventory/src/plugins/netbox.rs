@@ -4,12 +4,12 @@
 //! <https://docs.ansible.com/ansible/latest/collections/netbox/netbox/nb_inventory_inventory.html>
 //! for the options, <https://netboxlabs.com/docs/netbox/integrations/rest-api/> for the API.
 
-use super::{DiscoveredInventory, FoundHost, Plugin, Selectors, Unsupported};
+use super::{CacheKeyInputs, DiscoveredInventory, FoundHost, Plugin, Unsupported};
 use crate::options::Options;
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
-use services::{Api, Failure, page_of};
+use services::{Api, Failure, next_page_path};
 use std::time::Duration;
 
 mod filters;
@@ -21,7 +21,7 @@ pub(super) const PLUGIN: Plugin = Plugin {
     former_names: &[],
     file_suffixes: &[],
     unsupported_options: &[Unsupported::Equals("follow_redirects", "none")],
-    selectors: Selectors::variables(&["NETBOX_"]),
+    cache_key_inputs: CacheKeyInputs::from_env_prefixes(&["NETBOX_"]),
     group: None,
     query_service,
     hosts,
@@ -38,13 +38,13 @@ const RELATED_LISTS: [(&str, &str); 5] = [
 
 /// Returns a NetBox client with the configured TLS settings, headers and token.
 fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
-    let root = options.required_text("NetBox", &["api_endpoint"], &["NETBOX_API"])?;
+    let root = options.required_string("NetBox", &["api_endpoint"], &["NETBOX_API"])?;
     let path = |name: &str| {
         Ok::<_, Box<language::diagnostic::Diagnostic>>(
             options
-                .text(&[name])?
+                .string(&[name])?
                 .filter(|path| path != "False")
-                .map(|path| options.environment.path(&path)),
+                .map(|path| options.environment.expand_path(&path)),
         )
     };
     let mut api = Api {
@@ -91,7 +91,7 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
             Some(format!("{} {value}", if is_bearer { "Bearer" } else { "Token" }))
         }
         None => options
-            .text_or_env(&["token"], &["NETBOX_TOKEN", "NETBOX_API_KEY"])?
+            .string_or_env(&["token"], &["NETBOX_TOKEN", "NETBOX_API_KEY"])?
             .map(|token| format!("Token {token}")),
     };
     if !api.headers.iter().any(|(name, _)| name.eq_ignore_ascii_case("authorization")) {
@@ -102,7 +102,7 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
 
 /// Fetches all results of a paginated NetBox list.
 fn fetch_all_pages(api: &Api<'_>, path: &str) -> services::Result<Vec<Json>> {
-    api.pages(path, "results", |page| page_of(path, page.get("next")))
+    api.collect_pages(path, "results", |page| next_page_path(path, page.get("next")))
 }
 
 /// Fetches a list. Returns `None`, with a warning, if the token may not view it.
@@ -128,7 +128,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     let flag = |name: &str, default: bool| options.flag(name, default);
     let context = if flag("config_context", false)? { "" } else { "&exclude=config_context" };
     let paths = filters::machine_paths(&api, options)?;
-    let lists = services::side_by_side(&paths, |path| match path {
+    let lists = services::map_parallel(&paths, |path| match path {
         Some(path) => fetch_if_allowed(&api, &format!("{path}{context}"), options),
         None => Ok(None),
     })
@@ -197,7 +197,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
             .for_each(|query| add(name, path, query));
         }
     }
-    let responses = services::side_by_side(&requests, |(name, path)| {
+    let responses = services::map_parallel(&requests, |(name, path)| {
         match fetch_if_allowed(&api, path, options) {
             // Older NetBox versions have no site groups or locations.
             Err(failure)
@@ -242,15 +242,17 @@ fn id_queries(machines: &[Json], key: &str, max_length: usize) -> Vec<String> {
 }
 
 /// Returns the value at a dotted path as a string, or `None` if it is missing, null or empty.
-fn text(object: &Value, field_path: &str) -> Option<String> {
-    super::at(object, field_path).map(|value| value.to_string()).filter(|text| !text.is_empty())
+fn string_at(object: &Value, field_path: &str) -> Option<String> {
+    super::get_path(object, field_path)
+        .map(|value| value.to_string())
+        .filter(|text| !text.is_empty())
 }
 
 /// Turns the fetched devices and virtual machines into inventory hosts, grouped by `group_by`.
 fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let list = |name: &str| response.get(name).and_then(Value::as_list).unwrap_or_default();
     let (field, use_chassis_name) = (
-        options.text(&["hostname_field"])?.filter(|name| name != "False"),
+        options.string(&["hostname_field"])?.filter(|name| name != "False"),
         options.flag("virtual_chassis_name", false)?,
     );
     let variable_builder = variables::VariableBuilder::new(response, options)?;
@@ -264,27 +266,27 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
         .map(|it| (it, false))
         .chain(list("virtual_machines").iter().map(|it| (it, true)))
     {
-        let master = text(machine, "virtual_chassis.master.id");
+        let master = string_at(machine, "virtual_chassis.master.id");
         // A virtual chassis is managed through its master.
-        if master.is_some() && master != text(machine, "id") {
+        if master.is_some() && master != string_at(machine, "id") {
             continue;
         }
-        let chassis_name =
-            text(machine, "virtual_chassis.name").filter(|_| use_chassis_name && master.is_some());
+        let chassis_name = string_at(machine, "virtual_chassis.name")
+            .filter(|_| use_chassis_name && master.is_some());
         let custom_name =
-            field.as_ref().and_then(|field| text(machine, &format!("custom_fields.{field}")));
-        let name = chassis_name.or(custom_name).or_else(|| text(machine, "name"));
+            field.as_ref().and_then(|field| string_at(machine, &format!("custom_fields.{field}")));
+        let name = chassis_name.or(custom_name).or_else(|| string_at(machine, "name"));
         // NetBox devices may be unnamed, so fall back to the ID, which is stable.
-        let name =
-            name.unwrap_or_else(|| format!("device-{}", text(machine, "id").unwrap_or_default()));
-        let host_vars = variable_builder.of(machine, is_virtual)?;
-        let groups = grouping.of(machine, &host_vars);
+        let name = name
+            .unwrap_or_else(|| format!("device-{}", string_at(machine, "id").unwrap_or_default()));
+        let host_vars = variable_builder.variables_for(machine, is_virtual)?;
+        let groups = grouping.groups_for(machine, &host_vars);
         let mut facts = machine.as_map().cloned().unwrap_or_default();
         facts.insert(Value::str("is_virtual"), is_virtual.into());
         discovered.hosts.push(FoundHost {
             names: vec![name],
             vars: variable_builder.rename_variables(host_vars)?,
-            facts,
+            expression_vars: facts,
             groups,
         });
     }

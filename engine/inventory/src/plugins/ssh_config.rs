@@ -3,7 +3,7 @@
 //!
 //! Source: <https://man.openbsd.org/ssh_config> for the file format.
 
-use super::{DiscoveredInventory, FoundHost, Plugin, Selectors};
+use super::{CacheKeyInputs, DiscoveredInventory, FoundHost, Plugin};
 use crate::options::Options;
 use host::formats::shell::quoted;
 use indexmap::IndexMap;
@@ -18,10 +18,10 @@ pub(super) const PLUGIN: Plugin = Plugin {
     former_names: &[],
     file_suffixes: &[],
     unsupported_options: &[],
-    selectors: Selectors {
-        variables: &[],
+    cache_key_inputs: CacheKeyInputs {
+        env_prefixes: &[],
         files: |options| {
-            Ok(vec![options.environment.path(&options.text_or("path", DEFAULT_PATH)?)])
+            Ok(vec![options.environment.expand_path(&options.string_or("path", DEFAULT_PATH)?)])
         },
     },
     group: None,
@@ -41,8 +41,9 @@ const DEFAULT_PATH: &str = "~/.ssh/config";
 /// Reads the SSH configuration at the option `path`, by default `~/.ssh/config`, and returns each
 /// host's options by name.
 fn query_service(options: &Options<'_>) -> Result<Value> {
-    let path =
-        options.environment.path(&options.text(&["path"])?.unwrap_or_else(|| DEFAULT_PATH.into()));
+    let path = options
+        .environment
+        .expand_path(&options.string(&["path"])?.unwrap_or_else(|| DEFAULT_PATH.into()));
     let mut found = Hosts::new();
     read(&path, &options.environment, 0, &mut Vec::new(), &mut found)
         .map_err(|failure| options.service_error(*failure))?;
@@ -107,8 +108,8 @@ fn read(
 /// Returns the files for an `Include` argument. Relative paths are resolved against `~/.ssh`, and
 /// the last component may contain a wildcard.
 fn included_files(include: &str, environment: &Environment) -> Vec<PathBuf> {
-    let path = environment.path(include);
-    let path = if path.is_absolute() { path } else { environment.path("~/.ssh").join(path) };
+    let path = environment.expand_path(include);
+    let path = if path.is_absolute() { path } else { environment.expand_path("~/.ssh").join(path) };
     let pattern =
         path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
     let Some((prefix, suffix)) = pattern.split_once('*') else {
@@ -122,7 +123,7 @@ fn included_files(include: &str, environment: &Environment) -> Vec<PathBuf> {
     };
     let entries = path
         .parent()
-        .and_then(|folder| std::fs::read_dir(folder).ok())
+        .and_then(|directory| std::fs::read_dir(directory).ok())
         .into_iter()
         .flatten()
         .flatten();
@@ -137,9 +138,9 @@ fn included_files(include: &str, environment: &Environment) -> Vec<PathBuf> {
 /// Turns the `Host` entries that pass `filters` into inventory hosts.
 fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let path = options
-        .text(&["path"])?
-        .map(|path| options.environment.path(&path))
-        .filter(|path| *path != options.environment.path(DEFAULT_PATH));
+        .string(&["path"])?
+        .map(|path| options.environment.expand_path(&path))
+        .filter(|path| *path != options.environment.expand_path(DEFAULT_PATH));
     let mut found = Vec::new();
     for (name, settings) in response.as_map().into_iter().flatten() {
         // `ssh` looks up the address, user and port by host name, so only a non-default file needs

@@ -5,7 +5,7 @@
 //! options, <https://developer.hashicorp.com/terraform/language/backend> for the backends.
 
 use super::hostnames;
-use super::terraform_backend::{SELECTORS, fetch_project_states, fetch_state};
+use super::terraform_backend::{CACHE_KEY_INPUTS, fetch_project_states, fetch_state};
 use super::{DiscoveredInventory, FoundGroup, FoundHost, Plugin};
 use crate::options::Options;
 use indexmap::{IndexMap, IndexSet};
@@ -19,10 +19,10 @@ pub(super) const STATE: Plugin = Plugin {
     former_names: &[],
     file_suffixes: &["terraform_state"],
     unsupported_options: &[],
-    selectors: SELECTORS,
+    cache_key_inputs: CACHE_KEY_INPUTS,
     group: None,
     query_service: fetch_state,
-    hosts: machines,
+    hosts: hosts_from_state,
 };
 
 /// Reads the `ansible_host` and `ansible_group` resources that a project declares.
@@ -31,7 +31,7 @@ pub(super) const PROVIDER: Plugin = Plugin {
     former_names: &[],
     file_suffixes: &[],
     unsupported_options: &[],
-    selectors: SELECTORS,
+    cache_key_inputs: CACHE_KEY_INPUTS,
     group: None,
     query_service: fetch_project_states,
     hosts: declared_hosts,
@@ -119,7 +119,7 @@ fn with_secret_at(value: &Value, path: &[Value]) -> Value {
 
 /// Exposes the states' outputs to all hosts as one variable, if the `outputs` option names it.
 /// Ansible's plugin has no such option.
-fn outputs(states: &[Value], options: &Options<'_>) -> Result<Vec<FoundGroup>> {
+fn output_variable_groups(states: &[Value], options: &Options<'_>) -> Result<Vec<FoundGroup>> {
     let Some(configured) = options.value(&["outputs"])? else { return Ok(Vec::new()) };
     let is_name =
         |text: &&str| !text.is_empty() && text.chars().all(|c| c.is_alphanumeric() || c == '_');
@@ -144,7 +144,7 @@ fn outputs(states: &[Value], options: &Options<'_>) -> Result<Vec<FoundGroup>> {
 
 /// Turns the machine resources of a Terraform state into inventory hosts, named by `hostnames` or
 /// else `type_name`.
-fn machines(state: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
+fn hosts_from_state(state: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let mut provider_mapping: Vec<(String, Vec<String>)> = Vec::new();
     for entry in options.list("provider_mapping")? {
         let types = entry.get("types").and_then(Value::as_list).unwrap_or_default();
@@ -199,7 +199,7 @@ fn machines(state: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
         .into_iter()
         .map(|(name, vars)| FoundHost { names: vec![name], vars, ..FoundHost::default() })
         .collect();
-    let groups = outputs(std::slice::from_ref(state), options)?;
+    let groups = output_variable_groups(std::slice::from_ref(state), options)?;
     Ok(DiscoveredInventory {
         hosts,
         groups,
@@ -233,7 +233,7 @@ fn declared_hosts(states: &Value, options: &Options<'_>) -> Result<DiscoveredInv
     let search_child_modules = options.flag("search_child_modules", true)?;
     let mut host_names = IndexSet::new();
     let mut found = DiscoveredInventory {
-        groups: outputs(states.as_list().unwrap_or_default(), options)?,
+        groups: output_variable_groups(states.as_list().unwrap_or_default(), options)?,
         ..DiscoveredInventory::default()
     };
     for resource in states

@@ -4,7 +4,7 @@
 //!
 //! Source: <https://developer.hashicorp.com/terraform/language/backend>.
 
-use super::{Selectors, aws_ec2, terraform_cli};
+use super::{CacheKeyInputs, aws_ec2, terraform_cli};
 use crate::options::Options;
 use host::clients::http::{self, Request};
 use language::diagnostic::{Diagnostic, Result};
@@ -17,15 +17,15 @@ use std::path::{Path, PathBuf};
 type Config = BTreeMap<String, String>;
 
 /// The workspace and backend of each project, and the backends' environment variables.
-pub(super) const SELECTORS: Selectors = Selectors {
-    variables: &["TF_", "AWS_", "ARM_", "GOOGLE_", "CONSUL_", "KUBE", "PG"],
+pub(super) const CACHE_KEY_INPUTS: CacheKeyInputs = CacheKeyInputs {
+    env_prefixes: &["TF_", "AWS_", "ARM_", "GOOGLE_", "CONSUL_", "KUBE", "PG"],
     files: |options| {
-        let mut files = (aws_ec2::SELECTORS.files)(options)?;
+        let mut files = (aws_ec2::CACHE_KEY_INPUTS.files)(options)?;
         files.extend(
             options
-                .texts("backend_config_files")?
+                .strings("backend_config_files")?
                 .iter()
-                .map(|file| options.environment.path(file)),
+                .map(|file| options.environment.expand_path(file)),
         );
         for project in projects(options)? {
             let data = data_directory(&project, options);
@@ -55,7 +55,7 @@ const DIRECT_BACKENDS: [(&str, &str); 3] = [
 
 /// Returns the backend or setting that only Terraform or OpenTofu can handle, as a noun phrase for
 /// messages. Returns `None` if the state can be read directly.
-fn reason_for_cli(kind: &str, config: &Config) -> Option<String> {
+fn feature_requiring_cli(kind: &str, config: &Config) -> Option<String> {
     let Some((_, supported)) = DIRECT_BACKENDS.iter().find(|(name, _)| *name == kind) else {
         return Some(format!("the backend `{kind}`"));
     };
@@ -70,7 +70,7 @@ fn reason_for_cli(kind: &str, config: &Config) -> Option<String> {
 pub(super) fn fetch_state(options: &Options<'_>) -> Result<Value> {
     let kind =
         options
-            .text(&["backend_type"])?
+            .string(&["backend_type"])?
             .ok_or_else(|| {
                 let error = Diagnostic::input("`backend_type` is required to locate the state")
                     .at(options.file.place());
@@ -79,25 +79,26 @@ pub(super) fn fetch_state(options: &Options<'_>) -> Result<Value> {
                 ))
             })?
             .to_lowercase();
-    let settings = Value::from(options.dictionary("backend_config")?).revealed();
+    let settings = Value::from(options.dictionary("backend_config")?).reveal_deep();
     let mut config = Config::new();
     flatten_into("", &settings, &mut config);
     let (mut files, mut reason) = (Vec::new(), None);
-    for file in options.texts("backend_config_files")? {
+    for file in options.strings("backend_config_files")? {
         let read_error = |e: std::io::Error| {
             options.service_error(
                 Failure::new(format!("cannot read the backend's configuration {file}"))
                     .note(e.to_string()),
             )
         };
-        let path = std::path::absolute(options.environment.path(&file)).map_err(read_error)?;
+        let path =
+            std::path::absolute(options.environment.expand_path(&file)).map_err(read_error)?;
         match parse_assignments(&std::fs::read_to_string(&path).map_err(read_error)?) {
             Some(assignments) => config.extend(assignments),
             None => reason = Some(format!("the syntax of {file}")),
         }
         files.push(path);
     }
-    match reason_for_cli(&kind, &config).or(reason) {
+    match feature_requiring_cli(&kind, &config).or(reason) {
         Some(reason) => {
             let text =
                 terraform_cli::pull_from_backend(&kind, &settings, &files, &reason, options)?;
@@ -154,9 +155,9 @@ fn flatten_into(prefix: &str, value: &Value, output: &mut Config) {
 /// Returns the directories in `project_path`.
 fn projects(options: &Options<'_>) -> Result<Vec<PathBuf>> {
     Ok(options
-        .texts_or("project_path", &["."])?
+        .strings_or("project_path", &["."])?
         .iter()
-        .map(|path| options.environment.path(path))
+        .map(|path| options.environment.expand_path(path))
         .collect())
 }
 
@@ -167,11 +168,13 @@ fn data_directory(project: &Path, options: &Options<'_>) -> PathBuf {
 
 /// Fetches the states of the projects in `project_path`, or reads `state_file` if it is set.
 pub(super) fn fetch_project_states(options: &Options<'_>) -> Result<Value> {
-    let file = options.text(&["state_file"])?;
+    let file = options.string(&["state_file"])?;
     let mut states = Vec::new();
     for project in projects(options)? {
         states.push(match &file {
-            Some(file) => read(&project.join(options.environment.path(file)), options)?,
+            Some(file) => {
+                read_state_file(&project.join(options.environment.expand_path(file)), options)?
+            }
             None => project_state(&project, options)?,
         });
     }
@@ -203,11 +206,15 @@ fn project_state(project: &Path, options: &Options<'_>) -> Result<Value> {
         }
         None => Value::Null,
     };
-    let kind = super::at(&backend_state, "backend.type")
+    let kind = super::get_path(&backend_state, "backend.type")
         .map_or_else(|| "local".to_owned(), |kind| kind.to_string());
     let mut config = Config::new();
-    flatten_into("", &super::at(&backend_state, "backend.config").unwrap_or_default(), &mut config);
-    match reason_for_cli(&kind, &config) {
+    flatten_into(
+        "",
+        &super::get_path(&backend_state, "backend.config").unwrap_or_default(),
+        &mut config,
+    );
+    match feature_requiring_cli(&kind, &config) {
         Some(reason) => {
             let text = terraform_cli::pull_from_project(project, &reason, options)?;
             parse_state(&text, &format!("the backend `{kind}`"), options)
@@ -217,7 +224,7 @@ fn project_state(project: &Path, options: &Options<'_>) -> Result<Value> {
 }
 
 /// Reads and parses a Terraform state file.
-fn read(path: &Path, options: &Options<'_>) -> Result<Value> {
+fn read_state_file(path: &Path, options: &Options<'_>) -> Result<Value> {
     let text = std::fs::read(path).map_err(|e| {
         let failure =
             Failure::new(format!("cannot read the state {}", path.display())).note(e.to_string());
@@ -266,14 +273,15 @@ fn fetch_directly(
             "the workspace `{name}` is selected, but the backend `http` has no workspaces"
         )))),
         ("s3", _) => fetch_from_s3(config, workspace, options),
-        _ => {
-            read(&project.join(options.environment.path(&local_state(config, workspace))), options)
-        }
+        _ => read_state_file(
+            &project.join(options.environment.expand_path(&local_state_path(config, workspace))),
+            options,
+        ),
     }
 }
 
 /// Returns the state path of a `local` backend. `path` applies only to the default workspace.
-fn local_state(config: &Config, workspace: Option<&str>) -> String {
+fn local_state_path(config: &Config, workspace: Option<&str>) -> String {
     let get = |name: &str| config.get(name).map(String::as_str).filter(|value| !value.is_empty());
     match workspace {
         Some(name) => format!(
@@ -285,7 +293,7 @@ fn local_state(config: &Config, workspace: Option<&str>) -> String {
 }
 
 /// Returns a backend's setting `name`, or else the environment variable `variable`.
-fn option<'a>(
+fn setting_or_env<'a>(
     config: &'a Config,
     name: &str,
     variable: &str,
@@ -301,7 +309,12 @@ fn option<'a>(
 /// Downloads and parses the state from an `http` backend.
 fn fetch_from_http(config: &Config, options: &Options<'_>) -> Result<Value> {
     let get = |name: &str| {
-        option(config, name, &format!("TF_HTTP_{}", name.to_uppercase()), &options.environment)
+        setting_or_env(
+            config,
+            name,
+            &format!("TF_HTTP_{}", name.to_uppercase()),
+            &options.environment,
+        )
     };
     let address = get("address").ok_or_else(|| {
         options.service_error(Failure::new("the backend `http` needs an `address`"))
@@ -313,9 +326,9 @@ fn fetch_from_http(config: &Config, options: &Options<'_>) -> Result<Value> {
             .is_some_and(|flag| flag.eq_ignore_ascii_case("true")),
         ..Request::get(address)
     };
-    let response = services::ask(&request, &options.environment, |_| false)
+    let response = services::send_idempotent(&request, &options.environment, |_| false)
         .map_err(|failure| options.service_error(*failure))?;
-    let location = http::without_password(address);
+    let location = http::without_credentials(address);
     match response.status.unwrap_or_default() {
         200 => parse_state(&response.body, &location, options),
         204 | 404 => Err(options.service_error(
@@ -346,13 +359,13 @@ fn fetch_from_s3(config: &Config, workspace: Option<&str>, options: &Options<'_>
     };
     let (bucket, key) = (required("bucket")?, required("key")?);
     let region = get("region")
-        .or_else(|| options.environment.first(&["AWS_REGION", "AWS_DEFAULT_REGION"]))
+        .or_else(|| options.environment.first_set(&["AWS_REGION", "AWS_DEFAULT_REGION"]))
         .unwrap_or("us-east-1");
     let url = get("endpoints.s3")
         .or_else(|| get("endpoint"))
-        .or_else(|| options.environment.first(&["AWS_ENDPOINT_URL_S3", "AWS_S3_ENDPOINT"]));
+        .or_else(|| options.environment.first_set(&["AWS_ENDPOINT_URL_S3", "AWS_S3_ENDPOINT"]));
     let owned_setting = |name: &str| get(name).map(str::to_owned);
-    let credential_options = services::aws::Chosen {
+    let credential_options = services::aws::CredentialOptions {
         key: owned_setting("access_key")
             .zip(owned_setting("secret_key"))
             .map(|(key, secret)| (key, secret, owned_setting("token"))),
@@ -370,7 +383,7 @@ fn fetch_from_s3(config: &Config, workspace: Option<&str>, options: &Options<'_>
         None => key.to_owned(),
     };
     let object = client
-        .object(bucket, &key, path_style)
+        .get_object(bucket, &key, path_style)
         .map_err(|failure| options.service_error(*failure))?;
     let location = format!("s3://{bucket}/{key}");
     let object = object.ok_or_else(|| {

@@ -18,7 +18,7 @@ pub(super) fn pull_from_project(
     options: &Options<'_>,
 ) -> Result<Vec<u8>> {
     run(
-        Command::new(program(reason, options)?).args(["state", "pull"]).current_dir(project),
+        Command::new(find_terraform(reason, options)?).args(["state", "pull"]).current_dir(project),
         options,
     )
 }
@@ -36,7 +36,7 @@ pub(super) fn pull_from_backend(
         let failure = Failure::new("`backend_config_files` does not apply to the backend `cloud`");
         return Err(options.service_error(failure.hint("move the settings to `backend_config`")));
     }
-    let program = program(reason, options)?;
+    let program = find_terraform(reason, options)?;
     let to_diagnostic = |e: std::io::Error| {
         options.service_error(
             Failure::new("cannot create a temporary Terraform project").note(e.to_string()),
@@ -69,14 +69,14 @@ pub(super) fn pull_from_backend(
 }
 
 /// Returns the absolute path of `binary_path`, or else of `terraform` or `tofu` on `PATH`.
-fn program(reason: &str, options: &Options<'_>) -> Result<PathBuf> {
+fn find_terraform(reason: &str, options: &Options<'_>) -> Result<PathBuf> {
     let environment = &options.environment;
     let names = options
-        .text(&["binary_path"])?
+        .string(&["binary_path"])?
         .map_or_else(|| vec!["terraform".to_owned(), "tofu".to_owned()], |name| vec![name]);
     let locate = |name: &String| {
         if name.contains('/') {
-            return Some(environment.path(name)).filter(|path| path.is_file());
+            return Some(environment.expand_path(name)).filter(|path| path.is_file());
         }
         std::env::split_paths(environment.get("PATH")?)
             .map(|directory| directory.join(name))

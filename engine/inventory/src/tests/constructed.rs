@@ -5,10 +5,10 @@ use super::*;
 /// The expected values come from running ansible-inventory 2.19.14 on the same files.
 #[test]
 fn computed_inventories() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let file = |name: &str, text: &str| {
-        std::fs::write(folder.path().join(name), text).unwrap();
-        folder.path().join(name).display().to_string()
+        std::fs::write(directory.path().join(name), text).unwrap();
+        directory.path().join(name).display().to_string()
     };
     let hosts = file(
         "a.yaml",

@@ -5,6 +5,9 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
+#[doc(hidden)]
+pub use crate::compat::collections_installed::*;
+
 /// How many ancestors of a file are searched for collections. A role's tasks are four levels below
 /// the playbook.
 const MAX_ANCESTORS: usize = 6;
@@ -12,13 +15,13 @@ const MAX_ANCESTORS: usize = 6;
 const ANSIBLE_PROGRAMS: [&str; 3] = ["ansible-config", "ansible-doc", "ansible-galaxy"];
 
 /// Returns the user's home directory.
-pub fn home() -> Option<PathBuf> {
+pub fn home_dir() -> Option<PathBuf> {
     std::env::var_os("HOME").map(PathBuf::from)
 }
 
 /// Returns the candidate directories for a collection (`namespace.name`): the checkout that
 /// contains `search_from`, then each collection root.
-pub fn collection_folders(collection: &str, search_from: &Path) -> Vec<PathBuf> {
+pub fn collection_directories(collection: &str, search_from: &Path) -> Vec<PathBuf> {
     let collection_path: PathBuf = collection.splitn(2, '.').collect();
     let installed = collection_roots(search_from)
         .into_iter()
@@ -26,15 +29,15 @@ pub fn collection_folders(collection: &str, search_from: &Path) -> Vec<PathBuf> 
     let checkout = absolute(search_from)
         .ancestors()
         .take(MAX_ANCESTORS)
-        .find(|folder| is_checkout(collection, folder))
+        .find(|directory| is_checkout(collection, directory))
         .map(Path::to_path_buf);
     checkout.into_iter().chain(installed).collect()
 }
 
 /// Returns the first existing `subdirectory` of a collection, searching in the order of
-/// `collection_folders` for each file in `search_from`. A playbook's roles share most of their
+/// `collection_directories` for each file in `search_from`. A playbook's roles share most of their
 /// ancestors, so each ancestor is checked only once.
-pub(crate) fn folder_in_collection(
+pub(crate) fn directory_in_collection(
     collection: &str,
     search_from: &[PathBuf],
     subdirectory: &Path,
@@ -48,23 +51,27 @@ pub(crate) fn folder_in_collection(
         let ancestor_dirs: Vec<&Path> = search_from
             .ancestors()
             .take(MAX_ANCESTORS)
-            .filter(|folder| seen.insert(folder.to_path_buf()))
+            .filter(|directory| seen.insert(directory.to_path_buf()))
             .collect();
         let checkout = ancestor_dirs
             .iter()
-            .find(|folder| is_checkout(collection, folder))
-            .map(|folder| folder.to_path_buf());
+            .find(|directory| is_checkout(collection, directory))
+            .map(|directory| directory.to_path_buf());
         let roots = ancestor_dirs
             .iter()
-            .map(|folder| folder.join("collections"))
+            .map(|directory| directory.join("collections"))
             .chain(enclosing_root(&search_from))
             .chain(defaults.take().into_iter().flatten());
-        let folders = checkout.into_iter().chain(roots.map(|root| root.join(&collection_path)));
-        folders
-            .map(|folder| {
-                if subdirectory.as_os_str().is_empty() { folder } else { folder.join(subdirectory) }
+        let directories = checkout.into_iter().chain(roots.map(|root| root.join(&collection_path)));
+        directories
+            .map(|directory| {
+                if subdirectory.as_os_str().is_empty() {
+                    directory
+                } else {
+                    directory.join(subdirectory)
+                }
             })
-            .find(|folder| folder.is_dir())
+            .find(|directory| directory.is_dir())
     })
 }
 
@@ -75,7 +82,7 @@ fn absolute(path: &Path) -> PathBuf {
 /// Returns true if the directory's `galaxy.yml` declares this collection. Inside a checkout, the
 /// collection's modules and roles resolve by their fully qualified names even if it is not
 /// installed.
-fn is_checkout(collection: &str, folder: &Path) -> bool {
+fn is_checkout(collection: &str, directory: &Path) -> bool {
     #[derive(serde::Deserialize)]
     struct GalaxyManifest {
         namespace: String,
@@ -84,7 +91,7 @@ fn is_checkout(collection: &str, folder: &Path) -> bool {
     /// Collection names, keyed by `galaxy.yml` content. This function runs several times per task,
     /// and parsing dominates its cost.
     static NAME_CACHE: Mutex<BTreeMap<String, Option<String>>> = Mutex::new(BTreeMap::new());
-    let Ok(text) = std::fs::read_to_string(folder.join("galaxy.yml")) else { return false };
+    let Ok(text) = std::fs::read_to_string(directory.join("galaxy.yml")) else { return false };
     let name = |text: &String| {
         serde_yaml::from_str(text)
             .ok()
@@ -101,9 +108,11 @@ fn is_checkout(collection: &str, folder: &Path) -> bool {
 
 /// Returns the directories that contain `ansible_collections`, including that of an installed
 /// ansible-core.
-pub fn collections(search_from: &Path) -> Vec<PathBuf> {
+pub fn all_collection_roots(search_from: &Path) -> Vec<PathBuf> {
     let mut roots = collection_roots(search_from);
-    roots.extend(installed().and_then(|ansible| ansible.package.parent().map(Path::to_path_buf)));
+    roots.extend(
+        ansible_installation().and_then(|ansible| ansible.package.parent().map(Path::to_path_buf)),
+    );
     roots
 }
 
@@ -111,8 +120,8 @@ pub fn collections(search_from: &Path) -> Vec<PathBuf> {
 static CONFIGURED_PATHS: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
 
 /// Sets the directories listed in `collections_path`.
-pub fn configure(folders: Vec<PathBuf>) {
-    *CONFIGURED_PATHS.lock().unwrap_or_else(PoisonError::into_inner) = folders;
+pub fn set_collections_path(directories: Vec<PathBuf>) {
+    *CONFIGURED_PATHS.lock().unwrap_or_else(PoisonError::into_inner) = directories;
 }
 
 /// Returns the collection search path: `collections` directories above `search_from`, the tree that
@@ -157,14 +166,14 @@ fn default_roots() -> Vec<PathBuf> {
         .filter(|path| !path.as_os_str().is_empty())
         .filter_map(root)
         .collect();
-    roots.extend(home().map(|home| home.join(".ansible/collections")));
+    roots.extend(home_dir().map(|home| home.join(".ansible/collections")));
     roots.push("/usr/share/ansible/collections".into());
     roots
 }
 
 /// An ansible-core installation on the controller.
 #[derive(Debug)]
-pub struct Installed {
+pub struct AnsibleInstallation {
     /// The directory of the `ansible` Python package.
     pub package: PathBuf,
     /// The Python interpreter that it is installed for.
@@ -173,20 +182,20 @@ pub struct Installed {
 
 /// Returns the ansible-core used by the `ansible-…` programs in `PATH`, or else by `python3`. The
 /// result is cached.
-pub fn installed() -> Option<&'static Installed> {
-    static INSTALLATION: OnceLock<Option<Installed>> = OnceLock::new();
+pub fn ansible_installation() -> Option<&'static AnsibleInstallation> {
+    static INSTALLATION: OnceLock<Option<AnsibleInstallation>> = OnceLock::new();
     INSTALLATION
         .get_or_init(|| {
             let path = std::env::var_os("PATH").unwrap_or_default();
-            let programs = ANSIBLE_PROGRAMS
-                .iter()
-                .flat_map(|name| std::env::split_paths(&path).map(move |folder| folder.join(name)));
+            let programs = ANSIBLE_PROGRAMS.iter().flat_map(|name| {
+                std::env::split_paths(&path).map(move |directory| directory.join(name))
+            });
             let mut pythons: Vec<PathBuf> =
                 programs.filter_map(|program| shebang_interpreter(&program)).collect();
             pythons.push("python3".into());
             pythons.dedup();
             pythons.into_iter().find_map(|python| {
-                ansible_package_dir(&python).map(|package| Installed { package, python })
+                ansible_package_dir(&python).map(|package| AnsibleInstallation { package, python })
             })
         })
         .as_ref()
@@ -194,18 +203,18 @@ pub fn installed() -> Option<&'static Installed> {
 
 /// The directory, next to `ansible_collections`, into which `engine install` unpacks ansible-core
 /// and the Python packages that it needs.
-pub const FETCHED_PACKAGES: &str = "engine_python";
+pub const PYTHON_PACKAGES_DIR: &str = "engine_python";
 
 /// Returns the directory of the Python packages that `engine install` fetched, from the collection
 /// search path of the file `search_from`.
-pub(crate) fn fetched_packages(search_from: &Path) -> Option<PathBuf> {
+pub(crate) fn find_python_packages_dir(search_from: &Path) -> Option<PathBuf> {
     // The search path includes directories above the project, such as `/tmp`, where anyone can
     // create files.
     let project_owner =
         absolute(search_from).parent().and_then(|ancestor| ancestor.metadata().ok());
     let trusted_uids =
         [0, rustix::process::geteuid().as_raw(), project_owner.map_or(0, |it| it.uid())];
-    collection_roots(search_from).into_iter().map(|root| root.join(FETCHED_PACKAGES)).find(
+    collection_roots(search_from).into_iter().map(|root| root.join(PYTHON_PACKAGES_DIR)).find(
         |packages| {
             packages.symlink_metadata().is_ok_and(|metadata| trusted_uids.contains(&metadata.uid()))
                 && packages.join("ansible/release.py").is_file()
@@ -215,10 +224,10 @@ pub(crate) fn fetched_packages(search_from: &Path) -> Option<PathBuf> {
 
 /// Returns the directory of the `ansible` Python package: the installed one, or else the one that
 /// `engine install` fetched for the project of the file `search_from`.
-pub fn core_package(search_from: &Path) -> Option<PathBuf> {
-    match installed() {
+pub fn ansible_core_dir(search_from: &Path) -> Option<PathBuf> {
+    match ansible_installation() {
         Some(ansible) => Some(ansible.package.clone()),
-        None => fetched_packages(search_from).map(|packages| packages.join("ansible")),
+        None => find_python_packages_dir(search_from).map(|packages| packages.join("ansible")),
     }
 }
 
@@ -242,13 +251,13 @@ fn ansible_package_dir(python: &Path) -> Option<PathBuf> {
     let script = "import os; \
         specs = (f.find_spec('ansible', None) for f in sys.meta_path if hasattr(f, 'find_spec')); \
         print(os.path.dirname(next(filter(None, specs)).origin))";
-    let output = crate::python::code(python, &[], script)
+    let output = crate::python::code_command(python, &[], script)
         .stderr(std::process::Stdio::null())
         .output()
         .ok()?;
-    let folder = PathBuf::from(String::from_utf8_lossy(&output.stdout).trim());
-    let is_package = folder.is_absolute() && folder.join("module_utils/basic.py").is_file();
-    (output.status.success() && is_package).then_some(folder)
+    let directory = PathBuf::from(String::from_utf8_lossy(&output.stdout).trim());
+    let is_package = directory.is_absolute() && directory.join("module_utils/basic.py").is_file();
+    (output.status.success() && is_package).then_some(directory)
 }
 
 #[cfg(test)]
@@ -261,12 +270,12 @@ mod tests {
         let make = |path: &str| std::fs::create_dir_all(dir.path().join(path)).expect("made");
         let search_from =
             ["roles/a/site.yml", "roles/b/site.yml"].map(|path| dir.path().join(path));
-        let found = || folder_in_collection("my.own", &search_from, Path::new("plugins"));
+        let found = || directory_in_collection("my.own", &search_from, Path::new("plugins"));
         assert_eq!(found(), None);
         for path in ["roles/b/collections", "collections", "roles/a/collections"] {
-            let folder = format!("{path}/ansible_collections/my/own/plugins");
-            make(&folder);
-            assert_eq!(found(), Some(dir.path().join(folder)));
+            let directory = format!("{path}/ansible_collections/my/own/plugins");
+            make(&directory);
+            assert_eq!(found(), Some(dir.path().join(directory)));
         }
         make("plugins");
         std::fs::write(dir.path().join("galaxy.yml"), "namespace: my\nname: own\n")

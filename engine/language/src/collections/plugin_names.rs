@@ -234,8 +234,10 @@ pub(crate) fn install_hint(kind: &str, name: &str, bases: &[impl AsRef<Path>]) -
     let is_installed_near = |base: &Path| {
         let search_from = base.join("site.yml");
         let collection_path = Path::new("ansible_collections").join(collection.replace('.', "/"));
-        installed::collection_folders(collection, &search_from).iter().any(|folder| folder.is_dir())
-            || installed::collections(&search_from)
+        installed::collection_directories(collection, &search_from)
+            .iter()
+            .any(|directory| directory.is_dir())
+            || installed::all_collection_roots(&search_from)
                 .iter()
                 .any(|root| root.join(&collection_path).is_dir())
     };

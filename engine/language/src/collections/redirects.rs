@@ -7,8 +7,11 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::OnceLock;
 
+#[doc(hidden)]
+pub use crate::compat::collections_redirects::*;
+
 /// The `plugin_routing` keys that apply to the module name in a task.
-pub const MODULES: [&str; 2] = ["action", "modules"];
+pub const MODULE_ROUTING_KEYS: [&str; 2] = ["action", "modules"];
 
 /// The result of resolving a name.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -96,10 +99,10 @@ fn routing_entry(keys: &[&str], name: &str, search_from: &[PathBuf]) -> Option<N
 
 /// Returns the fully qualified name of a module that moved from Ansible into a collection,
 /// according to the installed ansible-core.
-pub fn moved(short_name: &str) -> Option<&'static str> {
+pub fn moved_module_name(short_name: &str) -> Option<&'static str> {
     static MOVED: OnceLock<BTreeMap<String, String>> = OnceLock::new();
     let load_redirects = || {
-        let core = super::installed::core_package(std::path::Path::new("site.yml"))?;
+        let core = super::installed::ansible_core_dir(std::path::Path::new("site.yml"))?;
         let file = core.join("config/ansible_builtin_runtime.yml");
         let node = yaml::parse(&Source::read(&file).ok()?).ok()?.nodes.into_iter().next()?;
         let modules = node.get("plugin_routing")?.get("modules")?.as_map()?;
@@ -115,7 +118,7 @@ pub fn moved(short_name: &str) -> Option<&'static str> {
 /// with `version_prefix` or `date_prefix`, then the `warning_text`.
 fn removal_notice(notice: &Node, version_prefix: &str, date_prefix: &str) -> String {
     let text = |key: &str| {
-        notice.get(key).filter(|node| !node.is_null()).map(|node| node.raw().to_string())
+        notice.get(key).filter(|node| !node.is_null()).map(|node| node.raw_value().to_string())
     };
     let deadline = text("removal_version")
         .map(|n| format!(" {version_prefix} {n}"))
@@ -131,15 +134,15 @@ mod tests {
     #[test]
     fn follows_collection_redirects() {
         let dir = tempfile::tempdir().expect("a temporary directory");
-        let folder = dir.path().join("collections/ansible_collections/its/own/meta");
-        std::fs::create_dir_all(&folder).expect("made");
+        let directory = dir.path().join("collections/ansible_collections/its/own/meta");
+        std::fs::create_dir_all(&directory).expect("made");
         let text = "plugin_routing:\n  action:\n    a: {redirect: its.own.b}\n  modules:\n    a: {redirect: its.own.x}\n\
             \x20   b: {redirect: ansible.builtin.copy, deprecation: {removal_version: 3.0.0, warning_text: use copy}}\n\
             \x20   old: {tombstone: {removal_date: '2025-01-02', warning_text: Use new.}}\n    one: {redirect: its.own.two}\n\
             \x20   two: {redirect: its.own.one}\n    short: {redirect: ping}\n  filter:\n    a: {redirect: its.own.f}\n";
-        std::fs::write(folder.join("runtime.yml"), text).expect("written");
+        std::fs::write(directory.join("runtime.yml"), text).expect("written");
         let search_from = [dir.path().join("site.yml")];
-        let go = |name| follow(&MODULES, name, &search_from);
+        let go = |name| follow(&MODULE_ROUTING_KEYS, name, &search_from);
         let found = go("its.own.a").expect("leads on");
         assert_eq!(found.name, "ansible.builtin.copy");
         assert_eq!(

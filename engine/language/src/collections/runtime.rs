@@ -8,6 +8,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
+#[doc(hidden)]
+pub use crate::compat::collections_runtime::*;
+
 /// Maximum nesting depth of `extend_group`.
 const MAX_GROUP_DEPTH: usize = 5;
 /// Short group names that predate collections: the `action_groups` in ansible-core's own runtime
@@ -30,23 +33,23 @@ const LEGACY_GROUPS: [(&str, &str); 12] = [
 /// Parsed runtime files by path; `None` if the file is missing or unreadable.
 static RUNTIME_CACHE: Mutex<BTreeMap<PathBuf, Option<Arc<Node>>>> = Mutex::new(BTreeMap::new());
 
-/// Resolves a playbook name, first as a path relative to `folder`, then as
+/// Resolves a playbook name, first as a path relative to `directory`, then as
 /// `namespace.collection.name`.
-pub fn playbook_file(name: &str, folder: &Path) -> PathBuf {
-    let file = folder.join(name);
-    if file.is_file() { file } else { collection_playbook(name, folder).unwrap_or(file) }
+pub fn playbook_file(name: &str, directory: &Path) -> PathBuf {
+    let file = directory.join(name);
+    if file.is_file() { file } else { collection_playbook(name, directory).unwrap_or(file) }
 }
 
 /// Returns the file of the playbook `namespace.collection.name`, if that collection has it.
-fn collection_playbook(name: &str, folder: &Path) -> Option<PathBuf> {
+fn collection_playbook(name: &str, directory: &Path) -> Option<PathBuf> {
     let (collection, rest) = split_qualified_name(name).filter(|_| !name.contains('/'))?;
     let relative_path = rest.replace('.', "/");
-    let search_from = std::env::current_dir().unwrap_or_default().join(folder).join("site.yaml");
-    let folders = installed::collection_folders(collection, &search_from)
+    let search_from = std::env::current_dir().unwrap_or_default().join(directory).join("site.yaml");
+    let directories = installed::collection_directories(collection, &search_from)
         .into_iter()
-        .map(|folder| folder.join("playbooks"));
-    let files = folders.flat_map(|folder| {
-        ["yml", "yaml"].map(|extension| folder.join(format!("{relative_path}.{extension}")))
+        .map(|directory| directory.join("playbooks"));
+    let files = directories.flat_map(|directory| {
+        ["yml", "yaml"].map(|extension| directory.join(format!("{relative_path}.{extension}")))
     });
     files.into_iter().find(|file| file.is_file())
 }
@@ -54,8 +57,8 @@ fn collection_playbook(name: &str, folder: &Path) -> Option<PathBuf> {
 /// Returns the parsed `meta/runtime.yml` of the collection `namespace.name`, cached; `None` if it
 /// is missing or unreadable.
 pub(super) fn load_runtime(collection: &str, search_from: &[PathBuf]) -> Option<Arc<Node>> {
-    let folder = installed::folder_in_collection(collection, search_from, Path::new(""))?;
-    let path = folder.join("meta/runtime.yml");
+    let directory = installed::directory_in_collection(collection, search_from, Path::new(""))?;
+    let path = directory.join("meta/runtime.yml");
     let mut cache = RUNTIME_CACHE.lock().unwrap_or_else(PoisonError::into_inner);
     let parse_file = |path: &PathBuf| {
         Some(Arc::new(yaml::parse(&Source::read(path).ok()?).ok()?.nodes.into_iter().next()?))
@@ -73,9 +76,14 @@ pub(super) fn split_qualified_name(name: &str) -> Option<(&str, &str)> {
 /// Returns true if `group/NAME` in `module_defaults` applies to a module. Unqualified group and
 /// module names are looked up in `collections`. A module that is named after the group is assumed
 /// to be in the group's collection.
-pub fn in_group(module: &str, group: &str, search_from: &Path, collections: &[String]) -> bool {
+pub fn in_action_group(
+    module: &str,
+    group: &str,
+    search_from: &Path,
+    collections: &[String],
+) -> bool {
     let (module_collection, name) = split_qualified_name(module).unzip();
-    in_group_with(module, group, search_from, collections, |collection, prefix| {
+    in_action_group_with(module, group, search_from, collections, |collection, prefix| {
         module_collection.is_none_or(|candidate| candidate == collection)
             && is_named_after(name.unwrap_or(module), prefix)
     })
@@ -83,7 +91,7 @@ pub fn in_group(module: &str, group: &str, search_from: &Path, collections: &[St
 
 /// Like [`in_action_group`], but `is_native_member` decides whether the module is a built-in member
 /// of a group, given the group's collection and short name.
-pub fn in_group_with(
+pub fn in_action_group_with(
     module: &str,
     group: &str,
     search_from: &Path,
@@ -178,21 +186,21 @@ mod tests {
     #[test]
     fn reads_groups_and_playbooks() {
         let dir = tempfile::tempdir().expect("a temporary directory");
-        let folder = dir.path().join("collections/ansible_collections/my/own");
-        std::fs::create_dir_all(folder.join("meta")).expect("made");
-        std::fs::create_dir_all(folder.join("playbooks")).expect("made");
-        std::fs::write(folder.join("playbooks/all.yml"), "").expect("written");
+        let directory = dir.path().join("collections/ansible_collections/my/own");
+        std::fs::create_dir_all(directory.join("meta")).expect("made");
+        std::fs::create_dir_all(directory.join("playbooks")).expect("made");
+        std::fs::write(directory.join("playbooks/all.yml"), "").expect("written");
         let search_from = dir.path().join("site.yml");
         std::fs::write(dir.path().join("a.b.yml"), "").expect("written");
         let found = |name| playbook_file(name, dir.path());
-        assert_eq!(found("my.own.all"), folder.join("playbooks/all.yml"));
+        assert_eq!(found("my.own.all"), directory.join("playbooks/all.yml"));
         assert_eq!(
             [found("my.own.none"), found("a.b.yml")],
             ["my.own.none", "a.b.yml"].map(|name| dir.path().join(name))
         );
         let text = "action_groups:\n  all:\n    - new\n    - a.b.c\n\
             \x20   - metadata: {extend_group: [more]}\n  more:\n    - other\n    - metadata: {extend_group: all}\n";
-        std::fs::write(folder.join("meta/runtime.yml"), text).expect("written");
+        std::fs::write(directory.join("meta/runtime.yml"), text).expect("written");
         for (module, group, held) in [
             ("my.own.new", "my.own.all", true),
             ("a.b.c", "my.own.all", true),
@@ -204,7 +212,11 @@ mod tests {
             ("docker_container", "ansible.builtin.docker", true),
             ("file", "docker", false),
         ] {
-            assert_eq!(in_group(module, group, &search_from, &[]), held, "{module} in {group}");
+            assert_eq!(
+                in_action_group(module, group, &search_from, &[]),
+                held,
+                "{module} in {group}"
+            );
         }
     }
 }

@@ -30,7 +30,7 @@ impl Identity {
     /// `description` is a noun phrase for messages, and does not affect the digest.
     pub fn of_input(description: &str, content: &[u8]) -> Identity {
         let mut builder = IdentityBuilder::default();
-        builder.bytes(content);
+        builder.add_bytes(content);
         builder.finish().described_as(description)
     }
 
@@ -40,7 +40,7 @@ impl Identity {
         let mut found: Vec<Identity> = label.split(START).skip(1).filter_map(parse).collect();
         if found.len() > 1 {
             let mut builder = IdentityBuilder::default();
-            found.iter().for_each(|identity| builder.identity(identity));
+            found.iter().for_each(|identity| builder.add_identity(identity));
             return builder.finish();
         }
         // `ansible_os_family` and `ansible_facts.os_family` are the same fact.
@@ -51,7 +51,7 @@ impl Identity {
     /// Returns this identity as a single input with this description.
     #[must_use]
     pub fn described_as(self, description: &str) -> Identity {
-        let description = without_identities(description).replace([START, NEXT_CAUSE, END], " ");
+        let description = describe_identities(description).replace([START, NEXT_CAUSE, END], " ");
         Identity { causes: BTreeMap::from([(self.digest.clone(), description)]), ..self }
     }
 
@@ -87,7 +87,7 @@ fn parse(text: &str) -> Option<Identity> {
 }
 
 /// Replaces each identity in a message with the descriptions of its unknown inputs.
-pub fn without_identities(message: &str) -> String {
+pub fn describe_identities(message: &str) -> String {
     let mut parts = message.split(START);
     let mut text = parts.next().unwrap_or_default().to_owned();
     for part in parts {
@@ -115,17 +115,17 @@ impl IdentityBuilder {
     }
 
     /// Adds a string.
-    pub fn text(&mut self, text: &str) {
-        self.bytes(text.as_bytes());
+    pub fn add_text(&mut self, text: &str) {
+        self.add_bytes(text.as_bytes());
     }
 
     /// Adds binary content.
-    pub fn bytes(&mut self, bytes: &[u8]) {
+    pub fn add_bytes(&mut self, bytes: &[u8]) {
         self.add_part(b's', bytes);
     }
 
     /// Adds another identity with its unknown inputs.
-    pub fn identity(&mut self, identity: &Identity) {
+    pub fn add_identity(&mut self, identity: &Identity) {
         self.add_part(b'?', identity.digest.as_bytes());
         let remaining_capacity = MAX_CAUSES.saturating_sub(self.causes.len());
         let causes = identity.causes.iter().take(remaining_capacity);
@@ -133,19 +133,19 @@ impl IdentityBuilder {
     }
 
     /// Adds a value, including the content of its secrets and the identities of its unknown parts.
-    pub fn value(&mut self, value: &Value) {
+    pub fn add_value(&mut self, value: &Value) {
         match value.reveal() {
-            Value::Unknown(label) => self.identity(&Identity::of_label(label)),
-            Value::Str(text) => self.text(text),
+            Value::Unknown(label) => self.add_identity(&Identity::of_label(label)),
+            Value::Str(text) => self.add_text(text),
             Value::List(items) => {
                 self.add_part(b'[', &items.len().to_le_bytes());
-                items.iter().for_each(|item| self.value(item));
+                items.iter().for_each(|item| self.add_value(item));
             }
             Value::Map(entries) => {
                 self.add_part(b'{', &entries.len().to_le_bytes());
                 for (key, item) in entries.iter() {
-                    self.value(key);
-                    self.value(item);
+                    self.add_value(key);
+                    self.add_value(item);
                 }
             }
             scalar => self.add_part(b'=', scalar.to_string().as_bytes()),
@@ -168,7 +168,7 @@ mod tests {
         let secret = Identity::of_input("the secret `a`", b"1");
         let label = format!("x, which {} may set", secret.label());
         assert_eq!(Identity::of_label(&label), secret);
-        assert_eq!(without_identities(&label), "x, which the secret `a` may set");
+        assert_eq!(describe_identities(&label), "x, which the secret `a` may set");
         assert_eq!(Identity::of_input("renamed", b"1").digest(), secret.digest());
         assert_ne!(Identity::of_input("the secret `a`", b"2").digest(), secret.digest());
     }
@@ -177,7 +177,7 @@ mod tests {
     fn boundaries_between_parts_are_significant() {
         let digest = |parts: &[&str]| {
             let mut builder = IdentityBuilder::default();
-            parts.iter().for_each(|part| builder.text(part));
+            parts.iter().for_each(|part| builder.add_text(part));
             builder.finish().digest
         };
         assert_ne!(digest(&["ab", "c"]), digest(&["a", "bc"]));

@@ -2,7 +2,7 @@
 
 use super::Diagnostic;
 use crate::printable;
-use crate::source::Place;
+use crate::source::SourceLocation;
 use anstyle::{AnsiColor, Style};
 use std::fmt::Write;
 
@@ -22,12 +22,12 @@ const HINT: Style = AnsiColor::Cyan.on_default().bold();
 impl Diagnostic {
     /// Renders the diagnostic as a multi-line error, with a trailing newline.
     pub fn render(&self, colour: bool) -> String {
-        Renderer { out: String::new(), colour, mark: ERROR }.draw("error", self)
+        Renderer { out: String::new(), colour, severity_style: ERROR }.draw("error", self)
     }
 
     /// Like `render`, but with the heading and colour of a warning.
     pub fn render_warning(&self, colour: bool) -> String {
-        Renderer { out: String::new(), colour, mark: WARNING }.draw("warning", self)
+        Renderer { out: String::new(), colour, severity_style: WARNING }.draw("warning", self)
     }
 }
 
@@ -45,12 +45,12 @@ pub fn render_all(diagnostics: &[Diagnostic], colour: bool) -> String {
 struct Renderer {
     out: String,
     colour: bool,
-    mark: Style,
+    severity_style: Style,
 }
 
 impl Renderer {
     fn draw(mut self, level: &str, diagnostic: &Diagnostic) -> String {
-        self.write_styled(self.mark, level);
+        self.write_styled(self.severity_style, level);
         self.write_styled(
             BOLD,
             &format!(": {}", escape_control_chars(&diagnostic.summary).trim_end()),
@@ -94,23 +94,23 @@ impl Renderer {
 
     /// Writes the location and its source line, with carets and the label below. The line is
     /// omitted if the source is secret.
-    fn write_snippet(&mut self, place: &Place, label: Option<&str>) {
+    fn write_snippet(&mut self, place: &SourceLocation, label: Option<&str>) {
         self.write_styled(FRAME, "  -->");
         let _ = writeln!(self.out, " {}", escape_control_chars(&place.to_string()));
         let Some(line) = place.source.line(place.line).filter(|_| !place.source.is_secret()) else {
             return label.iter().for_each(|label| self.write_labelled_line(BOLD, "note", label));
         };
-        let shown = SnippetLine::new(line, place.column as usize, place.length as usize);
+        let snippet = SnippetLine::new(line, place.column as usize, place.length as usize);
         let number = place.line.to_string();
         self.write_styled(FRAME, &format!("   {number} |"));
-        let _ = writeln!(self.out, " {}", shown.text.trim_end());
+        let _ = writeln!(self.out, " {}", snippet.text.trim_end());
         self.write_styled(FRAME, &format!("   {:width$} |", "", width = number.len()));
-        let _ = write!(self.out, " {}", " ".repeat(shown.start));
-        let carets = "^".repeat(shown.width);
+        let _ = write!(self.out, " {}", " ".repeat(snippet.start));
+        let carets = "^".repeat(snippet.width);
         let label = label.map(escape_control_chars).unwrap_or_default();
         let label = label.trim_end();
         self.write_styled(
-            self.mark,
+            self.severity_style,
             if label.is_empty() {
                 carets
             } else {
@@ -136,7 +136,7 @@ impl SnippetLine {
         let line = line.trim_end_matches(['\r', '\n']);
         let first = column.saturating_sub(1);
         let (mut text, mut start, mut end) = (String::new(), None, None);
-        let (mut columns, mut before) = (0, None);
+        let (mut columns, mut previous_char) = (0, None);
         for (index, character) in line.chars().enumerate() {
             if index == first {
                 start = Some(columns);
@@ -147,10 +147,10 @@ impl SnippetLine {
             let length_before = text.len();
             match character {
                 '\t' => text.push_str(TAB),
-                c => printable::push(&mut text, before, c),
+                c => printable::push_escaped(&mut text, previous_char, c),
             }
             columns += text[length_before..].chars().count();
-            before = Some(character);
+            previous_char = Some(character);
         }
         let start = start.unwrap_or(columns);
         let width = end.unwrap_or(columns).saturating_sub(start).max(1);
@@ -183,7 +183,7 @@ impl SnippetLine {
 
 /// Escapes terminal control characters in text that comes from files or hosts.
 fn escape_control_chars(text: &str) -> String {
-    printable::lines(text).into_owned()
+    printable::escape_multiline(text).into_owned()
 }
 
 #[cfg(test)]
@@ -191,8 +191,8 @@ mod tests {
     use super::*;
     use crate::source::Source;
 
-    fn place(text: &str, line: u32, column: u32, length: u32) -> Place {
-        Place { source: Source::new("site.yaml", text), line, column, length }
+    fn place(text: &str, line: u32, column: u32, length: u32) -> SourceLocation {
+        SourceLocation { source: Source::new("site.yaml", text), line, column, length }
     }
 
     #[test]

@@ -16,23 +16,23 @@ static INITIAL_DIR: OnceLock<PathBuf> = OnceLock::new();
 
 /// Changes the working directory and remembers the original one, against which `resolve_cli_path`
 /// resolves the user's paths. A failure is ignored.
-pub fn change_directory(folder: &Path) {
+pub fn change_directory(directory: &Path) {
     let initial_dir = std::env::current_dir().unwrap_or_default();
     // If this fails, a later error reports the missing files.
-    if std::env::set_current_dir(folder).is_ok() {
+    if std::env::set_current_dir(directory).is_ok() {
         let _ = INITIAL_DIR.set(initial_dir);
     }
 }
 
 /// Resolves a path from the command line against the directory in which the program was started.
-pub fn typed(path: &Path) -> PathBuf {
+pub fn resolve_cli_path(path: &Path) -> PathBuf {
     INITIAL_DIR.get().map_or_else(|| path.to_path_buf(), |initial_dir| initial_dir.join(path))
 }
 
 /// Returns the root of the repository that contains a path.
-pub fn repository(path: &Path) -> Option<&Path> {
-    path.ancestors().find(|folder| {
-        folder.join(".git").exists() || folder.join(super::project::NAME_FILE).is_file()
+pub fn repository_root(path: &Path) -> Option<&Path> {
+    path.ancestors().find(|directory| {
+        directory.join(".git").exists() || directory.join(super::project::NAME_FILE).is_file()
     })
 }
 
@@ -40,11 +40,11 @@ pub fn repository(path: &Path) -> Option<&Path> {
 /// directory itself.
 pub fn root() -> PathBuf {
     let current_dir = std::env::current_dir().unwrap_or_default();
-    repository(&current_dir).map_or_else(|| current_dir.clone(), Path::to_path_buf)
+    repository_root(&current_dir).map_or_else(|| current_dir.clone(), Path::to_path_buf)
 }
 
 /// Makes a path inside this checkout relative to the working directory. Other paths stay absolute.
-pub fn short(path: &Path) -> PathBuf {
+pub fn relative_path(path: &Path) -> PathBuf {
     if path.is_relative() {
         return path.strip_prefix(".").unwrap_or(path).to_path_buf();
     }
@@ -70,7 +70,7 @@ pub fn short(path: &Path) -> PathBuf {
 
 /// Replaces the directory path `from` with `to` throughout a string. Only whole paths match: `/src`
 /// matches neither `/usr/src` nor `/src2`.
-pub fn moved<'t>(text: &'t str, from: &str, to: &str) -> Cow<'t, str> {
+pub fn replace_directory_path<'t>(text: &'t str, from: &str, to: &str) -> Cow<'t, str> {
     if from.len() < 2 || from == to || !text.contains(from) {
         return Cow::Borrowed(text);
     }
@@ -97,9 +97,9 @@ mod tests {
     fn matches_only_the_directory_itself() {
         let text = "cp /src/a /usr/src/b /src2 '/src' //src x=/src:/src/src /src.d";
         assert_eq!(
-            moved(text, "/src", "/b/1"),
+            replace_directory_path(text, "/src", "/b/1"),
             "cp /b/1/a /usr/src/b /src2 '/b/1' //src x=/b/1:/b/1/src /src.d"
         );
-        assert_eq!(moved("a/b", "/", "/x"), "a/b");
+        assert_eq!(replace_directory_path("a/b", "/", "/x"), "a/b");
     }
 }

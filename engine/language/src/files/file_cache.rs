@@ -2,13 +2,13 @@
 //! changes.
 
 use crate::diagnostic::Result;
-use host::files::Stamp;
+use host::files::FileStamp;
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// Values derived from files, keyed by path.
-pub struct FileCache<T>(Mutex<HashMap<PathBuf, (Stamp, T)>>);
+pub struct FileCache<T>(Mutex<HashMap<PathBuf, (FileStamp, T)>>);
 
 impl<T> Default for FileCache<T> {
     fn default() -> FileCache<T> {
@@ -22,11 +22,13 @@ impl<T: Clone> FileCache<T> {
     ///
     /// # Errors
     /// Propagates errors from `compute`.
-    pub fn of(&self, path: &Path, compute: impl FnOnce() -> Result<T>) -> Result<T> {
+    pub fn get_or_compute(&self, path: &Path, compute: impl FnOnce() -> Result<T>) -> Result<T> {
         // Stat the file before reading it, so that a change in between is detected on the next
         // call.
         let is_planned = matches!(super::planned::content(path), Ok(Some(_)));
-        let Some(stamp) = Stamp::of_path(path).filter(|_| !is_planned) else { return compute() };
+        let Some(stamp) = FileStamp::of_path(path).filter(|_| !is_planned) else {
+            return compute();
+        };
         if let Some((cached_stamp, computed)) = self.lock().get(path)
             && *cached_stamp == stamp
         {
@@ -37,7 +39,7 @@ impl<T: Clone> FileCache<T> {
         Ok(computed)
     }
 
-    fn lock(&self) -> MutexGuard<'_, HashMap<PathBuf, (Stamp, T)>> {
+    fn lock(&self) -> MutexGuard<'_, HashMap<PathBuf, (FileStamp, T)>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -53,7 +55,7 @@ mod tests {
         let path = dir.path().join("f");
         let (unchanged, mut times) = (FileCache::default(), 0);
         let mut read = || {
-            let computed = unchanged.of(&path, || {
+            let computed = unchanged.get_or_compute(&path, || {
                 times += 1;
                 Ok(fs::read_to_string(&path).expect("read"))
             });

@@ -21,7 +21,7 @@ static INPUTS: Mutex<Inputs> = Mutex::new(BTreeMap::new());
 
 /// Maximum size in bytes of a file that is read into memory: a playbook, variables file, template
 /// or lookup source. Files that are only copied to hosts may be larger.
-pub const LIMIT: u64 = 256 << 20;
+pub const MAX_FILE_BYTES: u64 = 256 << 20;
 
 /// Reads a user's file and records its digest as an input of the plan. For a file that the plan
 /// writes, returns the planned content instead.
@@ -38,19 +38,19 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
         return Err(io::Error::other("it is outside the repository"));
     }
     let file = fs::File::open(path)?;
-    let length = file.metadata()?.len().min(LIMIT);
+    let length = file.metadata()?.len().min(MAX_FILE_BYTES);
     let mut bytes = Vec::with_capacity(usize::try_from(length).unwrap_or(0) + 1);
-    file.take(LIMIT + 1).read_to_end(&mut bytes)?;
-    if bytes.len() as u64 > LIMIT {
-        let error = format!("it exceeds the file size limit of {} MiB", LIMIT >> 20);
+    file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > MAX_FILE_BYTES {
+        let error = format!("it exceeds the file size limit of {} MiB", MAX_FILE_BYTES >> 20);
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, error));
     }
-    note(path, digest::content(&bytes));
+    record_digest(path, digest::content_hash(&bytes));
     Ok(bytes)
 }
 
 /// Records the digest of a file as an input of the plan.
-pub fn note(path: &Path, digest: String) {
+pub fn record_digest(path: &Path, digest: String) {
     INPUTS.lock().unwrap_or_else(PoisonError::into_inner).insert(path.to_path_buf(), digest);
 }
 
@@ -60,5 +60,7 @@ pub fn recorded_digests() -> Inputs {
     let read = INPUTS.lock().unwrap_or_else(PoisonError::into_inner);
     let regular_files = read.iter().filter(|(path, _)| path.is_file());
     // Prefer relative paths, because the plan may be applied in another checkout.
-    regular_files.map(|(path, digest)| (super::checkout::short(path), digest.clone())).collect()
+    regular_files
+        .map(|(path, digest)| (super::checkout::relative_path(path), digest.clone()))
+        .collect()
 }

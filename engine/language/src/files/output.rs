@@ -5,8 +5,11 @@ use std::io::{self, Read, Write};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
 
+#[doc(hidden)]
+pub use crate::compat::files_output::*;
+
 /// Maximum bytes that a program may write to stdout.
-pub const LIMIT: usize = 128 << 20;
+pub const MAX_STDOUT_BYTES: usize = 128 << 20;
 
 /// Maximum bytes of stderr that are kept.
 const MAX_STDERR_BYTES: usize = 1 << 20;
@@ -18,9 +21,9 @@ const WAIT_NOTICE_DELAY: Duration = Duration::from_secs(10);
 ///
 /// # Errors
 /// The program cannot be started, or prints more than [`MAX_STDOUT_BYTES`] bytes.
-pub fn of(command: &mut Command, name: &str) -> io::Result<Output> {
+pub fn capture(command: &mut Command, name: &str) -> io::Result<Output> {
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
-    finished(command.spawn()?, name)
+    wait_with_output(command.spawn()?, name)
 }
 
 /// Waits for a child process and returns its status, stdout and stderr. Prints a "still waiting"
@@ -29,7 +32,7 @@ pub fn of(command: &mut Command, name: &str) -> io::Result<Output> {
 ///
 /// # Errors
 /// The child prints more than [`MAX_STDOUT_BYTES`] bytes, in which case it is killed.
-pub fn finished(mut child: Child, name: &str) -> io::Result<Output> {
+pub fn wait_with_output(mut child: Child, name: &str) -> io::Result<Output> {
     let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
     let captures_stderr = stderr.is_some();
     let (exit_sender, exit_receiver) = std::sync::mpsc::channel::<()>();
@@ -48,9 +51,10 @@ pub fn finished(mut child: Child, name: &str) -> io::Result<Output> {
             }
         });
         let mut stdout_bytes = Vec::new();
-        let read_result = stdout
-            .map_or(Ok(0), |stdout| stdout.take(LIMIT as u64 + 1).read_to_end(&mut stdout_bytes));
-        let exceeds_limit = stdout_bytes.len() > LIMIT;
+        let read_result = stdout.map_or(Ok(0), |stdout| {
+            stdout.take(MAX_STDOUT_BYTES as u64 + 1).read_to_end(&mut stdout_bytes)
+        });
+        let exceeds_limit = stdout_bytes.len() > MAX_STDOUT_BYTES;
         if exceeds_limit || read_result.is_err() {
             // The child may already have exited because its stdout was closed.
             let _ = child.kill();
@@ -60,7 +64,10 @@ pub fn finished(mut child: Child, name: &str) -> io::Result<Output> {
         let stderr_bytes = stderr_bytes.join().unwrap_or_default();
         read_result?;
         match exceeds_limit {
-            true => Err(io::Error::other(format!("it printed more than {} MiB", LIMIT >> 20))),
+            true => Err(io::Error::other(format!(
+                "it printed more than {} MiB",
+                MAX_STDOUT_BYTES >> 20
+            ))),
             false => Ok(Output { status: status?, stdout: stdout_bytes, stderr: stderr_bytes }),
         }
     })
@@ -82,7 +89,7 @@ mod tests {
     use super::*;
 
     fn shell(line: &str) -> io::Result<Output> {
-        of(Command::new("sh").args(["-c", line]), line)
+        capture(Command::new("sh").args(["-c", line]), line)
     }
 
     #[test]

@@ -14,7 +14,7 @@ pub use crate::compat::files_planned::*;
 
 /// The planned changes to controller files.
 #[derive(Default)]
-struct Planned {
+struct PlannedChanges {
     paths: BTreeMap<PathBuf, State>,
     /// Tasks that ran, or would run, and may create files.
     creators: Vec<PossibleCreator>,
@@ -28,7 +28,7 @@ enum State {
         content: ContentLoader,
         secret: bool,
     },
-    Folder,
+    Directory,
     /// Removed. Holds the length of `creators` at the time of removal.
     Removed(usize),
     /// Unknown until apply. Holds a noun phrase for what the path depends on.
@@ -45,7 +45,7 @@ struct PossibleCreator {
 
 /// The result of looking up a path, or the first of several paths.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Found {
+pub enum PathLookup {
     /// The path exists.
     There(PathBuf),
     /// The path does not exist, and no task can have created it.
@@ -54,15 +54,15 @@ pub enum Found {
     Open(String),
 }
 
-static PLANNED: RwLock<Planned> =
-    RwLock::new(Planned { paths: BTreeMap::new(), creators: Vec::new() });
+static PLANNED: RwLock<PlannedChanges> =
+    RwLock::new(PlannedChanges { paths: BTreeMap::new(), creators: Vec::new() });
 
 // A poisoned lock is safe to use, because every change is a single insertion.
-fn read_planned() -> RwLockReadGuard<'static, Planned> {
+fn read_planned() -> RwLockReadGuard<'static, PlannedChanges> {
     PLANNED.read().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn write_planned() -> RwLockWriteGuard<'static, Planned> {
+fn write_planned() -> RwLockWriteGuard<'static, PlannedChanges> {
     PLANNED.write().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -78,18 +78,18 @@ fn outside_repository(path: &Path) -> String {
 }
 
 /// Clears all planned changes of local files, for a new run.
-pub fn forget() {
-    *write_planned() = Planned::default();
+pub fn clear() {
+    *write_planned() = PlannedChanges::default();
 }
 
 /// Records that a task creates a file with this content.
-pub fn file(path: &Path, content: Vec<u8>, secret: bool) {
-    file_from(path, move || Ok(content.clone()), secret);
+pub fn record_file(path: &Path, content: Vec<u8>, secret: bool) {
+    record_lazy_file(path, move || Ok(content.clone()), secret);
 }
 
 /// Records that a task creates a file whose content is stored elsewhere. Most such files are never
 /// read, so `content` is called lazily.
-pub fn file_from(
+pub fn record_lazy_file(
     path: &Path,
     content: impl Fn() -> io::Result<Vec<u8>> + Send + Sync + 'static,
     secret: bool,
@@ -100,8 +100,8 @@ pub fn file_from(
 }
 
 /// Records that a task creates a directory.
-pub fn folder(path: &Path) {
-    write_planned().paths.insert(absolute_path(path), State::Folder);
+pub fn record_directory(path: &Path) {
+    write_planned().paths.insert(absolute_path(path), State::Directory);
 }
 
 /// Records that a task removes a path recursively.
@@ -128,12 +128,12 @@ pub fn record_possible_writer(name: &str, arguments: &str) {
 
 /// Returns the first of the paths that exists once the planned changes are made, or `Open` if that
 /// is unknown until apply. With `files_only`, only regular files count.
-pub fn first(paths: impl IntoIterator<Item = PathBuf>, files_only: bool) -> Found {
+pub fn first_existing(paths: impl IntoIterator<Item = PathBuf>, files_only: bool) -> PathLookup {
     let planned = read_planned();
     let mut missing = Vec::new();
     for path in paths {
-        match planned.at(&path, files_only) {
-            Found::Missing => missing.push(path),
+        match planned.lookup(&path, files_only) {
+            PathLookup::Missing => missing.push(path),
             found => return found,
         }
     }
@@ -143,8 +143,8 @@ pub fn first(paths: impl IntoIterator<Item = PathBuf>, files_only: bool) -> Foun
         .creators
         .last()
         .filter(|_| !missing.is_empty() && !missing.iter().any(|path| planned.is_removed(path)));
-    last.map_or(Found::Missing, |creator| {
-        Found::Open(format!(
+    last.map_or(PathLookup::Missing, |creator| {
+        PathLookup::Open(format!(
             "{}, which {} may create",
             missing[missing.len() - 1].display(),
             creator.name
@@ -155,25 +155,30 @@ pub fn first(paths: impl IntoIterator<Item = PathBuf>, files_only: bool) -> Foun
 /// Returns whether a path exists once the planned changes are made; with `files_only`, only a
 /// regular file counts. A missing path is `Open` (unknown until apply) only if the arguments of a
 /// task that may create files mention its name.
-pub fn at(path: &Path, files_only: bool) -> Found {
-    read_planned().at(path, files_only)
+pub fn lookup(path: &Path, files_only: bool) -> PathLookup {
+    read_planned().lookup(path, files_only)
 }
 
 /// Returns true if the plan creates a directory or changes anything in it.
-pub fn is_changed_below(folder: &Path) -> bool {
+pub fn is_changed_below(directory: &Path) -> bool {
     let planned = read_planned();
     if planned.paths.is_empty() {
         return false;
     }
-    let folder = absolute_path(folder);
-    planned.paths.range(folder.clone()..).next().is_some_and(|(path, _)| path.starts_with(&folder))
+    let directory = absolute_path(directory);
+    planned
+        .paths
+        .range(directory.clone()..)
+        .next()
+        .is_some_and(|(path, _)| path.starts_with(&directory))
 }
 
 /// Returns true if the plan changes or may create a path or anything below it. (`Open` means that
 /// the path's existence is unknown until apply.)
 pub(crate) fn is_affected(path: &Path) -> bool {
     // Require an extension, because a short name often matches a task's arguments by chance.
-    let may_be_created = || path.extension().is_some() && matches!(at(path, false), Found::Open(_));
+    let may_be_created =
+        || path.extension().is_some() && matches!(lookup(path, false), PathLookup::Open(_));
     let is_below_a_change = read_planned().nearest_planned_state(&absolute_path(path)).is_some();
     is_below_a_change || is_changed_below(path) || may_be_created()
 }
@@ -183,7 +188,7 @@ pub(crate) fn is_affected(path: &Path) -> bool {
 ///
 /// # Errors
 /// The result is unknown until apply. The error gives the reason.
-pub fn matching(
+pub fn glob_matches(
     pattern: &Path,
     on_disk: Vec<PathBuf>,
     is_match: &dyn Fn(&str) -> bool,
@@ -197,7 +202,7 @@ pub fn matching(
     }
     let mut files: Vec<PathBuf> = on_disk
         .into_iter()
-        .filter(|path| !matches!(planned.at(path, true), Found::Missing))
+        .filter(|path| !matches!(planned.lookup(path, true), PathLookup::Missing))
         .collect();
     for (path, state) in planned.paths.iter().filter(|(path, _)| is_match(&path.to_string_lossy()))
     {
@@ -212,7 +217,7 @@ pub fn matching(
         }
     }
     files.sort();
-    let folder = absolute_path(pattern)
+    let directory = absolute_path(pattern)
         .parent()
         .and_then(Path::file_name)
         .unwrap_or_default()
@@ -221,7 +226,7 @@ pub fn matching(
     match planned
         .creators
         .iter()
-        .find(|creator| !folder.is_empty() && creator.arguments_text.contains(&folder))
+        .find(|creator| !directory.is_empty() && creator.arguments_text.contains(&directory))
     {
         Some(creator) if files.is_empty() => {
             Err(format!("{}, which {} may create", pattern.display(), creator.name))
@@ -247,13 +252,13 @@ pub fn content(path: &Path) -> io::Result<Option<(Vec<u8>, bool)>> {
     }
 }
 
-impl Planned {
-    /// Returns the planned state of a path, or of its nearest ancestor whose state is not `Folder`.
-    /// The flag is true if the state is the path's own.
+impl PlannedChanges {
+    /// Returns the planned state of a path, or of its nearest ancestor whose state is not
+    /// `Directory`. The flag is true if the state is the path's own.
     fn nearest_planned_state(&self, path: &Path) -> Option<(bool, &State)> {
         path.ancestors().enumerate().find_map(|(depth, ancestor)| {
             match self.paths.get(ancestor)? {
-                State::Folder if depth > 0 => None,
+                State::Directory if depth > 0 => None,
                 state => Some((depth == 0, state)),
             }
         })
@@ -266,29 +271,36 @@ impl Planned {
 
     /// Returns whether a path exists once the planned changes are made, or `Open` if that is
     /// unknown until apply. With `files_only`, only a regular file counts.
-    fn at(&self, path: &Path, files_only: bool) -> Found {
+    fn lookup(&self, path: &Path, files_only: bool) -> PathLookup {
         if !confinement::may_read(path) {
-            return Found::Open(outside_repository(path));
+            return PathLookup::Open(outside_repository(path));
         }
         let exists_on_disk = || if files_only { path.is_file() } else { path.exists() };
         if self.paths.is_empty() && self.creators.is_empty() {
             return if exists_on_disk() {
-                Found::There(path.to_path_buf())
+                PathLookup::There(path.to_path_buf())
             } else {
-                Found::Missing
+                PathLookup::Missing
             };
         }
         let absolute = absolute_path(path);
         let first_creator = match self.nearest_planned_state(&absolute) {
-            Some((true, State::File { .. })) => return Found::There(path.to_path_buf()),
-            Some((true, State::Folder)) => {
-                return if files_only { Found::Missing } else { Found::There(path.to_path_buf()) };
+            Some((true, State::File { .. })) => return PathLookup::There(path.to_path_buf()),
+            Some((true, State::Directory)) => {
+                return if files_only {
+                    PathLookup::Missing
+                } else {
+                    PathLookup::There(path.to_path_buf())
+                };
             }
             Some((_, State::Unknown(dependency))) => {
-                return Found::Open(format!("{}, which depends on {dependency}", path.display()));
+                return PathLookup::Open(format!(
+                    "{}, which depends on {dependency}",
+                    path.display()
+                ));
             }
             Some((_, State::Removed(creators))) => *creators,
-            _ if exists_on_disk() => return Found::There(path.to_path_buf()),
+            _ if exists_on_disk() => return PathLookup::There(path.to_path_buf()),
             _ => 0,
         };
         let name = absolute.file_name().unwrap_or_default().to_string_lossy();
@@ -297,8 +309,8 @@ impl Planned {
             .iter()
             .skip(first_creator)
             .find(|creator| creator.arguments_text.contains(&*name));
-        creator.map_or(Found::Missing, |creator| {
-            Found::Open(format!("{}, which {} may create", path.display(), creator.name))
+        creator.map_or(PathLookup::Missing, |creator| {
+            PathLookup::Open(format!("{}, which {} may create", path.display(), creator.name))
         })
     }
 }
@@ -309,31 +321,37 @@ mod tests {
 
     #[test]
     fn files_reflect_planned_changes() {
-        let folder = tempfile::tempdir().unwrap();
-        let at = |name: &str| folder.path().join(name);
+        let directory = tempfile::tempdir().unwrap();
+        let at = |name: &str| directory.path().join(name);
         std::fs::write(at("old"), "old").unwrap();
-        let is_open =
-            |found: Found, by: &str| matches!(&found, Found::Open(why) if why.contains(by));
-        assert_eq!(first([at("new"), at("old")], true), Found::There(at("old")));
-        assert_eq!(first([at("new")], true), Found::Missing);
-        file(&at("new"), b"new".to_vec(), false);
-        assert_eq!(first([at("new"), at("old")], true), Found::There(at("new")));
+        let is_open = |found: PathLookup, by: &str| matches!(&found, PathLookup::Open(why) if why.contains(by));
+        assert_eq!(first_existing([at("new"), at("old")], true), PathLookup::There(at("old")));
+        assert_eq!(first_existing([at("new")], true), PathLookup::Missing);
+        record_file(&at("new"), b"new".to_vec(), false);
+        assert_eq!(first_existing([at("new"), at("old")], true), PathLookup::There(at("new")));
         assert_eq!(content(&at("new")).unwrap(), Some((b"new".to_vec(), false)));
         assert_eq!(content(&at("old")).unwrap(), None);
         mark_removed(&at("old"));
         assert!(content(&at("old")).is_err());
-        assert_eq!(super::at(&at("old"), true), Found::Missing);
+        assert_eq!(super::lookup(&at("old"), true), PathLookup::Missing);
         record_possible_writer("the task `Generate`", "generate --to other");
         assert!(
-            is_open(super::at(&at("other"), true), "Generate")
-                && super::at(&at("old"), true) == Found::Missing
+            is_open(super::lookup(&at("other"), true), "Generate")
+                && super::lookup(&at("old"), true) == PathLookup::Missing
         );
-        assert!(is_open(first([at("old")], true), "Generate"), "a program may make any file");
+        assert!(
+            is_open(first_existing([at("old")], true), "Generate"),
+            "a program may make any file"
+        );
         mark_removed(&at("other"));
-        assert_eq!(first([at("other")], true), Found::Missing, "it was removed after that");
+        assert_eq!(
+            first_existing([at("other")], true),
+            PathLookup::Missing,
+            "it was removed after that"
+        );
         mark_content_unknown(&at("key"), "the task `Fetch`");
-        assert!(is_open(super::at(&at("key"), true), "Fetch"));
-        forget();
-        assert_eq!(super::at(&at("old"), true), Found::There(at("old")));
+        assert!(is_open(super::lookup(&at("key"), true), "Fetch"));
+        clear();
+        assert_eq!(super::lookup(&at("old"), true), PathLookup::There(at("old")));
     }
 }

@@ -4,6 +4,9 @@
 use host::formats::ini;
 use std::path::{Path, PathBuf};
 
+#[doc(hidden)]
+pub use crate::compat::files_project::*;
+
 /// The file that sets the project name, for repositories with no remote or with several.
 pub const NAME_FILE: &str = ".engine-project";
 
@@ -33,8 +36,9 @@ impl Project {
         let join_names = |name: &dyn Fn(&PlaybookLocation) -> String| {
             locations.iter().map(name).collect::<Vec<_>>().join(" ")
         };
-        let by_folder = join_names(&|location| format!("{}{}", location.folder, location.path));
-        if locations.iter().any(|location| location.name.is_none()) {
+        let by_directory =
+            join_names(&|location| format!("{}{}", location.directory, location.path));
+        if locations.iter().any(|location| location.repository_name.is_none()) {
             let roots = locations
                 .iter()
                 .map(|location| location.root.display().to_string())
@@ -42,22 +46,22 @@ impl Project {
                 .join("\n");
             let text = format!("{}\n{roots}", rustix::system::uname().nodename().to_string_lossy());
             let clone_id =
-                host::formats::digest::content(text.as_bytes()).chars().take(16).collect();
-            return Project { name: by_folder, formerly: Vec::new(), clone: Some(clone_id) };
+                host::formats::digest::content_hash(text.as_bytes()).chars().take(16).collect();
+            return Project { name: by_directory, formerly: Vec::new(), clone: Some(clone_id) };
         }
         let name = join_names(&|location| {
-            format!("{}/{}", location.name.as_deref().unwrap_or_default(), location.path)
+            format!("{}/{}", location.repository_name.as_deref().unwrap_or_default(), location.path)
         });
         let repository_basename = |location: &PlaybookLocation| {
             location
-                .name
+                .repository_name
                 .as_deref()
                 .and_then(|name| name.rsplit('/').next())
                 .unwrap_or_default()
                 .to_owned()
         };
         let mut former_names = vec![
-            by_folder,
+            by_directory,
             join_names(&|location| format!("{}/{}", repository_basename(location), location.path)),
         ];
         former_names.dedup();
@@ -67,11 +71,11 @@ impl Project {
 
     /// Returns the name that version 0.1.0 used for these playbooks but did not record in its
     /// plans.
-    pub fn by_folder(playbooks: &[PathBuf]) -> String {
+    pub fn legacy_name(playbooks: &[PathBuf]) -> String {
         playbooks
             .iter()
             .map(|playbook| PlaybookLocation::of(playbook))
-            .map(|location| format!("{}{}", location.folder, location.path))
+            .map(|location| format!("{}{}", location.directory, location.path))
             .collect::<Vec<_>>()
             .join(" ")
     }
@@ -82,26 +86,26 @@ struct PlaybookLocation {
     /// The repository root, or the playbook's directory if there is no repository.
     root: PathBuf,
     /// The name of the root directory, with a trailing slash.
-    folder: String,
+    directory: String,
     /// The playbook's path relative to the root.
     path: String,
     /// The repository name, from the name file or the remote.
-    name: Option<String>,
+    repository_name: Option<String>,
 }
 
 impl PlaybookLocation {
     /// Locates a playbook: finds its repository's root and name, and its path below that root.
     fn of(playbook: &Path) -> PlaybookLocation {
         let path = playbook.canonicalize().unwrap_or_else(|_| playbook.to_owned());
-        let repository = path.parent().and_then(super::checkout::repository);
+        let repository = path.parent().and_then(super::checkout::repository_root);
         let root = repository.or_else(|| path.parent()).unwrap_or(Path::new("")).to_owned();
-        let folder =
+        let directory =
             root.file_name().map(|name| format!("{}/", name.to_string_lossy())).unwrap_or_default();
         let name = repository.and_then(|root| name_from_file(root).or_else(|| remote_url(root)));
         PlaybookLocation {
-            folder,
+            directory,
             path: path.strip_prefix(&root).unwrap_or(&path).display().to_string(),
-            name,
+            repository_name: name,
             root,
         }
     }
@@ -119,7 +123,7 @@ fn name_from_file(root: &Path) -> Option<String> {
 
 /// Returns the normalised URL of the `origin` remote, or else of the only remote.
 fn remote_url(root: &Path) -> Option<String> {
-    let config = std::fs::read_to_string(git_folders(root)?.common.join("config")).ok()?;
+    let config = std::fs::read_to_string(git_directories(root)?.common.join("config")).ok()?;
     let remotes = parse_remotes(&config);
     let url = remotes
         .iter()
@@ -128,9 +132,10 @@ fn remote_url(root: &Path) -> Option<String> {
     url.and_then(|(_, url)| normalise_git_url(url))
 }
 
-/// Returns the commit checked out in the repository that contains `folder`.
-pub fn commit(folder: &Path) -> Option<String> {
-    let GitFolders { git_dir, common } = git_folders(super::checkout::repository(folder)?)?;
+/// Returns the commit checked out in the repository that contains `directory`.
+pub fn head_commit(directory: &Path) -> Option<String> {
+    let GitDirectories { git_dir, common } =
+        git_directories(super::checkout::repository_root(directory)?)?;
     let head = std::fs::read_to_string(git_dir.join("HEAD")).ok()?;
     let Some(branch) = head.trim().strip_prefix("ref: ") else {
         return Some(head.trim().to_owned());
@@ -151,23 +156,23 @@ pub fn commit(folder: &Path) -> Option<String> {
 }
 
 /// A checkout's own git directory, and the common directory that it shares with other worktrees.
-struct GitFolders {
+struct GitDirectories {
     git_dir: PathBuf,
     common: PathBuf,
 }
 
 /// Returns a checkout's git directory and common directory. For worktrees and submodules, `.git` is
 /// a file that points to the former.
-fn git_folders(root: &Path) -> Option<GitFolders> {
+fn git_directories(root: &Path) -> Option<GitDirectories> {
     let git = root.join(".git");
     if git.is_dir() {
-        return Some(GitFolders { git_dir: git.clone(), common: git });
+        return Some(GitDirectories { git_dir: git.clone(), common: git });
     }
     let text = std::fs::read_to_string(&git).ok()?;
     let git_dir = root.join(text.strip_prefix("gitdir:")?.trim());
     let common = std::fs::read_to_string(git_dir.join("commondir")).ok();
     let common = common.map_or_else(|| git_dir.clone(), |common| git_dir.join(common.trim()));
-    Some(GitFolders { git_dir, common })
+    Some(GitDirectories { git_dir, common })
 }
 
 /// Returns the name and URL of each remote in a git configuration file.
@@ -258,28 +263,31 @@ mod tests {
             assert!(run.status.success(), "{words:?}: {}", String::from_utf8_lossy(&run.stderr));
             String::from_utf8(run.stdout).unwrap().trim().to_owned()
         };
-        assert_eq!(commit(dir.path()), None);
+        assert_eq!(head_commit(dir.path()), None);
         git(&["init", "-q", "-b", "trunk/one"]);
-        assert_eq!(commit(dir.path()), None);
+        assert_eq!(head_commit(dir.path()), None);
         git(&["commit", "-q", "--allow-empty", "-m", "one"]);
         let first = Some(git(&["rev-parse", "HEAD"]));
         std::fs::create_dir(dir.path().join("plays")).unwrap();
-        assert_eq!(commit(&dir.path().join("plays")), first);
+        assert_eq!(head_commit(&dir.path().join("plays")), first);
         git(&["pack-refs", "--all"]);
-        assert_eq!(commit(dir.path()), first);
+        assert_eq!(head_commit(dir.path()), first);
         git(&["worktree", "add", "-q", "-b", "other", "tree"]);
-        assert_eq!(commit(&dir.path().join("tree")), first);
+        assert_eq!(head_commit(&dir.path().join("tree")), first);
         git(&["commit", "-q", "--allow-empty", "-m", "two"]);
         git(&["checkout", "-q", "--detach"]);
         let second = Some(git(&["rev-parse", "HEAD"]));
-        assert_eq!((commit(dir.path()), commit(&dir.path().join("tree"))), (second, first));
+        assert_eq!(
+            (head_commit(dir.path()), head_commit(&dir.path().join("tree"))),
+            (second, first)
+        );
     }
 
     #[test]
     fn name_does_not_depend_on_the_directory() {
         let dir = tempfile::tempdir().unwrap();
-        let clone = |folder: &str, config: &str| {
-            let root = dir.path().join(folder);
+        let clone = |directory: &str, config: &str| {
+            let root = dir.path().join(directory);
             std::fs::create_dir_all(root.join(".git")).unwrap();
             std::fs::create_dir_all(root.join("plays")).unwrap();
             std::fs::write(root.join(".git/config"), config).unwrap();

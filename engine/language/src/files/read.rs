@@ -2,7 +2,7 @@
 
 use super::{decode, inputs};
 use crate::diagnostic::{Diagnostic, Result};
-use crate::source::{Place, Source};
+use crate::source::{Source, SourceLocation};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -14,13 +14,13 @@ impl Source {
     /// path.
     pub fn read(path: impl AsRef<Path>) -> Result<Source> {
         let path = path.as_ref();
-        Source::decoded(path, inputs::read(path).map_err(|e| unreadable(path, &e))?)
+        Source::decode(path, inputs::read(path).map_err(|e| file_read_error(path, &e))?)
     }
     /// Decodes a file's bytes as UTF-8, or as UTF-16 if they start with a byte-order mark.
     ///
     /// # Errors
     /// The bytes are not valid text. The message points at the first invalid byte.
-    pub fn decoded(path: &Path, bytes: Vec<u8>) -> Result<Source> {
+    pub fn decode(path: &Path, bytes: Vec<u8>) -> Result<Source> {
         match decode::decode_text(bytes) {
             Ok(text) => Ok(Source::new(path, text)),
             Err(error) => Err(Box::new(encoding_error(path, &error))),
@@ -30,7 +30,7 @@ impl Source {
 
 /// Formats paths as a comma-separated list without duplicates. The working directory is shown as
 /// `.`.
-pub fn listed(paths: &[PathBuf]) -> String {
+pub fn format_path_list(paths: &[PathBuf]) -> String {
     let mut displayed: Vec<String> = Vec::new();
     for path in paths {
         let text =
@@ -43,9 +43,9 @@ pub fn listed(paths: &[PathBuf]) -> String {
 }
 
 /// Returns the most similar file name in a missing file's directory, for a "did you mean" hint.
-pub fn near(path: &Path) -> Option<String> {
-    let folder = path.parent().filter(|f| !f.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let names: Vec<String> = fs::read_dir(folder)
+pub fn similar_file_name(path: &Path) -> Option<String> {
+    let directory = path.parent().filter(|f| !f.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let names: Vec<String> = fs::read_dir(directory)
         .ok()?
         .flatten()
         .map(|e| e.file_name().to_string_lossy().into_owned())
@@ -56,7 +56,7 @@ pub fn near(path: &Path) -> Option<String> {
     // Compare stems only: most files share an extension, which would make them all look similar.
     let nearest = stems.iter().find(|candidate| **candidate == missing_stem).map(String::as_str);
     let nearest = nearest.or_else(|| {
-        protocol::arguments::nearest(&missing_stem, stems.iter().map(String::as_str))
+        protocol::arguments::closest_match(&missing_stem, stems.iter().map(String::as_str))
     })?;
     names
         .iter()
@@ -66,7 +66,7 @@ pub fn near(path: &Path) -> Option<String> {
 }
 
 /// Returns the error for a file that cannot be read.
-pub fn unreadable(path: &Path, error: &io::Error) -> Box<Diagnostic> {
+pub fn file_read_error(path: &Path, error: &io::Error) -> Box<Diagnostic> {
     let display_path = path.display();
     let diagnostic = match error.kind() {
         io::ErrorKind::NotFound => not_found_error(path),
@@ -85,18 +85,18 @@ pub fn unreadable(path: &Path, error: &io::Error) -> Box<Diagnostic> {
 /// Returns the error for a missing file, with a similar name from its directory as a hint.
 fn not_found_error(path: &Path) -> Diagnostic {
     let diagnostic = Diagnostic::input(format!("`{}` does not exist", path.display()));
-    let folder = path.parent().filter(|f| !f.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let Ok(entries) = fs::read_dir(folder) else {
+    let directory = path.parent().filter(|f| !f.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let Ok(entries) = fs::read_dir(directory) else {
         return diagnostic.note(format!(
             "its directory `{}` does not exist or cannot be read",
-            folder.display()
+            directory.display()
         ));
     };
     let names: Vec<String> =
         entries.flatten().map(|e| e.file_name().to_string_lossy().into_owned()).collect();
     let missing_name =
         path.file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default();
-    diagnostic.nearest(&missing_name, names.iter().map(String::as_str))
+    diagnostic.suggest_similar(&missing_name, names.iter().map(String::as_str))
 }
 
 /// Returns the error for a file that cannot be decoded as text, pointing at the first invalid byte
@@ -121,7 +121,7 @@ fn encoding_error(path: &Path, error: &decode::DecodeError) -> Diagnostic {
     let count = |n: usize| u32::try_from(n).unwrap_or(0);
     let line = count(text.matches('\n').count()) + 1;
     let column = count(text.rsplit('\n').next().unwrap_or_default().chars().count()) + 1;
-    let place = Place {
+    let place = SourceLocation {
         source: Source::new(path, String::from_utf8_lossy(bytes)),
         line,
         column,
@@ -137,8 +137,8 @@ mod tests {
 
     #[test]
     fn read_errors_state_the_cause() {
-        let folder = tempfile::tempdir().unwrap();
-        let at = |name: &str| folder.path().join(name);
+        let directory = tempfile::tempdir().unwrap();
+        let at = |name: &str| directory.path().join(name);
         fs::write(at("site.yaml"), "\u{feff}a: 1\nä: 2").unwrap();
         fs::write(at("latin"), b"ok\nb\xe4r").unwrap();
         fs::write(at("wide"), b"\xff\xfea\0").unwrap();
@@ -152,7 +152,7 @@ mod tests {
         assert_eq!(error.hints, ["did you mean `site.yaml`?"]);
         assert!(Source::read(at("no/site.yml")).unwrap_err().notes[0].contains("its directory"));
         assert!(
-            Source::read(folder.path())
+            Source::read(directory.path())
                 .unwrap_err()
                 .summary
                 .ends_with("is a directory, not a file")

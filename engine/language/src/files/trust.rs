@@ -28,9 +28,9 @@ pub fn distrust_reason(path: &Path) -> Option<String> {
 }
 
 /// Returns true if a directory is world-writable.
-pub fn is_world_writable(folder: &Path) -> bool {
-    let folder = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
-    std::fs::metadata(folder).is_ok_and(|folder| folder.mode() & 0o002 != 0)
+pub fn is_world_writable(directory: &Path) -> bool {
+    let directory = if directory.as_os_str().is_empty() { Path::new(".") } else { directory };
+    std::fs::metadata(directory).is_ok_and(|directory| directory.mode() & 0o002 != 0)
 }
 
 /// Rejects an auto-discovered file that another user may have planted: any file in a shared
@@ -39,11 +39,11 @@ pub fn is_world_writable(folder: &Path) -> bool {
 ///
 /// # Errors
 /// The file is rejected.
-pub fn found(path: &Path) -> Result<(), Vec<Diagnostic>> {
-    let folder = path.parent().unwrap_or(Path::new("."));
+pub fn check_discovered_file(path: &Path) -> Result<(), Vec<Diagnostic>> {
+    let directory = path.parent().unwrap_or(Path::new("."));
     let owners = [std::fs::symlink_metadata(path), std::fs::metadata(path)];
     let has_trusted_owner = owners.iter().flatten().all(|file| is_trusted(file.uid()));
-    if !is_world_writable(folder) || has_trusted_owner && !has_sticky_bit(folder) {
+    if !is_world_writable(directory) || has_trusted_owner && !has_sticky_bit(directory) {
         return Ok(());
     }
     let display_path = path.display();
@@ -58,9 +58,9 @@ pub fn found(path: &Path) -> Result<(), Vec<Diagnostic>> {
 }
 
 /// Returns true if a directory has the sticky bit, which means that several users share it.
-fn has_sticky_bit(folder: &Path) -> bool {
-    let folder = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
-    std::fs::metadata(folder).is_ok_and(|folder| folder.mode() & 0o1000 != 0)
+fn has_sticky_bit(directory: &Path) -> bool {
+    let directory = if directory.as_os_str().is_empty() { Path::new(".") } else { directory };
+    std::fs::metadata(directory).is_ok_and(|directory| directory.mode() & 0o1000 != 0)
 }
 
 /// Returns true if the path is a symlink owned by an untrusted user. Such a link could point to any

@@ -6,19 +6,22 @@ use std::io::{ErrorKind, Result, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
+#[doc(hidden)]
+pub use crate::compat::files_write::*;
+
 /// Writes a file that only its owner may read.
-pub fn private(path: &Path, bytes: &[u8]) -> Result<()> {
+pub fn write_private(path: &Path, bytes: &[u8]) -> Result<()> {
     write_atomically(path, bytes, 0o600)
 }
 
 /// Writes a file that others may read, subject to the umask.
-pub fn shared(path: &Path, bytes: &[u8]) -> Result<()> {
+pub fn write_public(path: &Path, bytes: &[u8]) -> Result<()> {
     write_atomically(path, bytes, 0o666)
 }
 
 /// Opens a log file for appending, creating it if necessary. The user's own symlink is followed,
 /// since log files are often symlinks; another user's is rejected.
-pub fn log(path: &Path) -> Result<File> {
+pub fn open_log(path: &Path) -> Result<File> {
     if is_other_users_link(path) {
         return Err(std::io::Error::new(
             ErrorKind::PermissionDenied,
@@ -35,10 +38,10 @@ fn write_atomically(path: &Path, bytes: &[u8], mode: u32) -> Result<()> {
     if path.exists() && !path.is_file() {
         return OpenOptions::new().write(true).open(path)?.write_all(bytes);
     }
-    let folder = path.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let directory = path.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let mut file = match tempfile::Builder::new()
         .permissions(Permissions::from_mode(mode))
-        .tempfile_in(folder)
+        .tempfile_in(directory)
     {
         Ok(file) => file,
         // The directory is not writable but the file may be, so write in place.
@@ -64,10 +67,10 @@ mod tests {
 
     #[test]
     fn links_are_replaced_and_not_followed() {
-        let folder = tempfile::tempdir().unwrap();
-        let at = |name: &str| folder.path().join(name);
+        let directory = tempfile::tempdir().unwrap();
+        let at = |name: &str| directory.path().join(name);
         std::fs::write(at("mine"), "mine").unwrap();
-        for write in [private, shared] {
+        for write in [write_private, write_public] {
             let _ = std::fs::remove_file(at("link"));
             std::os::unix::fs::symlink(at("mine"), at("link")).unwrap();
             write(&at("link"), b"report").unwrap();
@@ -77,7 +80,7 @@ mod tests {
             );
         }
         let mode = |name: &str| std::fs::metadata(at(name)).unwrap().permissions().mode() & 0o077;
-        private(&at("secret"), b"").unwrap();
+        write_private(&at("secret"), b"").unwrap();
         assert_eq!(mode("secret"), 0);
     }
 }

@@ -1,6 +1,6 @@
 //! Runs users' Python callback plugins in a dedicated process, sending them one event at a time.
 
-use super::process::Helper;
+use super::process::PythonHelper;
 use super::{PluginError, python_missing_error};
 use crate::diagnostic::{Diagnostic, Kind, Result};
 use serde_json::{Map, Value as Json, json};
@@ -22,7 +22,7 @@ pub enum CallbackOutput<'a> {
 
 /// The process that runs the callback plugins.
 pub struct Callbacks {
-    helper: Helper,
+    helper: PythonHelper,
     project_file: PathBuf,
 }
 
@@ -37,7 +37,7 @@ impl Callbacks {
         config: &Json,
         on_output: &mut dyn FnMut(CallbackOutput<'_>),
     ) -> Result<Callbacks> {
-        let helper = Helper::start(search_from)
+        let helper = PythonHelper::start(search_from)
             .map_err(|plugin_error| Box::new(callback_error(plugin_error, search_from)))?;
         let mut callbacks = Callbacks { helper, project_file: search_from.to_path_buf() };
         callbacks.send(&json!(["plugins", "", config.to_string()]), on_output)?;

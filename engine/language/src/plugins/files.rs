@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// available to the plays that use it.
 struct Registry {
     /// Playbook and role directories, in load order.
-    bases: Vec<PathBuf>,
+    base_dirs: Vec<PathBuf>,
     /// Directories from the configuration.
     configured_dirs: Vec<(Kind, PathBuf)>,
     /// Incremented whenever plugin directories are added.
@@ -23,7 +23,7 @@ struct Registry {
 }
 
 static REGISTRY: Mutex<Registry> = Mutex::new(Registry {
-    bases: Vec::new(),
+    base_dirs: Vec::new(),
     configured_dirs: Vec::new(),
     generation: 0,
     file_lists: BTreeMap::new(),
@@ -37,39 +37,40 @@ fn with_registry<T>(f: impl FnOnce(&mut Registry) -> T) -> T {
 
 /// Adds a playbook or role directory to the search path, so that its `filter_plugins` and similar
 /// subdirectories are found.
-pub fn near(base: &Path) {
+pub fn add_base_dir(base: &Path) {
     let base = std::path::absolute(base).unwrap_or_else(|_| base.to_path_buf());
     with_registry(|registry| {
-        if !registry.bases.contains(&base) {
-            registry.generation +=
-                usize::from(Kind::ALL.iter().any(|kind| base.join(folder(*kind)).is_dir()));
-            registry.bases.push(base);
+        if !registry.base_dirs.contains(&base) {
+            registry.generation += usize::from(
+                Kind::ALL.iter().any(|kind| base.join(plugin_dir_name(*kind)).is_dir()),
+            );
+            registry.base_dirs.push(base);
         }
     });
 }
 
 /// Returns the directories of the loaded playbooks and roles, in load order.
-pub fn bases() -> Vec<PathBuf> {
-    with_registry(|registry| registry.bases.clone())
+pub fn base_dirs() -> Vec<PathBuf> {
+    with_registry(|registry| registry.base_dirs.clone())
 }
 
 /// Adds configured directories to the search path for this plugin type.
-pub fn also(kind: Kind, folders: impl IntoIterator<Item = PathBuf>) {
+pub fn add_configured_dirs(kind: Kind, directories: impl IntoIterator<Item = PathBuf>) {
     with_registry(|registry| {
-        registry.configured_dirs.extend(folders.into_iter().map(|folder| (kind, folder)));
+        registry.configured_dirs.extend(directories.into_iter().map(|directory| (kind, directory)));
         registry.generation += 1;
     });
 }
 
 /// Returns a counter that increases whenever plugin directories are added to the search path. Use
 /// it to invalidate caches.
-pub fn generation() -> usize {
+pub fn search_path_generation() -> usize {
     with_registry(|registry| registry.generation)
 }
 
 /// Returns the directory name for this plugin type, such as `filter_plugins`.
-fn folder(kind: Kind) -> String {
-    format!("{}_plugins", kind.word())
+fn plugin_dir_name(kind: Kind) -> String {
+    format!("{}_plugins", kind.as_str())
 }
 
 /// Returns the Python files that may define a plugin, and its short name; `None` for
@@ -89,18 +90,18 @@ pub(super) fn candidate_files(
     if (*namespace, *collection) == ("ansible", "builtin") {
         return None;
     }
-    let subdirectory: PathBuf = ["plugins", kind.word()].iter().chain(subpackages).collect();
+    let subdirectory: PathBuf = ["plugins", kind.as_str()].iter().chain(subpackages).collect();
     let collection = format!("{namespace}.{collection}");
-    let files: Vec<PathBuf> = bases().iter().map(|base| base.join("site.yml")).collect();
-    let project_dir = installed::folder_in_collection(&collection, &files, &subdirectory);
+    let files: Vec<PathBuf> = base_dirs().iter().map(|base| base.join("site.yml")).collect();
+    let project_dir = installed::directory_in_collection(&collection, &files, &subdirectory);
     let find_bundled_dir = || {
-        let packages = installed::installed()?.package.parent()?;
-        let folder =
+        let packages = installed::ansible_installation()?.package.parent()?;
+        let directory =
             packages.join("ansible_collections").join(namespace).join(parts[1]).join(&subdirectory);
-        folder.is_dir().then_some(folder)
+        directory.is_dir().then_some(directory)
     };
-    let folder = project_dir.or_else(|| if has_builtin { None } else { find_bundled_dir() })?;
-    Some((Arc::new(python_files(&folder)), last))
+    let directory = project_dir.or_else(|| if has_builtin { None } else { find_bundled_dir() })?;
+    Some((Arc::new(python_files(&directory)), last))
 }
 
 /// Returns the plugin files of this type outside collections, in search order. The list is cached
@@ -113,20 +114,20 @@ fn files_on_search_path(kind: Kind) -> Arc<Vec<PathBuf>> {
             return files.clone();
         }
         let home = std::env::var_os("HOME")
-            .map(|home| PathBuf::from(home).join(".ansible/plugins").join(kind.word()));
+            .map(|home| PathBuf::from(home).join(".ansible/plugins").join(kind.as_str()));
         let defaults =
-            home.into_iter().chain([Path::new("/usr/share/ansible/plugins").join(kind.word())]);
-        let project_dirs = registry.bases.iter().map(|base| base.join(folder(kind)));
+            home.into_iter().chain([Path::new("/usr/share/ansible/plugins").join(kind.as_str())]);
+        let project_dirs = registry.base_dirs.iter().map(|base| base.join(plugin_dir_name(kind)));
         let configured_dirs = registry
             .configured_dirs
             .iter()
             .filter(|(plugin_kind, _)| *plugin_kind == kind)
-            .map(|(_, folder)| folder.clone());
+            .map(|(_, directory)| directory.clone());
         let files = Arc::new(
             project_dirs
                 .chain(configured_dirs)
                 .chain(defaults)
-                .flat_map(|folder| python_files(&folder))
+                .flat_map(|directory| python_files(&directory))
                 .collect::<Vec<_>>(),
         );
         registry.file_lists.insert(kind, (registry.generation, files.clone()));
@@ -135,9 +136,9 @@ fn files_on_search_path(kind: Kind) -> Arc<Vec<PathBuf>> {
 }
 
 /// Returns the Python files in a directory and its immediate subdirectories, sorted.
-fn python_files(folder: &Path) -> Vec<PathBuf> {
-    let entries = |folder: &Path| -> Vec<PathBuf> {
-        let mut paths: Vec<PathBuf> = std::fs::read_dir(folder)
+fn python_files(directory: &Path) -> Vec<PathBuf> {
+    let entries = |directory: &Path| -> Vec<PathBuf> {
+        let mut paths: Vec<PathBuf> = std::fs::read_dir(directory)
             .into_iter()
             .flatten()
             .flatten()
@@ -146,9 +147,9 @@ fn python_files(folder: &Path) -> Vec<PathBuf> {
         paths.sort();
         paths
     };
-    let (folders, files): (Vec<_>, Vec<_>) =
-        entries(folder).into_iter().partition(|path| path.is_dir());
-    let all = files.into_iter().chain(folders.iter().flat_map(|folder| entries(folder)));
+    let (directories, files): (Vec<_>, Vec<_>) =
+        entries(directory).into_iter().partition(|path| path.is_dir());
+    let all = files.into_iter().chain(directories.iter().flat_map(|directory| entries(directory)));
     all.filter(|path| {
         path.extension().is_some_and(|extension| extension == "py")
             && path.file_stem().is_none_or(|stem| stem != "__init__")

@@ -1,14 +1,14 @@
 //! The protocol between the engine and Python: one JSON array per line. Dictionaries are encoded as
 //! lists of pairs so that keys keep their types.
 
-use super::{Kind, Plugin, Question, Work};
+use super::{ActionOperation, Kind, Plugin, PluginRequest};
 use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
 use std::path::Path;
 
 /// Builds the request for the plugin names that a file defines.
 pub(super) fn names_request(kind: Kind, path: &Path) -> Json {
-    json!(["names", kind.word(), path.to_string_lossy()])
+    json!(["names", kind.as_str(), path.to_string_lossy()])
 }
 
 /// Builds the request that runs a plugin with these arguments.
@@ -16,7 +16,7 @@ pub(super) fn call_request(plugin: &Plugin, args: &[Value], kwargs: &[(String, V
     let args: Vec<Json> = args.iter().map(encode_value).collect();
     let kwargs =
         encode_value(&Value::map(kwargs.iter().map(|(name, value)| (name, value.clone()))));
-    json!(["call", plugin.kind.word(), plugin.path.to_string_lossy(), plugin.name, args, kwargs])
+    json!(["call", plugin.kind.as_str(), plugin.path.to_string_lossy(), plugin.name, args, kwargs])
 }
 
 /// Encodes the reply to a plugin's request: a value, "missing" or an error.
@@ -35,14 +35,14 @@ pub(super) enum HelperMessage {
         summary: String,
         line: Option<i64>,
     },
-    Request(Question),
+    Request(PluginRequest),
     /// A request for the file of the module with this name.
     FindModule(String),
 }
 
 /// Parses a line from the Python process; `None` if it is not a valid message.
 pub(super) fn parse_message(line: &str) -> Option<HelperMessage> {
-    let message: Json = protocol::value::json(line).ok()?;
+    let message: Json = protocol::value::parse_json_lossless(line).ok()?;
     let parts: Vec<Value> = message.as_array()?.iter().map(decode_value).collect();
     let text = |index: usize| parts.get(index).and_then(Value::as_str).map(str::to_owned);
     let list =
@@ -53,29 +53,30 @@ pub(super) fn parse_message(line: &str) -> Option<HelperMessage> {
             summary: error_text?.to_owned(),
             line: parts.get(2).and_then(Value::as_int),
         },
-        ("ask", Some("variable")) => HelperMessage::Request(Question::Variable(list(2))),
-        ("ask", Some("names")) => HelperMessage::Request(Question::Names(list(2))),
-        ("ask", Some("folders")) => HelperMessage::Request(Question::Folders(text(2)?)),
+        ("ask", Some("variable")) => HelperMessage::Request(PluginRequest::Variable(list(2))),
+        ("ask", Some("names")) => HelperMessage::Request(PluginRequest::Names(list(2))),
+        ("ask", Some("folders")) => HelperMessage::Request(PluginRequest::Folders(text(2)?)),
         ("ask", Some("module_file")) => HelperMessage::FindModule(text(2)?),
-        ("ask", Some("render")) => HelperMessage::Request(Question::Render(
+        ("ask", Some("render")) => HelperMessage::Request(PluginRequest::Render(
             text(2)?,
             string_keyed_entries(parts.get(3)?)?,
             string_keyed_entries(parts.get(4)?)?,
         )),
-        ("ask", Some("action")) => HelperMessage::Request(Question::Work(
-            Work::Action(text(2)?),
+        ("ask", Some("action")) => HelperMessage::Request(PluginRequest::Work(
+            ActionOperation::Action(text(2)?),
             parts.get(3)?.as_map()?.clone(),
         )),
-        ("ask", Some("module")) => HelperMessage::Request(Question::Work(
-            Work::Module(text(2)?),
+        ("ask", Some("module")) => HelperMessage::Request(PluginRequest::Work(
+            ActionOperation::Module(text(2)?),
             parts.get(3)?.as_map()?.clone(),
         )),
-        ("ask", Some("line")) => {
-            HelperMessage::Request(Question::Work(Work::Line, parts.get(2)?.as_map()?.clone()))
-        }
+        ("ask", Some("line")) => HelperMessage::Request(PluginRequest::Work(
+            ActionOperation::Line,
+            parts.get(2)?.as_map()?.clone(),
+        )),
         ("ask", Some(word)) => {
-            let kind = Kind::ALL.into_iter().find(|kind| kind.word() == word)?;
-            HelperMessage::Request(Question::Call(
+            let kind = Kind::ALL.into_iter().find(|kind| kind.as_str() == word)?;
+            HelperMessage::Request(PluginRequest::Call(
                 kind,
                 text(2)?,
                 list(3),

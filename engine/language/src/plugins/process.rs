@@ -3,7 +3,7 @@
 
 use super::messages::{self, HelperMessage};
 use super::stand_ins::{self, is_package};
-use super::{Answers, PluginError, bases, modules};
+use super::{PluginError, RequestHandler, base_dirs, modules};
 use crate::collections::installed;
 use protocol::value::Value;
 use serde_json::Value as Json;
@@ -19,19 +19,19 @@ const SCRIPT: &str = include_str!("helper.py");
 const BOOTSTRAP: &str = "import json; script, sources, fetched = json.loads(open(0, 'rb', 0, closefd=False).readline()); exec(script)";
 
 /// A running Python process that loads and calls plugins.
-pub(super) struct Helper {
+pub(super) struct PythonHelper {
     process: Child,
     input: ChildStdin,
     output: BufReader<ChildStdout>,
 }
 
 /// The shared process, while it is idle.
-static IDLE_PROCESS: Mutex<Option<Helper>> = Mutex::new(None);
+static IDLE_PROCESS: Mutex<Option<PythonHelper>> = Mutex::new(None);
 
 thread_local! {
     /// Holds the process while this thread handles a plugin's request, which may itself call
     /// another plugin.
-    static WAITING_PROCESS: RefCell<Option<Helper>> = const { RefCell::new(None) };
+    static WAITING_PROCESS: RefCell<Option<PythonHelper>> = const { RefCell::new(None) };
 }
 
 /// Sends a request to the shared Python process, starting it if necessary, and returns the reply.
@@ -40,7 +40,7 @@ thread_local! {
 pub(super) fn send_request(
     request: &Json,
     path: &Path,
-    handler: &mut Answers<'_>,
+    handler: &mut RequestHandler<'_>,
 ) -> Result<Value, PluginError> {
     // A saved plan is valid only with the plugins that it was made with.
     let _ = crate::files::inputs::read(path);
@@ -50,7 +50,7 @@ pub(super) fn send_request(
         return reply;
     }
     let mut idle = IDLE_PROCESS.lock().unwrap_or_else(PoisonError::into_inner);
-    let helper = idle.take().map_or_else(|| Helper::start(path), Ok)?;
+    let helper = idle.take().map_or_else(|| PythonHelper::start(path), Ok)?;
     let (helper, reply) = helper.run_request(request, handler);
     // Discard a process that has exited, so that the next call starts a new one.
     *idle = Some(helper).filter(|_| !matches!(reply, Err(PluginError::NoPython(_))));
@@ -58,45 +58,45 @@ pub(super) fn send_request(
 }
 
 /// The pool of idle action processes.
-static ACTION_POOL: Mutex<Vec<Helper>> = Mutex::new(Vec::new());
+static ACTION_POOL: Mutex<Vec<PythonHelper>> = Mutex::new(Vec::new());
 
 /// Like `send_request`, but uses a dedicated process from the pool, so that a slow action does not
 /// block other plugins.
 pub(super) fn send_action_request(
     request: &Json,
     path: &Path,
-    handler: &mut Answers<'_>,
+    handler: &mut RequestHandler<'_>,
 ) -> Result<Value, PluginError> {
     let _ = crate::files::inputs::read(path);
     let lock_pool = || ACTION_POOL.lock().unwrap_or_else(PoisonError::into_inner);
     let idle = lock_pool().pop();
     let (helper, reply) =
-        idle.map_or_else(|| Helper::start(path), Ok)?.run_request(request, handler);
+        idle.map_or_else(|| PythonHelper::start(path), Ok)?.run_request(request, handler);
     if !matches!(reply, Err(PluginError::NoPython(_))) {
         lock_pool().push(helper);
     }
     reply
 }
 
-impl Helper {
+impl PythonHelper {
     /// Starts a Python helper process that can import the collections found from `search_from`.
-    pub(super) fn start(search_from: &Path) -> Result<Helper, PluginError> {
-        let python = installed::installed()
+    pub(super) fn start(search_from: &Path) -> Result<PythonHelper, PluginError> {
+        let python = installed::ansible_installation()
             .map_or_else(|| "python3".into(), |ansible| ansible.python.clone());
         // `-B` avoids writing bytecode next to the user's files.
-        let mut command = crate::python::code(&python, &["-B", "-W", "ignore"], BOOTSTRAP);
-        let projects: Vec<PathBuf> = bases().iter().map(|base| base.join("site.yml")).collect();
+        let mut command = crate::python::code_command(&python, &["-B", "-W", "ignore"], BOOTSTRAP);
+        let projects: Vec<PathBuf> = base_dirs().iter().map(|base| base.join("site.yml")).collect();
         let roots = projects.iter().flat_map(|file| installed::collection_roots(file));
         let mut roots: Vec<PathBuf> = roots.filter(|root| root.is_dir()).collect();
-        roots.extend(installed::collections(search_from));
+        roots.extend(installed::all_collection_roots(search_from));
         let mut seen = std::collections::HashSet::new();
         command.args(roots.iter().filter(|root| seen.insert(*root)));
         let fetched = projects
             .iter()
             .map(PathBuf::as_path)
             .chain([search_from])
-            .filter(|_| installed::installed().is_none())
-            .find_map(installed::fetched_packages)
+            .filter(|_| installed::ansible_installation().is_none())
+            .find_map(installed::find_python_packages_dir)
             .map(|packages| packages.to_string_lossy().into_owned());
         // Use a separate process group so that the engine handles Ctrl-C. The helper and its
         // children exit with the engine.
@@ -112,7 +112,7 @@ impl Helper {
                     stand_ins::all().map(|(name, text)| (name, (text, is_package(name)))).collect();
                 writeln!(input, "{}", serde_json::json!([SCRIPT, sources, fetched]))
                     .map_err(start_error)?;
-                Ok(Helper { process, input, output: BufReader::new(output) })
+                Ok(PythonHelper { process, input, output: BufReader::new(output) })
             }
             _ => Err(PluginError::NoPython("its stdin and stdout are not available".into())),
         }
@@ -122,8 +122,8 @@ impl Helper {
     fn run_request(
         mut self,
         request: &Json,
-        handler: &mut Answers<'_>,
-    ) -> (Helper, Result<Value, PluginError>) {
+        handler: &mut RequestHandler<'_>,
+    ) -> (PythonHelper, Result<Value, PluginError>) {
         let mut received = self.exchange(request);
         while let Ok(HelperMessage::Request(plugin_request)) = received {
             WAITING_PROCESS.set(Some(self));

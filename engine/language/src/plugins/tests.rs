@@ -10,7 +10,7 @@ fn write_file(dir: &Path, name: &str, text: &str) -> PathBuf {
     path
 }
 
-fn call(kind: Kind, name: &str, args: &[Value], answers: &mut Answers<'_>) -> Result<Value> {
+fn call(kind: Kind, name: &str, args: &[Value], answers: &mut RequestHandler<'_>) -> Result<Value> {
     find(kind, name, false)?.expect("a plugin").call(args, &[], answers)
 }
 
@@ -31,18 +31,18 @@ fn plugins_are_found_and_run() {
         "collections/ansible_collections/my/own/plugins/test/t.py",
         "class TestModule:\n  def tests(self):\n    return {'odd_one': lambda x: x % 2}\n",
     );
-    near(dir.path());
-    let none = &mut |_| Ok(None);
-    assert_eq!(call(Kind::Filter, "twice", &[Value::Int(4)], none).unwrap(), Value::Int(8));
+    add_base_dir(dir.path());
+    let no_answers = &mut |_| Ok(None);
+    assert_eq!(call(Kind::Filter, "twice", &[Value::Int(4)], no_answers).unwrap(), Value::Int(8));
     assert_eq!(
-        call(Kind::Filter, "win_splitdrive", &["a".into()], none).unwrap().to_string(),
+        call(Kind::Filter, "win_splitdrive", &["a".into()], no_answers).unwrap().to_string(),
         "{1: ['a', [2]], 'n': None}"
     );
     assert_eq!(
-        call(Kind::Test, "my.own.odd_one", &[Value::Int(3)], none).unwrap(),
+        call(Kind::Test, "my.own.odd_one", &[Value::Int(3)], no_answers).unwrap(),
         Value::Bool(true)
     );
-    let error = call(Kind::Filter, "boom", &[Value::Int(0)], none).unwrap_err();
+    let error = call(Kind::Filter, "boom", &[Value::Int(0)], no_answers).unwrap_err();
     assert_eq!(
         (error.summary.as_str(), error.notes),
         (
@@ -51,7 +51,7 @@ fn plugins_are_found_and_run() {
         )
     );
     let mut answers = |question| match question {
-        Question::Variable(path) if path == [Value::str("a")] => {
+        PluginRequest::Variable(path) if path == [Value::str("a")] => {
             call(Kind::Filter, "twice", &[Value::Int(1)], &mut |_| Ok(None))
                 .map(Some)
                 .map_err(|e| e.summary)

@@ -1,17 +1,20 @@
 //! Escapes text for Markdown, HTML and XML.
 
-use super::{line, lines};
+use super::{escape_multiline, escape_single_line};
 use std::fmt::Write;
 
+#[doc(hidden)]
+pub use crate::compat::printable_markup::*;
+
 /// Escapes a string for HTML content and attributes.
-pub fn html(text: &str) -> String {
-    escape_entities(&lines(text))
+pub fn escape_html(text: &str) -> String {
+    escape_entities(&escape_multiline(text))
 }
 
 /// Escapes a string for XML 1.0. Line breaks and tabs become character references, so that they
 /// survive in attributes.
-pub fn xml(text: &str) -> String {
-    escape_entities(&lines(text)).replace('\n', "&#10;").replace('\t', "&#9;")
+pub fn escape_xml(text: &str) -> String {
+    escape_entities(&escape_multiline(text)).replace('\n', "&#10;").replace('\t', "&#9;")
 }
 
 /// Replaces `&`, `<`, `>` and `"` with their entities.
@@ -29,14 +32,14 @@ pub mod markdown {
     /// Escapes a string for one line of Markdown. If a forge would autolink part of it (mentions,
     /// issues, URLs, commits), the whole string becomes inline code.
     pub fn escape_inline(text: &str) -> String {
-        let text = line(text);
+        let text = escape_single_line(text);
         if may_autolink(&text) { inline_code(&text) } else { escape_markup(&text) }
     }
 
     /// Escapes a string as `escape_inline` does, for use inside HTML, where inline code needs
     /// `<code>`.
-    pub fn within_html(text: &str) -> String {
-        let text = line(text);
+    pub fn escape_within_html(text: &str) -> String {
+        let text = escape_single_line(text);
         if may_autolink(&text) {
             format!("<code>{}</code>", escape_markup(&text))
         } else {
@@ -46,13 +49,13 @@ pub mod markdown {
 
     /// Formats a string as escaped, single-line Markdown inline code.
     pub fn code(text: &str) -> String {
-        inline_code(&line(text))
+        inline_code(&escape_single_line(text))
     }
 
     /// Returns a fenced code block, indented for a list item. Blank lines are indented too, because
     /// the code that splits a report would otherwise treat one as the end of a resource.
-    pub fn fenced(language: &str, text: &str) -> String {
-        let text = lines(text);
+    pub fn fenced_block(language: &str, text: &str) -> String {
+        let text = escape_multiline(text);
         let fence = "`".repeat(longest_backtick_run(&text).max(2) + 1);
         let lines: String = text.split_terminator('\n').map(|line| format!("  {line}\n")).collect();
         format!("  {fence}{language}\n{lines}  {fence}\n")

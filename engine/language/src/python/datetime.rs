@@ -121,7 +121,7 @@ impl Temporal {
     }
 
     /// Returns a date, time or datetime as a datetime, with Python's defaults for the missing part.
-    pub(crate) fn clock(&self) -> Option<DateTime> {
+    pub(crate) fn civil_datetime(&self) -> Option<DateTime> {
         match self {
             Temporal::Date(day) => Some(DateTime::from(*day)),
             Temporal::DateTime(clock, _) => Some(*clock),
@@ -140,7 +140,10 @@ impl Temporal {
         match self {
             Temporal::Delta(micros) => *micros,
             Temporal::Zone(zone) => zone.offset_micros(),
-            _ => self.clock().map_or(0, epoch_micros) - self.zone().map_or(0, Zone::offset_micros),
+            _ => {
+                self.civil_datetime().map_or(0, epoch_micros)
+                    - self.zone().map_or(0, Zone::offset_micros)
+            }
         }
     }
 
@@ -153,7 +156,7 @@ impl Temporal {
     /// Implements `isoformat`. Returns `None` for an unknown `timespec`, and for the types without
     /// this method.
     pub(crate) fn isoformat(&self, separator: &str, timespec: &str) -> Option<String> {
-        let clock = self.clock()?;
+        let clock = self.civil_datetime()?;
         let length = match timespec {
             "hours" => 2,
             "minutes" => 5,

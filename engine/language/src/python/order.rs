@@ -32,11 +32,11 @@ pub(crate) fn compare_values(a: &Value, b: &Value) -> Ordering {
 /// Compares two numbers of which at least one is an integer beyond 64 bits. Returns `None` for any
 /// other pair.
 fn order_with_big_integer(a: &Value, b: &Value) -> Option<Ordering> {
-    let big = |value: &Value| value.as_big_integer()?.parse::<BigInt>().ok();
-    let small = |value: &Value| BigInt::from_f64(number(value)?.clamp(f64::MIN, f64::MAX));
-    match (big(a), big(b)) {
+    let as_big_integer = |value: &Value| value.as_big_integer()?.parse::<BigInt>().ok();
+    let from_float = |value: &Value| BigInt::from_f64(number(value)?.clamp(f64::MIN, f64::MAX));
+    match (as_big_integer(a), as_big_integer(b)) {
         (Some(a), Some(b)) => Some(a.cmp(&b)),
-        (Some(a), None) => Some(a.cmp(&b.as_int().map(BigInt::from).or_else(|| small(b))?)),
+        (Some(a), None) => Some(a.cmp(&b.as_int().map(BigInt::from).or_else(|| from_float(b))?)),
         (None, Some(_)) => order_with_big_integer(b, a).map(Ordering::reverse),
         (None, None) => None,
     }

@@ -51,8 +51,8 @@ pub(crate) fn from_data(value: &Value) -> Option<JinjaValue> {
 /// # Errors
 /// Earlier tasks have not finished. The template is then rendered again later.
 pub(crate) fn read_clock() -> Result<i128, Error> {
-    frame::use_volatile("the current time");
-    frame::require_task_started(frame::Frame::running().as_deref())?;
+    frame::record_volatile_use("the current time");
+    frame::require_task_started(frame::Frame::current().as_deref())?;
     Ok(jiff::Timestamp::now().as_microsecond().into())
 }
 
@@ -87,7 +87,7 @@ impl Object for Temporal {
                 .position(|attribute| *attribute == name)?;
             return i64::try_from(delta_parts(micros)[index]).ok().map(JinjaValue::from);
         }
-        let clock = self.clock()?;
+        let clock = self.civil_datetime()?;
         let (has_date, has_time) =
             (!matches!(**self, Temporal::Time(_)), !matches!(**self, Temporal::Date(_)));
         Some(match name {

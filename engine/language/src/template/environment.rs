@@ -2,19 +2,19 @@
 //! each compiles a template only once.
 
 use super::functions::{globals, loops, macros, methods, operators};
-use super::rendering::{self, condition, evaluate, files, gaps, printed};
+use super::rendering::{self, condition, evaluate, files, partial, printed};
 use super::syntax::delimiters::Syntax;
-use super::syntax::rewrite::{self, Printing, rewrite};
+use super::syntax::rewrite::{self, OutputMode, rewrite};
 use super::syntax::{is_template, template_name};
 use super::values::errors::syntax_diagnostic;
 use super::values::frame::{Engine, Frame};
-use super::values::undefined::{ChainableUndefined, ForeignNames, Gap, MissingElse};
+use super::values::undefined::{ChainableUndefined, ForeignNames, MissingElse, Placeholder};
 use super::values::{comparison, containers, limits, sequences, taint};
 use super::{filters, jinja_tests, plugins};
 use crate::diagnostic::Diagnostic;
 use crate::locks;
 use crate::plugins::Kind;
-use crate::source::Place;
+use crate::source::SourceLocation;
 use crate::vault::Vault;
 use crate::yaml::{Data, Node};
 use indexmap::IndexMap;
@@ -43,10 +43,10 @@ pub(super) struct Environments {
 struct LoadedEnvironment {
     environment: Environment<'static>,
     /// The number of compiled templates.
-    templates: Arc<AtomicUsize>,
+    template_count: Arc<AtomicUsize>,
     /// The plugin generation when the environment was created. Users' plugins can override its
     /// filters.
-    plugins: usize,
+    plugin_generation: usize,
 }
 
 impl Environments {
@@ -69,13 +69,13 @@ impl Environments {
     ///
     /// # Errors
     /// The first syntax error.
-    pub(super) fn check(&self, node: &Node) -> crate::diagnostic::Result<()> {
+    pub(super) fn check_syntax(&self, node: &Node) -> crate::diagnostic::Result<()> {
         match node.data() {
             Data::Str(text) if is_template(text) => self.check_text(text, node.place()),
-            Data::List(items) => items.iter().try_for_each(|item| self.check(item)),
-            Data::Map(pairs) => pairs
-                .iter()
-                .try_for_each(|(key, value)| self.check(key).and_then(|()| self.check(value))),
+            Data::List(items) => items.iter().try_for_each(|item| self.check_syntax(item)),
+            Data::Map(pairs) => pairs.iter().try_for_each(|(key, value)| {
+                self.check_syntax(key).and_then(|()| self.check_syntax(value))
+            }),
             _ => Ok(()),
         }
     }
@@ -84,7 +84,7 @@ impl Environments {
     ///
     /// # Errors
     /// It is a list or dictionary, or has a syntax error.
-    pub(super) fn check_condition(&self, node: &Node) -> crate::diagnostic::Result<()> {
+    pub(super) fn check_condition_syntax(&self, node: &Node) -> crate::diagnostic::Result<()> {
         match node.data() {
             Data::Str(text) => condition::expression_to_template(text)
                 .map_or(Ok(()), |template| self.check_text(&template, node.place())),
@@ -93,7 +93,7 @@ impl Environments {
         }
     }
 
-    fn check_text(&self, text: &str, place: &Place) -> crate::diagnostic::Result<()> {
+    fn check_text(&self, text: &str, place: &SourceLocation) -> crate::diagnostic::Result<()> {
         let compiled = Syntax::from_header(text).and_then(|(syntax, body, _)| {
             self.for_syntax(&syntax)?
                 .environment
@@ -107,8 +107,8 @@ impl Environments {
     /// `MAX_CACHED_TEMPLATES` templates, or if plugins were added.
     fn for_syntax(&self, syntax: &Syntax) -> Result<Arc<LoadedEnvironment>, Error> {
         let is_usable = |(cached_syntax, loaded): &&(Syntax, Arc<LoadedEnvironment>)| {
-            loaded.templates.load(Ordering::Relaxed) < MAX_CACHED_TEMPLATES
-                && loaded.plugins == crate::plugins::generation()
+            loaded.template_count.load(Ordering::Relaxed) < MAX_CACHED_TEMPLATES
+                && loaded.plugin_generation == crate::plugins::search_path_generation()
                 && cached_syntax == syntax
         };
         if let Some((_, loaded)) = locks::read(&self.by_syntax).iter().find(is_usable) {
@@ -141,7 +141,7 @@ impl Engine for Environments {
     fn evaluate(
         &self,
         text: &str,
-        place: &Place,
+        place: &SourceLocation,
         frame: &Arc<Frame>,
     ) -> crate::diagnostic::Result<JinjaValue> {
         evaluate::evaluate(text, place, frame)
@@ -166,8 +166,8 @@ impl Engine for Environments {
 impl LoadedEnvironment {
     fn new(syntax: &Syntax) -> Result<LoadedEnvironment, Error> {
         let config = syntax.config()?;
-        let plugins = crate::plugins::generation();
-        let templates = Arc::new(AtomicUsize::new(0));
+        let plugin_generation = crate::plugins::search_path_generation();
+        let template_count = Arc::new(AtomicUsize::new(0));
         let mut environment = Environment::new();
         environment.set_syntax(config.clone());
         environment.set_debug(true);
@@ -180,12 +180,12 @@ impl LoadedEnvironment {
         environment.set_path_join_callback(move |name, parent| {
             let (is_without_context, name) = template_name::strip_no_context_prefix(name)
                 .map_or((false, name), |name| (true, name));
-            match files::find(name, parent, &outer_syntax)
+            match files::find_included(name, parent, &outer_syntax)
                 .map(|(path, text)| template_name::for_file(&path, &text))
             {
                 Some(file) => {
-                    let file = if template_name::has_gaps(parent) {
-                        template_name::with_gaps(&file)
+                    let file = if template_name::is_partial_render(parent) {
+                        template_name::for_partial_render(&file)
                     } else {
                         file
                     };
@@ -198,25 +198,25 @@ impl LoadedEnvironment {
                 None => Cow::Borrowed(name),
             }
         });
-        let counter = templates.clone();
+        let counter = template_count.clone();
         environment.set_loader(move |name| {
             let Some(source) = template_name::source_of(name) else { return Ok(None) };
             counter.fetch_add(1, Ordering::Relaxed);
             let printing = match name {
-                _ if template_name::has_gaps(name) => Printing::Gaps,
-                _ if template_name::is_file(name) => Printing::Text,
-                _ => Printing::Value,
+                _ if template_name::is_partial_render(name) => OutputMode::Partial,
+                _ if template_name::is_file(name) => OutputMode::Text,
+                _ => OutputMode::Value,
             };
             let with_context = template_name::strip_no_context_prefix(name).is_none();
             rewrite(&source, &config, printing, with_context, &plugins::Resolver).map(Some)
         });
         add_functions(&mut environment);
-        Ok(LoadedEnvironment { environment, templates, plugins })
+        Ok(LoadedEnvironment { environment, template_count, plugin_generation })
     }
 }
 
 /// Marks the names of files that are imported without context.
-fn mark_imported(names: JinjaValue) -> JinjaValue {
+fn mark_without_context(names: JinjaValue) -> JinjaValue {
     let mark = |name: &JinjaValue| {
         name.as_str().map(|name| JinjaValue::from(template_name::without_context(name)))
     };
@@ -226,12 +226,12 @@ fn mark_imported(names: JinjaValue) -> JinjaValue {
     }
 }
 
-/// Wraps a binary operator so that it returns a `Gap` operand (a placeholder in partial rendering)
-/// instead of computing.
+/// Wraps a binary operator so that it returns a `Placeholder` operand (a placeholder in partial
+/// rendering) instead of computing.
 fn gap_aware_operator(
     compute: fn(JinjaValue, JinjaValue) -> Result<JinjaValue, Error>,
 ) -> impl Fn(JinjaValue, JinjaValue) -> Result<JinjaValue, Error> + Send + Sync + 'static {
-    let is_gap = |value: &JinjaValue| value.downcast_object_ref::<Gap>().is_some();
+    let is_gap = |value: &JinjaValue| value.downcast_object_ref::<Placeholder>().is_some();
     move |left, right| match (is_gap(&left), is_gap(&right)) {
         (true, _) => Ok(left),
         (_, true) => Ok(right),
@@ -266,14 +266,14 @@ fn add_functions(environment: &mut Environment<'static>) {
     environment.add_function(rewrite::GREATER, ordering(std::cmp::Ordering::is_gt));
     environment.add_function(rewrite::GREATER_OR_EQUAL, ordering(std::cmp::Ordering::is_ge));
     environment.add_function(rewrite::ITEMS, loops::iterable);
-    environment.add_function(rewrite::FILTERED_LOOP, loops::filtered);
+    environment.add_function(rewrite::FILTERED_LOOP, loops::new_filtered_loop);
     environment.add_function(rewrite::MACRO, macros::wrap);
     environment.add_function(rewrite::BEGIN_CAPTURE, printed::begin_capture);
     environment.add_filter(rewrite::END_CAPTURE, printed::end_capture);
     environment.add_filter(rewrite::NONE_AS_EMPTY, |value: JinjaValue| {
         if value.is_none() { JinjaValue::from("") } else { value }
     });
-    environment.add_function(rewrite::MARK_IMPORTED, mark_imported);
+    environment.add_function(rewrite::MARK_IMPORTED, mark_without_context);
     environment.add_global(rewrite::FOREIGN_NAMES, JinjaValue::from_object(ForeignNames));
     environment.add_global(rewrite::MISSING_ELSE, JinjaValue::from_object(MissingElse));
     environment.add_function(rewrite::CHAIN, ChainableUndefined::begin);
@@ -294,5 +294,5 @@ fn add_functions(environment: &mut Environment<'static>) {
     jinja_tests::add(environment);
     plugins::register_dispatchers(environment);
     globals::register_globals(environment);
-    gaps::register_functions(environment);
+    partial::register_functions(environment);
 }

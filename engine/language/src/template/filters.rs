@@ -14,7 +14,7 @@ use super::scope::omit::{OMIT, contains_omitted, without_omitted};
 use super::values::call_arguments::{Call, DataFilter, ValueFilter};
 use super::values::convert::{text_of, to_jinja, to_plain_data};
 use super::values::errors::plugin_error;
-use super::values::undefined::{ChainableUndefined, first_gap};
+use super::values::undefined::{ChainableUndefined, first_placeholder};
 use containers::{dicts, json_query, keys, lists, random, select, sets};
 use formats::{certificates, json, masking, vaults, yaml};
 use minijinja::value::{Rest, ValueKind, ValueOrKwargs};
@@ -79,7 +79,7 @@ const BYTES_FILTERS: &[&str] =
 
 /// Returns true if the filter needs Python's `str` of this input. That cannot be derived from a
 /// `Value`, which has no tuples or bytes.
-fn takes_as_string(filter: &str, input: &JinjaValue) -> bool {
+fn needs_python_str(filter: &str, input: &JinjaValue) -> bool {
     match input.kind() {
         ValueKind::Seq | ValueKind::Iterable | ValueKind::Map => {
             STRING_FILTERS.contains(&filter) || BYTES_FILTERS.contains(&filter)
@@ -112,13 +112,13 @@ pub(crate) fn register_filters(environment: &mut Environment<'static>) {
                 if call.is_undefined() {
                     return Ok(ChainableUndefined::unchain(call.value));
                 }
-                if let Some(gap) = first_gap(&call) {
+                if let Some(gap) = first_placeholder(&call) {
                     return Ok(gap);
                 }
                 arguments::reject_unknown_keywords(name, &call)
                     .map_err(|e| filter_error(name, e))?;
                 let value = to_plain_data(&call.value)?;
-                let value = if takes_as_string(name, &call.value) {
+                let value = if needs_python_str(name, &call.value) {
                     Value::from(text_of(&call.value)?)
                 } else {
                     value
@@ -157,7 +157,7 @@ pub(crate) fn register_filters(environment: &mut Environment<'static>) {
                 if call.is_undefined() && !accepts_undefined {
                     return Ok(ChainableUndefined::unchain(call.value));
                 }
-                if let Some(gap) = first_gap(&call) {
+                if let Some(gap) = first_placeholder(&call) {
                     return Ok(gap);
                 }
                 arguments::reject_unknown_keywords(name, &call)

@@ -16,7 +16,7 @@ mod secrets;
 use super::scope::{Binding, Scope, Scopes, omit};
 use super::{Condition, Templates};
 use crate::diagnostic::Diagnostic;
-use crate::source::{Place, Source};
+use crate::source::{Source, SourceLocation};
 use crate::yaml::{Data, Node, parse};
 use indexmap::IndexMap;
 use protocol::value::Value;
@@ -24,9 +24,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 #[derive(Clone, Default)]
-struct Names(IndexMap<String, Binding>);
+struct MapScope(IndexMap<String, Binding>);
 
-impl Scope for Names {
+impl Scope for MapScope {
     fn lookup(&self, name: &str) -> Option<Binding> {
         match name {
             "vars" => Some(Binding::Scope(Arc::new(self.clone()))),
@@ -44,16 +44,16 @@ impl Scope for Names {
     }
 }
 
-struct Hosts(Vec<&'static str>);
+struct FakeHostvars(Vec<&'static str>);
 
-impl Scopes for Hosts {
+impl Scopes for FakeHostvars {
     fn scope(&self, name: &str) -> Option<Arc<dyn Scope>> {
         self.0.contains(&name).then(|| {
-            let own = [
+            let variables = [
                 ("address", Value::from(format!("10.0.0.{}", name.len()))),
                 ("fact", Value::unknown(format!("{name}.fact"))),
             ];
-            Arc::new(Names(own.map(|(k, v)| (k.to_owned(), Binding::Value(v))).into()))
+            Arc::new(MapScope(variables.map(|(k, v)| (k.to_owned(), Binding::Value(v))).into()))
                 as Arc<dyn Scope>
         })
     }
@@ -68,8 +68,9 @@ fn yaml(text: &str) -> Node {
 }
 
 /// Wraps a template in a node, as if it were written in a playbook.
-fn written(text: &str) -> Node {
-    let place = Place { source: Source::new("site.yaml", text), line: 1, column: 1, length: 0 };
+fn template_node(text: &str) -> Node {
+    let place =
+        SourceLocation { source: Source::new("site.yaml", text), line: 1, column: 1, length: 0 };
     Node::new(place, Data::Str(text.into()))
 }
 
@@ -79,30 +80,30 @@ fn scope(text: &str) -> Arc<dyn Scope> {
     let pairs = node.as_map().expect("is a dictionary").iter();
     let mut names: IndexMap<String, Binding> =
         pairs.map(|(k, v)| (k.as_str().unwrap().to_owned(), Binding::Source(v.clone()))).collect();
-    names.insert("hostvars".into(), Binding::Scopes(Arc::new(Hosts(vec!["a", "bb"]))));
-    Arc::new(Names(names))
+    names.insert("hostvars".into(), Binding::Scopes(Arc::new(FakeHostvars(vec!["a", "bb"]))));
+    Arc::new(MapScope(names))
 }
 
 /// Returns a scope of plain values, which are never rendered.
-fn data(pairs: impl IntoIterator<Item = (&'static str, Value)>) -> Arc<dyn Scope> {
-    Arc::new(Names(pairs.into_iter().map(|(k, v)| (k.to_owned(), Binding::Value(v))).collect()))
+fn data_scope(pairs: impl IntoIterator<Item = (&'static str, Value)>) -> Arc<dyn Scope> {
+    Arc::new(MapScope(pairs.into_iter().map(|(k, v)| (k.to_owned(), Binding::Value(v))).collect()))
 }
 
 /// Renders a template string in a scope.
-fn value(text: &str, scope: &Arc<dyn Scope>) -> Result<Value, Box<Diagnostic>> {
-    Templates::new().value(&written(text), scope)
+fn render_template(text: &str, scope: &Arc<dyn Scope>) -> Result<Value, Box<Diagnostic>> {
+    Templates::new().render_value(&template_node(text), scope)
 }
 
 /// Asserts that a template renders to the text `wanted`.
 #[track_caller]
-fn prints(text: &str, scope: &Arc<dyn Scope>, wanted: &str) {
-    match value(text, scope) {
+fn assert_renders_to(text: &str, scope: &Arc<dyn Scope>, wanted: &str) {
+    match render_template(text, scope) {
         Ok(v) => assert_eq!(v.to_string(), wanted, "{text}"),
         Err(e) => panic!("{text}: {} {:?}", e.summary, e.notes),
     }
 }
 
-fn message(e: &Diagnostic) -> String {
+fn format_error(e: &Diagnostic) -> String {
     let mut lines = vec![format!("{:?}: {}", e.kind, e.summary)];
     lines.extend(e.place.as_ref().map(|p| format!("at {p}")));
     lines.extend(e.notes.iter().map(|n| format!("note: {n}")));
@@ -120,30 +121,39 @@ fn templates_print_as_under_ansible() {
         "tree":[{"v":1,"c":[{"v":2,"c":[]}]},{"v":3,"c":[]}]}"#,
     )
     .unwrap();
-    let mut wrong = Vec::new();
+    let mut differences = Vec::new();
     for (name, template, kind, wanted) in &cases {
         let names = Value::from_json(&context);
         let bindings =
             names.as_map().unwrap().iter().map(|(k, v)| (k.to_string(), Binding::Value(v.clone())));
-        let scope: Arc<dyn Scope> = Arc::new(Names(bindings.collect()));
-        let got = Templates::new().text(template, &Place::synthetic("case"), &scope);
+        let scope: Arc<dyn Scope> = Arc::new(MapScope(bindings.collect()));
+        let got =
+            Templates::new().render_text(template, &SourceLocation::synthetic("case"), &scope);
         match (&got, kind.as_str()) {
             (Ok(v), "ok") if v.to_string() == *wanted => {}
             (Err(_), "err") => {}
-            (Ok(v), _) => wrong.push(format!(
+            (Ok(v), _) => differences.push(format!(
                 "{name}: {template}\n  wanted {wanted:?}\n  got    {:?}",
                 v.to_string()
             )),
-            (Err(e), _) => wrong
-                .push(format!("{name}: {template}\n  wanted {wanted:?}\n  failed {}", message(e))),
+            (Err(e), _) => differences.push(format!(
+                "{name}: {template}\n  wanted {wanted:?}\n  failed {}",
+                format_error(e)
+            )),
         }
     }
-    assert!(wrong.is_empty(), "{} of {} differ:\n{}", wrong.len(), cases.len(), wrong.join("\n"));
+    assert!(
+        differences.is_empty(),
+        "{} of {} differ:\n{}",
+        differences.len(),
+        cases.len(),
+        differences.join("\n")
+    );
 }
 
 /// Returns a scope with known values and values that are unknown until apply.
-fn unknowns() -> Arc<dyn Scope> {
-    data([
+fn scope_with_unknowns() -> Arc<dyn Scope> {
+    data_scope([
         ("u", Value::unknown("u")),
         ("k", Value::str("known")),
         ("r", Value::map([("rc", Value::Int(0)), ("stdout", Value::unknown("r.stdout"))])),
@@ -178,9 +188,9 @@ fn unknown_values_propagate() {
     ];
     for text in unknown {
         assert!(
-            matches!(value(text, &unknowns()).unwrap(), Value::Unknown(_)),
+            matches!(render_template(text, &scope_with_unknowns()).unwrap(), Value::Unknown(_)),
             "{text}: {:?}",
-            value(text, &unknowns())
+            render_template(text, &scope_with_unknowns())
         );
     }
 }
@@ -204,14 +214,14 @@ fn independent_values_stay_known() {
         ("{{ r.keys() | list }}", "['rc', 'stdout']"),
     ];
     for (text, wanted) in known {
-        prints(text, &unknowns(), wanted);
+        assert_renders_to(text, &scope_with_unknowns(), wanted);
     }
 }
 
 #[test]
 fn unknown_values_affect_only_their_own_part() {
     let node = yaml("{a: '{{ u }}', b: ['{{ k }}', 'x{{ u }}'], c: '{{ r }}'}");
-    let got = Templates::new().value(&node, &unknowns()).unwrap();
+    let got = Templates::new().render_value(&node, &scope_with_unknowns()).unwrap();
     assert_eq!(
         got.to_string(),
         "{'a': (known after apply), 'b': ['known', (known after apply)], 'c': {'rc': 0, 'stdout': (known after apply)}}"
@@ -222,17 +232,17 @@ fn unknown_values_affect_only_their_own_part() {
 fn variables_derived_from_unknowns_stay_unknown() {
     let mut names: IndexMap<String, Binding> =
         [("u".to_owned(), Binding::Value(Value::unknown("u")))].into();
-    names.insert("v".into(), Binding::Source(written("x{{ u }}")));
-    let scope: Arc<dyn Scope> = Arc::new(Names(names));
+    names.insert("v".into(), Binding::Source(template_node("x{{ u }}")));
+    let scope: Arc<dyn Scope> = Arc::new(MapScope(names));
     let got = Templates::new()
-        .value(&yaml("['{{ v }}', '{{ v }}', '{{ v is defined }}']"), &scope)
+        .render_value(&yaml("['{{ v }}', '{{ v }}', '{{ v is defined }}']"), &scope)
         .unwrap();
     assert_eq!(got.to_string(), "[(known after apply), (known after apply), True]");
 }
 
 #[test]
 fn secrets_taint_what_they_touch() {
-    let scope = data([
+    let scope = data_scope([
         ("s", Value::str("pw").into_secret()),
         ("d", Value::map([("p", Value::str("pw").into_secret()), ("q", Value::Int(1))])),
     ]);
@@ -243,40 +253,51 @@ fn secrets_taint_what_they_touch() {
         ("{{ d.p | upper }}", true),
         ("{{ d | to_json }}", true),
     ] {
-        assert_eq!(matches!(value(text, &scope).unwrap(), Value::Secret(_)), secret, "{text}");
+        assert_eq!(
+            matches!(render_template(text, &scope).unwrap(), Value::Secret(_)),
+            secret,
+            "{text}"
+        );
     }
-    assert_eq!(value("a {{ s }}", &scope).unwrap().reveal(), &Value::str("a pw"));
+    assert_eq!(render_template("a {{ s }}", &scope).unwrap().reveal(), &Value::str("a pw"));
     assert_eq!(
-        value("{{ d | to_json }}", &scope).unwrap().reveal().to_string(),
+        render_template("{{ d | to_json }}", &scope).unwrap().reveal().to_string(),
         r#"{"p": "pw", "q": 1}"#
     );
-    assert!(value("{{ d }}", &scope).unwrap().has_secret());
+    assert!(render_template("{{ d }}", &scope).unwrap().has_secret());
 }
 
 #[test]
 fn decrypted_values_are_recorded() {
-    let sealed = "$ANSIBLE_VAULT;1.1;AES256\n61";
-    let scope = data([
-        ("s", Value::str("pw").into_sealed(sealed.into())),
+    let ciphertext = "$ANSIBLE_VAULT;1.1;AES256\n61";
+    let scope = data_scope([
+        ("s", Value::str("pw").into_secret_with_ciphertext(ciphertext.into())),
         ("p", Value::str("pw").into_secret()),
     ]);
-    prints("{{ s is vault_encrypted }}", &scope, "True");
-    assert_eq!(value("{{ p is vault_encrypted }}", &scope).unwrap().reveal(), &Value::Bool(false));
-    assert_eq!(value("a {{ s }}", &scope).unwrap(), Value::str("a pw").into_secret());
-    assert!(matches!(value("{{ s }}", &scope).unwrap(), Value::Secret(_)));
+    assert_renders_to("{{ s is vault_encrypted }}", &scope, "True");
+    assert_eq!(
+        render_template("{{ p is vault_encrypted }}", &scope).unwrap().reveal(),
+        &Value::Bool(false)
+    );
+    assert_eq!(render_template("a {{ s }}", &scope).unwrap(), Value::str("a pw").into_secret());
+    assert!(matches!(render_template("{{ s }}", &scope).unwrap(), Value::Secret(_)));
 }
 
 #[test]
 fn encrypted_variables_open_with_the_password_of_a_filter_alone() {
-    let secret = crate::vault::Secret { id: "default".into(), password: b"p".to_vec() };
-    let sealed = crate::vault::seal(b"plain", &secret).unwrap();
-    let text = sealed.lines().map(|l| format!("  {l}\n")).collect::<String>();
+    let secret = crate::vault::VaultPassword { id: "default".into(), password: b"p".to_vec() };
+    let ciphertext = crate::vault::encrypt(b"plain", &secret).unwrap();
+    let text = ciphertext.lines().map(|l| format!("  {l}\n")).collect::<String>();
     let scope =
         scope(&format!("v: !vault |\n{text}d:\n  v: !vault |\n{}", text.replace("  ", "    ")));
     for text in ["{{ v|unvault('p') }}", "{{ d.v|unvault('p') }}"] {
-        assert_eq!(value(text, &scope).unwrap(), Value::str("plain").into_secret(), "{text}");
+        assert_eq!(
+            render_template(text, &scope).unwrap(),
+            Value::str("plain").into_secret(),
+            "{text}"
+        );
     }
-    prints(
+    assert_renders_to(
         "{{ v is vault_encrypted }} {{ d['v'] is vault_encrypted }} {{ 'v' is vault_encrypted }}",
         &scope,
         "True True False",
@@ -288,7 +309,7 @@ fn encrypted_variables_open_with_the_password_of_a_filter_alone() {
         "{{ v == 'plain' }}",
         "{{ v|string }}",
     ] {
-        assert!(value(text, &scope).is_err(), "{text}");
+        assert!(render_template(text, &scope).is_err(), "{text}");
     }
 }
 
@@ -297,20 +318,24 @@ fn variables_render_on_use_and_keep_their_type() {
     let scope = scope(
         "{a: '{{ b + 1 }}', b: 2, list: ['{{ a }}', '{{ missing }}'], deep: {x: '{{ a }}', y: '{{ missing }}'}, t: '{{ name }}'}",
     );
-    prints("{{ a }}", &scope, "3");
-    assert_eq!(value("{{ a }}", &scope).unwrap(), Value::Int(3));
-    prints(
+    assert_renders_to("{{ a }}", &scope, "3");
+    assert_eq!(render_template("{{ a }}", &scope).unwrap(), Value::Int(3));
+    assert_renders_to(
         "{{ list[0] }} {{ deep.x }} {{ deep.y | default('none') }} {{ deep.y is defined }}",
         &scope,
         "3 3 none False",
     );
-    prints("{{ vars['a'] }} {{ lookup('vars', 'b') }} {{ 'a' in vars }}", &scope, "3 2 True");
-    prints(
+    assert_renders_to(
+        "{{ vars['a'] }} {{ lookup('vars', 'b') }} {{ 'a' in vars }}",
+        &scope,
+        "3 2 True",
+    );
+    assert_renders_to(
         "{{ deep.z.w | default('x') }} {{ nope.a.b is defined }} {{ t | default('no name') }}",
         &scope,
         "x False no name",
     );
-    prints(
+    assert_renders_to(
         "{{ list.7.a[nope.b] is defined }} {{ deep[nope.b] | default('x') }}",
         &scope,
         "False x",
@@ -327,10 +352,18 @@ fn undefined_items_are_neither_selected_nor_rejected() {
         "[missing, 1]|select",
         "rows|selectattr('lit', 'true')",
     ] {
-        assert!(value(&format!("{{{{ {text} | list }}}}"), &scope).is_err(), "{text}");
+        assert!(render_template(&format!("{{{{ {text} | list }}}}"), &scope).is_err(), "{text}");
     }
-    prints("{{ rows|selectattr('lit', 'defined')|map(attribute='n')|list }}", &scope, "['b']");
-    prints("{{ late|rejectattr('lit', 'defined')|map(attribute='n')|list }}", &scope, "['a']");
+    assert_renders_to(
+        "{{ rows|selectattr('lit', 'defined')|map(attribute='n')|list }}",
+        &scope,
+        "['b']",
+    );
+    assert_renders_to(
+        "{{ late|rejectattr('lit', 'defined')|map(attribute='n')|list }}",
+        &scope,
+        "['a']",
+    );
 }
 
 #[test]
@@ -344,7 +377,7 @@ fn a_key_exists_even_if_its_value_is_undefined() {
             ("'missing'", "vars", "False"),
         ] {
             let test = test.replace("KEY", key).replace("MAP", map);
-            prints(&format!("{{{{ {test} }}}}"), &scope, expected);
+            assert_renders_to(&format!("{{{{ {test} }}}}"), &scope, expected);
         }
     }
 }
@@ -352,10 +385,14 @@ fn a_key_exists_even_if_its_value_is_undefined() {
 #[test]
 fn variables_with_underscores_do_not_hide_operators() {
     let variables = scope("{_items: [1, 2], _add: 3, _chain: {a: {b: 4}}, _item: 1}");
-    prints("{% for i in _items %}{{ i + _add }},{% endfor %}", &variables, "4,5,");
-    prints("{% set _less = 5 %}{{ _chain.a.b < _less }}", &variables, "True");
-    prints("{{ _open is defined }} {{ _rendered | default('no') }}", &variables, "False no");
-    prints(
+    assert_renders_to("{% for i in _items %}{{ i + _add }},{% endfor %}", &variables, "4,5,");
+    assert_renders_to("{% set _less = 5 %}{{ _chain.a.b < _less }}", &variables, "True");
+    assert_renders_to(
+        "{{ _open is defined }} {{ _rendered | default('no') }}",
+        &variables,
+        "False no",
+    );
+    assert_renders_to(
         "{% set seen = [] %}{% for i in _items if i != _item and i not in seen %}\
          {% set _ = seen.append(i) %}{{ i }},{% endfor %}",
         &variables,
@@ -366,37 +403,40 @@ fn variables_with_underscores_do_not_hide_operators() {
 #[test]
 fn other_hosts_variables_are_found() {
     let scope = scope("{h: bb}");
-    prints(
+    assert_renders_to(
         "{{ hostvars['a'].address }} {{ hostvars[h]['address'] }} {{ hostvars.keys() | list }}",
         &scope,
         "10.0.0.1 10.0.0.2 ['a', 'bb']",
     );
-    prints(
+    assert_renders_to(
         "{{ 'a' in hostvars }} {{ hostvars['c'].x | default('-') }} {{ hostvars.a.nope is defined }}",
         &scope,
         "True - False",
     );
-    prints(
+    assert_renders_to(
         "{% for h in hostvars %}{{ hostvars[h].address }} {% endfor %}",
         &scope,
         "10.0.0.1 10.0.0.2 ",
     );
-    prints(
+    assert_renders_to(
         "{{ ['a', 'bb'] | map('extract', hostvars, 'address') | join(',') }}",
         &scope,
         "10.0.0.1,10.0.0.2",
     );
-    assert!(matches!(value("{{ hostvars['a'].fact }}", &scope).unwrap(), Value::Unknown(_)));
+    assert!(matches!(
+        render_template("{{ hostvars['a'].fact }}", &scope).unwrap(),
+        Value::Unknown(_)
+    ));
 }
 
 #[test]
 fn data_is_never_rendered() {
-    let scope = data([("x", Value::str("{{ 1 + 1 }}"))]);
-    prints("{{ x }}", &scope, "{{ 1 + 1 }}");
-    prints("a {{ x | upper }}", &scope, "a {{ 1 + 1 }}");
+    let scope = data_scope([("x", Value::str("{{ 1 + 1 }}"))]);
+    assert_renders_to("{{ x }}", &scope, "{{ 1 + 1 }}");
+    assert_renders_to("a {{ x | upper }}", &scope, "a {{ 1 + 1 }}");
     let unsafe_node = yaml("{a: !unsafe '{{ no }}'}");
     assert_eq!(
-        Templates::new().value(&unsafe_node, &scope).unwrap().to_string(),
+        Templates::new().render_value(&unsafe_node, &scope).unwrap().to_string(),
         "{'a': '{{ no }}'}"
     );
 }
@@ -405,27 +445,33 @@ fn data_is_never_rendered() {
 fn omitted_entries_are_left_out() {
     let scope = scope("{a: 1, o: '{{ omit }}'}");
     let node = yaml("{x: '{{ nope | default(omit) }}', y: '{{ a }}', z: ['{{ o }}', 2]}");
-    assert_eq!(Templates::new().value(&node, &scope).unwrap().to_string(), "{'y': 1, 'z': [2]}");
-    assert_eq!(value("{{ omit }}", &scope).unwrap(), Value::str(omit::OMIT));
+    assert_eq!(
+        Templates::new().render_value(&node, &scope).unwrap().to_string(),
+        "{'y': 1, 'z': [2]}"
+    );
+    assert_eq!(render_template("{{ omit }}", &scope).unwrap(), Value::str(omit::OMIT));
 }
 
 #[test]
 fn blocks_that_print_one_value_keep_its_type() {
     let scope = scope("{a: [1, 2]}");
     assert_eq!(
-        value("{% if true %}{{ a }}{% else %}x{% endif %}", &scope).unwrap(),
+        render_template("{% if true %}{{ a }}{% else %}x{% endif %}", &scope).unwrap(),
         Value::list([Value::Int(1), Value::Int(2)])
     );
-    assert_eq!(value("{{ a }} ", &scope).unwrap(), Value::str("[1, 2] "));
-    assert_eq!(value("{{ '5' }}", &scope).unwrap(), Value::str("5"));
+    assert_eq!(render_template("{{ a }} ", &scope).unwrap(), Value::str("[1, 2] "));
+    assert_eq!(render_template("{{ '5' }}", &scope).unwrap(), Value::str("5"));
     // As in ansible-core 2.19, `None` is ignored when counting output values, but an empty string
     // is not.
     let collected = "{% set xs = [] %}{% for x in a %}{{ xs.append(x) }}{% endfor %}{{ xs }}";
-    assert_eq!(value(collected, &scope).unwrap(), Value::list([Value::Int(1), Value::Int(2)]));
-    assert_eq!(value("{{ true }}{{ none }}", &scope).unwrap(), Value::Bool(true));
-    assert_eq!(value("{{ none }}{{ none }}", &scope).unwrap(), Value::Null);
-    assert_eq!(value("{{ '' }}{{ a }}", &scope).unwrap(), Value::str("[1, 2]"));
-    assert_eq!(value("{{ a }}{{ a }}", &scope).unwrap(), Value::str("[1, 2][1, 2]"));
+    assert_eq!(
+        render_template(collected, &scope).unwrap(),
+        Value::list([Value::Int(1), Value::Int(2)])
+    );
+    assert_eq!(render_template("{{ true }}{{ none }}", &scope).unwrap(), Value::Bool(true));
+    assert_eq!(render_template("{{ none }}{{ none }}", &scope).unwrap(), Value::Null);
+    assert_eq!(render_template("{{ '' }}{{ a }}", &scope).unwrap(), Value::str("[1, 2]"));
+    assert_eq!(render_template("{{ a }}{{ a }}", &scope).unwrap(), Value::str("[1, 2][1, 2]"));
 }
 
 #[test]
@@ -446,20 +492,24 @@ fn conditions() {
         ("n in [1, 2]", Condition::True),
     ] {
         assert_eq!(
-            templates.condition(&written(text), &scope).map_err(|e| message(&e)),
+            templates
+                .evaluate_condition(&template_node(text), &scope)
+                .map_err(|e| format_error(&e)),
             Ok(wanted),
             "{text}"
         );
     }
     assert_eq!(
-        templates.condition(&written("u == 1"), &unknowns()).unwrap(),
+        templates.evaluate_condition(&template_node("u == 1"), &scope_with_unknowns()).unwrap(),
         Condition::Unknown("u".into())
     );
     assert_eq!(
-        templates.condition(&written("k == 'x' and u == 1"), &unknowns()).unwrap(),
+        templates
+            .evaluate_condition(&template_node("k == 'x' and u == 1"), &scope_with_unknowns())
+            .unwrap(),
         Condition::False
     );
-    let refused = templates.condition(&written("s"), &scope).unwrap_err();
+    let refused = templates.evaluate_condition(&template_node("s"), &scope).unwrap_err();
     assert_eq!(refused.summary, "a condition must be true or false, this one is of type string");
 }
 
@@ -468,9 +518,9 @@ fn messages() {
     let scope = scope(
         "{package_name: x, ansible_facts: {hostname: h}, loop_a: '{{ loop_b }}', loop_b: '{{ loop_a }}', indirect: '{{ gone }}'}",
     );
-    let shown = |text: &str| match value(text, &scope) {
+    let describe_result = |text: &str| match render_template(text, &scope) {
         Ok(v) => format!("{text} => {v}"),
-        Err(e) => format!("{text} => {}", message(&e)),
+        Err(e) => format!("{text} => {}", format_error(&e)),
     };
     let texts = [
         "{{ pakage_name }}",
@@ -491,19 +541,19 @@ fn messages() {
         "{{ nope.x | upper }}",
         "{{ [1] | map('nope') | list }}",
     ];
-    insta::assert_snapshot!(texts.map(shown).join("\n\n"));
+    insta::assert_snapshot!(texts.map(describe_result).join("\n\n"));
 }
 
 #[test]
 fn a_missing_variable_of_another_host_names_the_host() {
     let scope = scope("{addres: x, fact_: 1}");
-    let e = value("{{ hostvars['bb'].addres }}", &scope).unwrap_err();
+    let e = render_template("{{ hostvars['bb'].addres }}", &scope).unwrap_err();
     assert_eq!(
-        message(&e),
+        format_error(&e),
         "Undefined: `hostvars['bb']` has no variable `addres`\nat site.yaml:1:19\nhint: did you mean `address`?"
     );
-    let e = value("{{ hostvars[who].x }}", &scope).unwrap_err();
-    assert_eq!(message(&e), "Undefined: `who` is undefined\nat site.yaml:1:13");
+    let e = render_template("{{ hostvars[who].x }}", &scope).unwrap_err();
+    assert_eq!(format_error(&e), "Undefined: `who` is undefined\nat site.yaml:1:13");
 }
 
 #[test]
@@ -515,13 +565,13 @@ fn error_locations_are_exact() {
     {
         let value =
             node.as_map().unwrap().iter().find(|(k, _)| k.as_str() == Some(key)).unwrap().1.clone();
-        let e = Templates::new().value(&value, &scope).unwrap_err();
-        assert_eq!(e.place.as_ref().unwrap().to_string(), wanted, "{}", message(&e));
+        let e = Templates::new().render_value(&value, &scope).unwrap_err();
+        assert_eq!(e.place.as_ref().unwrap().to_string(), wanted, "{}", format_error(&e));
     }
     let condition =
         node.as_map().unwrap().iter().find(|(k, _)| k.as_str() == Some("d")).unwrap().1.clone();
-    let e = Templates::new().condition(&condition, &self::scope("{ok: 1}")).unwrap_err();
-    assert_eq!(message(&e), "Undefined: `gone` is undefined\nat site.yaml:9:16");
+    let e = Templates::new().evaluate_condition(&condition, &self::scope("{ok: 1}")).unwrap_err();
+    assert_eq!(format_error(&e), "Undefined: `gone` is undefined\nat site.yaml:9:16");
 }
 
 #[test]
@@ -530,24 +580,25 @@ fn user_plugins_preserve_secret_and_unknown_values() {
     std::fs::create_dir(dir.path().join("filter_plugins")).expect("made");
     let text = "class FilterModule:\n  def filters(self):\n    return {'twice': lambda x: x * 2}\n";
     std::fs::write(dir.path().join("filter_plugins/twice.py"), text).expect("written");
-    crate::plugins::near(dir.path());
-    let scope = data([
+    crate::plugins::add_base_dir(dir.path());
+    let scope = data_scope([
         ("s", Value::str("pw").into_secret()),
         ("u", Value::unknown("u")),
         ("k", Value::Int(2)),
     ]);
-    assert_eq!(value("{{ k | twice }}", &scope).unwrap(), Value::Int(4));
-    assert!(matches!(value("{{ s | twice }}", &scope).unwrap(), Value::Secret(_)));
-    assert_eq!(value("{{ u | twice }}", &scope).unwrap().first_unknown(), Some("u"));
+    assert_eq!(render_template("{{ k | twice }}", &scope).unwrap(), Value::Int(4));
+    assert!(matches!(render_template("{{ s | twice }}", &scope).unwrap(), Value::Secret(_)));
+    assert_eq!(render_template("{{ u | twice }}", &scope).unwrap().first_unknown(), Some("u"));
     assert_eq!(
-        value("{{ k | twicer }}", &scope).unwrap_err().summary,
+        render_template("{{ k | twicer }}", &scope).unwrap_err().summary,
         "there is no filter `twicer`"
     );
 }
 
 #[test]
 fn unknown_values_leave_gaps_in_strings() {
-    let sketch = |text: &str| Templates::new().render_partial(&written(text), &unknowns());
+    let render_partial =
+        |text: &str| Templates::new().render_partial(&template_node(text), &scope_with_unknowns());
     for (text, wanted) in [
         ("port={{ u }}\nhost={{ k }}\n", Some("port=(known after apply)\nhost=known\n")),
         ("{{ r.stdout | upper }} {{ k }}", Some("(known after apply) known")),
@@ -613,9 +664,9 @@ fn unknown_values_leave_gaps_in_strings() {
             Some("(known after apply)(known after apply)"),
         ),
     ] {
-        assert_eq!(sketch(text).as_deref(), wanted, "{text}");
+        assert_eq!(render_partial(text).as_deref(), wanted, "{text}");
     }
-    let scope = data([("s", Value::str("pw").into_secret()), ("u", Value::unknown("u"))]);
+    let scope = data_scope([("s", Value::str("pw").into_secret()), ("u", Value::unknown("u"))]);
     for (text, wanted) in [
         ("{{ u }} {{ s }}", "(known after apply) (sensitive)"),
         ("{{ u }} {% set x = s %}{{ x | upper }}", "(known after apply) (sensitive)"),
@@ -632,14 +683,14 @@ fn unknown_values_leave_gaps_in_strings() {
         ("{{ u }} {% set x %}{{ s }}{% endset %}{{ x }}", "(known after apply) (sensitive)"),
     ] {
         assert_eq!(
-            Templates::new().render_partial(&written(text), &scope).as_deref(),
+            Templates::new().render_partial(&template_node(text), &scope).as_deref(),
             Some(wanted),
             "a secret is not shown: {text}"
         );
     }
-    let taken_along = written("{{ u }} {% macro m() %}{{ s }}{% endmacro %}{{ m() }}");
+    let secret_in_macro = template_node("{{ u }} {% macro m() %}{{ s }}{% endmacro %}{{ m() }}");
     assert_eq!(
-        Templates::new().render_partial(&taken_along, &scope),
+        Templates::new().render_partial(&secret_in_macro, &scope),
         None,
         "nor one that a macro takes along"
     );

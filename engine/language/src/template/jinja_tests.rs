@@ -5,13 +5,13 @@ mod networks;
 use super::filters::network::address::Address;
 use super::filters::text::patterns::regex_test;
 use super::filters::text::urls::Url;
-use super::filters::text::versions::version;
+use super::filters::text::versions::version_test;
 use super::rendering::plugins;
-use super::values::call_arguments::{Call, float};
+use super::values::call_arguments::{Call, to_float};
 use super::values::convert::{list_of, text_of, to_plain_data};
 use super::values::errors::{plugin_error, template_error};
 use super::values::keys::Keys;
-use super::values::undefined::first_gap;
+use super::values::undefined::first_placeholder;
 use super::values::{comparison, frame, integers, sequences, taint, unicode};
 use crate::plugins::Kind;
 use minijinja::value::{Rest, ValueKind, ValueOrKwargs};
@@ -73,8 +73,8 @@ const TESTS: &[(&str, Test)] = &[
     ("all", |c| Ok(list_of(&to_plain_data(&c.value)?)?.iter().all(Value::truthy))),
     ("nan", |c| Ok(matches!(to_plain_data(&c.value)?, Value::Float(float) if float.is_nan()))),
     ("isnan", |c| Ok(matches!(to_plain_data(&c.value)?, Value::Float(float) if float.is_nan()))),
-    ("version", version),
-    ("version_compare", version),
+    ("version", version_test),
+    ("version_compare", version_test),
     ("search", |c| regex_test(c, "search")),
     ("match", |c| regex_test(c, "match")),
     ("regex", |c| regex_test(c, "search")),
@@ -152,7 +152,7 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
                     .err()
                     .unwrap_or_else(|| Error::from(ErrorKind::UndefinedError)));
             }
-            if first_gap(&call).is_some() {
+            if first_placeholder(&call).is_some() {
                 // The result does not matter, because anything that depends on it becomes a
                 // placeholder.
                 return Ok(false);
@@ -192,7 +192,7 @@ fn is_iterable(value: &JinjaValue) -> bool {
 fn has_remainder(call: &Call, divisor: &Value, remainder: u8) -> Result<bool, Error> {
     let number = to_plain_data(&call.value)?;
     let (true, Some(x), Some(y)) =
-        (integers::is_number(&call.value), float(&number), float(divisor))
+        (integers::is_number(&call.value), to_float(&number), to_float(divisor))
     else {
         return Err(template_error("expected a number"));
     };
@@ -297,7 +297,7 @@ fn async_flag(call: &Call, flag: &str) -> Result<bool, Error> {
 fn tagged_with(call: &Call) -> Result<bool, Error> {
     match call.required_data(0, "tag_name")?.as_str() {
         Some("TrustedAsTemplate") => Ok(call.value.as_str().is_some_and(|text| {
-            frame::Frame::running().is_some_and(|frame| frame.is_user_written(text))
+            frame::Frame::current().is_some_and(|frame| frame.is_user_written(text))
         })),
         other => Err(template_error(format!(
             "only the tag TrustedAsTemplate is supported, not {}",
@@ -310,17 +310,17 @@ fn tagged_with(call: &Call) -> Result<bool, Error> {
 /// tasks have not finished.
 fn path(call: &Call) -> Result<PathBuf, Error> {
     taint::require_known("the path")?;
-    frame::require_task_started(frame::Frame::running().as_deref())?;
+    frame::require_task_started(frame::Frame::current().as_deref())?;
     text(call).map(PathBuf::from)
 }
 
 /// Returns true if a controller path exists once the planned changes are made.
 fn path_exists(call: &Call, files_only: bool) -> Result<bool, Error> {
-    use crate::files::planned::{Found, at};
-    match at(&path(call)?, files_only) {
-        Found::There(_) => Ok(true),
-        Found::Missing => Ok(false),
-        Found::Open(reason) => Err(taint::unknown(&reason)),
+    use crate::files::planned::{PathLookup, lookup};
+    match lookup(&path(call)?, files_only) {
+        PathLookup::There(_) => Ok(true),
+        PathLookup::Missing => Ok(false),
+        PathLookup::Open(reason) => Err(taint::unknown_error(&reason)),
     }
 }
 

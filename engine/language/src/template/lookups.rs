@@ -12,13 +12,13 @@ mod system;
 mod tables;
 mod url;
 
-use super::rendering::evaluate::{self, compute_as_data, node_value};
+use super::rendering::evaluate::{self, compute_as_data, render_node};
 use super::rendering::plugins;
-use super::scope::{cache, guess};
+use super::scope::{cache, speculation};
 use super::values::call_arguments::{self, Call};
 use super::values::convert::{self, to_jinja, to_plain_data};
 use super::values::errors::{
-    diagnose, from_diagnostic, plugin_error, record_missing_variable, template_error,
+    from_diagnostic, plugin_error, record_missing_variable, template_error, to_diagnostic,
     undefined_cause, with_plugin_hint,
 };
 use super::values::frame::{self, Frame};
@@ -32,7 +32,7 @@ use protocol::value::Value;
 use std::sync::Arc;
 
 /// The input of a lookup.
-struct Request<'a> {
+struct LookupRequest<'a> {
     /// The frame of the calling template.
     frame: &'a Arc<Frame>,
     /// The positional arguments.
@@ -40,13 +40,13 @@ struct Request<'a> {
     /// The keyword arguments.
     options: &'a Call,
     /// The role subdirectory to search for the task's files: `vars`, `templates` or `files`.
-    folder: &'static str,
+    role_subdirectory: &'static str,
 }
 
 /// Lookups that read or change state outside the playbook's own files.
 const EXTERNAL_LOOKUPS: [&str; 4] = ["pipe", "lines", "password", "url"];
 
-type Lookup = fn(&Request<'_>) -> std::result::Result<Vec<Value>, Error>;
+type Lookup = fn(&LookupRequest<'_>) -> std::result::Result<Vec<Value>, Error>;
 
 const LOOKUPS: &[&[(&str, Lookup)]] = &[
     lists::LOOKUPS,
@@ -60,16 +60,16 @@ const LOOKUPS: &[&[(&str, Lookup)]] = &[
     url::LOOKUPS,
 ];
 
-impl Request<'_> {
+impl LookupRequest<'_> {
     /// Iterates over the lookup's terms as strings.
-    fn texts(&self) -> impl Iterator<Item = String> + '_ {
+    fn term_strings(&self) -> impl Iterator<Item = String> + '_ {
         self.terms.iter().map(ToString::to_string)
     }
     fn option(&self, name: &str) -> std::result::Result<Option<Value>, Error> {
         self.options.data(usize::MAX, name)
     }
     /// Returns a keyword option of the lookup as a string, if it is given.
-    fn text(&self, name: &str) -> std::result::Result<Option<String>, Error> {
+    fn string_option(&self, name: &str) -> std::result::Result<Option<String>, Error> {
         self.options.text(usize::MAX, name)
     }
     /// Returns a boolean keyword option of the lookup, or `default` if it is absent.
@@ -86,7 +86,11 @@ enum Implementation {
 
 impl Implementation {
     /// Runs the lookup and returns its results.
-    fn run(&self, name: &str, request: &Request<'_>) -> std::result::Result<Vec<Value>, Error> {
+    fn run(
+        &self,
+        name: &str,
+        request: &LookupRequest<'_>,
+    ) -> std::result::Result<Vec<Value>, Error> {
         match self {
             Implementation::BuiltIn(lookup) => {
                 lookup(request).map_err(|e| plugin_error("lookup", name, e))
@@ -97,9 +101,9 @@ impl Implementation {
                     .rsplit('.')
                     .next()
                     .is_some_and(|short_name| short_name.starts_with("random"))
-                    && request.options.by_name("seed").is_none()
+                    && request.options.keyword_arg("seed").is_none()
                 {
-                    frame::use_volatile("a random value");
+                    frame::record_volatile_use("a random value");
                 }
                 Ok(results.as_list().unwrap_or_default().to_vec())
             }
@@ -129,13 +133,13 @@ impl Implementation {
                 Ok(())
             }
             _ if confinement::is_active() && !self.reads_only_project(short_name) => {
-                Err(taint::unknown(&format!("the lookup `{short_name}`")))
+                Err(taint::unknown_error(&format!("the lookup `{short_name}`")))
             }
-            _ if guess::is_speculative() => Err(template_error("its task has not started")),
+            _ if speculation::is_speculative() => Err(template_error("its task has not started")),
             Implementation::BuiltIn(_) if !EXTERNAL_LOOKUPS.contains(&short_name) => Ok(()),
             // In a plan, `password` only reads files.
             _ if short_name != "password" && !frame.may_execute() => {
-                Err(taint::unknown(&format!("the lookup `{name}`")))
+                Err(taint::unknown_error(&format!("the lookup `{name}`")))
             }
             _ => frame::require_task_started(Some(frame)),
         }
@@ -179,13 +183,14 @@ pub(crate) fn lookup_function(
         return Err(template_error("a lookup needs a name"));
     }
     let name = to_plain_data(&call.positional.remove(0))?.to_string();
-    let frame = Frame::running().ok_or_else(|| {
+    let frame = Frame::current().ok_or_else(|| {
         template_error("a lookup can only run while a template is being rendered")
     })?;
     let wants_list = call.flag_or_none(usize::MAX, "wantlist")?.unwrap_or(wants_list);
     let errors = call.text(usize::MAX, "errors")?;
     // The `default` argument may itself be undefined.
-    let default_is_undefined = call.by_name("default").is_some_and(call_arguments::is_undefined);
+    let default_is_undefined =
+        call.keyword_arg("default").is_some_and(call_arguments::is_undefined);
     call.named.retain(|(option, _)| !matches!(option.as_str(), "wantlist" | "errors"));
     let results = find(&name).and_then(|lookup| {
         let terms = call.positional_data()?;
@@ -193,11 +198,11 @@ pub(crate) fn lookup_function(
         lookup.require_task_started(&name, &frame)?;
         Ok(lookup.run(
             &name,
-            &Request {
+            &LookupRequest {
                 frame: &frame,
                 terms,
                 options: &call,
-                folder: role_subdirectory(frame.module().unwrap_or_default()),
+                role_subdirectory: role_subdirectory(frame.module().unwrap_or_default()),
             },
         ))
     });
@@ -252,18 +257,18 @@ fn role_subdirectory(module: &str) -> &'static str {
 
 /// Implements `with_NAME: terms` for a task that uses `module`. In `engine diff`, an unknown result
 /// carries a digest of the lookup's name and terms, so that revisions can be compared.
-pub(crate) fn with_lookup(
+pub(crate) fn run_loop_lookup(
     name: &str,
     terms: &Node,
     module: &str,
     frame: &Arc<Frame>,
 ) -> Result<Value> {
-    let results = run_for_loop(name, terms, module, frame)?;
+    let results = render_terms_and_run(name, terms, module, frame)?;
     match results.reveal() {
         Value::Unknown(label) if confinement::is_active() => {
             let mut builder = IdentityBuilder::default();
-            builder.text(name.rsplit('.').next().unwrap_or(name));
-            builder.identity(&Identity::of_label(label));
+            builder.add_text(name.rsplit('.').next().unwrap_or(name));
+            builder.add_identity(&Identity::of_label(label));
             identify_terms(terms, frame, &mut builder);
             Ok(Value::unknown(builder.finish().label()))
         }
@@ -274,28 +279,33 @@ pub(crate) fn with_lookup(
 /// Adds each term of a lookup to the digest that identifies its unknown result: its value, or its
 /// text if it is undefined.
 fn identify_terms(terms: &Node, frame: &Arc<Frame>, builder: &mut IdentityBuilder) {
-    match (node_value(terms, frame), terms.as_list(), terms.as_map()) {
-        (Ok(value), ..) => builder.value(&value),
+    match (render_node(terms, frame), terms.as_list(), terms.as_map()) {
+        (Ok(value), ..) => builder.add_value(&value),
         (Err(_), Some(items), _) => {
             items.iter().for_each(|item| identify_terms(item, frame, builder));
         }
         (Err(_), _, Some(pairs)) => {
             pairs.iter().for_each(|(_, item)| identify_terms(item, frame, builder));
         }
-        (Err(_), ..) => builder.value(&terms.raw()),
+        (Err(_), ..) => builder.add_value(&terms.raw_value()),
     }
 }
 
 /// Renders the terms of `with_NAME` and runs the lookup.
-fn run_for_loop(name: &str, terms: &Node, module: &str, frame: &Arc<Frame>) -> Result<Value> {
-    let lookup = find(name).map_err(|e| Box::new(diagnose(&e, terms.place(), None, frame)))?;
+fn render_terms_and_run(
+    name: &str,
+    terms: &Node,
+    module: &str,
+    frame: &Arc<Frame>,
+) -> Result<Value> {
+    let lookup = find(name).map_err(|e| Box::new(to_diagnostic(&e, terms.place(), None, frame)))?;
     let short_name = name.rsplit('.').next().unwrap_or(name);
     let value = match (short_name, terms.as_list()) {
         ("first_found", Some(items)) => Value::list(render_defined_terms(items, frame)?),
         ("first_found", None) => render_defined_terms(std::slice::from_ref(terms), frame)?
             .pop()
             .unwrap_or_else(|| Value::list([])),
-        _ => node_value(terms, frame)?,
+        _ => render_node(terms, frame)?,
     };
     let secret = matches!(value, Value::Secret(_));
     let term_values = match value.reveal() {
@@ -310,14 +320,14 @@ fn run_for_loop(name: &str, terms: &Node, module: &str, frame: &Arc<Frame>) -> R
     }
     let options = Call::default();
     let run = || {
-        let request = Request {
+        let request = LookupRequest {
             frame,
             terms: term_values,
             options: &options,
-            folder: role_subdirectory(module),
+            role_subdirectory: role_subdirectory(module),
         };
         let results = frame
-            .run(|| {
+            .run_as_current(|| {
                 lookup.require_task_started(name, frame).and_then(|()| lookup.run(name, &request))
             })
             .map(|results| {
@@ -327,7 +337,7 @@ fn run_for_loop(name: &str, terms: &Node, module: &str, frame: &Arc<Frame>) -> R
             });
         results
             .map(JinjaValue::from_object)
-            .map_err(|e| Box::new(diagnose(&e, terms.place(), None, frame)))
+            .map_err(|e| Box::new(to_diagnostic(&e, terms.place(), None, frame)))
     };
     let results = compute_as_data(terms.place(), frame, run)?;
     Ok(if secret { results.into_secret() } else { results })
@@ -342,11 +352,11 @@ fn render_defined_terms(items: &[Node], frame: &Arc<Frame>) -> Result<Vec<Value>
     let lazy_list = JinjaValue::from_object(List::new(slots));
     let place = items
         .first()
-        .map_or_else(|| crate::source::Place::synthetic("terms"), |i| i.place().clone());
+        .map_or_else(|| crate::source::SourceLocation::synthetic("terms"), |i| i.place().clone());
     let defined = evaluate::compute_as_data(&place, frame, || {
         let defined = frame
-            .run(|| convert::to_data_skipping_undefined(&lazy_list))
-            .map_err(|e| Box::new(diagnose(&e, &place, None, frame)))?;
+            .run_as_current(|| convert::to_data_skipping_undefined(&lazy_list))
+            .map_err(|e| Box::new(to_diagnostic(&e, &place, None, frame)))?;
         Ok(JinjaValue::from_object(List::new(
             defined.as_list().unwrap_or_default().iter().cloned().map(LazyValue::Data).collect(),
         )))

@@ -27,7 +27,7 @@ pub(super) fn native_names(kind: Kind) -> &'static [&'static str] {
 
 /// Returns the error for a filter or test that does not exist or whose Python file cannot be
 /// loaded; `None` if it exists.
-pub fn missing(kind: Kind, name: &str) -> Option<Diagnostic> {
+pub fn missing_plugin_error(kind: Kind, name: &str) -> Option<Diagnostic> {
     let native = native_names(kind);
     let name = match user_plugins::follow_redirects(kind, name, native) {
         Ok(name) => name,
@@ -41,7 +41,7 @@ pub fn missing(kind: Kind, name: &str) -> Option<Diagnostic> {
         Ok(None) => {
             let error = Diagnostic::new(
                 ErrorKind::Template,
-                format!("there is no {} `{name}`", kind.word()),
+                format!("there is no {} `{name}`", kind.as_str()),
             );
             Some(with_plugin_hint(error, kind, &name, native))
         }

@@ -1,11 +1,11 @@
 //! Evaluates templates in a host's scope.
 
+pub(crate) mod allocator;
 pub(crate) mod condition;
 mod defined;
 pub(crate) mod evaluate;
 pub(crate) mod files;
-pub(crate) mod gaps;
-pub(crate) mod memory;
+pub(crate) mod partial;
 mod partial_condition;
 pub(crate) mod plugins;
 pub(crate) mod printed;

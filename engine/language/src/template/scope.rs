@@ -1,9 +1,9 @@
 //! Scopes: the variables that a template can access.
 
 pub(crate) mod cache;
-pub(crate) mod configured;
-pub(crate) mod guess;
 pub(crate) mod omit;
+pub(crate) mod settings;
+pub(crate) mod speculation;
 
 use crate::yaml::Node;
 use protocol::value::Value;

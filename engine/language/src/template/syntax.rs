@@ -5,11 +5,11 @@ pub(crate) mod delimiters;
 pub(crate) mod free_variables;
 mod isolated_imports;
 mod literal;
+pub(crate) mod non_boolean;
 mod repair;
 pub(crate) mod rewrite;
 mod tags;
 pub(crate) mod template_name;
-pub(crate) mod truth_values;
 mod walk;
 
 /// The built-in global functions.

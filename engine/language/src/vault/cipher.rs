@@ -24,8 +24,8 @@ pub(super) enum DecryptError {
 }
 
 struct Keys {
-    cipher: [u8; 32],
-    digest: [u8; 64],
+    aes_key: [u8; 32],
+    hmac_key: [u8; 64],
     iv: [u8; BLOCK_BYTES],
 }
 
@@ -33,21 +33,21 @@ impl Keys {
     fn new(password: &[u8], salt: &[u8]) -> Keys {
         let mut derived = [0; 80];
         pbkdf2::derive(PBKDF2_HMAC_SHA256, PBKDF2_ROUNDS, salt, password, &mut derived);
-        let mut keys = Keys { cipher: [0; 32], digest: [0; 64], iv: [0; BLOCK_BYTES] };
-        keys.cipher.copy_from_slice(&derived[..32]);
+        let mut keys = Keys { aes_key: [0; 32], hmac_key: [0; 64], iv: [0; BLOCK_BYTES] };
+        keys.aes_key.copy_from_slice(&derived[..32]);
         // HMAC pads its key with zeros.
-        keys.digest[..32].copy_from_slice(&derived[32..64]);
+        keys.hmac_key[..32].copy_from_slice(&derived[32..64]);
         keys.iv.copy_from_slice(&derived[64..]);
         keys
     }
 
     /// Applies the AES-256-CTR keystream in place, which both encrypts and decrypts.
     fn apply(&self, bytes: &mut [u8]) {
-        Ctr128BE::<Aes256>::new(&self.cipher.into(), &self.iv.into()).apply_keystream(bytes);
+        Ctr128BE::<Aes256>::new(&self.aes_key.into(), &self.iv.into()).apply_keystream(bytes);
     }
 
     fn mac(&self, bytes: &[u8]) -> Hmac<Sha256> {
-        Hmac::<Sha256>::new(&self.digest.into()).chain_update(bytes)
+        Hmac::<Sha256>::new(&self.hmac_key.into()).chain_update(bytes)
     }
 }
 

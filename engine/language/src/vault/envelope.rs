@@ -17,9 +17,9 @@ pub(super) struct Envelope {
     /// The salt for key derivation.
     pub(super) salt: Vec<u8>,
     /// HMAC of the encrypted bytes.
-    pub(super) digest: Vec<u8>,
+    pub(super) hmac: Vec<u8>,
     /// The encrypted bytes.
-    pub(super) text: Vec<u8>,
+    pub(super) ciphertext: Vec<u8>,
 }
 
 /// Why an envelope is malformed.
@@ -40,7 +40,7 @@ impl fmt::Display for Envelope {
             Some(id) => writeln!(f, "{VAULT_PREFIX}1.2;AES256;{id}")?,
             None => writeln!(f, "{VAULT_PREFIX}1.1;AES256")?,
         }
-        let inner = format!("{}\n{}\n{}", hex(&self.salt), hex(&self.digest), hex(&self.text));
+        let inner = format!("{}\n{}\n{}", hex(&self.salt), hex(&self.hmac), hex(&self.ciphertext));
         let body = hex(inner.as_bytes());
         for line in body.as_bytes().chunks(LINE_WIDTH) {
             writeln!(f, "{}", String::from_utf8_lossy(line))?;
@@ -70,7 +70,7 @@ impl FromStr for Envelope {
         let mut parts =
             inner.splitn(3, |b| *b == b'\n').map(|part| unhex(&String::from_utf8_lossy(part)));
         let mut part = || parts.next().unwrap_or(Err(Malformed("it ends too early")));
-        Ok(Envelope { id, salt: part()?, digest: part()?, text: part()? })
+        Ok(Envelope { id, salt: part()?, hmac: part()?, ciphertext: part()? })
     }
 }
 

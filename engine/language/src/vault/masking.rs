@@ -25,19 +25,19 @@ impl Masking {
 
 impl Vault {
     /// Marks a string as secret wherever it occurs from now on.
-    pub(crate) fn register(&self, secret: &str) {
-        self.remember(secret.into());
+    pub(crate) fn register_secret(&self, secret: &str) {
+        self.record_secret(secret.into());
         lock(&self.masking).registered.insert(secret.into());
     }
 
     /// Returns the secrets that playbooks passed to the `register_secret` filter.
-    pub(super) fn registered(&self) -> Vec<Arc<str>> {
+    pub(super) fn registered_secrets(&self) -> Vec<Arc<str>> {
         lock(&self.masking).registered.iter().cloned().collect()
     }
 
     /// Marks the strings in a value that contain a registered secret as secret.
     pub(crate) fn mark_registered(&self, value: Value) -> Value {
-        let registered = self.registered();
+        let registered = self.registered_secrets();
         if registered.is_empty() { value } else { mark_secrets(&value, &registered) }
     }
 
@@ -45,7 +45,7 @@ impl Vault {
     /// forms. Adjacent secrets share one placeholder.
     pub(crate) fn mask(&self, text: &str, placeholder: &str) -> String {
         let passwords =
-            self.secrets.iter().map(|secret| String::from_utf8_lossy(&secret.password).into());
+            self.passwords.iter().map(|secret| String::from_utf8_lossy(&secret.password).into());
         let secrets: Vec<Arc<str>> =
             lock(&self.masking).known.iter().cloned().chain(passwords).collect();
         let forms = secrets

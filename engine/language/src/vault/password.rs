@@ -1,34 +1,34 @@
 //! Vault password sources: files, scripts and prompts.
 
-use super::{DEFAULT_ID, Secret, Vault};
+use super::{DEFAULT_ID, Vault, VaultPassword};
 use crate::diagnostic::{Diagnostic, Kind, Result};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 /// Prompts the user for a password with this text.
-pub type Ask<'a> = &'a dyn Fn(&str) -> Result<String>;
+pub type PasswordPrompt<'a> = &'a dyn Fn(&str) -> Result<String>;
 
 /// A password to obtain: its vault ID and its source.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Wanted {
+pub struct PasswordSource {
     /// The vault ID.
     pub id: String,
     /// `prompt`, or the path of a password file or of a script that prints the password.
     pub source: String,
 }
 
-impl Wanted {
+impl PasswordSource {
     /// Parses `[ID@]SOURCE`.
-    pub fn parse(spec: &str) -> Wanted {
+    pub fn parse(spec: &str) -> PasswordSource {
         let (id, source) = spec.split_once('@').unwrap_or((DEFAULT_ID, spec));
         let id = if id.is_empty() { DEFAULT_ID } else { id };
-        Wanted { id: id.to_owned(), source: source.to_owned() }
+        PasswordSource { id: id.to_owned(), source: source.to_owned() }
     }
 
     /// Returns a password source for the default vault ID.
-    pub fn unnamed(source: impl Into<String>) -> Wanted {
-        Wanted { id: DEFAULT_ID.to_owned(), source: source.into() }
+    pub fn with_default_id(source: impl Into<String>) -> PasswordSource {
+        PasswordSource { id: DEFAULT_ID.to_owned(), source: source.into() }
     }
 
     /// Returns true if the password comes from an interactive prompt.
@@ -38,7 +38,11 @@ impl Wanted {
 
     /// Obtains the password by prompt, file or script; the passwords in `known_secrets` decrypt an
     /// encrypted password file. An empty password is an error.
-    fn read_secret(&self, known_secrets: &[Secret], ask: Ask<'_>) -> Result<Secret> {
+    fn read_password(
+        &self,
+        known_secrets: &[VaultPassword],
+        ask: PasswordPrompt<'_>,
+    ) -> Result<VaultPassword> {
         let password = match self.source.as_str() {
             _ if self.is_prompt() => {
                 let prompt_text = if self.id == DEFAULT_ID {
@@ -56,7 +60,7 @@ impl Wanted {
                     .note(format!("from {}", self.source)),
             ));
         }
-        Ok(Secret { id: self.id.clone(), password })
+        Ok(VaultPassword { id: self.id.clone(), password })
     }
 }
 
@@ -65,13 +69,13 @@ impl Wanted {
 ///
 /// # Errors
 /// No password could be obtained.
-pub fn collect(
-    sources: &[Wanted],
-    ask: Ask<'_>,
-) -> Result<(Vec<Secret>, Vec<Diagnostic>), Vec<Diagnostic>> {
+pub fn read_passwords(
+    sources: &[PasswordSource],
+    ask: PasswordPrompt<'_>,
+) -> Result<(Vec<VaultPassword>, Vec<Diagnostic>), Vec<Diagnostic>> {
     let (mut secrets, mut errors) = (Vec::new(), Vec::new());
     for password_source in sources {
-        match password_source.read_secret(&secrets, ask) {
+        match password_source.read_password(&secrets, ask) {
             Ok(secret) => secrets.push(secret),
             Err(error) => errors.push(*error),
         }
@@ -89,7 +93,7 @@ fn expand_home(path: &str) -> PathBuf {
 
 /// Reads a password file, trimmed and decrypted with `known_secrets` if it is vaulted. An
 /// executable file is run instead.
-fn from_file(path: &Path, id: &str, known_secrets: &[Secret]) -> Result<Vec<u8>> {
+fn from_file(path: &Path, id: &str, known_secrets: &[VaultPassword]) -> Result<Vec<u8>> {
     let read_error = |e: std::io::Error| {
         Box::new(
             Diagnostic::input(format!("cannot read the vault password file `{}`", path.display()))
@@ -101,7 +105,7 @@ fn from_file(path: &Path, id: &str, known_secrets: &[Secret]) -> Result<Vec<u8>>
         return from_script(path, id);
     }
     let bytes = std::fs::read(path).map_err(read_error)?;
-    let plaintext = Vault::new(known_secrets.to_vec()).content(path, &bytes)?;
+    let plaintext = Vault::new(known_secrets.to_vec()).decrypt_if_encrypted(path, &bytes)?;
     Ok(plaintext.as_deref().unwrap_or(&bytes).trim_ascii().to_vec())
 }
 
@@ -120,7 +124,9 @@ fn from_script(path: &Path, id: &str) -> Result<Vec<u8>> {
     let spawned =
         command.stdin(Stdio::inherit()).stdout(Stdio::piped()).stderr(Stdio::inherit()).spawn();
     let output = spawned
-        .and_then(|child| crate::files::output::finished(child, &path.display().to_string()))
+        .and_then(|child| {
+            crate::files::output::wait_with_output(child, &path.display().to_string())
+        })
         .map_err(|e| {
             let error =
                 system_error(format!("cannot run the vault password script `{}`", path.display()))

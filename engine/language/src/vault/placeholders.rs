@@ -9,23 +9,26 @@ use std::path::Path;
 impl Vault {
     /// In `engine diff` (a confined process), returns a digest of a file's content if it is
     /// encrypted with Ansible Vault and no password decrypts it.
-    pub fn undecryptable(&self, path: &Path, bytes: &[u8]) -> Option<Identity> {
+    pub fn digest_if_undecryptable(&self, path: &Path, bytes: &[u8]) -> Option<Identity> {
         let description = || format!("the encrypted file {}", path.display());
-        (confinement::is_active() && is_encrypted(bytes) && self.content(path, bytes).is_err())
-            .then(|| Identity::of_input(&description(), bytes))
+        (confinement::is_active()
+            && is_encrypted(bytes)
+            && self.decrypt_if_encrypted(path, bytes).is_err())
+        .then(|| Identity::of_input(&description(), bytes))
     }
 
     /// Returns a variables file that stands in for one that cannot be decrypted.
     pub(super) fn placeholder_for(&self, source: &Source) -> Option<Source> {
         let path = source.path();
-        if let Some(identity) = self.undecryptable(path, source.text().as_bytes()) {
-            let marker = (confinement::marker_variable(path), Value::from(identity.label()));
+        if let Some(identity) = self.digest_if_undecryptable(path, source.text().as_bytes()) {
+            let marker =
+                (confinement::unreadable_source_variable(path), Value::from(identity.label()));
             return Some(Source::new(path, Value::map([marker]).to_json().to_string()));
         }
         if !sops::may_be_encrypted(source.text()) {
             return None;
         }
-        let file = crate::yaml::parse(source).ok()?.nodes.first()?.raw();
+        let file = crate::yaml::parse(source).ok()?.nodes.first()?.raw_value();
         services::sops::metadata(&file)?;
         let mut variables = file.as_map()?.clone();
         variables.shift_remove("sops");

@@ -15,7 +15,7 @@ const MIN_LINE_BYTES: usize = 8;
 /// A set of secrets, including the escaped forms in which messages may quote them.
 #[derive(Debug, Default)]
 pub struct Redaction {
-    texts: Vec<String>,
+    secrets: Vec<String>,
 }
 
 impl Redaction {
@@ -27,9 +27,9 @@ impl Redaction {
             collect_secret_texts(value, false, &mut texts);
         }
         let parts: Vec<String> =
-            texts.iter().flat_map(|t| vault.within(t)).map(|t| t.to_string()).collect();
+            texts.iter().flat_map(|t| vault.secrets_in(t)).map(|t| t.to_string()).collect();
         texts.extend(parts);
-        texts.extend(vault.registered().iter().map(ToString::to_string));
+        texts.extend(vault.registered_secrets().iter().map(ToString::to_string));
         let lines: Vec<String> = texts
             .iter()
             .flat_map(|t| t.lines())
@@ -43,55 +43,55 @@ impl Redaction {
         // Longest first, so that a secret that contains another is redacted completely.
         texts.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
         texts.dedup();
-        Redaction { texts }
+        Redaction { secrets: texts }
     }
 
     /// Returns this redaction plus the secrets in `additional` that have at least `MIN_LINE_BYTES`
     /// bytes; `None` if that adds nothing.
     pub fn with_long_secrets(&self, additional: &Redaction) -> Option<Redaction> {
-        self.with_texts(additional, MIN_LINE_BYTES)
+        self.with_secrets(additional, MIN_LINE_BYTES)
     }
 
     /// Returns this redaction plus all secrets in `additional`; `None` if that adds nothing.
     pub fn with_all(&self, additional: &Redaction) -> Option<Redaction> {
-        self.with_texts(additional, 0)
+        self.with_secrets(additional, 0)
     }
 
-    fn with_texts(&self, additional: &Redaction, min_bytes: usize) -> Option<Redaction> {
+    fn with_secrets(&self, additional: &Redaction, min_bytes: usize) -> Option<Redaction> {
         let new: Vec<&String> = additional
-            .texts
+            .secrets
             .iter()
-            .filter(|text| text.len() >= min_bytes && !self.texts.contains(text))
+            .filter(|text| text.len() >= min_bytes && !self.secrets.contains(text))
             .collect();
         if new.is_empty() {
             return None;
         }
-        let mut texts: Vec<String> = self.texts.iter().chain(new).cloned().collect();
+        let mut texts: Vec<String> = self.secrets.iter().chain(new).cloned().collect();
         texts.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
-        Some(Redaction { texts })
+        Some(Redaction { secrets: texts })
     }
 
     /// Returns the secrets, longest first.
-    pub fn texts(&self) -> impl Iterator<Item = &str> {
-        self.texts.iter().map(String::as_str)
+    pub fn secrets(&self) -> impl Iterator<Item = &str> {
+        self.secrets.iter().map(String::as_str)
     }
 
     /// Returns true if there is nothing to redact.
     pub fn is_empty(&self) -> bool {
-        self.texts.is_empty()
+        self.secrets.is_empty()
     }
 
     /// Returns true if a string contains a secret.
-    pub fn repeats(&self, text: &str) -> bool {
-        self.texts.iter().any(|t| {
+    pub fn contains_secret(&self, text: &str) -> bool {
+        self.secrets.iter().any(|t| {
             if t.len() < MIN_SECRET_BYTES { t.as_str() == text } else { text.contains(t.as_str()) }
         })
     }
 
     /// Replaces each secret in a string with `REDACTED`, except those shorter than
     /// `MIN_SECRET_BYTES`.
-    pub fn text(&self, text: &str) -> String {
-        self.texts
+    pub fn redact(&self, text: &str) -> String {
+        self.secrets
             .iter()
             .filter(|t| t.len() >= MIN_SECRET_BYTES)
             .fold(text.to_owned(), |text, secret| text.replace(secret.as_str(), REDACTED))
@@ -99,18 +99,18 @@ impl Redaction {
 
     /// Redacts secrets in all messages of a diagnostic, including its Ansible-compatible message
     /// (`said`).
-    pub fn diagnostic(&self, error: Diagnostic) -> Diagnostic {
+    pub fn redact_diagnostic(&self, error: Diagnostic) -> Diagnostic {
         if self.is_empty() {
             return error;
         }
-        let texts = |texts: Vec<String>| texts.iter().map(|text| self.text(text)).collect();
-        let redact_optional = |text: Option<String>| text.map(|text| self.text(&text));
+        let redact_all = |texts: Vec<String>| texts.iter().map(|text| self.redact(text)).collect();
+        let redact_optional = |text: Option<String>| text.map(|text| self.redact(&text));
         Diagnostic {
-            summary: self.text(&error.summary),
+            summary: self.redact(&error.summary),
             said: redact_optional(error.said),
             label: redact_optional(error.label),
-            notes: texts(error.notes),
-            hints: texts(error.hints),
+            notes: redact_all(error.notes),
+            hints: redact_all(error.hints),
             ..error
         }
     }
@@ -156,8 +156,8 @@ mod tests {
     #[test]
     fn short_secrets_are_redacted_only_as_whole_values() {
         let redaction = Redaction::of([&Value::str("abc").into_secret()], &Vault::default());
-        assert!(redaction.repeats("abc") && !redaction.repeats("abcd"));
-        assert_eq!(redaction.text("abc"), "abc");
+        assert!(redaction.contains_secret("abc") && !redaction.contains_secret("abcd"));
+        assert_eq!(redaction.redact("abc"), "abc");
         assert!(Redaction::of([&Value::str("plain")], &Vault::default()).is_empty());
     }
 
@@ -172,7 +172,7 @@ mod tests {
         ] {
             let quotes = ['"', '\''];
             assert_eq!(
-                redaction.text(&message).replace(REDACTED, "").trim_end_matches(quotes),
+                redaction.redact(&message).replace(REDACTED, "").trim_end_matches(quotes),
                 "not ",
                 "{message}"
             );

@@ -7,8 +7,8 @@ mod yaml;
 
 use crate::configuration;
 use crate::diagnostic::{Diagnostic, Result};
-use crate::source::{Place, Source};
-use crate::yaml::writer::Layout;
+use crate::source::{Source, SourceLocation};
+use crate::yaml::writer::DumpOptions;
 use options::Options;
 use protocol::value::Value;
 use serde::Serialize;
@@ -56,7 +56,7 @@ impl Format {
         }
     }
 
-    fn unsupported(self) -> Box<Failure> {
+    fn unsupported_error(self) -> Box<Failure> {
         let failure =
             Failure::new(format!("the format `{}` needs the program `sops`", self.name()));
         Box::new(failure.hint("install `sops`"))
@@ -82,11 +82,11 @@ pub(super) fn may_be_encrypted(text: &str) -> bool {
 /// Decrypts a SOPS variables file to a secret source; `None` if it has no SOPS metadata.
 pub(super) fn decrypt_variables(source: &Source) -> Result<Option<Source>> {
     let nodes = crate::yaml::parse(source)?.nodes;
-    if nodes.first().is_none_or(|root| metadata(&root.raw()).is_none()) {
+    if nodes.first().is_none_or(|root| metadata(&root.raw_value()).is_none()) {
         return Ok(None);
     }
     let options = Options::read(
-        |origins| Ok(configuration::first(origins).map(Value::from)),
+        |origins| Ok(configuration::first_configured_value(origins).map(Value::from)),
         |message| Box::new(Diagnostic::input(message)),
     )?;
     let is_json = source.text().trim_start().starts_with('{');
@@ -104,7 +104,7 @@ pub(super) fn decrypt_variables(source: &Source) -> Result<Option<Source>> {
     // The built-in decryption returns timestamps as strings.
     let prefers_program = source.text().contains(",type:time]");
     let text = first_success(built_in, run_sops, prefers_program, &options).map_err(|failure| {
-        let place = Place { source: source.clone(), line: 1, column: 1, length: 0 };
+        let place = SourceLocation { source: source.clone(), line: 1, column: 1, length: 0 };
         let error =
             Diagnostic::input(format!("cannot decrypt this SOPS file: {}", failure.summary))
                 .at(&place);
@@ -174,9 +174,12 @@ fn decrypt_built_in(
             Value::parse_json(source.text())
                 .map_err(|e| Failure::new(format!("it is not valid JSON: {e}")))?,
         ],
-        Format::Dotenv | Format::Ini => return Err(format.unsupported()),
+        Format::Dotenv | Format::Ini => return Err(format.unsupported_error()),
     };
-    Ok(decrypt_documents(&documents, &options.environment)?.iter().map(Value::revealed).collect())
+    Ok(decrypt_documents(&documents, &options.environment)?
+        .iter()
+        .map(Value::reveal_deep)
+        .collect())
 }
 
 /// Formats decrypted documents, or the part of the first at the path `extract`, as SOPS prints
@@ -193,7 +196,7 @@ fn format_documents(
     }
     match (&first, format) {
         (Value::Str(text), _) => Ok(text.to_string()),
-        (_, Format::Dotenv | Format::Ini) => Err(format.unsupported()),
+        (_, Format::Dotenv | Format::Ini) => Err(format.unsupported_error()),
         (Value::Map(_), Format::Binary) => {
             let data = first.get("data").and_then(Value::as_str).map(str::to_owned);
             data.ok_or_else(|| {
@@ -201,9 +204,10 @@ fn format_documents(
             })
         }
         (Value::Map(_) | Value::List(_), Format::Yaml) => {
-            let layout = Layout { indent: 4, width: -1, sort_keys: false, ..Layout::default() };
+            let layout =
+                DumpOptions { indent: 4, width: -1, sort_keys: false, ..DumpOptions::default() };
             let all = if extract.is_some() { std::slice::from_ref(&first) } else { documents };
-            let text = |document: &Value| layout.text(&yaml::apply_merge_keys(document));
+            let text = |document: &Value| layout.dump(&yaml::apply_merge_keys(document));
             Ok(all.iter().map(text).collect::<Vec<_>>().join("---\n"))
         }
         _ => json_text(&first),

@@ -1,10 +1,10 @@
 //! Builds nodes from parser events. Handles anchors, merge keys, tags and duplicate keys, and
 //! enforces limits against YAML bombs.
 
-use super::advice;
+use super::diagnostics;
 use super::scalars::resolve;
 use crate::diagnostic::{Diagnostic, Result};
-use crate::source::{Place, Source};
+use crate::source::{Source, SourceLocation};
 use crate::yaml::{Data, Documents, Node};
 use indexmap::IndexMap;
 use libyaml_safer::{Event, EventData, Mark, Parser, ScalarStyle};
@@ -46,7 +46,7 @@ struct Composer<'a, 'r, 'b> {
 /// Parses all documents in a source.
 pub(super) fn compose(source: &Source) -> Result<Documents> {
     if source.text().starts_with("$ANSIBLE_VAULT;") {
-        return Err(Box::new(advice::encrypted_text_error(source)));
+        return Err(Box::new(diagnostics::encrypted_text_error(source)));
     }
     let text = super::json::join_surrogate_pairs(source.text());
     let ends_with_newline = text.is_empty() || text.ends_with('\n');
@@ -73,7 +73,7 @@ pub(super) fn compose(source: &Source) -> Result<Documents> {
             EventData::DocumentStart { .. } => {
                 composer.anchors.clear();
                 let event = composer.next()?;
-                nodes.push(composer.node(event)?.node);
+                nodes.push(composer.read_node(event)?.node);
             }
             _ => {}
         }
@@ -85,12 +85,12 @@ pub(super) fn compose(source: &Source) -> Result<Documents> {
 
 impl Composer<'_, '_, '_> {
     fn next(&mut self) -> Result<Event> {
-        self.parser.parse().map_err(|e| Box::new(advice::syntax_error(self.source, &e)))
+        self.parser.parse().map_err(|e| Box::new(diagnostics::syntax_error(self.source, &e)))
     }
 
-    fn place(&self, from: Mark, to: Mark) -> Place {
+    fn place(&self, from: Mark, to: Mark) -> SourceLocation {
         let length = if from.line == to.line { to.column.saturating_sub(from.column) } else { 0 };
-        Place {
+        SourceLocation {
             source: self.source.clone(),
             line: clamp(from.line + 1),
             column: clamp(from.column + 1),
@@ -99,10 +99,10 @@ impl Composer<'_, '_, '_> {
     }
 
     /// Builds the node that starts with this event, consuming the events of its contents.
-    fn node(&mut self, event: Event) -> Result<SizedNode> {
+    fn read_node(&mut self, event: Event) -> Result<SizedNode> {
         let place = self.place(event.start_mark, event.end_mark);
         match event.data {
-            EventData::Alias { anchor } => self.alias(&anchor, place),
+            EventData::Alias { anchor } => self.resolve_alias(&anchor, place),
             EventData::Scalar { anchor, tag, mut value, style, .. } => {
                 let block = matches!(style, ScalarStyle::Literal | ScalarStyle::Folded);
                 if block
@@ -117,12 +117,16 @@ impl Composer<'_, '_, '_> {
                 Ok(self.close_anchor(anchor, SizedNode { node, size: 1, height: 0 }))
             }
             EventData::SequenceStart { anchor, tag, .. } => {
-                let place = Place { length: 0, ..place };
-                self.nested(anchor, &place, |composer| composer.list(place.clone(), tag.as_deref()))
+                let place = SourceLocation { length: 0, ..place };
+                self.read_container(anchor, &place, |composer| {
+                    composer.read_list(place.clone(), tag.as_deref())
+                })
             }
             EventData::MappingStart { anchor, tag, .. } => {
-                let place = Place { length: 0, ..place };
-                self.nested(anchor, &place, |composer| composer.map(place.clone(), tag.as_deref()))
+                let place = SourceLocation { length: 0, ..place };
+                self.read_container(anchor, &place, |composer| {
+                    composer.read_map(place.clone(), tag.as_deref())
+                })
             }
             _ => Err(Box::new(
                 Diagnostic::input("the YAML ends in the middle of a value").at(&place),
@@ -132,17 +136,17 @@ impl Composer<'_, '_, '_> {
 
     /// Reads a list or dictionary with `read`, registering its anchor and enforcing the limits of
     /// depth and size.
-    fn nested(
+    fn read_container(
         &mut self,
         anchor: Option<String>,
-        place: &Place,
+        place: &SourceLocation,
         read: impl FnOnce(&mut Self) -> Result<SizedNode>,
     ) -> Result<SizedNode> {
         self.open_anchor(anchor.as_deref(), place)?;
         self.count_nodes(1, place)?;
         self.depth += 1;
         if self.depth > DEPTH_LIMIT {
-            return Err(Box::new(advice::too_deep_error(place, DEPTH_LIMIT)));
+            return Err(Box::new(diagnostics::too_deep_error(place, DEPTH_LIMIT)));
         }
         let sized = read(self)?;
         self.depth -= 1;
@@ -150,7 +154,7 @@ impl Composer<'_, '_, '_> {
     }
 
     /// Registers an anchor whose node is still being read; fails if the name is used twice.
-    fn open_anchor(&mut self, anchor: Option<&str>, place: &Place) -> Result<()> {
+    fn open_anchor(&mut self, anchor: Option<&str>, place: &SourceLocation) -> Result<()> {
         let Some(anchor) = anchor else { return Ok(()) };
         match self.anchors.insert(anchor.to_owned(), AnchorState::Open) {
             None => Ok(()),
@@ -176,20 +180,20 @@ impl Composer<'_, '_, '_> {
 
     /// Adds `size` to the count of nodes, in which an alias counts at each use, and fails above
     /// `NODE_LIMIT`.
-    fn count_nodes(&mut self, size: u64, place: &Place) -> Result<()> {
+    fn count_nodes(&mut self, size: u64, place: &SourceLocation) -> Result<()> {
         self.size = self.size.saturating_add(size);
         if self.size > NODE_LIMIT {
-            return Err(Box::new(advice::too_big_error(place, NODE_LIMIT)));
+            return Err(Box::new(diagnostics::too_big_error(place, NODE_LIMIT)));
         }
         Ok(())
     }
 
-    fn alias(&mut self, anchor: &str, place: Place) -> Result<SizedNode> {
+    fn resolve_alias(&mut self, anchor: &str, place: SourceLocation) -> Result<SizedNode> {
         match self.anchors.get(anchor) {
             Some(AnchorState::Done(sized)) => {
                 let sized = sized.clone();
                 if self.depth + sized.height > DEPTH_LIMIT {
-                    return Err(Box::new(advice::too_deep_error(&place, DEPTH_LIMIT)));
+                    return Err(Box::new(diagnostics::too_deep_error(&place, DEPTH_LIMIT)));
                 }
                 self.count_nodes(sized.size, &place)?;
                 Ok(sized)
@@ -199,7 +203,7 @@ impl Composer<'_, '_, '_> {
                     .at(&place)
                     .label("would contain itself"),
             )),
-            None => Err(Box::new(advice::unknown_alias_error(
+            None => Err(Box::new(diagnostics::unknown_alias_error(
                 anchor,
                 self.anchors.keys().map(String::as_str),
                 &place,
@@ -207,14 +211,14 @@ impl Composer<'_, '_, '_> {
         }
     }
 
-    fn list(&mut self, place: Place, tag: Option<&str>) -> Result<SizedNode> {
+    fn read_list(&mut self, place: SourceLocation, tag: Option<&str>) -> Result<SizedNode> {
         let (mut items, mut size, mut height) = (Vec::new(), 1, 0);
         loop {
             let event = self.next()?;
             if matches!(event.data, EventData::SequenceEnd) {
                 break;
             }
-            let item = self.node(event)?;
+            let item = self.read_node(event)?;
             size += item.size;
             height = height.max(item.height);
             items.push(item.node);
@@ -227,7 +231,7 @@ impl Composer<'_, '_, '_> {
         })
     }
 
-    fn map(&mut self, place: Place, tag: Option<&str>) -> Result<SizedNode> {
+    fn read_map(&mut self, place: SourceLocation, tag: Option<&str>) -> Result<SizedNode> {
         let (mut explicit, mut merged, mut size, mut height) = (Vec::new(), Vec::new(), 1, 0);
         loop {
             let event = self.next()?;
@@ -239,9 +243,9 @@ impl Composer<'_, '_, '_> {
                 EventData::Scalar { value, style: ScalarStyle::Plain, .. } => value == "<<",
                 _ => false,
             };
-            let key = self.node(event)?;
+            let key = self.read_node(event)?;
             let event = self.next()?;
-            let value = self.node(event)?;
+            let value = self.read_node(event)?;
             size += key.size + value.size;
             height = height.max(key.height).max(value.height);
             if is_merge_key {
@@ -252,7 +256,7 @@ impl Composer<'_, '_, '_> {
         }
         // Merged pairs are copied into this dictionary, so they count again.
         self.count_nodes(merged.len() as u64, &place)?;
-        let node = Node::new(place.clone(), Data::Map(self.pairs(merged, explicit)?));
+        let node = Node::new(place.clone(), Data::Map(self.deduplicate_pairs(merged, explicit)?));
         if tag.and_then(standard_tag_name) == Some("set") {
             let keys = node.as_map().unwrap_or_default().iter().map(|(k, _)| k.clone()).collect();
             return Ok(SizedNode {
@@ -266,7 +270,7 @@ impl Composer<'_, '_, '_> {
 
     /// Puts merged pairs before the dictionary's own. For equal keys, the last value is kept at the
     /// position of the first.
-    fn pairs(
+    fn deduplicate_pairs(
         &mut self,
         merged: Vec<(Node, Node)>,
         explicit: Vec<(Node, Node)>,
@@ -284,7 +288,7 @@ impl Composer<'_, '_, '_> {
             if let Some((first, _)) = previous
                 && (index >= inherited || !overridden.insert(index))
             {
-                self.warnings.push(advice::duplicate_key_warning(&key, &first));
+                self.warnings.push(diagnostics::duplicate_key_warning(&key, &first));
             }
         }
         Ok(pairs.into_values().collect())
@@ -301,17 +305,27 @@ fn standard_tag_name(tag: &str) -> Option<&str> {
 }
 
 /// Applies the tag of a list or dictionary.
-fn apply_tag(node: Node, tag: Option<&str>, allowed: &[&str], place: &Place) -> Result<Node> {
+fn apply_tag(
+    node: Node,
+    tag: Option<&str>,
+    allowed: &[&str],
+    place: &SourceLocation,
+) -> Result<Node> {
     match tag {
         None | Some("!") => Ok(node),
         Some("!unsafe") => Ok(Node::new(place.clone(), Data::Unsafe(node))),
         Some(tag) if standard_tag_name(tag).is_some_and(|name| allowed.contains(&name)) => Ok(node),
-        Some(tag) => Err(Box::new(advice::unknown_tag_error(tag, place))),
+        Some(tag) => Err(Box::new(diagnostics::unknown_tag_error(tag, place))),
     }
 }
 
-fn scalar(place: Place, tag: Option<&str>, text: String, style: ScalarStyle) -> Result<Node> {
-    let text = byte_text::escaped(text);
+fn scalar(
+    place: SourceLocation,
+    tag: Option<&str>,
+    text: String,
+    style: ScalarStyle,
+) -> Result<Node> {
+    let text = byte_text::escape_private_use(text);
     let data = match tag {
         None if style == ScalarStyle::Plain => resolve(&text),
         None | Some("!") => Data::Str(text.into()),
@@ -323,7 +337,7 @@ fn scalar(place: Place, tag: Option<&str>, text: String, style: ScalarStyle) -> 
             Some(kind @ ("int" | "float" | "bool" | "null" | "timestamp")) => {
                 parse_tagged_scalar(kind, &text, &place)?
             }
-            _ => return Err(Box::new(advice::unknown_tag_error(tag, &place))),
+            _ => return Err(Box::new(diagnostics::unknown_tag_error(tag, &place))),
         },
     };
     Ok(Node::new(place, data))
@@ -331,7 +345,7 @@ fn scalar(place: Place, tag: Option<&str>, text: String, style: ScalarStyle) -> 
 
 /// Parses a scalar as the type that its tag names (`!!int`, `!!float`, `!!bool`, `!!null`,
 /// `!!timestamp`); fails if it is not one.
-fn parse_tagged_scalar(kind: &str, text: &str, place: &Place) -> Result<Data> {
+fn parse_tagged_scalar(kind: &str, text: &str, place: &SourceLocation) -> Result<Data> {
     match (kind, resolve(text)) {
         ("int", data @ Data::Int(_))
         | ("float", data @ Data::Float(_))
@@ -357,7 +371,7 @@ fn parse_tagged_scalar(kind: &str, text: &str, place: &Place) -> Result<Data> {
 }
 
 /// Decodes a `!!binary` scalar from base64.
-fn decode_binary(text: &str, place: &Place) -> Result<String> {
+fn decode_binary(text: &str, place: &SourceLocation) -> Result<String> {
     use base64::Engine;
     let compact: String = text.split_whitespace().collect();
     let invalid = |reason: String| {
@@ -366,7 +380,7 @@ fn decode_binary(text: &str, place: &Place) -> Result<String> {
     let bytes = base64::engine::general_purpose::STANDARD
         .decode(compact)
         .map_err(|e| invalid(e.to_string()))?;
-    Ok(byte_text::lossless(&bytes))
+    Ok(byte_text::decode_lossless(&bytes))
 }
 
 /// Prepends the pairs from `<<: value`. Later pairs take precedence, so the first merged dictionary
@@ -402,6 +416,8 @@ fn key_identity(key: &Node) -> Result<String> {
         Data::Float(f) => format!("n{f}"),
         Data::Str(s) | Data::Exact(s) | Data::Vault(s) => format!("s{s}"),
         Data::Unsafe(inner) => return key_identity(inner),
-        Data::List(_) | Data::Map(_) => return Err(Box::new(advice::container_key_error(key))),
+        Data::List(_) | Data::Map(_) => {
+            return Err(Box::new(diagnostics::container_key_error(key)));
+        }
     })
 }

@@ -1,7 +1,7 @@
 //! Rejects tags that are directly followed by a comma (`[!x, y]`), which make the parser panic.
 
 use crate::diagnostic::{Diagnostic, Result};
-use crate::source::{Place, Source};
+use crate::source::{Source, SourceLocation};
 use libyaml_safer::{Error, EventData, Mark, Parser};
 use regex::Regex;
 use std::collections::HashMap;
@@ -33,13 +33,13 @@ pub(super) fn check(source: &Source, text: &str) -> Result<()> {
         // and reach such a tag. Parsing again with a space before each of those commas
         // distinguishes the two cases.
         Err(()) => match parse_error(suspect.replace_all(text, "$1 ,").as_bytes()) {
-            Some(error) => Err(Box::new(super::advice::syntax_error(source, &error))),
+            Some(error) => Err(Box::new(super::diagnostics::syntax_error(source, &error))),
             None => Ok(()),
         },
         Ok(Some((mark, tag))) => {
             let number = |n: u64| u32::try_from(n + 1).unwrap_or(u32::MAX);
             let length = u32::try_from(tag.chars().count()).unwrap_or(0);
-            let place = Place {
+            let place = SourceLocation {
                 source: source.clone(),
                 line: number(mark.line),
                 column: number(mark.column),

@@ -5,8 +5,8 @@ fn read(text: &str) -> Documents {
     parse(&Source::new("t.yaml", text)).unwrap()
 }
 
-fn shown(text: &str) -> String {
-    read(text).nodes.iter().map(|n| n.raw().to_string()).collect::<Vec<_>>().join(" | ")
+fn parse_and_format(text: &str) -> String {
+    read(text).nodes.iter().map(|n| n.raw_value().to_string()).collect::<Vec<_>>().join(" | ")
 }
 
 #[test]
@@ -40,7 +40,7 @@ fn values_match_ansible() {
         ("- |\n  x\n- y", "['x\\n', 'y']"),
     ];
     for (text, expected) in table {
-        assert_eq!(shown(text), expected, "{text}");
+        assert_eq!(parse_and_format(text), expected, "{text}");
     }
 }
 
@@ -55,10 +55,14 @@ fn merge_keys_follow_pyyaml() {
     ];
     for (text, expected) in table {
         let documents = read(&format!("{anchors}{text}"));
-        assert_eq!(documents.nodes[0].get("r").unwrap().raw().to_string(), expected, "{text}");
+        assert_eq!(
+            documents.nodes[0].get("r").unwrap().raw_value().to_string(),
+            expected,
+            "{text}"
+        );
         assert!(documents.warnings.is_empty(), "{text}");
     }
-    assert_eq!(failure("r: {<<: 5}").summary, "`<<` merges dictionaries only");
+    assert_eq!(parse_error("r: {<<: 5}").summary, "`<<` merges dictionaries only");
 }
 
 #[test]
@@ -80,13 +84,13 @@ fn marks_survive() {
 fn columns_count_characters_from_one() {
     let documents = read("ä: x\nb:\n  - 'ö' # c\n  - k: v\n");
     let node = &documents.nodes[0];
-    let at = |n: &Node| (n.place().line, n.place().column, n.place().length);
-    assert_eq!(at(node), (1, 1, 0));
-    assert_eq!(at(node.get("ä").unwrap()), (1, 4, 1));
+    let position = |n: &Node| (n.place().line, n.place().column, n.place().length);
+    assert_eq!(position(node), (1, 1, 0));
+    assert_eq!(position(node.get("ä").unwrap()), (1, 4, 1));
     let list = node.get("b").unwrap();
-    assert_eq!(at(list), (3, 3, 0));
-    assert_eq!(at(&list.as_list().unwrap()[0]), (3, 5, 3));
-    assert_eq!(at(&list.as_list().unwrap()[1]), (4, 5, 0));
+    assert_eq!(position(list), (3, 3, 0));
+    assert_eq!(position(&list.as_list().unwrap()[0]), (3, 5, 3));
+    assert_eq!(position(&list.as_list().unwrap()[1]), (4, 5, 0));
     assert_eq!(list.as_list().unwrap()[1].get("k").unwrap().place().to_string(), "t.yaml:4:8");
 }
 
@@ -94,7 +98,7 @@ fn columns_count_characters_from_one() {
 fn duplicate_keys_warn_and_the_last_wins() {
     let documents = read("x: 1\ny: 0\nx: 2\n1: a\ntrue: b\nm: &m {q: 1}\nn: {<<: *m, q: 2, q: 3}");
     assert_eq!(
-        documents.nodes[0].raw().to_string(),
+        documents.nodes[0].raw_value().to_string(),
         "{'x': 2, 'y': 0, True: 'b', 'm': {'q': 1}, 'n': {'q': 3}}"
     );
     let places: Vec<String> = documents
@@ -113,7 +117,7 @@ fn duplicate_keys_warn_and_the_last_wins() {
     assert_eq!(documents.warnings[0].notes, ["first use: t.yaml:1:1"]);
 }
 
-fn failure(text: &str) -> Box<crate::diagnostic::Diagnostic> {
+fn parse_error(text: &str) -> Box<crate::diagnostic::Diagnostic> {
     parse(&Source::new("t.yaml", text)).expect_err(text)
 }
 
@@ -170,7 +174,7 @@ fn errors_have_a_location_and_a_hint() {
         ("a: !!int x\n", "1:4", "`x` is not a YAML int", ""),
     ];
     for (text, place, summary, hint) in table {
-        let error = failure(text);
+        let error = parse_error(text);
         assert_eq!(
             (error.place.clone().unwrap().to_string().as_str(), error.summary.as_str()),
             (format!("t.yaml:{place}").as_str(), summary),
@@ -183,28 +187,28 @@ fn errors_have_a_location_and_a_hint() {
 #[test]
 fn syntax_error_before_an_unsupported_tag_is_reported() {
     for text in ["{a: [{{1, 2]}}!va, 2]}\n", "{\"a\": {\"b\": [{{1, 2]}}!va, 2]}}!vault |\n"] {
-        let error = failure(text);
+        let error = parse_error(text);
         assert_eq!(
             (error.place.unwrap().line, error.summary.as_str()),
             (1, "expected `,` or `}`"),
             "{text}"
         );
     }
-    assert_eq!(shown("a: {b: x !, c: 1}\n"), "{'a': {'b': 'x !', 'c': 1}}");
+    assert_eq!(parse_and_format("a: {b: x !, c: 1}\n"), "{'a': {'b': 'x !', 'c': 1}}");
 }
 
 #[test]
 fn bombs_are_refused_quickly() {
     let deep = "[".repeat(100_000);
-    assert!(failure(&deep).summary.contains("200 deep"));
+    assert!(parse_error(&deep).summary.contains("200 deep"));
     let mut laughs = String::from("a0: &a0 [x, x, x, x, x, x, x, x, x, x]\n");
     for i in 1..30 {
         laughs += &format!("a{i}: &a{i} [{}]\n", vec![format!("*a{}", i - 1); 10].join(", "));
     }
-    assert!(failure(&laughs).summary.contains("2000000 values"));
+    assert!(parse_error(&laughs).summary.contains("2000000 values"));
     let mut chain = String::from("a0: &a0 []\n");
     for i in 1..5000 {
         chain += &format!("a{i}: &a{i} [*a{}]\n", i - 1);
     }
-    assert!(failure(&chain).summary.contains("200 deep"));
+    assert!(parse_error(&chain).summary.contains("200 deep"));
 }

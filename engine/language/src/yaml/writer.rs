@@ -11,7 +11,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 /// The options of PyYAML's dumper.
-pub(crate) struct Layout {
+pub(crate) struct DumpOptions {
     /// Spaces per level. Values outside 2 to 9 mean 2.
     pub(crate) indent: i32,
     /// Lines are folded at spaces after this column; never if it is negative.
@@ -23,7 +23,7 @@ pub(crate) struct Layout {
     pub(crate) scalar_style: Option<char>,
     /// Whether multi-line strings become literal blocks, even at the cost of their trailing spaces
     /// and tabs.
-    pub(crate) readable_lines: bool,
+    pub(crate) literal_multiline: bool,
     pub(crate) explicit_start: bool,
     pub(crate) explicit_end: bool,
     pub(crate) canonical: bool,
@@ -33,15 +33,15 @@ pub(crate) struct Layout {
     pub(crate) shared: HashSet<usize>,
 }
 
-impl Default for Layout {
-    fn default() -> Layout {
-        Layout {
+impl Default for DumpOptions {
+    fn default() -> DumpOptions {
+        DumpOptions {
             indent: 2,
             width: 80,
             sort_keys: true,
             flow_style: Some(false),
             scalar_style: None,
-            readable_lines: false,
+            literal_multiline: false,
             explicit_start: false,
             explicit_end: false,
             canonical: false,
@@ -54,20 +54,25 @@ impl Default for Layout {
 
 /// Serialises a value as YAML, as Ansible's commands print it: block style with sorted keys.
 pub fn to_yaml(value: &Value) -> String {
-    Layout::default().text(value)
+    DumpOptions::default().dump(value)
 }
 
 /// Serialises a value as YAML with four-space indentation and no line folding. If
 /// `literal_multiline` is true, multi-line strings become literal blocks.
-pub fn to_indented_yaml(value: &Value, lines: bool) -> String {
-    to_folded_yaml(value, 4, usize::MAX, lines)
+pub fn to_indented_yaml(value: &Value, literal_multiline: bool) -> String {
+    to_folded_yaml(value, 4, usize::MAX, literal_multiline)
 }
 
 /// Serialises a value as YAML with `indent` spaces per level, folding lines at spaces after column
 /// `width`. If `literal_multiline` is true, multi-line strings become literal blocks.
-pub fn to_folded_yaml(value: &Value, indent: usize, width: usize, lines: bool) -> String {
+pub fn to_folded_yaml(
+    value: &Value,
+    indent: usize,
+    width: usize,
+    literal_multiline: bool,
+) -> String {
     let (indent, width) = (indent.try_into().unwrap_or(2), width.try_into().unwrap_or(-1));
-    Layout { indent, width, readable_lines: lines, ..Layout::default() }.text(value)
+    DumpOptions { indent, width, literal_multiline, ..DumpOptions::default() }.dump(value)
 }
 
 /// Returns the identity of a list or dictionary, which its clones share.
@@ -79,9 +84,9 @@ pub(crate) fn address(value: &Value) -> Option<usize> {
     }
 }
 
-impl Layout {
+impl DumpOptions {
     /// Serialises a value as a YAML document.
-    pub(crate) fn text(&self, value: &Value) -> String {
+    pub(crate) fn dump(&self, value: &Value) -> String {
         let mut out = Vec::new();
         let mut emitter = Emitter::new();
         emitter.set_output_string(&mut out);
@@ -99,7 +104,9 @@ impl Layout {
             written: HashSet::new(),
             astral: AstralEscapes::for_document(value),
         };
-        writer.document(value).expect("the events are well-formed and the output is in memory");
+        writer
+            .write_document(value)
+            .expect("the events are well-formed and the output is in memory");
         let Writer { astral, .. } = writer;
         astral.restore(String::from_utf8_lossy(&out).into_owned())
     }
@@ -150,7 +157,7 @@ fn has_comparable_keys(map: &Map) -> bool {
 }
 
 struct Writer<'a> {
-    layout: &'a Layout,
+    layout: &'a DumpOptions,
     emitter: Emitter<'a>,
     anchors: HashMap<usize, String>,
     /// The anchored collections that have been written.
@@ -159,20 +166,20 @@ struct Writer<'a> {
 }
 
 impl Writer<'_> {
-    fn document(&mut self, value: &Value) -> libyaml_safer::Result<()> {
+    fn write_document(&mut self, value: &Value) -> libyaml_safer::Result<()> {
         self.emitter.emit(Event::stream_start(Encoding::Utf8))?;
         self.emitter.emit(Event::document_start(
             self.layout.version,
             &[],
             !self.layout.explicit_start,
         ))?;
-        self.node(value)?;
+        self.write_node(value)?;
         self.emitter.emit(Event::document_end(!self.layout.explicit_end))?;
         self.emitter.emit(Event::stream_end())
     }
 
-    fn node(&mut self, value: &Value) -> libyaml_safer::Result<()> {
-        let Some(address) = address(value) else { return self.scalar(value) };
+    fn write_node(&mut self, value: &Value) -> libyaml_safer::Result<()> {
+        let Some(address) = address(value) else { return self.write_scalar(value) };
         let anchor = self.anchors.get(&address).map(String::as_str);
         if let Some(anchor) = anchor.filter(|_| !self.written.insert(address)) {
             return self.emitter.emit(Event::alias(anchor));
@@ -197,13 +204,13 @@ impl Writer<'_> {
             )
         };
         self.emitter.emit(start)?;
-        children.into_iter().try_for_each(|child| self.node(child))?;
+        children.into_iter().try_for_each(|child| self.write_node(child))?;
         self.emitter.emit(end)
     }
 
-    fn scalar(&mut self, value: &Value) -> libyaml_safer::Result<()> {
+    fn write_scalar(&mut self, value: &Value) -> libyaml_safer::Result<()> {
         if let Value::Secret(secret) = value
-            && let Some(ciphertext) = secret.sealed()
+            && let Some(ciphertext) = secret.ciphertext()
         {
             let text = format!("{}\n", ciphertext.trim_end());
             return self.emitter.emit(Event::scalar(
@@ -221,7 +228,7 @@ impl Writer<'_> {
             Some('\'') => ScalarStyle::SingleQuoted,
             Some('>') if folds_correctly(&text) => ScalarStyle::Folded,
             Some('|' | '>') => ScalarStyle::Literal,
-            _ if self.layout.readable_lines && text.contains('\n') => {
+            _ if self.layout.literal_multiline && text.contains('\n') => {
                 text = text
                     .split('\n')
                     .map(|line| expand_tabs(line.trim_end()))
@@ -233,7 +240,7 @@ impl Writer<'_> {
         };
         let (is_string, tag) = (tag == "str", format!("tag:yaml.org,2002:{tag}"));
         let may_be_plain = !is_string || !parses_as_non_string(&text);
-        let text = if self.layout.readable_lines { text } else { self.astral.hide(text) };
+        let text = if self.layout.literal_multiline { text } else { self.astral.hide(text) };
         self.emitter.emit(Event::scalar(None, Some(&tag), &text, may_be_plain, is_string, style))
     }
 }

@@ -3,10 +3,10 @@
 use super::{ARGUMENTS_FIELD, Rules};
 use crate::fingerprint::{Fingerprint, is_minimum_version};
 use crate::staleness::CommonSide;
-use crate::{PlannedChange, PlannedField, part, staleness};
-use language::printable::brief;
+use crate::{PlannedChange, PlannedField, partial_match, staleness};
+use language::printable::truncated_value;
 use language::vault::REDACTED;
-use protocol::change::{Action, BELOW, OR_NEWER, Partial};
+use protocol::change::{Action, DIRECTORY_CONTENTS_FIELD, OR_NEWER_SUFFIX, PartialContent};
 use protocol::protection::{FILE_COUNT, MIN_FILE_COUNT, is_path_kind as is_path};
 use protocol::value::Value;
 use std::collections::HashMap;
@@ -32,7 +32,7 @@ pub(super) fn creates_planned_parent(planned: &PlannedChange, found: &PlannedCha
 /// Returns true if `found` only sets the mode, owner or group under a directory whose contents were
 /// unknown to `planned`.
 pub(super) fn only_sets_attributes_below(planned: &PlannedChange, found: &PlannedChange) -> bool {
-    let is_below = planned.fields.iter().any(|field| field.name == BELOW)
+    let is_below = planned.fields.iter().any(|field| field.name == DIRECTORY_CONTENTS_FIELD)
         && Path::new(&found.name).starts_with(&planned.name);
     let only_attributes = || {
         found.fields.iter().all(|field| matches!(field.name.as_str(), "mode" | "owner" | "group"))
@@ -42,7 +42,7 @@ pub(super) fn only_sets_attributes_below(planned: &PlannedChange, found: &Planne
 
 /// Returns a change's resource as `kind name`, shortened for messages.
 pub(super) fn resource_label(change: &PlannedChange) -> String {
-    format!("{} {}", change.kind, brief(&Value::str(&change.name), 100))
+    format!("{} {}", change.kind, truncated_value(&Value::str(&change.name), 100))
 }
 
 /// Describes a change in a few words, such as `to create` or `to change (mode, owner)`.
@@ -79,7 +79,8 @@ fn is_unknown(value: &Value) -> bool {
 /// package lists have gone stale. The exact version is checked against the plan once they are
 /// refreshed.
 fn is_planned_version_or_newer(planned: &PlannedField, current: &PlannedField) -> bool {
-    let minimum_version = current.after.as_str().and_then(|version| version.strip_suffix(OR_NEWER));
+    let minimum_version =
+        current.after.as_str().and_then(|version| version.strip_suffix(OR_NEWER_SUFFIX));
     minimum_version.is_some() && minimum_version == planned.after.as_str()
 }
 
@@ -259,21 +260,24 @@ fn is_displayed_correctly(planned: &PlannedField, current: &PlannedField) -> boo
 }
 
 /// Returns true if the current text matches the part that the plan showed. Content that neither
-/// side shows is ignored. With `Partial::Gaps`, the plan showed the text with placeholders for
-/// unknown values.
+/// side shows is ignored. With `PartialContent::Gaps`, the plan showed the text with placeholders
+/// for unknown values.
 fn matches_known_part(planned: &PlannedField, current: &PlannedField) -> bool {
     match (&planned.diff, &current.diff, planned.partial) {
-        (Some(planned), Some(current), Some(Partial::Gaps)) => {
-            part::produces_planned_text(planned, current)
+        (Some(planned), Some(current), Some(PartialContent::Gaps)) => {
+            partial_match::produces_planned_text(planned, current)
         }
-        (Some(planned), Some(current), _) => part::adds_only_planned_lines(planned, current),
-        (None, None, Some(Partial::Gaps)) => match (planned.after.as_str(), current.after.as_str())
-        {
-            (Some(planned), Some(current)) => {
-                current.contains(REDACTED) || part::matches_pattern(planned, current)
+        (Some(planned), Some(current), _) => {
+            partial_match::adds_only_planned_lines(planned, current)
+        }
+        (None, None, Some(PartialContent::Gaps)) => {
+            match (planned.after.as_str(), current.after.as_str()) {
+                (Some(planned), Some(current)) => {
+                    current.contains(REDACTED) || partial_match::matches_pattern(planned, current)
+                }
+                _ => true,
             }
-            _ => true,
-        },
+        }
         _ => true,
     }
 }
@@ -299,6 +303,6 @@ fn lines_after(diff: &str) -> HashMap<usize, &str> {
 fn format_value(field: &PlannedField, value: &Value) -> String {
     match &field.diff {
         Some(_) => "different content".into(),
-        None => brief(value, 60),
+        None => truncated_value(value, 60),
     }
 }

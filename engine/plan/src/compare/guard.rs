@@ -2,9 +2,9 @@
 
 use super::task_review::Difference;
 use super::{Deviation, TaskReview, find_matching_row, has_paths, is_unknown_include};
-use crate::event::{Event, Observer, Status, TaskName, TaskResult};
+use crate::event::{Event, Observer, Status, TaskInfo, TaskResult};
 use crate::unreported::{Unreported, UnreportedAction};
-use crate::{Plan, PlannedChange, PlannedTask, Row, record};
+use crate::{Plan, PlannedChange, PlannedResult, PlannedTask, record};
 use language::locks::lock;
 use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex, OnceLock};
@@ -34,10 +34,10 @@ pub struct Guard {
     checks_before_change: bool,
     confirm: Option<Confirm>,
     /// The name of the current play.
-    play: Mutex<String>,
+    current_play: Mutex<String>,
     /// Called with each host that must stop.
     on_deviation: OnceLock<OnDeviation>,
-    found: Mutex<Vec<Deviation>>,
+    deviations: Mutex<Vec<Deviation>>,
     hosts: Mutex<HashMap<String, HostState>>,
 }
 
@@ -62,7 +62,7 @@ pub trait GuardedRun: Send + Sync + 'static {
 
 impl Guard {
     /// Makes the run drop a host, as stale, as soon as that host deviates from this saved plan.
-    pub fn watch(&self, run: &std::sync::Arc<impl GuardedRun>) {
+    pub fn attach_to(&self, run: &std::sync::Arc<impl GuardedRun>) {
         let run = std::sync::Arc::downgrade(run);
         self.on_deviation(move |host| {
             if let Some(run) = run.upgrade() {
@@ -88,16 +88,16 @@ impl Guard {
             unreported: None,
             checks_before_change: false,
             confirm: None,
-            play: Mutex::default(),
+            current_play: Mutex::default(),
             on_deviation: OnceLock::new(),
-            found: Mutex::default(),
+            deviations: Mutex::default(),
             hosts: Mutex::default(),
         }
     }
 
     /// Creates a guard that the run consults before each change. With `confirm`, the user can
     /// approve unreviewed changes.
-    pub fn checking_ahead(
+    pub fn enforcing(
         saved: Plan,
         unreported: Option<Vec<Unreported>>,
         confirm: Option<Confirm>,
@@ -120,7 +120,7 @@ impl Guard {
     }
 
     /// Returns the saved plan that the run is checked against.
-    pub fn saved(&self) -> &Plan {
+    pub fn saved_plan(&self) -> &Plan {
         &self.saved
     }
 
@@ -131,8 +131,8 @@ impl Guard {
     }
 
     /// Returns the recorded deviations from the saved plan.
-    pub fn found(&self) -> Vec<Deviation> {
-        lock(&self.found).clone()
+    pub fn deviations(&self) -> Vec<Deviation> {
+        lock(&self.deviations).clone()
     }
 
     /// Returns true if the host was stopped because it deviated from the plan.
@@ -141,7 +141,7 @@ impl Guard {
     }
 
     /// Returns what the plan permits a task to do on a host.
-    pub fn review(&self, task: &TaskName, host: &str) -> Arc<TaskReview> {
+    pub fn task_review(&self, task: &TaskInfo, host: &str) -> Arc<TaskReview> {
         let mut hosts = lock(&self.hosts);
         let state = hosts.entry(host.to_owned()).or_default();
         if let Some(review) = state.running.get(&task.id) {
@@ -152,7 +152,7 @@ impl Guard {
                 TaskReview::unrestricted()
             } else {
                 let rows = self
-                    .rows(task, host)
+                    .planned_rows(task, host)
                     .filter(|(position, _)| !state.completed_handler_runs.contains(position))
                     .map(|(_, row)| row);
                 let unreported = self
@@ -173,7 +173,7 @@ impl Guard {
 
     /// Decides whether a task may make the changes in `found`. If they were not reviewed and the
     /// user does not confirm them, records the deviation and stops the host.
-    pub async fn approve(&self, task: &TaskName, host: &str, mut found: Row) -> bool {
+    pub async fn approve(&self, task: &TaskInfo, host: &str, mut found: PlannedResult) -> bool {
         if self.has_stopped(host) {
             return false;
         }
@@ -196,13 +196,18 @@ impl Guard {
                 return true;
             }
         }
-        self.stop(task, host, differences);
+        self.stop_host(task, host, differences);
         false
     }
 
     /// Removes the reviewed changes from `found`, and returns how the others differ from the plan.
-    fn retain_unreviewed(&self, task: &TaskName, host: &str, found: &mut Row) -> Vec<Difference> {
-        let review = self.review(task, host);
+    fn retain_unreviewed(
+        &self,
+        task: &TaskInfo,
+        host: &str,
+        found: &mut PlannedResult,
+    ) -> Vec<Difference> {
+        let review = self.task_review(task, host);
         let mut all_differences = Vec::new();
         found.changes.retain(|change| {
             let differences = review.differences(change);
@@ -214,7 +219,7 @@ impl Guard {
     }
 
     /// Records a task's differences from the plan as deviations, and stops the host.
-    fn stop(&self, task: &TaskName, host: &str, differences: Vec<Difference>) {
+    fn stop_host(&self, task: &TaskInfo, host: &str, differences: Vec<Difference>) {
         let task = format!("{} ({})", task.name, task.place);
         let deviation = |(what, expected, found)| Deviation {
             host: host.to_owned(),
@@ -223,7 +228,7 @@ impl Guard {
             expected,
             found,
         };
-        lock(&self.found).extend(differences.into_iter().map(deviation));
+        lock(&self.deviations).extend(differences.into_iter().map(deviation));
         lock(&self.hosts).entry(host.to_owned()).or_default().has_deviated = true;
         if let Some(stop) = self.on_deviation.get() {
             stop(host);
@@ -232,12 +237,12 @@ impl Guard {
 
     /// Returns the plan's rows for a task on a host, matched by path or, in plans without paths, by
     /// play and source position.
-    fn rows<'a>(
+    fn planned_rows<'a>(
         &'a self,
-        task: &TaskName,
+        task: &TaskInfo,
         host: &'a str,
-    ) -> impl Iterator<Item = (Position, &'a Row)> {
-        let current_play = (!self.by_path).then(|| lock(&self.play).clone());
+    ) -> impl Iterator<Item = (Position, &'a PlannedResult)> {
+        let current_play = (!self.by_path).then(|| lock(&self.current_play).clone());
         let positions = self
             .tasks
             .get(if self.by_path { &*task.path } else { task.place.as_str() })
@@ -254,21 +259,21 @@ impl Guard {
     }
 
     /// Updates what later tasks may do on a host after one of its tasks has finished.
-    fn finish_task(&self, task: &TaskName, host: &str, result: &TaskResult) {
-        let rows: Vec<(Position, &Row)> = self.rows(task, host).collect();
+    fn finish_task(&self, task: &TaskInfo, host: &str, result: &TaskResult) {
+        let rows: Vec<(Position, &PlannedResult)> = self.planned_rows(task, host).collect();
         if !self.checks_before_change
             && !result.is_failure()
             && !rows.iter().any(|(_, row)| row.is_unknown())
         {
-            let is_unrestricted = self.review(task, host).allows_subject("");
-            let differences = self.retain_unreviewed(task, host, &mut Row::of(result));
+            let is_unrestricted = self.task_review(task, host).allows_subject("");
+            let differences = self.retain_unreviewed(task, host, &mut PlannedResult::of(result));
             if !is_unrestricted && !differences.is_empty() {
-                self.stop(task, host, differences);
+                self.stop_host(task, host, differences);
             }
         }
         let failed_in_plan = rows.iter().any(|(_, row)| row.failed && row.status == Status::Failed);
         if failed_in_plan && !result.is_failure() && self.confirm.is_none() {
-            self.stop(
+            self.stop_host(
                 task,
                 host,
                 vec![(
@@ -301,11 +306,13 @@ impl Guard {
             let remaining_runs: Vec<_> = rows
                 .iter()
                 .filter(|(position, row)| {
-                    !state.completed_handler_runs.contains(position) && row.is_worth_showing()
+                    !state.completed_handler_runs.contains(position) && row.is_reportable()
                 })
                 .collect();
-            let this_run =
-                find_matching_row(remaining_runs.iter().map(|(_, row)| *row), &Row::of(result));
+            let this_run = find_matching_row(
+                remaining_runs.iter().map(|(_, row)| *row),
+                &PlannedResult::of(result),
+            );
             state.completed_handler_runs.extend(this_run.map(|(index, _)| remaining_runs[index].0));
         }
     }
@@ -319,8 +326,10 @@ impl Observer for Guard {
 
     fn observe(&self, event: &Event) {
         match event {
-            Event::PlayStarted { play, .. } => lock(&self.play).clone_from(play),
-            Event::PruneStarted { .. } => record::UNDECLARED.clone_into(&mut lock(&self.play)),
+            Event::PlayStarted { play, .. } => lock(&self.current_play).clone_from(play),
+            Event::PruneStarted { .. } => {
+                record::UNDECLARED_PLAY_NAME.clone_into(&mut lock(&self.current_play))
+            }
             Event::TaskDone { task, host, result } => self.finish_task(task, host, result),
             _ => {}
         }

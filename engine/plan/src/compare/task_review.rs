@@ -8,14 +8,14 @@ use super::change::{
 };
 use crate::event::Status;
 use crate::unreported::UnreportedAction;
-use crate::{PlannedChange, PlannedField, Row, part};
+use crate::{PlannedChange, PlannedField, PlannedResult, partial_match};
 use host::review::UNPREDICTABLE_TASK;
 use language::vault::REDACTED;
 use protocol::change::Action;
 use protocol::messages::ReviewedPackages;
 use protocol::protection::is_path_kind as is_path;
 use protocol::review::{ReviewedChange, ReviewedField};
-use protocol::value::GAP;
+use protocol::value::UNKNOWN_PLACEHOLDER;
 use std::collections::HashSet;
 use std::path::Path;
 
@@ -50,7 +50,7 @@ impl TaskReview {
     /// Collects what a task's rows and unreported actions permit. `inherited` are changes of
     /// earlier tasks that failed and were ignored or rescued: this task may make them instead.
     pub(super) fn new<'a>(
-        rows: impl Iterator<Item = &'a Row>,
+        rows: impl Iterator<Item = &'a PlannedResult>,
         unreported: &[UnreportedAction],
         inherited: &'a [PlannedChange],
         is_legacy: bool,
@@ -97,7 +97,7 @@ impl TaskReview {
     /// name or a command line.
     pub fn allows_subject(&self, subject: &str) -> bool {
         self.unknown_subjects.iter().any(|pattern| {
-            pattern.is_empty() || part::matches_pattern(pattern.trim(), subject.trim())
+            pattern.is_empty() || partial_match::matches_pattern(pattern.trim(), subject.trim())
         })
     }
 
@@ -149,7 +149,7 @@ impl TaskReview {
         let patterns = self
             .patterns
             .iter()
-            .filter(|planned| part::matches_pattern(&planned.name, &found.name));
+            .filter(|planned| partial_match::matches_pattern(&planned.name, &found.name));
         let mut closest_match: Option<Vec<Difference>> = None;
         for planned in self.changes_named(&found.name).iter().chain(patterns) {
             // The type of a file to be removed may be unknown at plan time.
@@ -181,7 +181,9 @@ impl TaskReview {
     /// Returns true if a change is not listed itself but is implied by a listed one.
     fn permits_implicitly(&self, found: &PlannedChange) -> bool {
         let is_unreported = |(kind, name): &(String, String)| {
-            *kind == found.kind && is_pattern(name) && part::matches_pattern(name, &found.name)
+            *kind == found.kind
+                && is_pattern(name)
+                && partial_match::matches_pattern(name, &found.name)
         };
         let ancestors = Path::new(&found.name)
             .ancestors()
@@ -198,18 +200,22 @@ impl TaskReview {
 
     /// Returns the changes to resources with this name.
     fn changes_named(&self, name: &str) -> &[PlannedChange] {
-        self.range(name, |other| other == name)
+        self.changes_in_range(name, |other| other == name)
     }
 
     /// Returns the changes to paths below a directory.
     fn changes_below(&self, directory: &str) -> &[PlannedChange] {
         let prefix = format!("{}/", directory.trim_end_matches('/'));
-        self.range(&prefix, |other| other.starts_with(&prefix))
+        self.changes_in_range(&prefix, |other| other.starts_with(&prefix))
     }
 
     /// Returns the changes starting at the name `first`, for as long as their names satisfy
     /// `is_in_range`.
-    fn range(&self, first: &str, is_in_range: impl Fn(&str) -> bool) -> &[PlannedChange] {
+    fn changes_in_range(
+        &self,
+        first: &str,
+        is_in_range: impl Fn(&str) -> bool,
+    ) -> &[PlannedChange] {
         let rest =
             &self.changes[self.changes.partition_point(|change| change.name.as_str() < first)..];
         &rest[..rest.partition_point(|change| is_in_range(&change.name))]
@@ -217,12 +223,12 @@ impl TaskReview {
 
     /// Returns the changes that the agent can check by itself. For a loop item, `subject` selects
     /// those that it is likely to need.
-    pub fn for_agent(&self, subject: Option<&str>) -> Vec<ReviewedChange> {
+    pub fn changes_for_agent(&self, subject: Option<&str>) -> Vec<ReviewedChange> {
         let Some(subject) =
             subject.filter(|_| self.changes.len() + self.unreported.len() > MAX_SENT_PER_NAME)
         else {
             let unreported = self.unreported.iter().map(|(kind, name)| reviewed_run(kind, name));
-            return self.changes.iter().map(for_agent).chain(unreported).collect();
+            return self.changes.iter().map(to_reviewed_change).chain(unreported).collect();
         };
         let ancestor_changes = Path::new(subject)
             .ancestors()
@@ -232,7 +238,7 @@ impl TaskReview {
         let unreported = self.unreported.get(&command).map(|(kind, name)| reviewed_run(kind, name));
         ancestor_changes
             .chain(self.changes_below(subject))
-            .map(for_agent)
+            .map(to_reviewed_change)
             .chain(unreported)
             .collect()
     }
@@ -261,7 +267,7 @@ impl TaskReview {
 
 /// Returns true if a name has placeholders for unknown or redacted parts.
 fn is_pattern(name: &str) -> bool {
-    name.contains(GAP) || name.contains(REDACTED)
+    name.contains(UNKNOWN_PLACEHOLDER) || name.contains(REDACTED)
 }
 
 /// Returns the entry that permits the agent to run a command or similar action.
@@ -271,7 +277,7 @@ fn reviewed_run(kind: &str, name: &str) -> ReviewedChange {
 
 /// Converts a planned change for the agent. Partly known content is omitted, because only the
 /// controller can compare it.
-fn for_agent(change: &PlannedChange) -> ReviewedChange {
+fn to_reviewed_change(change: &PlannedChange) -> ReviewedChange {
     let field = |field: &PlannedField| {
         let fingerprint = field.seal.clone().filter(|_| field.partial.is_none())?;
         Some(ReviewedField::new(field.name.clone(), fingerprint.before, fingerprint.after))

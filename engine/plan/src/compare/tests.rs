@@ -3,9 +3,10 @@
 use super::*;
 use crate::PlannedField;
 use crate::event::{Changed, Fingerprint, Status};
-use protocol::change::Partial;
+use protocol::change::PartialContent;
 use protocol::value::Value;
 
+/// Builds a planned field. A `before` of `?` or an `after` of `None` is unknown until apply.
 fn field(name: &str, before: &str, after: Option<&str>) -> PlannedField {
     let before = Some(before).filter(|b| *b != "?");
     let seal = Some(Fingerprint {
@@ -25,7 +26,7 @@ fn field(name: &str, before: &str, after: Option<&str>) -> PlannedField {
     }
 }
 
-fn row(fields: Vec<PlannedField>) -> Row {
+fn row(fields: Vec<PlannedField>) -> PlannedResult {
     let change = PlannedChange {
         action: Action::Update,
         kind: "file".into(),
@@ -34,7 +35,7 @@ fn row(fields: Vec<PlannedField>) -> Row {
         needed: false,
         brought_by: None,
     };
-    Row {
+    PlannedResult {
         status: Status::Ok,
         changed: Changed::Yes,
         failed: false,
@@ -44,7 +45,7 @@ fn row(fields: Vec<PlannedField>) -> Row {
     }
 }
 
-fn plan(module: &str, rows: Vec<Row>) -> Plan {
+fn plan(module: &str, rows: Vec<PlannedResult>) -> Plan {
     let task = |row| super::super::PlannedTask {
         name: "t".into(),
         module: module.into(),
@@ -67,7 +68,8 @@ fn plan(module: &str, rows: Vec<Row>) -> Plan {
     }
 }
 
-fn told(saved: Vec<Row>, found: Vec<Row>) -> Vec<String> {
+/// Compares a saved plan with a new one, and formats each deviation as `subject: expected / found`.
+fn describe_deviations(saved: Vec<PlannedResult>, found: Vec<PlannedResult>) -> Vec<String> {
     let all = deviations(&plan("file", saved), &plan("file", found), "h", false);
     all.into_iter().map(|d| format!("{}: {} / {}", d.what, d.expected, d.found)).collect()
 }
@@ -75,14 +77,14 @@ fn told(saved: Vec<Row>, found: Vec<Row>) -> Vec<String> {
 #[test]
 fn identical_or_newly_known_values_are_no_deviation() {
     assert!(
-        told(
+        describe_deviations(
             vec![row(vec![field("mode", "1", Some("2"))])],
             vec![row(vec![field("mode", "1", Some("2"))])]
         )
         .is_empty()
     );
     assert!(
-        told(
+        describe_deviations(
             vec![row(vec![field("mode", "1", None)])],
             vec![row(vec![field("mode", "1", Some("2"))])]
         )
@@ -96,18 +98,24 @@ fn identical_or_newly_known_values_are_no_deviation() {
     let before_unknown =
         || vec![row(vec![field("mode", "?", Some("2")), field("owner", "?", Some("me"))])];
     assert!(
-        told(before_unknown(), make_row(Action::Create)).is_empty(),
+        describe_deviations(before_unknown(), make_row(Action::Create)).is_empty(),
         "what a command makes may be there or not"
     );
-    assert!(!told(before_unknown(), vec![row(vec![field("mode", "1", Some("3"))])]).is_empty());
-    let unknown = Row {
+    assert!(
+        !describe_deviations(before_unknown(), vec![row(vec![field("mode", "1", Some("3"))])])
+            .is_empty()
+    );
+    let unknown = PlannedResult {
         status: Status::Unknown,
         changed: Changed::Unknown,
         changes: Vec::new(),
         ..row(Vec::new())
     };
-    assert!(told(vec![unknown.clone()], vec![row(vec![field("mode", "1", Some("2"))])]).is_empty());
-    assert!(told(vec![unknown], Vec::new()).is_empty());
+    assert!(
+        describe_deviations(vec![unknown.clone()], vec![row(vec![field("mode", "1", Some("2"))])])
+            .is_empty()
+    );
+    assert!(describe_deviations(vec![unknown], Vec::new()).is_empty());
 }
 
 #[test]
@@ -124,7 +132,7 @@ fn newer_version_is_accepted_after_a_list_update() {
             brought_by: None,
         }
     };
-    let tasks = |changes: Vec<PlannedChange>| vec![Row { changes, ..row(Vec::new()) }];
+    let tasks = |changes: Vec<PlannedChange>| vec![PlannedResult { changes, ..row(Vec::new()) }];
     let planned = || {
         tasks(vec![
             package("lib1", Action::Create, "1 or newer"),
@@ -136,46 +144,57 @@ fn newer_version_is_accepted_after_a_list_update() {
             package("lib2", Action::Create, version),
             package("tool", Action::Update, version),
         ];
-        assert!(told(planned(), tasks(found)).is_empty(), "{version}");
+        assert!(describe_deviations(planned(), tasks(found)).is_empty(), "{version}");
     }
     let removes = vec![package("tool", Action::Update, "2"), package("web", Action::Delete, "0")];
-    assert_eq!(told(planned(), tasks(removes)), ["package web: no change / to remove"]);
+    assert_eq!(
+        describe_deviations(planned(), tasks(removes)),
+        ["package web: no change / to remove"]
+    );
     let exact = || tasks(vec![package("tool", Action::Update, "1")]);
     assert_eq!(
-        told(exact(), tasks(vec![package("tool", Action::Update, "2")])),
+        describe_deviations(exact(), tasks(vec![package("tool", Action::Update, "2")])),
         ["package tool: version (new value): 1 / 2"]
     );
     assert!(
-        told(exact(), tasks(vec![package("tool", Action::Update, "1 or newer")])).is_empty(),
+        describe_deviations(exact(), tasks(vec![package("tool", Action::Update, "1 or newer")]))
+            .is_empty(),
         "the lists have grown old since"
     );
-    assert_eq!(told(exact(), tasks(vec![package("tool", Action::Update, "2 or newer")])).len(), 1);
+    assert_eq!(
+        describe_deviations(exact(), tasks(vec![package("tool", Action::Update, "2 or newer")]))
+            .len(),
+        1
+    );
     let more = vec![package("tool", Action::Update, "1"), package("more", Action::Create, "1")];
-    assert_eq!(told(exact(), tasks(more)), ["package more: no change / to create"]);
+    assert_eq!(describe_deviations(exact(), tasks(more)), ["package more: no change / to create"]);
 }
 
 #[test]
 fn every_difference_is_reported() {
     let saved = || vec![row(vec![field("mode", "1", Some("2"))])];
     assert_eq!(
-        told(saved(), vec![row(vec![field("mode", "9", Some("2"))])]),
+        describe_deviations(saved(), vec![row(vec![field("mode", "9", Some("2"))])]),
         ["file /x: mode: 1 / 9"]
     );
     assert_eq!(
-        told(saved(), vec![row(vec![field("mode", "1", Some("3"))])]),
+        describe_deviations(saved(), vec![row(vec![field("mode", "1", Some("3"))])]),
         ["file /x: mode (new value): 2 / 3"]
     );
-    assert_eq!(told(saved(), Vec::new()), ["file /x: to change (mode) / no such change is needed"]);
-    assert_eq!(told(Vec::new(), saved()), ["file /x: no change / to change (mode)"]);
+    assert_eq!(
+        describe_deviations(saved(), Vec::new()),
+        ["file /x: to change (mode) / no such change is needed"]
+    );
+    assert_eq!(describe_deviations(Vec::new(), saved()), ["file /x: no change / to change (mode)"]);
     let more = vec![row(vec![field("mode", "1", Some("2")), field("owner", "a", Some("b"))])];
-    assert_eq!(told(saved(), more), ["file /x: owner: as declared / a"]);
-    let failed = Row {
+    assert_eq!(describe_deviations(saved(), more), ["file /x: owner: as declared / a"]);
+    let failed = PlannedResult {
         failed: true,
         reason: Some("no space".into()),
         changes: Vec::new(),
         ..row(Vec::new())
     };
-    assert_eq!(told(saved(), vec![failed]), ["file: no failure / no space"]);
+    assert_eq!(describe_deviations(saved(), vec![failed]), ["file: no failure / no space"]);
 }
 
 /// Builds a change with its content as diffs. An old value of `?` means that it was unknown at plan
@@ -188,7 +207,7 @@ fn change(
 ) -> PlannedChange {
     let fields = fields.iter().map(|(name, before, diff)| {
         let diff = diff.map(str::to_owned);
-        let partial = (diff.is_some() && *before == "?").then_some(Partial::Lines);
+        let partial = (diff.is_some() && *before == "?").then_some(PartialContent::Lines);
         PlannedField { diff, partial, ..field(name, before, Some("x")) }
     });
     PlannedChange {
@@ -203,17 +222,17 @@ fn change(
 
 #[test]
 fn command_runs_unless_its_output_exists() {
-    let command = |name: &str| Row {
+    let command = |name: &str| PlannedResult {
         changes: vec![PlannedChange {
             brought_by: Some("`init`".into()),
             ..change(Action::Run, "command", name, &[])
         }],
         ..row(Vec::new())
     };
-    assert!(told(vec![command("make key")], vec![command("make key")]).is_empty());
-    assert!(told(vec![command("make key")], Vec::new()).is_empty());
+    assert!(describe_deviations(vec![command("make key")], vec![command("make key")]).is_empty());
+    assert!(describe_deviations(vec![command("make key")], Vec::new()).is_empty());
     assert_eq!(
-        told(vec![command("make key")], vec![command("make all")]),
+        describe_deviations(vec![command("make key")], vec![command("make all")]),
         ["command make all: no change / to run"]
     );
 }
@@ -221,43 +240,45 @@ fn command_runs_unless_its_output_exists() {
 #[test]
 fn only_predicted_side_effects_are_accepted() {
     use Action::{Create, Delete, Update};
-    let found = |planned: &[PlannedChange], now: &[PlannedChange]| {
-        let row =
-            |changes: &[PlannedChange]| vec![Row { changes: changes.to_vec(), ..row(Vec::new()) }];
-        told(row(planned), row(now))
+    let compare = |planned: &[PlannedChange], now: &[PlannedChange]| {
+        let row = |changes: &[PlannedChange]| {
+            vec![PlannedResult { changes: changes.to_vec(), ..row(Vec::new()) }]
+        };
+        describe_deviations(row(planned), row(now))
     };
     let edit = [change(Update, "file", "/etc/shop/conf", &[("content", "?", Some("+a = 1\n"))])];
     let edited = |diff| [change(Update, "file", "/etc/shop/conf", &[("content", "y", Some(diff))])];
-    assert!(found(&edit, &edited("@@ -1 +1 @@\n-a=0\n+a = 1\n")).is_empty());
-    assert_eq!(found(&edit, &edited("@@ -1 +1 @@\n-a=0\n+a = 10\n")).len(), 1);
+    assert!(compare(&edit, &edited("@@ -1 +1 @@\n-a=0\n+a = 1\n")).is_empty());
+    assert_eq!(compare(&edit, &edited("@@ -1 +1 @@\n-a=0\n+a = 10\n")).len(), 1);
     assert_eq!(
-        found(&edit, &edited("@@ -1 +1 @@\n-a=0\n+a=2\n")),
+        compare(&edit, &edited("@@ -1 +1 @@\n-a=0\n+a=2\n")),
         ["file /etc/shop/conf: content (new value): the content in the plan / different content"]
     );
-    assert!(found(&edit, &[]).is_empty(), "the package brought the line");
+    assert!(compare(&edit, &[]).is_empty(), "the package brought the line");
     let link = [change(Delete, "file", "/etc/shop/default", &[("state", "?", None)])];
     assert!(
-        found(&link, &[change(Delete, "link", "/etc/shop/default", &[("state", "link", None)])])
+        compare(&link, &[change(Delete, "link", "/etc/shop/default", &[("state", "link", None)])])
             .is_empty()
     );
     assert_eq!(
-        found(&link, &[change(Delete, "link", "/etc/shop", &[("state", "link", None)])]).len(),
+        compare(&link, &[change(Delete, "link", "/etc/shop", &[("state", "link", None)])]).len(),
         1
     );
     let new = [change(Create, "file", "/etc/shop/conf", &[("state", "?", None)])];
-    let folder = |name| change(Create, "directory", name, &[("state", "absent", None)]);
-    assert!(found(&new, &[folder("/etc/shop"), new[0].clone()]).is_empty());
-    assert_eq!(found(&new, &[folder("/etc/other"), new[0].clone()]).len(), 1);
+    let directory = |name| change(Create, "directory", name, &[("state", "absent", None)]);
+    assert!(compare(&new, &[directory("/etc/shop"), new[0].clone()]).is_empty());
+    assert_eq!(compare(&new, &[directory("/etc/other"), new[0].clone()]).len(), 1);
     let unit = |field, before| change(Update, "unit", "shop.service", &[(field, before, None)]);
     assert!(
-        found(&[unit("enabled", "?"), unit("state", "?")], &[unit("state", "inactive")]).is_empty()
+        compare(&[unit("enabled", "?"), unit("state", "?")], &[unit("state", "inactive")])
+            .is_empty()
     );
-    assert_eq!(found(&[unit("enabled", "?")], &[unit("masked", "no")]).len(), 1);
+    assert_eq!(compare(&[unit("enabled", "?")], &[unit("masked", "no")]).len(), 1);
 }
 
 #[test]
 fn tasks_of_an_unknown_include_are_no_deviation() {
-    let unknown = Row {
+    let unknown = PlannedResult {
         status: Status::Unknown,
         changed: Changed::Unknown,
         changes: Vec::new(),

@@ -15,20 +15,20 @@ static MODULE_FILE_CACHE: Mutex<BTreeMap<PathBuf, (SystemTime, PathBuf)>> =
     Mutex::new(BTreeMap::new());
 
 /// Finds the module `name` in a directory: a file with that name and any extension, or none.
-pub(super) fn find_module_file(folder: &Path, name: &str) -> Option<PathBuf> {
+pub(super) fn find_module_file(directory: &Path, name: &str) -> Option<PathBuf> {
     let lock_cache = || MODULE_FILE_CACHE.lock().unwrap_or_else(PoisonError::into_inner);
-    let (modified, key) = (folder.metadata().ok()?.modified().ok()?, folder.join(name));
+    let (modified, key) = (directory.metadata().ok()?.modified().ok()?, directory.join(name));
     let cached = lock_cache().get(&key).cloned();
     if let Some((_, file)) = cached.filter(|(time, file)| *time == modified && file.is_file()) {
         return Some(file);
     }
-    let file = scan_directory(folder, name)?;
+    let file = scan_directory(directory, name)?;
     lock_cache().insert(key, (modified, file.clone()));
     Some(file)
 }
 
-fn scan_directory(folder: &Path, name: &str) -> Option<PathBuf> {
-    let mut candidates: Vec<PathBuf> = std::fs::read_dir(folder)
+fn scan_directory(directory: &Path, name: &str) -> Option<PathBuf> {
+    let mut candidates: Vec<PathBuf> = std::fs::read_dir(directory)
         .ok()?
         .flatten()
         .filter(|entry| entry.file_name().as_encoded_bytes().starts_with(name.as_bytes()))
@@ -40,9 +40,9 @@ fn scan_directory(folder: &Path, name: &str) -> Option<PathBuf> {
             .map(|extension| extension.to_string_lossy().into_owned())
             .unwrap_or_default();
         let matches_name = path.file_name().is_some_and(|file| file == name);
-        let stem = path.file_stem().is_some_and(|stem| stem == name)
+        let matches_stem = path.file_stem().is_some_and(|stem| stem == name)
             && !NON_MODULE_EXTENSIONS.contains(&extension.as_str());
-        (matches_name || stem) && path.is_file()
+        (matches_name || matches_stem) && path.is_file()
     });
     candidates.sort();
     candidates.into_iter().next()

@@ -4,7 +4,7 @@
 use super::find_among;
 use crate::Task;
 use crate::actions::{controller_action, short_name};
-use language::collections::installed::core_package;
+use language::collections::installed::ansible_core_dir;
 use language::source::Source;
 use language::yaml::{self, Node};
 use modules::registry;
@@ -17,13 +17,13 @@ pub(super) const PREFIX: &str = "original.";
 
 /// Strips the `original.` prefix, which selects Ansible's Python module instead of the built-in
 /// one.
-pub fn unmarked_name(name: &str) -> &str {
-    marked_name(name).unwrap_or(name)
+pub fn without_prefix(name: &str) -> &str {
+    strip_prefix(name).unwrap_or(name)
 }
 
 /// Returns the fully qualified name after the `original.` prefix, which selects Ansible's Python
 /// module instead of the built-in one; `None` if there is no such prefix.
-pub(super) fn marked_name(name: &str) -> Option<&str> {
+pub(super) fn strip_prefix(name: &str) -> Option<&str> {
     name.strip_prefix(PREFIX).filter(|rest| rest.matches('.').count() == 2)
 }
 
@@ -57,7 +57,7 @@ pub(super) fn fallback_name(task: &Task) -> Option<String> {
 pub(super) fn find(name: &str, task_file: &Path) -> Option<PathBuf> {
     match name.strip_prefix("ansible.builtin.") {
         Some(short_module) => {
-            Some(core_package(task_file)?.join(format!("modules/{short_module}.py")))
+            Some(ansible_core_dir(task_file)?.join(format!("modules/{short_module}.py")))
                 .filter(|file| file.is_file())
         }
         None => find_among(name, &[], task_file, &[]),
@@ -73,7 +73,7 @@ fn is_rejected(module: &str, declared: &[Argument], name: &str, value: &Node) ->
         None => !name.contains("{{") && !template.is_some_and(|text| text.contains("omit")),
         Some(argument) if argument.choices.is_empty() || template.is_some() => false,
         Some(argument) => {
-            let supplied: Map = [(Value::str(name), value.raw())].into_iter().collect();
+            let supplied: Map = [(Value::str(name), value.raw_value())].into_iter().collect();
             check_choices(module, &supplied, std::slice::from_ref(argument)).is_err()
         }
     }
@@ -103,10 +103,10 @@ fn documents_argument(options: &[(Node, Node)], name: &str, value: &Node) -> boo
         // Choices are a list, or a dictionary with a description of each.
         let mapping_choices = choices.as_map().unwrap_or_default().iter().map(|(choice, _)| choice);
         let mut choices = choices.as_list().unwrap_or_default().iter().chain(mapping_choices);
-        let supplied = value.raw().to_string();
+        let supplied = value.raw_value().to_string();
         has_name
             && (is_template
                 || value.as_list().is_some()
-                || choices.any(|choice| choice.raw().to_string() == supplied))
+                || choices.any(|choice| choice.raw_value().to_string() == supplied))
     })
 }

@@ -1,7 +1,7 @@
 //! Follows collection redirects, which may route a module and an action of the same name to
 //! different targets.
 
-use super::super::actions::known_module;
+use super::super::actions::is_builtin_module;
 use language::collections::redirects::{self, Route};
 use language::plugins::{self, Kind, Plugin};
 use std::path::{Path, PathBuf};
@@ -25,7 +25,7 @@ pub(crate) struct Resolution {
 pub(crate) fn resolve_name(name: &str, search_from: &Path) -> Result<Resolution, String> {
     let search_from = [search_from.to_path_buf()];
     let action_route = redirects::follow(&ACTION, name, &search_from)?;
-    if action_route.name != name && known_module(&action_route.name) {
+    if action_route.name != name && is_builtin_module(&action_route.name) {
         return Ok(Resolution { module: action_route, action: None });
     }
     if action_route.name != name && python_action(&action_route.name).is_some() {
@@ -41,9 +41,9 @@ pub(crate) fn resolve_name(name: &str, search_from: &Path) -> Result<Resolution,
 
 /// Returns true if the `module_defaults` entry `name` applies to `module`: both resolve to the same
 /// module or action after redirects.
-pub fn is_same(name: &str, module: &str, search_from: &Path) -> bool {
+pub fn resolves_to_same_module(name: &str, module: &str, search_from: &Path) -> bool {
     let resolve_target = |name: &str| {
-        let is_external = name.split('.').count() > 2 && !known_module(name);
+        let is_external = name.split('.').count() > 2 && !is_builtin_module(name);
         let resolution = is_external.then(|| resolve_name(name, search_from).ok()).flatten();
         resolution.map_or_else(
             || name.to_owned(),
@@ -52,15 +52,15 @@ pub fn is_same(name: &str, module: &str, search_from: &Path) -> bool {
     };
     let (left, right) = (resolve_target(name), resolve_target(module));
     left == right
-        || known_module(&left)
-            && known_module(&right)
+        || is_builtin_module(&left)
+            && is_builtin_module(&right)
             && super::super::short_name(&left) == super::super::short_name(&right)
 }
 
 /// Returns the Python action plugin that implements a fully qualified module name.
-pub(super) fn action(name: &str) -> Option<Plugin> {
+pub(super) fn find_action_plugin(name: &str) -> Option<Plugin> {
     let search_from: Vec<PathBuf> =
-        plugins::bases().iter().map(|base| base.join("site.yml")).collect();
+        plugins::base_dirs().iter().map(|base| base.join("site.yml")).collect();
     let declared_action = redirects::action_plugin(name, &search_from);
     python_action(
         &redirects::follow(&ACTION, declared_action.as_deref().unwrap_or(name), &search_from)

@@ -1,16 +1,17 @@
 //! Parses a task's module and arguments, in every form that Ansible accepts.
 
 use crate::actions::{
-    is_command, is_command_option, known_module, known_names, short_name, takes_text,
+    accepts_free_form, builtin_module_names, is_builtin_module, is_command, is_command_option,
+    short_name,
 };
 use crate::controller_actions::{self, Trait};
 use crate::key_value::{Unbalanced, WordLocator};
-use crate::keywords::{is_template, kind};
+use crate::keywords::{describe_type, is_template};
 use crate::reader::Reader;
 use crate::task_action::file_mode::decimal_mode_warning;
 use crate::{Action, Vars, key_value, library};
 use language::diagnostic::{Diagnostic, Result};
-use language::source::{Place, Source};
+use language::source::{Source, SourceLocation};
 use language::yaml::{Data, Node};
 
 /// Ansible modules whose names look like typos of other modules.
@@ -24,14 +25,14 @@ fn is_definite_typo(name: &str) -> bool {
     let is_collection_name = name.split('.').count() > 2 && !name.starts_with("ansible.");
     !is_collection_name
         && !LOOKALIKE_MODULES.contains(&short)
-        && known_names().any(|known| protocol::arguments::is_slip(short, known))
+        && builtin_module_names().any(|known| protocol::arguments::is_slip(short, known))
 }
 
 /// Builds the error for an unknown module, suggesting the closest name.
-pub fn unknown_module(name: &str, place: &Place) -> Diagnostic {
+pub fn unknown_module_error(name: &str, place: &SourceLocation) -> Diagnostic {
     let error = Diagnostic::input(format!("unknown module `{name}`"))
         .at(place)
-        .nearest(short_name(name), known_names());
+        .suggest_similar(short_name(name), builtin_module_names());
     let reason =
         "This often indicates a misspelling, missing collection, or incorrect module path.";
     let error =
@@ -40,7 +41,7 @@ pub fn unknown_module(name: &str, place: &Place) -> Diagnostic {
         return error;
     }
     // Installation instructions make the generic hints unnecessary.
-    if let Some(install_hint) = library::how_to_install_collection(name, place.source.path()) {
+    if let Some(install_hint) = library::collection_install_hint(name, place.source.path()) {
         return error.hint(install_hint);
     }
     let error = if error.hints.is_empty() {
@@ -54,7 +55,7 @@ pub fn unknown_module(name: &str, place: &Place) -> Diagnostic {
 impl Reader<'_> {
     /// Parses `module: value`, `action: value` or `local_action: value`, with the task's `args` as
     /// defaults.
-    pub(crate) fn action(
+    pub(crate) fn parse_action(
         &mut self,
         key: &Node,
         value: &Node,
@@ -64,11 +65,11 @@ impl Reader<'_> {
         let mut action = match key.as_str()? {
             keyword @ ("action" | "local_action") => {
                 let parsed = self.parse_action_keyword(keyword, value)?;
-                if !known_module(&parsed.module)
+                if !is_builtin_module(&parsed.module)
                     && !is_template(&parsed.module)
                     && !self.files.may_have_external_module(&parsed.module, self.path)
                 {
-                    self.unknown_module(&parsed.module, &parsed.place, true);
+                    self.report_unknown_module(&parsed.module, &parsed.place, true);
                 }
                 Action { local: keyword == "local_action", ..parsed }
             }
@@ -86,8 +87,8 @@ impl Reader<'_> {
     }
 
     /// Returns a module's name after collection redirects, and records their warnings and errors.
-    fn follow_redirects(&mut self, name: &str, place: &Place) -> String {
-        if known_module(name) || is_template(name) {
+    fn follow_redirects(&mut self, name: &str, place: &SourceLocation) -> String {
+        if is_builtin_module(name) || is_template(name) {
             return name.to_owned();
         }
         match library::routes::resolve_name(name, self.path).map(|resolution| resolution.module) {
@@ -108,8 +109,13 @@ impl Reader<'_> {
     /// Records the error for an unknown module. With `can_defer`, only if the name is clearly a
     /// typo: the task may never run, so other names are checked when the play is expanded or the
     /// task is reached.
-    pub(crate) fn unknown_module(&mut self, name: &str, place: &Place, can_defer: bool) {
-        let error = unknown_module(name, place);
+    pub(crate) fn report_unknown_module(
+        &mut self,
+        name: &str,
+        place: &SourceLocation,
+        can_defer: bool,
+    ) {
+        let error = unknown_module_error(name, place);
         if !can_defer || is_definite_typo(name) {
             self.error(error);
         }
@@ -123,7 +129,7 @@ impl Reader<'_> {
                 self.error(
                     Diagnostic::input(format!(
                         "`{keyword}` must be a module name, not {}",
-                        kind(value)
+                        describe_type(value)
                     ))
                     .at(value.place()),
                 );
@@ -160,27 +166,27 @@ impl Reader<'_> {
     /// (`keyword`), into a module call.
     fn parse_module_and_arguments(
         &mut self,
-        word: &str,
+        keyword: &str,
         text: &str,
-        place: &Place,
+        place: &SourceLocation,
     ) -> Option<Action> {
         let first = match key_value::split(text) {
             Ok((_, words)) => words.first().map(|word| word.text),
             Err(error) => {
-                self.report_unbalanced(&error, word, place);
+                self.report_unbalanced(&error, keyword, place);
                 return None;
             }
         };
         let Some(module) = first else {
-            self.error(Diagnostic::input(format!("`{word}` needs a module name")).at(place));
+            self.error(Diagnostic::input(format!("`{keyword}` needs a module name")).at(place));
             return None;
         };
         let mut locator = WordLocator::new(place, text);
-        let place = locator.place(module);
+        let place = locator.locate_next(module);
         let mut action = bare_action(place.clone(), self.follow_redirects(module, &place));
         let rest = text.trim_start()[module.len()..].trim_start();
         if !rest.is_empty() {
-            let arguments_place = locator.place(rest);
+            let arguments_place = locator.locate_next(rest);
             self.parse_string_arguments(
                 &mut action,
                 &Node::new(arguments_place, Data::Str(rest.into())),
@@ -196,14 +202,14 @@ impl Reader<'_> {
             Data::Null => {}
             Data::Map(pairs) => self.add_dictionary_arguments(action, pairs.iter()),
             Data::Str(text) => self.parse_string_arguments(action, value, text),
-            Data::Unsafe(_) | Data::Vault(_) if takes_text(&action.module) => {
+            Data::Unsafe(_) | Data::Vault(_) if accepts_free_form(&action.module) => {
                 action.free_form = Some(value.clone())
             }
             _ => {
                 let summary = format!(
                     "the arguments of `{}` must be a dictionary or text, not {}",
                     action.module,
-                    kind(value)
+                    describe_type(value)
                 );
                 let mut error = Diagnostic::input(summary).at(value.place());
                 if is_command(&action.module) && value.as_list().is_some() {
@@ -249,38 +255,39 @@ impl Reader<'_> {
             Ok(split) => split,
             Err(error) => return self.report_unbalanced(&error, &action.module, value.place()),
         };
-        let command = is_command(&action.module);
+        let takes_command_line = is_command(&action.module);
         let arguments_are_data =
-            controller_actions::has(short_name(&action.module), Trait::ArgumentsAreData);
+            controller_actions::has_trait(short_name(&action.module), Trait::ArgumentsAreData);
         if is_lone_template(text)
             && words.len() == 1
-            && (arguments_are_data || !takes_text(&action.module))
+            && (arguments_are_data || !accepts_free_form(&action.module))
         {
             action.templates.push(value.clone());
             return;
         }
         let parse_option = |word: &key_value::Word<'_>| {
-            key_value::key_value(word.text).filter(|(key, _)| !command || is_command_option(key))
+            key_value::key_value(word.text)
+                .filter(|(key, _)| !takes_command_line || is_command_option(key))
         };
         let is_stray =
             |word: &key_value::Word<'_>| parse_option(word).is_none() && word.text != "\\";
         // Do not report stray words before the task runs. A template may supply the remaining
         // arguments, and the task may never run.
         let mut stray_words =
-            words.iter().filter(|word| !takes_text(&action.module) && is_stray(word));
+            words.iter().filter(|word| !accepts_free_form(&action.module) && is_stray(word));
         let argument_template = stray_words
             .next()
             .filter(|word| stray_words.next().is_none() && is_lone_template(word.text))
             .map(|word| word.text);
         let is_known =
-            known_module(&action.module) || words.iter().any(|word| is_template(word.text));
+            is_builtin_module(&action.module) || words.iter().any(|word| is_template(word.text));
         action.stray |= is_known
             && argument_template.is_none()
-            && !takes_text(&action.module)
+            && !accepts_free_form(&action.module)
             && words.iter().any(is_stray);
         let mut locator = WordLocator::new(value.place(), text);
         for word in &words {
-            let place = locator.place(word.text);
+            let place = locator.locate_next(word.text);
             if let Some((key, argument_value)) = parse_option(word) {
                 set_argument(
                     &mut action.args,
@@ -297,7 +304,7 @@ impl Reader<'_> {
             let place = if free_form == text {
                 value.place().clone()
             } else {
-                WordLocator::new(value.place(), text).place(&free_form)
+                WordLocator::new(value.place(), text).locate_next(&free_form)
             };
             action.free_form = Some(Node::new(place, Data::Str(free_form.into())));
         }
@@ -330,7 +337,7 @@ impl Reader<'_> {
     }
 
     /// Records the error for a quote or template that is never closed in a module's arguments.
-    fn report_unbalanced(&mut self, error: &Unbalanced, module: &str, place: &Place) {
+    fn report_unbalanced(&mut self, error: &Unbalanced, module: &str, place: &SourceLocation) {
         let error = Diagnostic::input(format!(
             "`{}` is never closed in the arguments of `{module}`",
             error.0
@@ -346,8 +353,8 @@ impl Reader<'_> {
 ///
 /// # Errors
 /// If a quote or template is not closed, or a word is not `key=value`.
-pub fn key_values(text: &str, source: &Source) -> Result<Vars> {
-    let start = Place { source: source.clone(), line: 1, column: 1, length: 0 };
+pub fn parse_key_values(text: &str, source: &Source) -> Result<Vars> {
+    let start = SourceLocation { source: source.clone(), line: 1, column: 1, length: 0 };
     let (_, words) = key_value::split(text).map_err(|unbalanced| {
         Diagnostic::input(format!("`{}` is never closed", unbalanced.0))
             .at(&start)
@@ -356,7 +363,7 @@ pub fn key_values(text: &str, source: &Source) -> Result<Vars> {
     let mut locator = WordLocator::new(&start, text);
     let mut vars = Vars::new();
     for word in words {
-        let place = locator.place(word.text);
+        let place = locator.locate_next(word.text);
         let Some((key, value)) = key_value::key_value(word.text) else {
             return Err(Box::new(
                 Diagnostic::input(format!("`{}` is not `name=value`", word.text)).at(&place),
@@ -368,7 +375,7 @@ pub fn key_values(text: &str, source: &Source) -> Result<Vars> {
 }
 
 /// Returns a call of `module` without any arguments.
-fn bare_action(place: Place, module: String) -> Action {
+fn bare_action(place: SourceLocation, module: String) -> Action {
     Action {
         place,
         module,

@@ -1,13 +1,13 @@
 //! Documentation for the arguments of controller actions, as printed by `engine modules`.
 
-use super::controller_actions::{Action, FREE};
+use super::controller_actions::{Action, RAW_PARAMS};
 use modules::registry;
-use protocol::arguments::{Argument, Kind};
+use protocol::arguments::{Argument, ArgumentType};
 
 /// An argument's name, type, default and description.
 type ArgumentDoc = (&'static str, &'static str, &'static str, &'static str);
 
-const ROLE: &[ArgumentDoc] = &[
+const ROLE_ARGUMENT_DOCS: &[ArgumentDoc] = &[
     ("name", "string", "", "Name of the role."),
     ("role", "string", "", "Alias for `name`."),
     ("tasks_from", "string", "main", "File to load from the role's `tasks` directory."),
@@ -105,7 +105,7 @@ const ARGUMENTS: &[(&str, &[ArgumentDoc])] = &[
             ("parents", "list of string", "all", "Parent groups of the group."),
         ],
     ),
-    ("import_role", ROLE),
+    ("import_role", ROLE_ARGUMENT_DOCS),
     (
         "import_tasks",
         &[(
@@ -115,7 +115,7 @@ const ARGUMENTS: &[(&str, &[ArgumentDoc])] = &[
             "Task file to import. The name can also follow `import_tasks:` directly.",
         )],
     ),
-    ("include_role", ROLE),
+    ("include_role", ROLE_ARGUMENT_DOCS),
     (
         "include_tasks",
         &[
@@ -302,7 +302,7 @@ const ARGUMENTS: &[(&str, &[ArgumentDoc])] = &[
 
 /// Returns an action's arguments for the reference. The file options that `template` shares with
 /// `copy` use the descriptions from `copy`.
-pub fn described(action: &Action) -> Vec<Argument> {
+pub fn argument_docs(action: &Action) -> Vec<Argument> {
     let documented = ARGUMENTS
         .iter()
         .find(|(name, _)| *name == action.name)
@@ -314,8 +314,9 @@ pub fn described(action: &Action) -> Vec<Argument> {
     {
         Some(&(name, kind, default, doc)) => {
             let item_kind = kind.strip_prefix("list of ");
-            let kind = item_kind.map_or(Kind::of(kind), |kind| Kind::of(kind).listed());
-            let required = action.needed.iter().any(|names| names.first() == Some(&name));
+            let kind =
+                item_kind.map_or(ArgumentType::of(kind), |kind| ArgumentType::of(kind).into_list());
+            let required = action.required.iter().any(|names| names.first() == Some(&name));
             Argument {
                 name,
                 aliases: &[],
@@ -331,7 +332,7 @@ pub fn described(action: &Action) -> Vec<Argument> {
             None => Argument {
                 name,
                 aliases: &[],
-                kind: Kind::of("string"),
+                kind: ArgumentType::of("string"),
                 required: false,
                 default: None,
                 choices: &[],
@@ -339,18 +340,18 @@ pub fn described(action: &Action) -> Vec<Argument> {
             },
         },
     };
-    action.arguments.iter().filter(|name| **name != FREE).map(describe).collect()
+    action.arguments.iter().filter(|name| **name != RAW_PARAMS).map(describe).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::controller_actions::documented;
+    use crate::controller_actions::standalone_actions;
 
     #[test]
     fn every_argument_is_described() {
-        for action in documented() {
-            let missing: Vec<&str> = described(action)
+        for action in standalone_actions() {
+            let missing: Vec<&str> = argument_docs(action)
                 .iter()
                 .filter(|argument| argument.doc.is_empty())
                 .map(|argument| argument.name)
@@ -358,7 +359,7 @@ mod tests {
             assert!(missing.is_empty(), "{}: {missing:?}", action.name);
         }
         for (name, own) in ARGUMENTS {
-            let action = documented().find(|action| action.name == *name).unwrap();
+            let action = standalone_actions().find(|action| action.name == *name).unwrap();
             let all = own.iter().filter(|(argument, ..)| {
                 !matches!((*name, *argument), ("import_role", "apply" | "rescuable"))
             });

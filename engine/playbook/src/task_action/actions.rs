@@ -1,9 +1,12 @@
 //! Classifies the module names in tasks: controller actions, and modules that accept free-form
 //! text.
 
-use crate::controller_actions::{ACTIONS, Trait, has, traits};
+use crate::controller_actions::{ACTIONS, Trait, has_trait, traits};
 use crate::library;
 use modules::registry;
+
+#[doc(hidden)]
+pub use crate::compat::task_action_actions::*;
 
 /// The short `ansible.builtin` names of actions that run wholly or partly on the controller.
 pub const CONTROLLER_ACTIONS: &[&str] = &{
@@ -59,12 +62,12 @@ pub fn controller_action(name: &str) -> Option<&'static str> {
 }
 
 /// Returns true if a name is that of a built-in module or controller action.
-pub fn known_module(name: &str) -> bool {
+pub fn is_builtin_module(name: &str) -> bool {
     controller_action(name).is_some() || registry::find(name).is_some()
 }
 
 /// Returns every name that [`is_builtin_module`] accepts, for messages.
-pub(crate) fn known_names() -> impl Iterator<Item = &'static str> {
+pub(crate) fn builtin_module_names() -> impl Iterator<Item = &'static str> {
     let modules = registry::MODULES
         .iter()
         .flat_map(|module| std::iter::once(&module.name).chain(module.aliases));
@@ -73,7 +76,7 @@ pub(crate) fn known_names() -> impl Iterator<Item = &'static str> {
 
 /// Returns true if a non-keyword key refers to a module: it is known or fully qualified.
 pub(crate) fn is_module(name: &str) -> bool {
-    known_module(name) || name.split('.').count() > 2
+    is_builtin_module(name) || name.split('.').count() > 2
 }
 
 /// Returns true if this module's free-form text is a command line. Only `COMMAND_OPTIONS` are
@@ -88,6 +91,6 @@ pub(crate) fn is_command_option(key: &str) -> bool {
 }
 
 /// Returns true if this module accepts free-form text other than `key=value` words.
-pub fn takes_text(name: &str) -> bool {
-    is_command(name) || has(short_name(name), Trait::TakesFreeText)
+pub fn accepts_free_form(name: &str) -> bool {
+    is_command(name) || has_trait(short_name(name), Trait::TakesFreeText)
 }

@@ -10,10 +10,10 @@ use host::module_traits;
 use host::traits::ModuleTraits;
 
 /// The argument name for the free-form text after an action's name.
-pub const FREE: &str = "_raw_params";
+pub const RAW_PARAMS: &str = "_raw_params";
 
 /// The valid `meta` actions.
-pub const META: [&str; 11] = [
+pub const META_ACTIONS: [&str; 11] = [
     "flush_handlers",
     "clear_facts",
     "clear_host_errors",
@@ -36,7 +36,7 @@ pub struct Action {
     /// The accepted arguments. If empty, any are accepted.
     pub arguments: &'static [&'static str],
     /// The required arguments, each with its alternatives.
-    pub needed: &'static [&'static [&'static str]],
+    pub required: &'static [&'static [&'static str]],
     /// The action's traits.
     traits: &'static [Trait],
 }
@@ -72,16 +72,16 @@ pub enum Trait {
 
 /// Returns the action with this name, unless a module documents it.
 pub fn find(name: &str) -> Option<&'static Action> {
-    documented().find(|action| action.name == name)
+    standalone_actions().find(|action| action.name == name)
 }
 
 /// Returns the actions that no module documents, sorted by name.
-pub fn documented() -> impl Iterator<Item = &'static Action> {
+pub fn standalone_actions() -> impl Iterator<Item = &'static Action> {
     ACTIONS.iter().filter(|action| !action.traits.contains(&HasModule))
 }
 
 /// Returns true if the controller action with this short name has the trait `wanted`.
-pub fn has(name: &str, wanted: Trait) -> bool {
+pub fn has_trait(name: &str, wanted: Trait) -> bool {
     ACTIONS.iter().any(|action| action.name == name && action.traits.contains(&wanted))
 }
 
@@ -106,7 +106,7 @@ const TEMPLATE: ModuleTraits = module_traits![diff_is_list, ignores_home_variabl
 const WAIT_FOR_CONNECTION: ModuleTraits = module_traits![is_health_check];
 
 /// The arguments of tasks that import or include a role.
-pub const ROLE: &[&str] = &[
+pub const ROLE_ARGUMENTS: &[&str] = &[
     "name",
     "role",
     "tasks_from",
@@ -120,9 +120,9 @@ pub const ROLE: &[&str] = &[
     "rescuable",
 ];
 /// The arguments of `import_role`, which accepts neither `apply` nor `rescuable`.
-const IMPORTED_ROLE: &[&str] = match ROLE {
+const IMPORT_ROLE_ARGUMENTS: &[&str] = match ROLE_ARGUMENTS {
     [others @ .., _, _] => others,
-    _ => ROLE,
+    _ => ROLE_ARGUMENTS,
 };
 
 /// All controller actions, sorted by name.
@@ -132,49 +132,49 @@ pub(crate) const ACTIONS: &[Action] = &[
         doc: "Adds a host to the inventory for the rest of the run. Additional arguments become \
               its variables.",
         arguments: &[],
-        needed: &[&["name", "hostname", "host"]],
+        required: &[&["name", "hostname", "host"]],
         traits: &[RunsOncePerPlay, TakesFreeText, ArgumentsAreData],
     },
     Action {
         name: "assert",
         doc: "Fails unless all conditions in `that` are true.",
         arguments: &["that", "fail_msg", "msg", "success_msg", "quiet"],
-        needed: &[&["that"]],
+        required: &[&["that"]],
         traits: &[ChangesNoHost, ReadOnly, DeclaresNothing, Repeatable, ObservesOwnHostOnly],
     },
     Action {
         name: "async_status",
         doc: "Returns the status of a background task.",
         arguments: &[],
-        needed: &[],
+        required: &[],
         traits: &[HasModule],
     },
     Action {
         name: "debug",
         doc: "Prints a message or the value of a variable.",
         arguments: &["msg", "var", "verbosity"],
-        needed: &[],
+        required: &[],
         traits: &[ChangesNoHost, ReadOnly, DeclaresNothing, Repeatable, ObservesOwnHostOnly],
     },
     Action {
         name: "fail",
         doc: "Fails with a message.",
         arguments: &["msg"],
-        needed: &[],
+        required: &[],
         traits: &[ChangesNoHost, ReadOnly, DeclaresNothing, Repeatable, ObservesOwnHostOnly],
     },
     Action {
         name: "fetch",
         doc: "Copies a file from the host to a directory on the controller.",
         arguments: &["src", "dest", "flat", "fail_on_missing", "validate_checksum", "mode"],
-        needed: &[&["src"], &["dest"]],
+        required: &[&["src"], &["dest"]],
         traits: &[LikeModule(&FETCH)],
     },
     Action {
         name: "gather_facts",
         doc: "Gathers facts about the host.",
         arguments: &[],
-        needed: &[],
+        required: &[],
         traits: &[ReadOnly, Repeatable, GathersFacts, HasModule],
     },
     Action {
@@ -182,21 +182,21 @@ pub(crate) const ACTIONS: &[Action] = &[
         doc: "Adds the host to a group for the rest of the run. The group name is usually a \
               template.",
         arguments: &["key", "parents"],
-        needed: &[&["key"]],
+        required: &[&["key"]],
         traits: &[TakesFreeText, ArgumentsAreData],
     },
     Action {
         name: "import_role",
         doc: "Inserts a role's tasks at this point, before anything runs.",
-        arguments: IMPORTED_ROLE,
-        needed: &[&["name", "role"]],
+        arguments: IMPORT_ROLE_ARGUMENTS,
+        required: &[&["name", "role"]],
         traits: &[TakesFreeText],
     },
     Action {
         name: "import_tasks",
         doc: "Inserts a file's tasks at this point, before anything runs.",
         arguments: &["file"],
-        needed: &[&["file", FREE]],
+        required: &[&["file", RAW_PARAMS]],
         traits: &[TakesFreeText],
     },
     Action {
@@ -204,21 +204,21 @@ pub(crate) const ACTIONS: &[Action] = &[
         doc: "The old name of `include_tasks`, removed in Ansible 2.16. Using it prints a \
               warning. Additional arguments become variables of the included tasks.",
         arguments: &[],
-        needed: &[&["file", FREE]],
+        required: &[&["file", RAW_PARAMS]],
         traits: &[Repeatable, ObservesOwnHostOnly, ReadsControllerFiles, TakesFreeText],
     },
     Action {
         name: "include_role",
         doc: "Loads and runs a role when this task is reached.",
-        arguments: ROLE,
-        needed: &[&["name", "role"]],
+        arguments: ROLE_ARGUMENTS,
+        required: &[&["name", "role"]],
         traits: &[Repeatable, ObservesOwnHostOnly, ReadsControllerFiles, TakesFreeText],
     },
     Action {
         name: "include_tasks",
         doc: "Loads and runs a task file when this task is reached.",
         arguments: &["file", "apply"],
-        needed: &[&["file", FREE]],
+        required: &[&["file", RAW_PARAMS]],
         traits: &[Repeatable, ObservesOwnHostOnly, ReadsControllerFiles, TakesFreeText],
     },
     Action {
@@ -235,7 +235,7 @@ pub(crate) const ACTIONS: &[Action] = &[
             "ignore_unknown_extensions",
             "hash_behaviour",
         ],
-        needed: &[&["file", "dir", FREE]],
+        required: &[&["file", "dir", RAW_PARAMS]],
         traits: &[ChangesNoHost, ObservesOwnHostOnly, ReadsControllerFiles, TakesFreeText],
     },
     Action {
@@ -243,14 +243,14 @@ pub(crate) const ACTIONS: &[Action] = &[
         doc: "Controls the run itself: `flush_handlers`, `end_host`, `end_play`, \
               `reset_connection` and others.",
         arguments: &[],
-        needed: &[&[FREE]],
+        required: &[&[RAW_PARAMS]],
         traits: &[ChangesNoHost, TakesFreeText],
     },
     Action {
         name: "pause",
         doc: "Waits for a given time, or until Enter is pressed.",
         arguments: &["minutes", "seconds", "prompt", "echo"],
-        needed: &[],
+        required: &[],
         traits: &[ChangesNoHost, ReadOnly, RunsOncePerPlay],
     },
     Action {
@@ -258,7 +258,7 @@ pub(crate) const ACTIONS: &[Action] = &[
         doc: "Runs a command line directly in the host's shell, and needs nothing else on the \
               host. As in Ansible, `creates` and `removes` are accepted but ignored.",
         arguments: &["executable", "creates", "removes"],
-        needed: &[&[FREE]],
+        required: &[&[RAW_PARAMS]],
         traits: &[DeclaresNothing, LikeModule(&RAW)],
     },
     Action {
@@ -279,21 +279,21 @@ pub(crate) const ACTIONS: &[Action] = &[
             "search_paths",
             "test_command",
         ],
-        needed: &[],
+        required: &[],
         traits: &[],
     },
     Action {
         name: "script",
         doc: "Runs a local script on the remote host.",
         arguments: &[],
-        needed: &[],
+        required: &[],
         traits: &[HasModule],
     },
     Action {
         name: "set_fact",
         doc: "Sets a host variable for each argument.",
         arguments: &[],
-        needed: &[],
+        required: &[],
         traits: &[
             ChangesNoHost,
             ReadOnly,
@@ -307,14 +307,14 @@ pub(crate) const ACTIONS: &[Action] = &[
         name: "set_stats",
         doc: "Adds custom statistics to the summary at the end of the run (`show_custom_stats`).",
         arguments: &["data", "per_host", "aggregate"],
-        needed: &[&["data"]],
+        required: &[&["data"]],
         traits: &[ChangesNoHost],
     },
     Action {
         name: "setup",
         doc: "Gathers facts about the host.",
         arguments: &[],
-        needed: &[],
+        required: &[],
         traits: &[Repeatable, ObservesOwnHostOnly, GathersFacts, HasModule],
     },
     Action {
@@ -348,21 +348,21 @@ pub(crate) const ACTIONS: &[Action] = &[
             "seuser",
             "unsafe_writes",
         ],
-        needed: &[&["src"], &["dest"]],
+        required: &[&["src"], &["dest"]],
         traits: &[ObservesOwnHostOnly, ReadsControllerFiles, Repeatable, LikeModule(&TEMPLATE)],
     },
     Action {
         name: "validate_argument_spec",
         doc: "Checks variables against a role's argument spec.",
         arguments: &[],
-        needed: &[],
+        required: &[],
         traits: &[ReadsControllerFiles, HasModule],
     },
     Action {
         name: "wait_for_connection",
         doc: "Waits until the host is reachable.",
         arguments: &["timeout", "delay", "sleep", "connect_timeout"],
-        needed: &[],
+        required: &[],
         traits: &[ReadOnly, LikeModule(&WAIT_FOR_CONNECTION)],
     },
 ];

@@ -4,7 +4,7 @@ use crate::short_name;
 use language::diagnostic::Diagnostic;
 use language::yaml::{Data, Node};
 use modules::registry;
-use protocol::arguments::Kind;
+use protocol::arguments::ArgumentType;
 
 /// Returns a warning for a file mode such as `644`. YAML parses it as a decimal number, so the file
 /// gets different permissions than intended.
@@ -28,7 +28,7 @@ pub(super) fn decimal_mode_warning(module: &str, name: &str, value: &Node) -> Op
     let is_mode = match registry::find(short_name(module)) {
         Some(module) => (module.arguments)()
             .iter()
-            .any(|argument| argument.name == name && argument.kind == Kind::of("mode")),
+            .any(|argument| argument.name == name && argument.kind == ArgumentType::of("mode")),
         None => name == "mode" && short_name(module) == "template",
     };
     (is_plausible_octal && is_mode).then(|| {

@@ -1,6 +1,6 @@
 //! Splits the string form of a module's arguments into `key=value` words, as Ansible does.
 
-use language::source::Place;
+use language::source::SourceLocation;
 
 const DELIMITERS: [(&str, &str); 3] = [("{{", "}}"), ("{%", "%}"), ("{#", "#}")];
 
@@ -233,15 +233,15 @@ fn decode_escape(text: &str) -> Option<(char, usize)> {
 
 /// Finds the source locations of successive words in a YAML scalar.
 pub(crate) struct WordLocator {
-    scalar: Place,
+    scalar: SourceLocation,
     line: u32,
     column: usize,
-    last: u32,
+    last_line: u32,
 }
 
 impl WordLocator {
     /// Creates a finder for the scalar at `place`, whose parsed value is `text`.
-    pub(crate) fn new(place: &Place, text: &str) -> WordLocator {
+    pub(crate) fn new(place: &SourceLocation, text: &str) -> WordLocator {
         // A folded scalar has more source lines than its value, so estimate them from its length.
         let lines = text.matches('\n').count() + 1 + text.len() / 60;
         let column = (place.column as usize).saturating_sub(1);
@@ -249,26 +249,26 @@ impl WordLocator {
             scalar: place.clone(),
             line: place.line,
             column,
-            last: place.line + u32::try_from(lines).unwrap_or(u32::MAX / 2),
+            last_line: place.line + u32::try_from(lines).unwrap_or(u32::MAX / 2),
         }
     }
 
     /// Returns the location of the next occurrence of `word`, or that of the scalar if escapes
     /// prevent a match.
-    pub(crate) fn place(&mut self, word: &str) -> Place {
+    pub(crate) fn locate_next(&mut self, word: &str) -> SourceLocation {
         let needle = word.lines().next().unwrap_or_default();
         if self.scalar.line == 0 || needle.is_empty() {
             return self.scalar.clone();
         }
         let mut skip = self.column;
-        for number in self.line..=self.last {
+        for number in self.line..=self.last_line {
             let Some(line) = self.scalar.source.line(number) else { break };
             let from = line.char_indices().nth(skip).map_or(line.len(), |(i, _)| i);
             if let Some(found) = line[from..].find(needle) {
                 let column = line[..from + found].chars().count();
                 let length = needle.chars().count();
                 (self.line, self.column) = (number, column + length);
-                return Place {
+                return SourceLocation {
                     source: self.scalar.source.clone(),
                     line: number,
                     column: u32::try_from(column + 1).unwrap_or(1),

@@ -16,7 +16,7 @@ pub struct CallbackGuard(Arc<LaterPackages>, u64);
 
 impl LaterPackages {
     /// Registers a callback for the agent that runs request `id`.
-    pub fn offer(
+    pub fn register(
         self: &Arc<Self>,
         id: u64,
         names_fn: impl Fn() -> Vec<String> + Send + Sync + 'static,
@@ -28,8 +28,8 @@ impl LaterPackages {
     /// Returns the packages for the agent that runs request `id`; empty if no callback is
     /// registered.
     pub(super) fn names(&self, id: Option<u64>) -> Vec<String> {
-        let guess = id.and_then(|id| self.lock_callbacks().get(&id).cloned());
-        guess.map(|guess| guess()).unwrap_or_default()
+        let callback = id.and_then(|id| self.lock_callbacks().get(&id).cloned());
+        callback.map(|guess| guess()).unwrap_or_default()
     }
 
     fn lock_callbacks(&self) -> MutexGuard<'_, HashMap<u64, PackageNamesFn>> {

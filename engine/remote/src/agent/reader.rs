@@ -2,20 +2,20 @@
 
 use super::{Callbacks, PendingRequest, PendingRequests, agent_exited_error};
 use crate::compression::{Compression, Link};
-use crate::contents::Contents;
-use crate::frames::{frame, send_content, send_full_agent};
+use crate::contents::ContentStore;
+use crate::frames::{read_frame, send_content, send_full_agent};
 use crate::package_files::PackageLists;
 use crate::startup::executable::Executable;
 use language::diagnostic::{Diagnostic, Kind};
 use language::locks::lock;
 use protocol::messages::{self, FromAgent, Response, Status, ToAgent};
-use protocol::review::{APPROVAL, APPROVED};
+use protocol::review::{APPROVAL_REQUEST, APPROVED};
 use std::io;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::io::AsyncRead;
 use tokio::sync::mpsc;
-use transport::{Ending, Tail, lost};
+use transport::{ExitCodeFuture, Tail, connection_lost_error};
 
 /// Reads and dispatches an agent's messages.
 pub(super) struct Reader {
@@ -24,11 +24,11 @@ pub(super) struct Reader {
     // Weak, so that the agent exits when the last `Agent` is dropped.
     pub(super) frames: mpsc::WeakSender<Vec<u8>>,
     pub(super) pending: Arc<Mutex<PendingRequests>>,
-    pub(super) contents: Arc<Contents>,
+    pub(super) contents: Arc<ContentStore>,
     pub(super) packages: Arc<PackageLists>,
     pub(super) callbacks: Callbacks,
     /// The full agent executable for the host's platform.
-    pub(super) full: Option<Arc<Executable>>,
+    pub(super) full_agent: Option<Arc<Executable>>,
 }
 
 impl Reader {
@@ -38,10 +38,10 @@ impl Reader {
         self,
         mut stdout: impl AsyncRead + Unpin,
         stderr_tail: Tail,
-        exit_code: Ending,
+        exit_code: ExitCodeFuture,
     ) {
         let error = loop {
-            match frame(&mut stdout).await {
+            match read_frame(&mut stdout).await {
                 Ok(Some(message)) => self.handle_message(message),
                 Ok(None) => break None,
                 Err(e) => break Some(e),
@@ -50,9 +50,9 @@ impl Reader {
         let error = Box::new(exit_error(&self.host, &stderr_tail, exit_code, error.as_ref()).await);
         let pending = &mut *lock(&self.pending);
         // If the agent announced its exit, it has not started any of these requests.
-        let none_started = pending.end.is_some();
-        pending.end = Some(error.clone());
-        for (_, PendingRequest { id, reply, .. }) in pending.runs.drain() {
+        let none_started = pending.exit_error.is_some();
+        pending.exit_error = Some(error.clone());
+        for (_, PendingRequest { id, reply, .. }) in pending.requests.drain() {
             let refused_response =
                 || Response { id, status: Status::Refused, ..Response::default() };
             let _ =
@@ -74,7 +74,7 @@ impl Reader {
                     status = status_name(&response.status),
                     "received a response"
                 );
-                let run = lock(&self.pending).runs.remove(&response.id);
+                let run = lock(&self.pending).requests.remove(&response.id);
                 if let Some(PendingRequest { id, reply, mut partial_changes }) = run {
                     response.id = id;
                     if !partial_changes.is_empty() {
@@ -85,13 +85,13 @@ impl Reader {
                 }
             }
             FromAgent::Changes { id, after, changes } => {
-                if let Some(run) = lock(&self.pending).runs.get_mut(&id) {
+                if let Some(run) = lock(&self.pending).requests.get_mut(&id) {
                     run.partial_changes.truncate(after);
                     run.partial_changes.extend(changes);
                 }
             }
             // The agent announces that it is about to exit.
-            FromAgent::BreaksOff => lock(&self.pending).end = Some(agent_exited_error()),
+            FromAgent::BreaksOff => lock(&self.pending).exit_error = Some(agent_exited_error()),
             // Replies to queries, which arrive in the order in which they were sent.
             answer @ (FromAgent::Overlay(_)
             | FromAgent::Closed(_)
@@ -130,14 +130,14 @@ impl Reader {
                 });
             }
             FromAgent::NeedBlob { hash, .. } if hash == messages::FULL_AGENT => {
-                if let Some((frames, full)) = self.frames.upgrade().zip(self.full.clone()) {
+                if let Some((frames, full)) = self.frames.upgrade().zip(self.full_agent.clone()) {
                     tokio::spawn(async move { send_full_agent(&full, &frames).await });
                 }
             }
             FromAgent::NeedBlob { hash, .. } if hash == messages::LATER_PACKAGES => {
                 // An agent runs requests in order, so the oldest is the current request.
                 let id = lock(&self.pending)
-                    .runs
+                    .requests
                     .iter()
                     .min_by_key(|(number, _)| **number)
                     .map(|(_, run)| run.id);
@@ -157,9 +157,9 @@ impl Reader {
                     }
                 });
             }
-            FromAgent::NeedBlob { hash, .. } if hash == APPROVAL => {
+            FromAgent::NeedBlob { hash, .. } if hash == APPROVAL_REQUEST => {
                 let mut pending = lock(&self.pending);
-                let oldest = pending.runs.iter_mut().min_by_key(|(number, _)| **number);
+                let oldest = pending.requests.iter_mut().min_by_key(|(number, _)| **number);
                 let approval_request =
                     oldest.map(|(_, run)| (run.id, std::mem::take(&mut run.partial_changes)));
                 let (frames, approvals) = (self.frames.clone(), self.callbacks.approvals.clone());
@@ -199,7 +199,8 @@ impl Reader {
                         let encoded = messages::encode(&ToAgent::SmallBlobs(
                             contents.read_small_contents(hashes),
                         ));
-                        let _ = encoded.map(|frame| frames.blocking_send(compression.frame(frame)));
+                        let _ = encoded
+                            .map(|frame| frames.blocking_send(compression.maybe_compress(frame)));
                     });
                 }
             }
@@ -224,14 +225,14 @@ fn status_name(status: &Status) -> &'static str {
 pub(super) async fn exit_error(
     host: &str,
     stderr_tail: &Tail,
-    exit_code: Ending,
+    exit_code: ExitCodeFuture,
     error: Option<&io::Error>,
 ) -> Diagnostic {
-    stderr_tail.end().await;
+    stderr_tail.wait_for_eof().await;
     let code = tokio::time::timeout(Duration::from_secs(2), exit_code).await.unwrap_or(255);
     tracing::debug!(host, code, "the agent exited");
     let diagnostic = match code {
-        255 | 0 => lost(host),
+        255 | 0 => connection_lost_error(host),
         137 => Diagnostic::new(Kind::Unreachable, format!("the agent on {host} was killed"))
             .hint("did the host run out of memory? check `dmesg` on the host"),
         126 | 127 => {

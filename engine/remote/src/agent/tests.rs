@@ -15,39 +15,39 @@ fn response(id: u64) -> Response {
 
 /// The agent's end of the connection.
 struct FakeAgent {
-    from: DuplexStream,
-    to: DuplexStream,
-    errors: DuplexStream,
+    stdin: DuplexStream,
+    stdout: DuplexStream,
+    stderr: DuplexStream,
 }
 
 impl FakeAgent {
-    async fn say(&mut self, message: &FromAgent) {
-        self.to.write_all(&messages::encode(message).unwrap()).await.unwrap();
+    async fn send(&mut self, message: &FromAgent) {
+        self.stdout.write_all(&messages::encode(message).unwrap()).await.unwrap();
     }
-    async fn hear(&mut self) -> ToAgent {
+    async fn receive(&mut self) -> ToAgent {
         let mut frame = vec![0; 4];
-        self.from.read_exact(&mut frame).await.unwrap();
+        self.stdin.read_exact(&mut frame).await.unwrap();
         let length = u32::from_le_bytes([frame[0], frame[1], frame[2], frame[3] & 0x7f]) as usize;
         frame.resize(4 + length, 0);
-        self.from.read_exact(&mut frame[4..]).await.unwrap();
+        self.stdin.read_exact(&mut frame[4..]).await.unwrap();
         messages::read_frame(&mut frame.as_slice()).unwrap().unwrap()
     }
 }
 
-async fn pair(contents: Contents, code: i32) -> (Agent, FakeAgent) {
-    let (agent, far) = connect_with_version(messages::VERSION, contents, code).await;
-    (agent.unwrap(), far)
+async fn connect_to_fake(contents: ContentStore, exit_code: i32) -> (Agent, FakeAgent) {
+    let (agent, fake) = connect_with_version(messages::VERSION, contents, exit_code).await;
+    (agent.unwrap(), fake)
 }
 
 async fn connect_with_version(
     version: &str,
-    contents: Contents,
-    code: i32,
+    contents: ContentStore,
+    exit_code: i32,
 ) -> (Result<Agent>, FakeAgent) {
     let ((stdin, from), (to, stdout), (errors, stderr)) =
         (tokio::io::duplex(4096), tokio::io::duplex(4096), tokio::io::duplex(4096));
-    let mut far = FakeAgent { from, to, errors };
-    far.say(&FromAgent::Hello {
+    let mut fake = FakeAgent { stdin: from, stdout: to, stderr: errors };
+    fake.send(&FromAgent::Hello {
         version: version.into(),
         user: "app".into(),
         owed: vec![],
@@ -56,24 +56,24 @@ async fn connect_with_version(
         notices: vec![],
     })
     .await;
-    let started = Started {
+    let started = AgentProcess {
         stdin: Box::new(stdin),
         stdout: Box::new(stdout),
         stderr_tail: Tail::follow(stderr, 1024),
-        ending: Box::pin(async move { code }),
-        full: None,
+        exit_code: Box::pin(async move { exit_code }),
+        full_agent: None,
     };
     let packages = Arc::new(PackageLists::new(std::sync::Weak::new()));
     (
         Agent::wait_until_ready("web", started, Arc::new(contents), packages, Callbacks::default())
             .await,
-        far,
+        fake,
     )
 }
 
 #[tokio::test]
 async fn an_agent_of_another_version_is_refused() {
-    let error = connect_with_version("9.9.9", Contents::default(), 0).await.0.err().unwrap();
+    let error = connect_with_version("9.9.9", ContentStore::default(), 0).await.0.err().unwrap();
     assert_eq!(
         error.summary,
         format!("the agent on web has version 9.9.9, not {}", messages::VERSION)
@@ -82,41 +82,44 @@ async fn an_agent_of_another_version_is_refused() {
 
 #[tokio::test]
 async fn responses_are_matched_to_requests() {
-    let (agent, mut far) = pair(Contents::default(), 0).await;
+    let (agent, mut fake) = connect_to_fake(ContentStore::default(), 0).await;
     assert_eq!(agent.user, "app");
     // Use the same ID twice, since each caller picks its own IDs.
-    let (first, second) =
-        (agent.ask(request(7)).await.unwrap(), agent.ask(request(7)).await.unwrap());
-    let mut numbers = Vec::new();
+    let (first, second) = (
+        agent.send_request(request(7)).await.unwrap(),
+        agent.send_request(request(7)).await.unwrap(),
+    );
+    let mut ids = Vec::new();
     for _ in 0..2 {
-        match far.hear().await {
-            ToAgent::Run(request) => numbers.push(request.id),
+        match fake.receive().await {
+            ToAgent::Run(request) => ids.push(request.id),
             other => panic!("{other:?}"),
         }
     }
-    let mut late = response(numbers[0]);
+    let mut late = response(ids[0]);
     late.warnings.push("first".into());
-    far.say(&FromAgent::Done(response(numbers[1]))).await;
-    far.say(&FromAgent::Done(late)).await;
+    fake.send(&FromAgent::Done(response(ids[1]))).await;
+    fake.send(&FromAgent::Done(late)).await;
     assert_eq!(await_response(second).await.unwrap().id, 7);
     assert_eq!(await_response(first).await.unwrap().warnings, ["first"]);
 }
 
 #[tokio::test]
 async fn streamed_changes_come_first() {
-    let (agent, mut far) = pair(Contents::default(), 0).await;
-    let answer = agent.ask(request(3)).await.unwrap();
-    let ToAgent::Run(request) = far.hear().await else { panic!("no request") };
+    let (agent, mut fake) = connect_to_fake(ContentStore::default(), 0).await;
+    let answer = agent.send_request(request(3)).await.unwrap();
+    let ToAgent::Run(request) = fake.receive().await else { panic!("no request") };
     let changes = |names: &[&str]| {
         names
             .iter()
             .map(|name| Change::new(protocol::change::Action::Create, "file", *name))
             .collect()
     };
-    far.say(&FromAgent::Changes { id: request.id, after: 0, changes: changes(&["a", "wrong"]) })
+    fake.send(&FromAgent::Changes { id: request.id, after: 0, changes: changes(&["a", "wrong"]) })
         .await;
-    far.say(&FromAgent::Changes { id: request.id, after: 1, changes: changes(&["b"]) }).await;
-    far.say(&FromAgent::Done(Response { changes: changes(&["c"]), ..response(request.id) })).await;
+    fake.send(&FromAgent::Changes { id: request.id, after: 1, changes: changes(&["b"]) }).await;
+    fake.send(&FromAgent::Done(Response { changes: changes(&["c"]), ..response(request.id) }))
+        .await;
     let names: Vec<String> = await_response(answer)
         .await
         .unwrap()
@@ -129,34 +132,36 @@ async fn streamed_changes_come_first() {
 
 #[tokio::test]
 async fn small_blobs_are_batched() {
-    let contents = Contents::default();
-    let known = ["a", "b"].map(|text| contents.keep(text.into()));
-    let large = contents.keep(vec![0; messages::MAX_BATCHED_BLOB_BYTES as usize + 1]);
-    let (_agent, mut far) = pair(contents, 0).await;
-    far.say(&FromAgent::NeedSmallBlobs(vec![
-        known[0].clone(),
+    let contents = ContentStore::default();
+    let small = ["a", "b"].map(|text| contents.store(text.into()));
+    let large = contents.store(vec![0; messages::MAX_BATCHED_BLOB_BYTES as usize + 1]);
+    let (_agent, mut fake) = connect_to_fake(contents, 0).await;
+    fake.send(&FromAgent::NeedSmallBlobs(vec![
+        small[0].clone(),
         "none".into(),
         large,
-        known[1].clone(),
+        small[1].clone(),
     ]))
     .await;
-    let ToAgent::SmallBlobs(all) = far.hear().await else { panic!("no content") };
+    let ToAgent::SmallBlobs(all) = fake.receive().await else { panic!("no content") };
     let all: Vec<_> = all.into_iter().map(|blob| (blob.hash, blob.data)).collect();
-    assert_eq!(all, [(known[0].clone(), b"a".to_vec()), (known[1].clone(), b"b".to_vec())]);
+    assert_eq!(all, [(small[0].clone(), b"a".to_vec()), (small[1].clone(), b"b".to_vec())]);
 }
 
 #[tokio::test]
 async fn content_is_sent_in_chunks() {
-    let contents = Contents::default();
+    let contents = ContentStore::default();
     let sizes =
         [0, 1, MAX_CONTENT_CHUNK_BYTES, MAX_CONTENT_CHUNK_BYTES + 1, 2 * MAX_CONTENT_CHUNK_BYTES];
-    let hashes: Vec<String> = sizes.iter().map(|size| contents.keep(vec![b'x'; *size])).collect();
-    let (_agent, mut far) = pair(contents, 0).await;
+    let hashes: Vec<String> = sizes.iter().map(|size| contents.store(vec![b'x'; *size])).collect();
+    let (_agent, mut fake) = connect_to_fake(contents, 0).await;
     for (size, wanted) in sizes.iter().zip(&hashes) {
-        far.say(&FromAgent::NeedBlob { hash: wanted.clone(), most: u64::MAX }).await;
+        fake.send(&FromAgent::NeedBlob { hash: wanted.clone(), most: u64::MAX }).await;
         let mut received = 0;
         loop {
-            let ToAgent::Blob { hash, data, last } = far.hear().await else { panic!("no content") };
+            let ToAgent::Blob { hash, data, last } = fake.receive().await else {
+                panic!("no content")
+            };
             assert_eq!(&hash, wanted);
             received += data.len();
             if last {
@@ -165,8 +170,8 @@ async fn content_is_sent_in_chunks() {
         }
         assert_eq!(received, *size);
     }
-    far.say(&FromAgent::NeedBlob { hash: "none".into(), most: u64::MAX }).await;
-    assert!(matches!(far.hear().await, ToAgent::NoBlob { .. }));
+    fake.send(&FromAgent::NeedBlob { hash: "none".into(), most: u64::MAX }).await;
+    assert!(matches!(fake.receive().await, ToAgent::NoBlob { .. }));
 }
 
 #[tokio::test]
@@ -176,50 +181,55 @@ async fn lost_connection_fails_all_waiters() {
         (137, "the agent on web was killed"),
         (101, "the agent on web exited unexpectedly with exit code 101"),
     ] {
-        let (agent, mut far) = pair(Contents::default(), code).await;
-        let (one, two) =
-            (agent.ask(request(1)).await.unwrap(), agent.ask(request(2)).await.unwrap());
-        far.errors.write_all(b"last words\n").await.unwrap();
-        drop(far);
+        let (agent, mut fake) = connect_to_fake(ContentStore::default(), code).await;
+        let (one, two) = (
+            agent.send_request(request(1)).await.unwrap(),
+            agent.send_request(request(2)).await.unwrap(),
+        );
+        fake.stderr.write_all(b"last words\n").await.unwrap();
+        drop(fake);
         for pending in [one, two] {
             let error = await_response(pending).await.unwrap_err();
             assert_eq!((error.summary.as_str(), error.kind), (summary, Kind::Unreachable));
             assert_eq!(error.notes[0], "last words");
         }
-        assert!(!agent.alive());
-        assert!(agent.ask(request(3)).await.is_err());
+        assert!(!agent.is_alive());
+        assert!(agent.send_request(request(3)).await.is_err());
     }
 }
 
 #[tokio::test]
 async fn unstarted_requests_of_a_dead_agent_can_be_retried() {
-    let (agent, mut far) = pair(Contents::default(), 1).await;
-    let (one, two) = (agent.ask(request(7)).await.unwrap(), agent.ask(request(8)).await.unwrap());
-    let ToAgent::Run(at_work) = far.hear().await else { panic!("no request") };
-    far.say(&FromAgent::BreaksOff).await;
-    far.say(&FromAgent::Done(Response { status: Status::Skipped, ..response(at_work.id) })).await;
+    let (agent, mut fake) = connect_to_fake(ContentStore::default(), 1).await;
+    let (one, two) = (
+        agent.send_request(request(7)).await.unwrap(),
+        agent.send_request(request(8)).await.unwrap(),
+    );
+    let ToAgent::Run(running) = fake.receive().await else { panic!("no request") };
+    fake.send(&FromAgent::BreaksOff).await;
+    fake.send(&FromAgent::Done(Response { status: Status::Skipped, ..response(running.id) })).await;
     assert!(matches!(await_response(one).await.unwrap().status, Status::Skipped));
-    assert!(!agent.alive(), "nobody asks it for what comes next");
-    drop(far);
+    assert!(!agent.is_alive(), "nobody asks it for what comes next");
+    drop(fake);
     let again = await_response(two).await.unwrap();
     assert!(again.id == 8 && matches!(again.status, Status::Refused), "{again:?}");
 }
 
 #[tokio::test]
 async fn stop_kills_running_programs() {
-    let (agent, mut far) = pair(Contents::default(), 0).await;
-    let _answer = agent.ask(request(1)).await.unwrap();
-    far.hear().await;
-    let far = async {
-        assert_eq!(far.from.read(&mut [0]).await.unwrap(), 0, "the input ends without `Stop`");
-        drop(far);
+    let (agent, mut fake) = connect_to_fake(ContentStore::default(), 0).await;
+    let _answer = agent.send_request(request(1)).await.unwrap();
+    fake.receive().await;
+    let fake_exit = async {
+        assert_eq!(fake.stdin.read(&mut [0]).await.unwrap(), 0, "the input ends without `Stop`");
+        drop(fake);
     };
-    tokio::join!(agent.stop(), far);
+    tokio::join!(agent.stop(), fake_exit);
 }
 
 #[tokio::test]
 async fn dropped_agent_receives_end_of_input() {
-    let (agent, mut far) = pair(Contents::default(), 0).await;
+    let (agent, mut fake) = connect_to_fake(ContentStore::default(), 0).await;
     drop(agent);
-    assert_eq!(far.from.read(&mut [0]).await.unwrap(), 0);
+    assert_eq!(fake.stdin.read(&mut [0]).await.unwrap(), 0);
 }

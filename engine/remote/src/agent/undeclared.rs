@@ -1,17 +1,21 @@
 //! The `FindUndeclared` message. A ledger's names are prefetched to avoid an extra round trip.
 
-use super::{Agent, agent_exited_error, unreadable_ledger};
+use super::{Agent, agent_exited_error, unreadable_ledger_error};
 use language::diagnostic::Result;
 use language::locks::lock;
-use protocol::ledger::{Name, Run};
-use protocol::messages::{FromAgent, ToAgent, Undeclared};
+use protocol::ledger::{Run, TaskOwner};
+use protocol::messages::{FromAgent, ToAgent, UndeclaredResources};
 
 impl Agent {
     /// Returns the resources in the ledger that would be left undeclared if the run ended now.
-    pub(crate) async fn undeclared(&self, host: &str, run: Run) -> Result<Undeclared> {
+    pub(crate) async fn find_undeclared(
+        &self,
+        host: &str,
+        run: Run,
+    ) -> Result<UndeclaredResources> {
         match self.query_agent(&ToAgent::FindUndeclared(run)).await? {
-            FromAgent::Undeclared(Undeclared { damaged: Some(why), .. }) => {
-                Err(unreadable_ledger(host, &why))
+            FromAgent::Undeclared(UndeclaredResources { damaged: Some(why), .. }) => {
+                Err(unreadable_ledger_error(host, &why))
             }
             FromAgent::Undeclared(undeclared) => Ok(undeclared),
             _ => Err(agent_exited_error()),
@@ -22,12 +26,12 @@ impl Agent {
     /// reply stays valid until the run ends.
     pub(crate) async fn request_ledger_names(&self) {
         let reply = self.send_query(&ToAgent::FindUndeclared(Run::default())).await;
-        *lock(&self.names) = reply.ok();
+        *lock(&self.ledger_names) = reply.ok();
     }
 
     /// Takes the reply to `request_ledger_names`; `None` if there is none.
-    pub(crate) async fn take_ledger_names(&self) -> Option<Vec<Name>> {
-        let reply = lock(&self.names).take()?;
+    pub(crate) async fn take_ledger_names(&self) -> Option<Vec<TaskOwner>> {
+        let reply = lock(&self.ledger_names).take()?;
         let FromAgent::Undeclared(undeclared_reply) = reply.receive().await.ok()? else {
             return None;
         };

@@ -21,8 +21,9 @@ impl Host {
         user: &str,
         request: Box<Request>,
     ) -> Option<Result<Response>> {
-        let planner = self.planners.overlay_holder_for(&self.started_agents()).await?;
-        let overlay = match planner.take_overlay().await {
+        let overlay_holder =
+            self.overlay_holders.overlay_holder_for(&self.started_agents()).await?;
+        let overlay = match overlay_holder.take_overlay().await {
             Ok(bytes) => Overlay::parse(&bytes).ok()?,
             Err(error) => return Some(Err(error)),
         };
@@ -35,7 +36,7 @@ impl Host {
             home.is_some() || !request.args.values().any(|arg| arg.to_string().contains('~'));
         let mut request = request;
         request.environment.extend(home.clone().map(|home| ("HOME".to_owned(), home)));
-        let answer = match planner.ask(request).await {
+        let answer = match overlay_holder.send_request(request).await {
             Ok(answer) => await_response(answer).await,
             Err(error) => Err(error),
         };
@@ -61,11 +62,14 @@ impl Host {
             ConnectionKind::Bus(bus_host) => Some(bus_host.user.clone()),
             kind => kind.ssh()?.user.clone(),
         };
-        let live_alternative = self.live_alternative(shared)?;
-        let planner = self.planners.overlay_holder_for(&[]).await?;
-        if !self.awaits_login.load(Ordering::Relaxed) {
-            let overlay =
-                planner.take_overlay().await.ok().and_then(|bytes| Overlay::parse(&bytes).ok())?;
+        let other_connection = self.other_live_connection(shared)?;
+        let overlay_holder = self.overlay_holders.overlay_holder_for(&[]).await?;
+        if !self.login_needs_apply.load(Ordering::Relaxed) {
+            let overlay = overlay_holder
+                .take_overlay()
+                .await
+                .ok()
+                .and_then(|bytes| Overlay::parse(&bytes).ok())?;
             if !login.as_ref().is_some_and(|login| overlay.may_have_user(login))
                 && !overlay.may_change_logins()
             {
@@ -73,23 +77,23 @@ impl Host {
             }
             let is_planned =
                 overlay.states_of("user").any(|(name, _)| login.as_deref() == Some(name));
-            if !self.awaits_login.swap(true, Ordering::Relaxed) && !is_planned {
+            if !self.login_needs_apply.swap(true, Ordering::Relaxed) && !is_planned {
                 shared
                     .emit_warning(format!("{}: planning continues over another open connection, because earlier tasks of the apply may enable this one", error.summary));
             }
         }
         let become_login = login.map(|user| {
             // Root does not need sudo, which minimal systems lack.
-            let method = if planner.user == "root" { "su" } else { "sudo" };
+            let method = if overlay_holder.user == "root" { "su" } else { "sudo" };
             Become { method: method.into(), user, exe: None, flags: None, password: None }
         });
-        Some(live_alternative.ask(shared, user.or(become_login.as_ref()), request).await)
+        Some(other_connection.send_request(shared, user.or(become_login.as_ref()), request).await)
     }
 
     /// Returns the same host over another SSH or bus connection that has a live agent.
-    pub(super) fn live_alternative(&self, shared: &Shared) -> Option<Arc<Host>> {
+    pub(super) fn other_live_connection(&self, shared: &Shared) -> Option<Arc<Host>> {
         let is_live_alternative = |host: &&Arc<Host>| {
-            Bus::carries(&host.connection)
+            Bus::supports_connection(&host.connection)
                 && !std::ptr::eq(&raw const ***host, self)
                 && !host.has_no_agents()
         };

@@ -2,7 +2,7 @@
 
 use modules::agent::log::LINE_PREFIX;
 use tokio::io::AsyncRead;
-use transport::{TAIL, Tail};
+use transport::{STDERR_TAIL_BYTES, Tail};
 
 /// Returns true if the log filter accepts events from agents.
 pub(super) fn is_enabled() -> bool {
@@ -11,12 +11,12 @@ pub(super) fn is_enabled() -> bool {
 
 /// Reads an agent's standard error in the background. Log lines are not kept, so they do not end up
 /// in error messages.
-pub(super) fn follow(host: &str, stderr: impl AsyncRead + Send + Unpin + 'static) -> Tail {
+pub(super) fn capture_stderr(host: &str, stderr: impl AsyncRead + Send + Unpin + 'static) -> Tail {
     if !is_enabled() {
-        return Tail::follow(stderr, TAIL);
+        return Tail::follow(stderr, STDERR_TAIL_BYTES);
     }
     let host = host.to_owned();
-    Tail::follow_filtered(stderr, TAIL, move |text| {
+    Tail::follow_filtered(stderr, STDERR_TAIL_BYTES, move |text| {
         take_log_lines(text)
             .iter()
             .for_each(|line| tracing::debug!(target: "agent", host, "{line}"));

@@ -7,7 +7,7 @@ use super::agent_log;
 use crate::escalation;
 use crate::escalation::Escalation;
 use crate::program::Program;
-use crate::startup::executable::{Executable, Form};
+use crate::startup::executable::{Executable, UploadFormat};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use protocol::messages::RunIdentity;
 use script::{AgentLocation, arguments, script};
@@ -17,7 +17,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::net::UnixStream;
-use transport::{Become, Channel, Ending, StartError, TAIL, Tail, Transport, lost};
+use transport::{
+    Become, Channel, ExitCodeFuture, STDERR_TAIL_BYTES, StartError, Tail, Transport,
+    connection_lost_error,
+};
 
 /// Marks the output lines meant for the controller. Anything else that a login shell prints is
 /// ignored.
@@ -33,13 +36,13 @@ const STARTED_MESSAGE: &str = "begun";
 const UPLOAD_CHUNK_BYTES: usize = 1 << 20;
 
 /// The streams of a running agent.
-pub(crate) struct Started {
+pub(crate) struct AgentProcess {
     pub(crate) stdin: Box<dyn AsyncWrite + Send + Unpin>,
     pub(crate) stdout: Box<dyn AsyncRead + Send + Unpin>,
     pub(crate) stderr_tail: Tail,
-    pub(crate) ending: Ending,
+    pub(crate) exit_code: ExitCodeFuture,
     /// The full agent, to send if a core agent requests it.
-    pub(crate) full: Option<Arc<Executable>>,
+    pub(crate) full_agent: Option<Arc<Executable>>,
 }
 
 /// Starts the agent over a transport, as the login user or another. `claim` identifies the run for
@@ -50,18 +53,19 @@ pub(crate) async fn start(
     program: &Program,
     user: Option<&Become>,
     claim: Option<&RunIdentity>,
-) -> Result<Started, StartError> {
-    let claim = claim.map(RunIdentity::to_word);
+) -> Result<AgentProcess, StartError> {
+    let claim = claim.map(RunIdentity::encode);
     if let (Transport::Local, None) = (transport, user) {
-        let channel = Channel::local(&program.file, &program.path, &arguments(claim.as_deref()))
-            .map_err(|e| transport::cannot_start(&program.path.to_string_lossy(), &e))?;
-        let Channel { stdin, stdout, stderr, ending } = channel;
-        return Ok(Started {
+        let channel =
+            Channel::spawn_local(&program.file, &program.path, &arguments(claim.as_deref()))
+                .map_err(|e| transport::cannot_start_error(&program.path.to_string_lossy(), &e))?;
+        let Channel { stdin, stdout, stderr, exit_code: ending } = channel;
+        return Ok(AgentProcess {
             stdin,
             stdout,
-            stderr_tail: agent_log::follow(host, stderr),
-            ending,
-            full: None,
+            stderr_tail: agent_log::capture_stderr(host, stderr),
+            exit_code: ending,
+            full_agent: None,
         });
     }
     if let (Transport::Socket(path), None) = (transport, user) {
@@ -92,9 +96,9 @@ async fn start_from(
     program: &Program,
     user: Option<&Become>,
     claim: Option<String>,
-) -> Result<Started, StartError> {
+) -> Result<AgentProcess, StartError> {
     let all_formats = if matches!(transport, Transport::Ssh(_) | Transport::Bus(_)) {
-        Form::ALL.to_vec()
+        UploadFormat::ALL.to_vec()
     } else {
         Vec::new()
     };
@@ -125,19 +129,19 @@ async fn start_from(
             terminal,
             "starting the agent"
         );
-        match receive(
+        match drive_bootstrap(
             host,
             transport.start(host, &line).await?,
             program,
             escalation.clone(),
-            transport.silence(),
+            transport.wait_until_unresponsive(),
         )
         .await
         {
             Err(error) if wants_terminal(&error) => terminal = true,
             // Retry once with the agent that was found for this platform.
             Ok(StartOutcome::OtherPlatform(uname)) if !tried_other_platform => {
-                program.find(host, &uname)?;
+                program.load_agent_for(host, &uname)?;
                 tried_other_platform = true;
             }
             Ok(StartOutcome::NoDirectory(error)) => return Err(StartError::NoDirectory(error)),
@@ -156,9 +160,9 @@ async fn start_from(
 
 /// The outcome of one attempt to start the agent.
 enum StartOutcome {
-    Started(Started),
+    Started(AgentProcess),
     /// The agent arrived corrupted in this compression format.
-    UploadCorrupt(Form, Box<Diagnostic>),
+    UploadCorrupt(UploadFormat, Box<Diagnostic>),
     /// No loaded agent matches the host. Holds the output of `uname -sm`.
     OtherPlatform(String),
     /// The user has no directory from which programs can run.
@@ -168,7 +172,10 @@ enum StartOutcome {
 impl StartOutcome {
     /// Returns the running agent, or `None` to retry after removing the failed compression format
     /// from `forms`: the host's decompressor may be an unrelated program with the same name.
-    fn started_or_drop_compression(self, forms: &mut Vec<Form>) -> Result<Option<Started>> {
+    fn started_or_drop_compression(
+        self,
+        forms: &mut Vec<UploadFormat>,
+    ) -> Result<Option<AgentProcess>> {
         match self {
             StartOutcome::Started(started) => Ok(Some(started)),
             StartOutcome::UploadCorrupt(form, _) if forms.contains(&form) => {
@@ -185,7 +192,7 @@ impl StartOutcome {
 }
 
 /// Connects to an agent that listens on a Unix socket.
-async fn connect_to_socket(host: &str, path: &Path) -> Result<Started> {
+async fn connect_to_socket(host: &str, path: &Path) -> Result<AgentProcess> {
     let stream = UnixStream::connect(path).await.map_err(|e| {
         let error = Diagnostic::new(
             Kind::Unreachable,
@@ -198,39 +205,39 @@ async fn connect_to_socket(host: &str, path: &Path) -> Result<Started> {
         )
     })?;
     let (stdout, stdin) = stream.into_split();
-    let stderr_tail = Tail::follow(tokio::io::empty(), TAIL);
-    Ok(Started {
+    let stderr_tail = Tail::follow(tokio::io::empty(), STDERR_TAIL_BYTES);
+    Ok(AgentProcess {
         stdin: Box::new(stdin),
         stdout: Box::new(BufReader::new(stdout)),
         stderr_tail,
-        ending: Box::pin(async { 0 }),
-        full: None,
+        exit_code: Box::pin(async { 0 }),
+        full_agent: None,
     })
 }
 
 /// Drives the bootstrap script until it has executed the agent. `silence` completes if the host
 /// stops responding.
-async fn receive(
+async fn drive_bootstrap(
     host: &str,
     channel: Channel,
     program: &Program,
     escalation: Option<Escalation>,
     silence: impl Future<Output = ()>,
 ) -> Result<StartOutcome> {
-    let Channel { mut stdin, stdout, stderr, ending } = channel;
-    let (stdout, stderr_tail) = (BufReader::new(stdout), agent_log::follow(host, stderr));
+    let Channel { mut stdin, stdout, stderr, exit_code: ending } = channel;
+    let (stdout, stderr_tail) = (BufReader::new(stdout), agent_log::capture_stderr(host, stderr));
     let mut session = BootstrapSession {
         host,
         stdout,
         stderr_tail,
         unexpected_lines: Vec::new(),
         escalation,
-        ending: Some(ending),
+        exit_code: Some(ending),
         shell_started: false,
     };
     let first_answer = tokio::select! {
-        first_answer = session.answer(&mut stdin) => first_answer?,
-        () = silence => return Err(Box::new(lost(host).note("the host stopped responding"))),
+        first_answer = session.read_message(&mut stdin) => first_answer?,
+        () = silence => return Err(Box::new(connection_lost_error(host).note("the host stopped responding"))),
     };
     let (mut answer, mut uploaded_form) = (first_answer, None);
     let agents = program.agents().await?;
@@ -240,11 +247,13 @@ async fn receive(
     if let ["need", form, machine, part] = answer.split(' ').collect::<Vec<_>>()[..]
         && let Some(agent) = agent_for(machine)
     {
-        let form =
-            Form::ALL.into_iter().find(|candidate| candidate.word() == form).unwrap_or(Form::Raw);
+        let form = UploadFormat::ALL
+            .into_iter()
+            .find(|candidate| candidate.name() == form)
+            .unwrap_or(UploadFormat::Raw);
         let agent = agent.core.as_deref().filter(|_| part == "core").unwrap_or(agent);
-        tracing::debug!(host, machine, part, compression = form.word(), "uploading the agent");
-        answer = session.send(&mut stdin, agent.compressed(form).await?).await?;
+        tracing::debug!(host, machine, part, compression = form.name(), "uploading the agent");
+        answer = session.upload_agent(&mut stdin, agent.compressed(form).await?).await?;
         uploaded_form = Some(form);
     }
     if let Some(uname) = answer.strip_prefix("machine ") {
@@ -256,7 +265,7 @@ async fn receive(
         return Err(Box::new(escalation.unknown_user_error()));
     }
     let Some(machine) = answer.strip_prefix("have ") else {
-        session.stderr_tail.end().await;
+        session.stderr_tail.wait_for_eof().await;
         let error = Box::new(script_error(host, &answer, &session.stderr_tail));
         return match uploaded_form {
             Some(form) if answer == "broken" => Ok(StartOutcome::UploadCorrupt(form, error)),
@@ -265,13 +274,13 @@ async fn receive(
         };
     };
     let full_agent = agent_for(machine).cloned();
-    let ending = session.ending.take().unwrap_or_else(|| Box::pin(async { 255 }));
-    Ok(StartOutcome::Started(Started {
+    let ending = session.exit_code.take().unwrap_or_else(|| Box::pin(async { 255 }));
+    Ok(StartOutcome::Started(AgentProcess {
         stdin,
         stdout: Box::new(session.stdout),
         stderr_tail: session.stderr_tail,
-        ending,
-        full: full_agent,
+        exit_code: ending,
+        full_agent,
     }))
 }
 
@@ -282,7 +291,7 @@ struct BootstrapSession<'a> {
     stderr_tail: Tail,
     unexpected_lines: Vec<String>,
     escalation: Option<Escalation>,
-    ending: Option<Ending>,
+    exit_code: Option<ExitCodeFuture>,
     /// True once the login shell has started running the script.
     shell_started: bool,
 }
@@ -291,19 +300,19 @@ impl BootstrapSession<'_> {
     /// Uploads the agent and returns the script's next message. The script requests each chunk;
     /// otherwise sshd would buffer the data not yet decompressed, and copy that buffer for every
     /// packet.
-    async fn send(
+    async fn upload_agent(
         &mut self,
         stdin: &mut (impl AsyncWrite + Unpin),
         bytes: &[u8],
     ) -> Result<String> {
         for chunk in bytes.chunks(UPLOAD_CHUNK_BYTES).chain([&[][..]]) {
             write_chunk(stdin, chunk).await;
-            let answer = self.answer(stdin).await?;
+            let answer = self.read_message(stdin).await?;
             if answer != "more" {
                 return Ok(answer);
             }
         }
-        self.answer(stdin).await
+        self.read_message(stdin).await
     }
 
     /// Returns the error for a login shell that never started running the script.
@@ -325,9 +334,9 @@ impl BootstrapSession<'_> {
     }
 
     /// Reads the script's next message, answering any password prompts.
-    async fn answer(&mut self, stdin: &mut (impl AsyncWrite + Unpin)) -> Result<String> {
+    async fn read_message(&mut self, stdin: &mut (impl AsyncWrite + Unpin)) -> Result<String> {
         loop {
-            match self.next(stdin).await? {
+            match self.next_marked_line(stdin).await? {
                 Some(answer) if answer == STARTED_MESSAGE => self.shell_started = true,
                 Some(answer) => return Ok(answer),
                 None => return Err(Box::new(self.early_exit_error().await)),
@@ -337,7 +346,10 @@ impl BootstrapSession<'_> {
 
     /// Reads the script's next marked line, answering password prompts; `None` at the end of its
     /// output. Fails on a timeout.
-    async fn next(&mut self, stdin: &mut (impl AsyncWrite + Unpin)) -> Result<Option<String>> {
+    async fn next_marked_line(
+        &mut self,
+        stdin: &mut (impl AsyncWrite + Unpin),
+    ) -> Result<Option<String>> {
         let stderr_tail = self.stderr_tail.clone();
         let timeout = if self.shell_started { START_TIMEOUT } else { LOGIN_SHELL_TIMEOUT };
         {
@@ -368,8 +380,8 @@ impl BootstrapSession<'_> {
     /// Returns the error that explains why the script ended without a message, from its exit code
     /// and stderr.
     async fn early_exit_error(&mut self) -> Diagnostic {
-        self.stderr_tail.end().await;
-        let code = match self.ending.take() {
+        self.stderr_tail.wait_for_eof().await;
+        let code = match self.exit_code.take() {
             Some(ending) => {
                 tokio::time::timeout(Duration::from_secs(2), ending).await.unwrap_or(255)
             }
@@ -384,7 +396,7 @@ impl BootstrapSession<'_> {
             );
         }
         let mut error = if code == 255 {
-            lost(self.host)
+            connection_lost_error(self.host)
         } else {
             Diagnostic::new(Kind::Unreachable, format!("{} does not run shell commands", self.host))
                 .note(format!("`sh` ended with exit code {code}"))

@@ -48,7 +48,7 @@ fn hash_and_size_with(path: &Path, cache: Option<&Path>) -> io::Result<(String, 
     let hash = hex(&hasher.finalize());
     if let Some((cache, entry)) = cache.zip(entry)
         && let Err(error) = fs::create_dir_all(cache)
-            .and_then(|()| write::private(&entry, (stamp + &hash).as_bytes()))
+            .and_then(|()| write::write_private(&entry, (stamp + &hash).as_bytes()))
     {
         tracing::debug!(%error, "cannot cache the digest of {}", path.display());
     }
@@ -65,7 +65,7 @@ mod tests {
         let (agent, cache) = (dir.path().join("agent"), dir.path().join("cache"));
         let install = |byte: u8| {
             let content = vec![byte; 1 << 20];
-            write::private(&agent, &content).unwrap();
+            write::write_private(&agent, &content).unwrap();
             hex(&Sha256::digest(content))
         };
         let hash = || hash_and_size_with(&agent, Some(&cache)).unwrap().0;

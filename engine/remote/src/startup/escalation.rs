@@ -5,7 +5,7 @@ mod machinectl;
 
 use language::diagnostic::{Diagnostic, Kind, Result};
 use tokio::io::{AsyncWrite, AsyncWriteExt};
-use transport::{Become, Tail, quote, refuse_user, split_args};
+use transport::{Become, Tail, quote, split_args, validate_user_name};
 
 /// The custom prompt passed to sudo.
 const PROMPT: &str = "[engine asks for the sudo password]";
@@ -20,7 +20,7 @@ pub struct Escalation {
     host: String,
     method: Method,
     user: String,
-    words: Vec<String>,
+    argv: Vec<String>,
     password: Option<String>,
     passwords_sent: usize,
     /// True if a login shell parses the command line a second time.
@@ -42,7 +42,7 @@ impl Escalation {
     /// Builds the command for becoming a user. Fails for an unsupported method or an invalid user
     /// name.
     pub fn new(host: &str, user: &Become) -> Result<Escalation> {
-        refuse_user(&user.user)?;
+        validate_user_name(&user.user)?;
         let method = match user.method.rsplit('.').next().unwrap_or_default() {
             "sudo" => Method::Sudo,
             "su" => Method::Su,
@@ -56,7 +56,7 @@ impl Escalation {
                 ));
             }
         };
-        let mut words = split_args(user.exe.as_deref().unwrap_or(method.name()))?;
+        let mut argv = split_args(user.exe.as_deref().unwrap_or(method.name()))?;
         let flags = split_args(user.flags.as_deref().unwrap_or(if method == Method::Sudo {
             "-H -S -n"
         } else {
@@ -68,38 +68,38 @@ impl Escalation {
             method == Method::Sudo && flags.iter().any(|flag| starts_shell(flag));
         match method {
             Method::Sudo => {
-                words.extend(
+                argv.extend(
                     flags.into_iter().filter(|flag| flag != "-n" && flag != "--non-interactive"),
                 );
-                words.extend(password.is_none().then(|| "-n".to_owned()));
-                words.extend(
+                argv.extend(password.is_none().then(|| "-n".to_owned()));
+                argv.extend(
                     ["-S", "-p", PROMPT, "-u", &user.user, "--", "sh", "-c"].map(str::to_owned),
                 );
             }
             Method::Su => {
-                words.extend(flags);
-                words.extend([user.user.clone(), "-c".to_owned()]);
+                argv.extend(flags);
+                argv.extend([user.user.clone(), "-c".to_owned()]);
             }
             Method::Doas => {
-                words.extend(flags);
-                words.extend(["-n", "-u", &user.user, "sh", "-c"].map(str::to_owned));
+                argv.extend(flags);
+                argv.extend(["-n", "-u", &user.user, "sh", "-c"].map(str::to_owned));
             }
             Method::Run0 => {
-                words.extend(["--no-ask-password".to_owned(), format!("--user={}", user.user)]);
-                words.extend(flags);
-                words.extend(["sh", "-c"].map(str::to_owned));
+                argv.extend(["--no-ask-password".to_owned(), format!("--user={}", user.user)]);
+                argv.extend(flags);
+                argv.extend(["sh", "-c"].map(str::to_owned));
             }
             Method::Machinectl => {
-                words.extend(["-q", "--no-ask-password", "shell"].map(str::to_owned));
-                words.extend(flags);
-                words.extend([format!("{}@", user.user), "/bin/sh".to_owned(), "-c".to_owned()]);
+                argv.extend(["-q", "--no-ask-password", "shell"].map(str::to_owned));
+                argv.extend(flags);
+                argv.extend([format!("{}@", user.user), "/bin/sh".to_owned(), "-c".to_owned()]);
             }
         }
         Ok(Escalation {
             host: host.to_owned(),
             method,
             user: user.user.clone(),
-            words,
+            argv,
             password,
             passwords_sent: 0,
             reparsed_by_shell,
@@ -151,14 +151,14 @@ impl Escalation {
             _ if self.reparsed_by_shell => octal_escaped_eval(script),
             _ => script.to_owned(),
         };
-        let words: Vec<String> = self.words.iter().map(|word| quote(word)).collect();
+        let quoted_args: Vec<String> = self.argv.iter().map(|word| quote(word)).collect();
         // su's prompt is matched as text, so it must be in English.
         let locale_prefix =
             if self.method == Method::Su && self.password.is_some() { "env LC_ALL=C " } else { "" };
         let user = quote(&self.user);
         let line = match self.method {
-            Method::Machinectl => machinectl::line(&words.join(" ")),
-            _ => format!("exec {locale_prefix}{} \"$b\"", words.join(" ")),
+            Method::Machinectl => machinectl::command_line(&quoted_args.join(" ")),
+            _ => format!("exec {locale_prefix}{} \"$b\"", quoted_args.join(" ")),
         };
         let line = if self.terminal { wrap_in_terminal(&line) } else { line };
         format!(
@@ -168,8 +168,8 @@ impl Escalation {
     }
 
     /// Returns the escalation command as a quoted shell line, for messages.
-    pub fn line(&self) -> String {
-        self.words.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" ")
+    pub fn command_line(&self) -> String {
+        self.argv.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" ")
     }
 
     /// Returns true if a password is configured.

@@ -1,7 +1,7 @@
 //! An agent executable to send to hosts, either embedded in this program or read from a file.
 
 use crate::startup::digest_cache;
-use crate::startup::machine::{MACHINES, Machine};
+use crate::startup::platform::{PLATFORMS, Platform};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use liblzma::read::XzEncoder;
 use std::fs::File;
@@ -37,19 +37,19 @@ enum Source {
 
 /// The agent for hosts of one architecture.
 pub(crate) struct Executable {
-    pub(crate) machine: &'static Machine,
+    pub(crate) machine: &'static Platform,
     source: Source,
     /// A smaller agent with only the most common modules. It is sent first over a network, and
     /// fetches the full agent when a task needs it.
     pub(crate) core: Option<Box<Executable>>,
     identity: OnceCell<Identity>,
     /// The compressed bytes, indexed by position in `UploadFormat::ALL`.
-    compressed: [OnceCell<Vec<u8>>; Form::ALL.len()],
+    compressed: [OnceCell<Vec<u8>>; UploadFormat::ALL.len()],
 }
 
 /// A compression format for uploading the agent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Form {
+pub(crate) enum UploadFormat {
     /// The fastest to decompress, but not available on every host.
     Zstd,
     /// The smallest, but slow to compress and decompress.
@@ -59,17 +59,18 @@ pub(crate) enum Form {
     Raw,
 }
 
-impl Form {
+impl UploadFormat {
     /// All formats in order of preference.
-    pub(crate) const ALL: [Form; 4] = [Form::Zstd, Form::Xz, Form::Gzip, Form::Raw];
+    pub(crate) const ALL: [UploadFormat; 4] =
+        [UploadFormat::Zstd, UploadFormat::Xz, UploadFormat::Gzip, UploadFormat::Raw];
 
     /// Returns the format's name in the bootstrap script's request.
-    pub(crate) fn word(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
-            Form::Zstd => "zst",
-            Form::Xz => "xz",
-            Form::Gzip => "gz",
-            Form::Raw => "raw",
+            UploadFormat::Zstd => "zst",
+            UploadFormat::Xz => "xz",
+            UploadFormat::Gzip => "gz",
+            UploadFormat::Raw => "raw",
         }
     }
 }
@@ -87,11 +88,11 @@ pub(crate) struct Identity {
 
 impl Executable {
     /// Returns the agent that is read from `file` and called `path` in messages.
-    pub(crate) fn at(path: &Path, file: &Path, machine: &'static Machine) -> Executable {
+    pub(crate) fn from_file(path: &Path, file: &Path, machine: &'static Platform) -> Executable {
         Executable::new(Source::File { path: path.to_owned(), file: file.to_owned() }, machine)
     }
 
-    fn new(source: Source, machine: &'static Machine) -> Executable {
+    fn new(source: Source, machine: &'static Platform) -> Executable {
         Executable {
             machine,
             source,
@@ -106,16 +107,17 @@ impl Executable {
     pub(crate) fn with_sibling_core(
         path: &Path,
         core_name: &str,
-        machine: &'static Machine,
+        machine: &'static Platform,
         is_current: impl Fn(&Path) -> bool,
     ) -> Executable {
         let core = path.with_file_name(core_name);
-        let core = is_current(&core).then(|| Box::new(Executable::at(&core, &core, machine)));
-        Executable { core, ..Executable::at(path, path, machine) }
+        let core =
+            is_current(&core).then(|| Box::new(Executable::from_file(&core, &core, machine)));
+        Executable { core, ..Executable::from_file(path, path, machine) }
     }
 
     /// Returns an agent that is embedded in this program, with its core agent.
-    fn from_embedded(embedded_agent: &EmbeddedAgent, machine: &'static Machine) -> Executable {
+    fn from_embedded(embedded_agent: &EmbeddedAgent, machine: &'static Platform) -> Executable {
         let core =
             embedded_agent.core.map(|core| Box::new(Executable::from_embedded(core, machine)));
         Executable { core, ..Executable::new(Source::Embedded(*embedded_agent), machine) }
@@ -132,7 +134,7 @@ impl Executable {
     /// Returns all agents that are embedded in this program.
     pub(crate) fn all_embedded() -> Vec<Executable> {
         let machine = |embedded_agent: &EmbeddedAgent| {
-            MACHINES.iter().find(|machine| machine.name == embedded_agent.machine)
+            PLATFORMS.iter().find(|machine| machine.name == embedded_agent.machine)
         };
         EMBEDDED_AGENTS
             .iter()
@@ -173,17 +175,19 @@ impl Executable {
 
     /// Returns true if the agent is quickly available in this format. xz compression is slow, so
     /// only embedded agents offer it.
-    pub(crate) fn is_available_as(&self, form: Form) -> bool {
-        form != Form::Xz || matches!(self.source, Source::Embedded(_))
+    pub(crate) fn is_available_as(&self, form: UploadFormat) -> bool {
+        form != UploadFormat::Xz || matches!(self.source, Source::Embedded(_))
     }
 
     /// Returns the agent's bytes in this compression, compressing them on first use and caching the
     /// result.
-    pub(crate) async fn compressed(&self, form: Form) -> Result<&[u8]> {
+    pub(crate) async fn compressed(&self, form: UploadFormat) -> Result<&[u8]> {
         let cached = &self.compressed[form as usize];
         let compressed = match (&self.source, form) {
-            (Source::Embedded(embedded_agent), Form::Zstd) => return Ok(embedded_agent.zstd),
-            (Source::Embedded(embedded_agent), Form::Xz) => return Ok(embedded_agent.xz),
+            (Source::Embedded(embedded_agent), UploadFormat::Zstd) => {
+                return Ok(embedded_agent.zstd);
+            }
+            (Source::Embedded(embedded_agent), UploadFormat::Xz) => return Ok(embedded_agent.xz),
             (&Source::Embedded(EmbeddedAgent { zstd, .. }), _) => {
                 cached
                     .get_or_try_init(|| {
@@ -222,17 +226,17 @@ impl Executable {
 }
 
 /// Compresses the agent into `form` at the fastest level, because a host waits for it.
-fn compress(mut agent: impl Read, form: Form) -> io::Result<Vec<u8>> {
+fn compress(mut agent: impl Read, form: UploadFormat) -> io::Result<Vec<u8>> {
     let mut compressed = Vec::new();
     match form {
-        Form::Zstd => {
+        UploadFormat::Zstd => {
             zstd::stream::copy_encode(agent, &mut compressed, 1)?;
             compressed.len()
         }
-        Form::Xz => XzEncoder::new(agent, 0).read_to_end(&mut compressed)?,
-        Form::Gzip => flate2::read::GzEncoder::new(agent, flate2::Compression::fast())
+        UploadFormat::Xz => XzEncoder::new(agent, 0).read_to_end(&mut compressed)?,
+        UploadFormat::Gzip => flate2::read::GzEncoder::new(agent, flate2::Compression::fast())
             .read_to_end(&mut compressed)?,
-        Form::Raw => agent.read_to_end(&mut compressed)?,
+        UploadFormat::Raw => agent.read_to_end(&mut compressed)?,
     };
     Ok(compressed)
 }
@@ -250,37 +254,37 @@ mod tests {
         let path = dir.path().join("program");
         std::fs::write(&path, "one").unwrap();
         let embedded = EmbeddedAgent {
-            machine: Machine::local().name,
+            machine: Platform::local().name,
             hash: hex(&Sha256::digest("two")).leak(),
             size: 3,
-            zstd: compress(&b"two"[..], Form::Zstd).unwrap().leak(),
-            xz: compress(&b"two"[..], Form::Xz).unwrap().leak(),
+            zstd: compress(&b"two"[..], UploadFormat::Zstd).unwrap().leak(),
+            xz: compress(&b"two"[..], UploadFormat::Xz).unwrap().leak(),
             core: None,
         };
         let samples = [
-            Executable::from_embedded(&embedded, Machine::local()),
-            Executable::at(&path, &path, Machine::local()),
+            Executable::from_embedded(&embedded, Platform::local()),
+            Executable::from_file(&path, &path, Platform::local()),
         ];
         let cores =
             Executable::all_embedded().into_iter().filter_map(|agent| agent.core.map(|core| *core));
         for agent in Executable::all_embedded().into_iter().chain(cores).chain(samples) {
-            let bytes = agent.compressed(Form::Raw).await.unwrap();
+            let bytes = agent.compressed(UploadFormat::Raw).await.unwrap();
             let identity = agent.identity().await.unwrap();
             assert_eq!(
                 (identity.size, &identity.hash),
                 (bytes.len() as u64, &hex(&Sha256::digest(bytes)))
             );
-            for form in Form::ALL.into_iter().filter(|form| agent.is_available_as(*form)) {
+            for form in UploadFormat::ALL.into_iter().filter(|form| agent.is_available_as(*form)) {
                 let (compressed, mut unpacked) =
                     (agent.compressed(form).await.unwrap(), Vec::new());
                 let read = match form {
-                    Form::Zstd => zstd::stream::copy_decode(compressed, &mut unpacked)
+                    UploadFormat::Zstd => zstd::stream::copy_decode(compressed, &mut unpacked)
                         .map(|()| unpacked.len()),
-                    Form::Xz => XzDecoder::new(compressed).read_to_end(&mut unpacked),
-                    Form::Gzip => {
+                    UploadFormat::Xz => XzDecoder::new(compressed).read_to_end(&mut unpacked),
+                    UploadFormat::Gzip => {
                         flate2::read::GzDecoder::new(compressed).read_to_end(&mut unpacked)
                     }
-                    Form::Raw => continue,
+                    UploadFormat::Raw => continue,
                 };
                 assert!(read.is_ok() && unpacked == bytes, "{form:?}");
             }

@@ -1,7 +1,7 @@
 //! The agents that this program can send to hosts, by platform.
 
 use crate::startup::executable::{Executable, Identity};
-use crate::startup::machine::Machine;
+use crate::startup::platform::Platform;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use protocol::hash_map::HashMap;
 use std::os::unix::fs::MetadataExt;
@@ -55,7 +55,7 @@ impl Program {
     /// unless one is embedded.
     fn lock_agents(&self) -> MutexGuard<'_, Vec<Arc<Executable>>> {
         let mut agents = self.agents.lock().unwrap_or_else(PoisonError::into_inner);
-        if !agents.iter().any(|agent| agent.machine == Machine::local()) {
+        if !agents.iter().any(|agent| agent.machine == Platform::local()) {
             let agent = Program::choose_external_agent(&self.path, &self.file, &self.search_dirs);
             tracing::debug!(
                 "hosts with this machine's architecture receive {}",
@@ -73,7 +73,7 @@ impl Program {
     /// 2. `engine-agent` beside the program, if it was built from the same sources;
     /// 3. the program itself, which is several times larger.
     fn choose_external_agent(path: &Path, file: &Path, search_dirs: &[PathBuf]) -> Executable {
-        let local_machine = Machine::local();
+        let local_machine = Platform::local();
         let modified_at = |path: &Path| path.metadata().and_then(|data| data.modified()).ok();
         let name = format!("engine-agent-{}", local_machine.name);
         let is_current = |agent: &Path| {
@@ -100,13 +100,13 @@ impl Program {
                 is_same_build,
             )
         } else {
-            Executable::at(path, file, local_machine)
+            Executable::from_file(path, file, local_machine)
         }
     }
 
     /// Describes the executable at `path`, rather than the running one. It serves as its own agent.
     pub(crate) fn at(path: &Path) -> Program {
-        let agent = Executable::at(path, path, Machine::local());
+        let agent = Executable::from_file(path, path, Platform::local());
         let search_dirs = path.parent().map(Path::to_owned).into_iter().collect();
         Program {
             path: path.to_owned(),
@@ -154,8 +154,8 @@ impl Program {
 
     /// Finds and loads the agent file for a host whose `uname -sm` matches no loaded agent. Fails
     /// as unreachable if there is none.
-    pub(crate) fn find(&self, host: &str, uname: &str) -> Result<()> {
-        let Some(machine) = Machine::of(uname) else {
+    pub(crate) fn load_agent_for(&self, host: &str, uname: &str) -> Result<()> {
+        let Some(machine) = Platform::from_uname(uname) else {
             let error = Diagnostic::new(
                 Kind::Unreachable,
                 format!("{host} is a `{uname}` machine, for which there is no agent"),
@@ -190,10 +190,10 @@ impl Program {
         &self,
         host: &str,
         uname: &str,
-        machine: &Machine,
+        machine: &Platform,
         name: &str,
     ) -> Diagnostic {
-        let Machine { target, compiler, .. } = machine;
+        let Platform { target, compiler, .. } = machine;
         let directory = self
             .search_dirs
             .first()
@@ -216,7 +216,7 @@ impl Program {
     }
 }
 
-fn core_name(machine: &Machine) -> String {
+fn core_name(machine: &Platform) -> String {
     format!("engine-core-agent-{}", machine.name)
 }
 
@@ -256,7 +256,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let (program, agent) = (
             dir.path().join("engine"),
-            dir.path().join(format!("engine-agent-{}", Machine::local().name)),
+            dir.path().join(format!("engine-agent-{}", Platform::local().name)),
         );
         let sent = || {
             Program::choose_external_agent(&program, &program, &[dir.path().to_owned()])
@@ -309,7 +309,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let program = Program::at(&dir.path().join("engine"));
         std::fs::write(&program.path, "own").unwrap();
-        let error = program.find("pi", "Linux armv7l").unwrap_err();
+        let error = program.load_agent_for("pi", "Linux armv7l").unwrap_err();
         assert_eq!(
             error.summary,
             "pi is a `Linux armv7l` machine, and this program has no agent for it"
@@ -324,14 +324,18 @@ mod tests {
         assert!(hint.ends_with(&format!("{}`", place.display())), "{hint}");
         std::fs::write(&place, "other").unwrap();
         for _ in 0..2 {
-            program.find("pi", "Linux armv7l").unwrap();
+            program.load_agent_for("pi", "Linux armv7l").unwrap();
         }
         let known = program.agents().await.unwrap();
         let sizes: Vec<_> =
             known.iter().map(|(agent, identity)| (agent.machine.name, identity.size)).collect();
-        assert_eq!(sizes, [(Machine::local().name, 3), ("armv7", 5)]);
+        assert_eq!(sizes, [(Platform::local().name, 3), ("armv7", 5)]);
         assert!(
-            program.find("vax", "NetBSD vax").unwrap_err().summary.contains("there is no agent")
+            program
+                .load_agent_for("vax", "NetBSD vax")
+                .unwrap_err()
+                .summary
+                .contains("there is no agent")
         );
     }
 }

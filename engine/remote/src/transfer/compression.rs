@@ -53,7 +53,7 @@ impl Link {
 
     /// Records that sending `bytes` took this long, to estimate the link's speed. Small writes are
     /// ignored.
-    pub(crate) fn sent(&self, bytes: usize, elapsed: Duration) {
+    pub(crate) fn record_send(&self, bytes: usize, elapsed: Duration) {
         if bytes >= MIN_MEASURED_BYTES {
             self.send_time.record(bytes, elapsed);
         }
@@ -92,7 +92,7 @@ impl Compression {
 
     /// Returns the frame to send: compressed if the link is slow and recent frames shrank, else
     /// unchanged.
-    pub(crate) fn frame(&mut self, frame: Vec<u8>) -> Vec<u8> {
+    pub(crate) fn maybe_compress(&mut self, frame: Vec<u8>) -> Vec<u8> {
         if self.chunks_to_skip > 0 {
             self.chunks_to_skip -= 1;
             return frame;
@@ -101,7 +101,7 @@ impl Compression {
             return frame;
         }
         let (size, started_at) = (frame.len(), Instant::now());
-        let compressed = messages::compressed(frame);
+        let compressed = messages::compress_frame(frame);
         if compressed.len() == size {
             self.chunks_to_skip = CHUNKS_TO_SKIP;
         } else {
@@ -122,16 +122,16 @@ mod tests {
     #[test]
     fn slow_links_use_more_compression() {
         let (link, size) = (Arc::new(Link::new(false)), frame().len());
-        let sent = || Compression::new(link.clone()).frame(frame()).len();
+        let sent = || Compression::new(link.clone()).maybe_compress(frame()).len();
         assert!(sent() < size / 10, "nobody knows yet");
-        link.sent(MAX_CONTENT_CHUNK_BYTES, Duration::from_nanos(1));
+        link.record_send(MAX_CONTENT_CHUNK_BYTES, Duration::from_nanos(1));
         assert_eq!(sent(), size, "it takes longer to compress than to send");
-        link.sent(100, Duration::from_secs(60));
+        link.record_send(100, Duration::from_secs(60));
         assert_eq!(sent(), size, "what little takes says nothing");
-        link.sent(MAX_CONTENT_CHUNK_BYTES, Duration::from_secs(60));
+        link.record_send(MAX_CONTENT_CHUNK_BYTES, Duration::from_secs(60));
         assert!(sent() < size / 10);
         assert_eq!(
-            Compression::new(Arc::new(Link::new(true))).frame(frame()).len(),
+            Compression::new(Arc::new(Link::new(true))).maybe_compress(frame()).len(),
             size,
             "it stays here"
         );
@@ -142,9 +142,10 @@ mod tests {
         let mut compression = Compression::new(Arc::new(Link::new(false)));
         let noise = (0..MAX_CONTENT_CHUNK_BYTES as u64 / 8)
             .flat_map(|n| n.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_pow(3).to_le_bytes());
-        compression.frame(noise.collect());
+        compression.maybe_compress(noise.collect());
         let size = frame().len();
-        let first = (0..=CHUNKS_TO_SKIP).position(|_| compression.frame(frame()).len() < size);
+        let first =
+            (0..=CHUNKS_TO_SKIP).position(|_| compression.maybe_compress(frame()).len() < size);
         assert_eq!(first, Some(CHUNKS_TO_SKIP));
     }
 }

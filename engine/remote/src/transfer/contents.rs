@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 /// File content that agents can request by its hex digest. Shared by the whole run.
 #[derive(Default)]
-pub struct Contents {
+pub struct ContentStore {
     storage: Mutex<HashMap<String, Storage>>,
     /// Cached hashes of files and strings, so that content sent to many hosts is hashed once.
     files: FileCache<String>,
@@ -32,21 +32,21 @@ enum Storage {
     File(PathBuf),
 }
 
-impl Contents {
+impl ContentStore {
     /// Stores bytes and returns their hash.
-    pub fn keep(&self, bytes: Vec<u8>) -> String {
-        let hash = digest::content(&bytes);
+    pub fn store(&self, bytes: Vec<u8>) -> String {
+        let hash = digest::content_hash(&bytes);
         self.lock().entry(hash.clone()).or_insert_with(|| Storage::Memory(Arc::new(bytes)));
         hash
     }
     /// Like `store`, for a shared string. The hashes of recent strings are cached, since many hosts
     /// receive the same one.
-    pub fn keep_text(&self, text: &Arc<str>) -> String {
+    pub fn store_text(&self, text: &Arc<str>) -> String {
         let texts = || self.texts.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, hash)) = texts().iter().find(|(cached, _)| Arc::ptr_eq(cached, text)) {
             return hash.clone();
         }
-        let hash = self.keep(byte_text::restored(text));
+        let hash = self.store(byte_text::to_raw_bytes(text));
         let mut texts = texts();
         texts.push_front((text.clone(), hash.clone()));
         texts.truncate(MAX_CACHED_TEXTS);
@@ -56,8 +56,8 @@ impl Contents {
     ///
     /// # Errors
     /// Kind `Input` if the file cannot be read.
-    pub fn keep_file(&self, path: &Path) -> Result<String> {
-        let hash = self.files.of(path, || {
+    pub fn store_file(&self, path: &Path) -> Result<String> {
+        let hash = self.files.get_or_compute(path, || {
             let mut hasher = ContentHasher::default();
             // Most files are small, and allocating a large buffer would take longer than reading
             // them.
@@ -69,10 +69,10 @@ impl Contents {
             let copied = File::open(path).and_then(|file| {
                 io::copy(&mut io::BufReader::with_capacity(buffer_size(&file), file), &mut hasher)
             });
-            copied.map_err(|e| language::files::unreadable(path, &e))?;
-            Ok(hasher.name())
+            copied.map_err(|e| language::files::file_read_error(path, &e))?;
+            Ok(hasher.hex_digest())
         })?;
-        language::files::inputs::note(path, hash.clone());
+        language::files::inputs::record_digest(path, hash.clone());
         // The most recently seen file is the most likely to still exist.
         let mut storage = self.lock();
         if !matches!(storage.get(&hash), Some(Storage::Memory(_))) {
@@ -81,7 +81,7 @@ impl Contents {
         Ok(hash)
     }
     /// Returns whether content is stored under a hash.
-    pub fn has(&self, hash: &str) -> bool {
+    pub fn contains(&self, hash: &str) -> bool {
         self.lock().contains_key(hash)
     }
     /// Returns the content stored under a hash.
@@ -94,7 +94,7 @@ impl Contents {
         reader.read_to_end(&mut bytes).map_err(|e| {
             Box::new(Diagnostic::new(Kind::Input, "cannot read content again").note(e.to_string()))
         })?;
-        if digest::content(&bytes) != hash {
+        if digest::content_hash(&bytes) != hash {
             return Err(Box::new(
                 Diagnostic::input("a file changed while it was in use")
                     .note(format!("its digest was {hash}")),
@@ -111,7 +111,9 @@ impl Contents {
             .cloned()
             .ok_or_else(|| format!("no content is stored under {hash}"))?;
         match storage {
-            Storage::Memory(bytes) => Ok((bytes.len() as u64, Box::new(Memory { bytes, read: 0 }))),
+            Storage::Memory(bytes) => {
+                Ok((bytes.len() as u64, Box::new(MemoryReader { bytes, position: 0 })))
+            }
             Storage::File(path) => {
                 match File::open(&path).and_then(|file| Ok((file.metadata()?.len(), file))) {
                     Ok((size, file)) => Ok((size, Box::new(file))),
@@ -137,15 +139,15 @@ impl Contents {
 }
 
 /// A reader over shared bytes.
-struct Memory {
+struct MemoryReader {
     bytes: Arc<Vec<u8>>,
-    read: usize,
+    position: usize,
 }
 
-impl io::Read for Memory {
+impl io::Read for MemoryReader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let length = io::Read::read(&mut &self.bytes[self.read..], buffer)?;
-        self.read += length;
+        let length = io::Read::read(&mut &self.bytes[self.position..], buffer)?;
+        self.position += length;
         Ok(length)
     }
 }
@@ -161,8 +163,8 @@ mod tests {
 
     #[test]
     fn content_is_retrieved_by_hash() {
-        let contents = Contents::default();
-        let hash = contents.keep(b"abc".to_vec());
+        let contents = ContentStore::default();
+        let hash = contents.store(b"abc".to_vec());
         assert_eq!(hash, "6437b3ac38465133ffb63b75273a8db548c558465d79db03fd359c6cd5bd9d85");
         assert_eq!(contents.bytes(&hash).unwrap(), b"abc");
         assert!(contents.bytes("00").is_err());
@@ -173,16 +175,16 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("f");
         std::fs::write(&path, "one").unwrap();
-        let contents = Contents::default();
-        let hash = contents.keep_file(&path).unwrap();
+        let contents = ContentStore::default();
+        let hash = contents.store_file(&path).unwrap();
         assert_eq!(contents.bytes(&hash).unwrap(), b"one");
         std::fs::write(&path, "two").unwrap();
         assert!(contents.bytes(&hash).unwrap_err().summary.contains("changed"));
-        assert!(contents.keep_file(&dir.path().join("none")).is_err());
+        assert!(contents.store_file(&dir.path().join("none")).is_err());
         let other = dir.path().join("other");
         std::fs::copy(&path, &other).unwrap();
         let (hash, same) =
-            (contents.keep_file(&path).unwrap(), contents.keep_file(&other).unwrap());
+            (contents.store_file(&path).unwrap(), contents.store_file(&other).unwrap());
         std::fs::remove_file(&path).unwrap();
         assert_eq!(
             (same, contents.bytes(&hash).unwrap()),
@@ -198,9 +200,9 @@ mod tests {
         [&one, &other].into_iter().for_each(|path| std::fs::write(path, "same").unwrap());
         // Wait until the files are old enough for their hashes to be cached.
         std::thread::sleep(std::time::Duration::from_secs(3));
-        let contents = Contents::default();
-        [&one, &other].into_iter().for_each(|path| drop(contents.keep_file(path).unwrap()));
+        let contents = ContentStore::default();
+        [&one, &other].into_iter().for_each(|path| drop(contents.store_file(path).unwrap()));
         std::fs::remove_file(&other).unwrap();
-        assert_eq!(contents.bytes(&contents.keep_file(&one).unwrap()).unwrap(), b"same");
+        assert_eq!(contents.bytes(&contents.store_file(&one).unwrap()).unwrap(), b"same");
     }
 }

@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::Write;
 use std::path::Path;
 use std::sync::Mutex;
-use terminal::output::{eprint_painted, print_painted};
+use terminal::output::{eprint_with_colours, print_with_colours};
 
 /// Prints lines and optionally logs them.
 #[derive(Debug, Default)]
@@ -19,8 +19,8 @@ impl Console {
     ///
     /// # Errors
     /// The log cannot be opened for writing.
-    pub fn logging(path: &Path) -> std::io::Result<Console> {
-        let log = language::files::write::log(path)?;
+    pub fn with_log_file(path: &Path) -> std::io::Result<Console> {
+        let log = language::files::write::open_log(path)?;
         let user = ["USER", "LOGNAME"]
             .iter()
             .find_map(|name| std::env::var(name).ok())
@@ -30,13 +30,13 @@ impl Console {
 
     /// Prints a line to stdout and adds it to the log.
     pub(super) fn print_line(&self, text: &str) {
-        print_painted(&format!("{text}\n"), true);
+        print_with_colours(&format!("{text}\n"), true);
         self.append_to_log("INFO", text);
     }
 
     /// Prints a line to stderr and adds it to the log at `level`.
     pub(super) fn print_error(&self, level: &str, text: &str) {
-        eprint_painted(&format!("{text}\n"), true);
+        eprint_with_colours(&format!("{text}\n"), true);
         self.append_to_log(level, text);
     }
 
@@ -45,7 +45,7 @@ impl Console {
     fn append_to_log(&self, level: &str, text: &str) {
         let text = text.trim_matches('\n');
         let Some(log) = self.log.as_ref().filter(|_| !text.is_empty()) else { return };
-        let now = language::template::local_time("%Y-%m-%d %H:%M:%S,%f");
+        let now = language::template::format_current_time("%Y-%m-%d %H:%M:%S,%f");
         let to_milliseconds = &now[..now.len().saturating_sub(3)];
         // Keep printing even if the log cannot be written, as on a full disk.
         let _ = writeln!(
@@ -72,7 +72,7 @@ mod tests {
     #[test]
     fn log_contains_the_output() {
         let file = tempfile::NamedTempFile::new().unwrap();
-        let console = Console { user: "me".into(), ..Console::logging(file.path()).unwrap() };
+        let console = Console { user: "me".into(), ..Console::with_log_file(file.path()).unwrap() };
         console.append_to_log("INFO", "\n\x1b[32mok: [h]\x1b[0m\n");
         console.append_to_log("INFO", "");
         let text = std::fs::read_to_string(file.path()).unwrap();

@@ -1,7 +1,7 @@
 //! Selects the result fields to print after a host's status, and formats them as JSON or YAML.
 
 use super::Style;
-use plan::event::{Status, TaskName, TaskResult};
+use plan::event::{Status, TaskInfo, TaskResult};
 use playbook::short_name;
 use protocol::value::{Map, Value};
 use serde::Serialize;
@@ -41,7 +41,7 @@ impl ResultLayout {
         ResultLayout {
             indentation,
             yaml_width: yaml_width.unwrap_or(usize::MAX),
-            diff_context: plan::unified_diff::CONTEXT,
+            diff_context: plan::unified_diff::CONTEXT_LINES,
         }
     }
 
@@ -56,7 +56,7 @@ impl ResultLayout {
 pub(super) fn format_result_suffix(
     style: &Style,
     layout: ResultLayout,
-    task: &TaskName,
+    task: &TaskInfo,
     result: &TaskResult,
 ) -> String {
     let module = short_name(&task.module);
@@ -106,7 +106,7 @@ impl Style {
             } else {
                 to_one_line_json(&json)
             };
-            return terminal::legible::json(&text).into_owned();
+            return terminal::escape::escape_json(&text).into_owned();
         }
         let readable = self.pretty != Some(false);
         if readable {
@@ -190,11 +190,11 @@ mod tests {
     use super::*;
 
     fn result(status: Status, value: Value) -> TaskResult {
-        TaskResult { value, ..TaskResult::plain(status, None) }
+        TaskResult { value, ..TaskResult::without_changes(status, None) }
     }
 
     fn render_details(style: &Style, module: &str, result: &TaskResult) -> String {
-        let name = TaskName {
+        let name = TaskInfo {
             id: 1,
             name: "t".into(),
             module: module.into(),

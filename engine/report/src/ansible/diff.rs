@@ -5,7 +5,7 @@ use crate::plan::text::paint_line;
 use plan::event::TaskResult;
 use plan::unified_diff;
 use protocol::value::Value;
-use terminal::legible::lines;
+use terminal::escape::escape_multiline;
 use terminal::paint::Paint;
 
 /// Returns a result's rendered diffs, each followed by an empty line.
@@ -27,7 +27,7 @@ pub(crate) fn render_result_diffs(
 /// `before` equals `after`.
 fn render_diff_entry(entry: &Value, paint: Paint, context_lines: usize) -> Option<String> {
     let colourise = |text: &str| {
-        lines(text)
+        escape_multiline(text)
             .split_terminator('\n')
             .map(|line| paint_line(line, paint) + "\n")
             .collect::<String>()

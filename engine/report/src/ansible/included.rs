@@ -1,10 +1,10 @@
 //! Collects included files and roles, to print them once all hosts have finished the step.
 
 use indexmap::IndexMap;
-use plan::event::{Status, TaskName, TaskResult};
+use plan::event::{Status, TaskInfo, TaskResult};
 use playbook::short_name;
 use protocol::value::Value;
-use terminal::legible::line;
+use terminal::escape::escape_single_line;
 
 /// A step ID, the included file, and the loop item.
 type Inclusion = (u32, String, String);
@@ -15,15 +15,15 @@ pub(super) struct IncludedFiles(IndexMap<Inclusion, Vec<String>>);
 
 impl IncludedFiles {
     /// Records the files that a result included.
-    pub(super) fn add(&mut self, task: &TaskName, host: &str, result: &TaskResult) {
+    pub(super) fn add(&mut self, task: &TaskInfo, host: &str, result: &TaskResult) {
         for file in result.value.get("include").and_then(Value::as_list).unwrap_or_default() {
             let item = file
                 .get("item")
                 .filter(|i| !matches!(i, Value::Null))
-                .map(|i| format!(" => (item={})", line(&i.to_string())));
+                .map(|i| format!(" => (item={})", escape_single_line(&i.to_string())));
             let name = file
                 .get("file")
-                .map(|file| line(&file.to_string()).into_owned())
+                .map(|file| escape_single_line(&file.to_string()).into_owned())
                 .unwrap_or_default();
             self.0
                 .entry((task.id, name, item.unwrap_or_default()))
@@ -43,7 +43,7 @@ impl IncludedFiles {
 }
 
 /// Returns true if a result lists included files.
-pub(super) fn has_included_files(task: &TaskName, result: &TaskResult) -> bool {
+pub(super) fn has_included_files(task: &TaskInfo, result: &TaskResult) -> bool {
     matches!(short_name(&task.module), "include_tasks" | "include_role" | "include")
         && result.status == Status::Ok
 }

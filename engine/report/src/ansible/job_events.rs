@@ -2,7 +2,7 @@
 
 use super::job_files::JobFiles;
 use language::locks::lock;
-use plan::event::{Counts, Event, Notice, Status, TaskName, TaskResult};
+use plan::event::{Counts, Event, Notice, Status, TaskInfo, TaskResult};
 use playbook::short_name;
 use serde_json::{Map, Value as Json, json};
 use sha2::{Digest, Sha256};
@@ -39,31 +39,34 @@ struct State {
     /// The random seed for UUIDs, and the number generated from it.
     seed: [u8; 16],
     uuid_count: u64,
-    playbook: String,
+    playbook_uuid: String,
     /// The host patterns of plays, by play name.
     patterns: HashMap<String, String>,
     /// The fields added to every event of the current play.
-    play: Map<String, Json>,
+    play_fields: Map<String, Json>,
     /// The UUIDs of the current play's tasks, and the tasks that have started.
-    tasks: HashMap<u32, String>,
+    task_uuids: HashMap<u32, String>,
     started_tasks: HashSet<u32>,
     /// The start time of each host's current task.
     task_start_times: HashMap<String, String>,
 }
 
 pub(super) fn now() -> String {
-    language::template::local_time("%Y-%m-%dT%H:%M:%S.%f%z")
+    language::template::format_current_time("%Y-%m-%dT%H:%M:%S.%f%z")
 }
 
 impl JobEvents {
     /// Starts job events for this playbook if ansible-runner started the program, else returns
     /// `None`.
-    pub fn wanted(playbook: &str) -> Option<JobEvents> {
-        JobEvents::start_with_listeners(playbook, JobEvents::runner().into_iter().collect())
+    pub fn start_if_under_runner(playbook: &str) -> Option<JobEvents> {
+        JobEvents::start_with_listeners(
+            playbook,
+            JobEvents::runner_listener().into_iter().collect(),
+        )
     }
 
     /// Returns the listener that writes events for ansible-runner, if that started this program.
-    pub fn runner() -> Option<Box<dyn Listener>> {
+    pub fn runner_listener() -> Option<Box<dyn Listener>> {
         JobFiles::from_environment().map(|files| Box::new(files) as Box<dyn Listener>)
     }
 
@@ -87,7 +90,7 @@ impl JobEvents {
             output_lock: Mutex::default(),
         };
         let playbook_uuid = events.new_uuid();
-        lock(&events.state).playbook.clone_from(&playbook_uuid);
+        lock(&events.state).playbook_uuid.clone_from(&playbook_uuid);
         events.emit_event("playbook_on_start", json!({"uuid": playbook_uuid}), || {});
         Some(events)
     }
@@ -123,10 +126,10 @@ impl JobEvents {
             .map_or_else(|| self.new_uuid(), str::to_owned);
         let mut data = Map::from_iter([
             ("playbook".to_owned(), json!(self.playbook)),
-            ("playbook_uuid".into(), json!(lock(&self.state).playbook)),
+            ("playbook_uuid".into(), json!(lock(&self.state).playbook_uuid)),
         ]);
         if event != "playbook_on_stats" {
-            data.extend(lock(&self.state).play.clone());
+            data.extend(lock(&self.state).play_fields.clone());
         }
         data.extend(event_fields);
         data.insert("uuid".into(), json!(uuid));
@@ -145,11 +148,11 @@ impl JobEvents {
 
     /// Returns the event fields that describe a task (name, UUID, action, arguments, path, role),
     /// assigning its UUID on first use.
-    fn task_fields(&self, task: &TaskName) -> Map<String, Json> {
-        let existing_uuid = lock(&self.state).tasks.get(&task.id).cloned();
+    fn task_fields(&self, task: &TaskInfo) -> Map<String, Json> {
+        let existing_uuid = lock(&self.state).task_uuids.get(&task.id).cloned();
         let uuid = existing_uuid.unwrap_or_else(|| {
             let uuid = self.new_uuid();
-            lock(&self.state).tasks.insert(task.id, uuid.clone());
+            lock(&self.state).task_uuids.insert(task.id, uuid.clone());
             uuid
         });
         let (role, task_name) = task
@@ -174,7 +177,7 @@ impl JobEvents {
     }
 
     /// Emits `playbook_on_task_start`; `print_output` prints the task's heading.
-    pub(crate) fn begin_task(&self, task: &TaskName, print_output: impl FnOnce()) {
+    pub(crate) fn begin_task(&self, task: &TaskInfo, print_output: impl FnOnce()) {
         let mut data = self.task_fields(task);
         // Under the `free` strategy, a task can start more than once.
         let is_first = lock(&self.state).started_tasks.insert(task.id);
@@ -198,14 +201,15 @@ impl JobEvents {
         let pattern = lock(&self.state).patterns.get(play).map_or(play, String::as_str).to_owned();
         {
             let mut state = lock(&self.state);
-            state.tasks.clear();
+            state.task_uuids.clear();
             state.started_tasks.clear();
             let play = [
                 ("play", json!(play)),
                 ("play_uuid", json!(uuid)),
                 ("play_pattern", json!(pattern)),
             ];
-            state.play = play.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
+            state.play_fields =
+                play.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
         }
         self.emit_event(
             "playbook_on_play_start",
@@ -219,7 +223,7 @@ impl JobEvents {
     pub(crate) fn emit_around(
         &self,
         event: &Event,
-        print_heading: impl FnOnce(&TaskName),
+        print_heading: impl FnOnce(&TaskInfo),
         print_output: impl FnOnce(),
     ) {
         let _output_guard = lock(&self.output_lock);
@@ -287,7 +291,7 @@ impl JobEvents {
 
     /// Emits the job event for a notice (handler notified, prompt, async poll, no hosts left);
     /// `print_output` prints its output.
-    pub(crate) fn notice(&self, notice: &Notice, print_output: impl FnOnce()) {
+    pub(crate) fn emit_notice(&self, notice: &Notice, print_output: impl FnOnce()) {
         let _output_guard = lock(&self.output_lock);
         match notice {
             Notice::Notified { handler, host } => self.emit_event(
@@ -328,7 +332,7 @@ impl JobEvents {
     fn emit_host_event(
         &self,
         event: &str,
-        task: &TaskName,
+        task: &TaskInfo,
         host: &str,
         data: Map<String, Json>,
         print_output: impl FnOnce(),

@@ -18,7 +18,7 @@ const DEFAULT_MAX_RESULT_BYTES: usize = 700_000;
 
 /// Writes event files and the markers around their output.
 pub(super) struct JobFiles {
-    folder: PathBuf,
+    directory: PathBuf,
 }
 
 /// Returns an environment variable, or `None` if it is unset or empty.
@@ -30,21 +30,21 @@ impl JobFiles {
     /// Creates ansible-runner's `job_events` directory and returns a writer for it. Returns `None`
     /// if ansible-runner did not start this program, or the directory cannot be created.
     pub(super) fn from_environment() -> Option<JobFiles> {
-        let folder = PathBuf::from(env_var("AWX_ISOLATED_DATA_DIR")?).join("job_events");
+        let directory = PathBuf::from(env_var("AWX_ISOLATED_DATA_DIR")?).join("job_events");
         if env_var("ANSIBLE_STDOUT_CALLBACK").as_deref() != Some("awx_display") {
             return None;
         }
-        std::fs::create_dir_all(&folder).ok()?;
-        Some(JobFiles { folder })
+        std::fs::create_dir_all(&directory).ok()?;
+        Some(JobFiles { directory })
     }
 
     /// Writes an event to `<uuid>-partial.json` atomically, since ansible-runner looks for the file
     /// as soon as it has read the marker. Ignores errors.
     fn write(&self, uuid: &str, event: &Json) {
-        let path = self.folder.join(format!("{uuid}-partial.json"));
+        let path = self.directory.join(format!("{uuid}-partial.json"));
         let temp_path = path.with_extension("json.tmp");
         // On failure, the event is lost but the run continues.
-        let _ = language::files::write::private(&temp_path, event.to_string().as_bytes())
+        let _ = language::files::write::write_private(&temp_path, event.to_string().as_bytes())
             .and_then(|()| std::fs::rename(&temp_path, &path));
     }
 }

@@ -1,20 +1,20 @@
 //! Formats source locations and excerpts as Ansible does.
 
 use language::diagnostic::Diagnostic;
-use language::source::Place;
-use plan::event::TaskName;
+use language::source::SourceLocation;
+use plan::event::TaskInfo;
 use std::fmt::Write;
-use terminal::legible::{line, lines};
+use terminal::escape::{escape_multiline, escape_single_line};
 
 /// Returns Ansible's `task path: <file>:<line>` line for a task.
-pub(super) fn task_path_line(task: &TaskName) -> String {
+pub(super) fn task_path_line(task: &TaskInfo) -> String {
     match task
         .at
         .as_ref()
         .and_then(|at| Some((std::path::absolute(at.source.path()).ok()?, at.line)))
     {
         Some((path, number)) => {
-            format!("task path: {}:{number}", line(&path.display().to_string()))
+            format!("task path: {}:{number}", escape_single_line(&path.display().to_string()))
         }
         None => format!("task path: {}", task.place),
     }
@@ -23,19 +23,23 @@ pub(super) fn task_path_line(task: &TaskName) -> String {
 /// Formats an error as Ansible's `[ERROR]` block, with source excerpt, notes and hints.
 pub fn error_block(error: &Diagnostic) -> String {
     let place = error.place.as_ref().map(|place| source_excerpt(place, true)).unwrap_or_default();
-    let notes: String =
-        error.notes.iter().chain(&error.hints).map(|note| format!("{}\n", lines(note))).collect();
-    format!("[ERROR]: {}\n{place}{notes}", lines(error.ansible_message()))
+    let notes: String = error
+        .notes
+        .iter()
+        .chain(&error.hints)
+        .map(|note| format!("{}\n", escape_multiline(note)))
+        .collect();
+    format!("[ERROR]: {}\n{place}{notes}", escape_multiline(error.ansible_message()))
 }
 
 /// Formats `Origin: <file>:<line>:<column>`, followed by that source line and the two before it if
 /// `shows_source` is true and the source is not secret.
-pub(super) fn source_excerpt(place: &Place, shows_source: bool) -> String {
+pub(super) fn source_excerpt(place: &SourceLocation, shows_source: bool) -> String {
     let path = std::path::absolute(place.source.path())
         .unwrap_or_else(|_| place.source.path().to_path_buf());
     let mut text = format!(
         "Origin: {}:{}:{}\n\n",
-        line(&path.display().to_string()),
+        escape_single_line(&path.display().to_string()),
         place.line,
         place.column
     );
@@ -44,8 +48,8 @@ pub(super) fn source_excerpt(place: &Place, shows_source: bool) -> String {
     }
     let width = place.line.to_string().len();
     for number in place.line.saturating_sub(2).max(1)..=place.line {
-        let shown = line(place.source.line(number).unwrap_or_default());
-        let _ = writeln!(text, "{}", format!("{number:>width$} {shown}").trim_end());
+        let source_line = escape_single_line(place.source.line(number).unwrap_or_default());
+        let _ = writeln!(text, "{}", format!("{number:>width$} {source_line}").trim_end());
     }
     let _ =
         writeln!(text, "{}^ column {}", " ".repeat(width + place.column as usize), place.column);

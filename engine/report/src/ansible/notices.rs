@@ -2,7 +2,7 @@
 
 use super::banner;
 use plan::event::{Notice, Status};
-use terminal::legible::line;
+use terminal::escape::escape_single_line;
 
 /// Returns Ansible's output for a notice (`ASYNC …`, `NO MORE HOSTS LEFT`), or `None` if it prints
 /// nothing for it.
@@ -13,13 +13,13 @@ pub(super) fn format_notice(notice: &Notice) -> Option<String> {
                 None => {
                     return Some(format!(
                         "ASYNC POLL on {}: jid={job} started=True finished=False",
-                        line(host)
+                        escape_single_line(host)
                     ));
                 }
                 Some(Status::Failed) => "FAILED",
                 Some(_) => "OK",
             };
-            Some(format!("ASYNC {state} on {}: jid={job}", line(host)))
+            Some(format!("ASYNC {state} on {}: jid={job}", escape_single_line(host)))
         }
         Notice::TooManyFailed => Some(format!("\n{}", banner("NO MORE HOSTS LEFT"))),
         _ => None,

@@ -8,7 +8,7 @@ use serde_json::{Map, Value as Json};
 use std::fmt::Write;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Mutex;
-use terminal::legible::xml;
+use terminal::escape::escape_xml;
 
 /// The callback's options, under their Ansible names.
 #[derive(Debug, Default)]
@@ -67,8 +67,8 @@ impl Junit {
 
     /// Returns the JUnit `classname` for a task at `PATH:LINE`, as `task_class` and
     /// `task_relative_path` shape it.
-    fn class_name(&self, place: &str) -> String {
-        let (path, number) = place.rsplit_once(':').unwrap_or((place, ""));
+    fn class_name(&self, task_path: &str) -> String {
+        let (path, number) = task_path.rsplit_once(':').unwrap_or((task_path, ""));
         let path = match &self.options.task_relative_path {
             Some(base) => self.relative_path(
                 Path::new(path),
@@ -140,9 +140,10 @@ impl Junit {
     fn write_report(&self, playbook: &str) {
         let name =
             Path::new(playbook).file_stem().unwrap_or_default().to_string_lossy().into_owned();
-        let folder = &self.options.output_dir;
-        let path = folder.join(format!("{name}-{}.xml", language::template::local_time("%s.%f")));
-        let written = std::fs::create_dir_all(folder);
+        let directory = &self.options.output_dir;
+        let path = directory
+            .join(format!("{name}-{}.xml", language::template::format_current_time("%s.%f")));
+        let written = std::fs::create_dir_all(directory);
         if let Err(error) =
             written.and_then(|()| std::fs::write(&path, render(&name, &lock(&self.cases))))
         {
@@ -162,18 +163,19 @@ fn render(name: &str, cases: &[TestCase]) -> String {
     let _ = writeln!(
         out,
         "\t<testsuite {count_attributes} name=\"{}\" skipped=\"{skipped}\" {tests}>",
-        xml(name)
+        escape_xml(name)
     );
     for case in cases {
         let _ = writeln!(
             out,
             "\t\t<testcase classname=\"{}\" name=\"{}\" time=\"{:.6}\">",
-            xml(&case.class),
-            xml(&case.name),
+            escape_xml(&case.class),
+            escape_xml(&case.name),
             case.seconds
         );
         // Only attribute values need line breaks escaped.
-        let (message, output) = (xml(&case.message), xml(&case.output).replace("&#10;", "\n"));
+        let (message, output) =
+            (escape_xml(&case.message), escape_xml(&case.output).replace("&#10;", "\n"));
         let _ = match case.outcome {
             Outcome::Passed => writeln!(out, "\t\t\t<system-out>{output}</system-out>"),
             Outcome::Skipped => writeln!(out, "\t\t\t<skipped>{message}</skipped>"),
@@ -220,8 +222,9 @@ mod tests {
     use serde_json::json;
 
     fn report_with(options: JunitOptions) -> String {
-        let folder = tempfile::tempdir().expect("a folder");
-        let junit = Junit::new(JunitOptions { output_dir: folder.path().join("out"), ..options });
+        let directory = tempfile::tempdir().expect("a directory");
+        let junit =
+            Junit::new(JunitOptions { output_dir: directory.path().join("out"), ..options });
         let send_event = |name: &str, data: Json| {
             let Json::Object(data) = data else { return };
             junit.hear(&JobEvent { name: name.into(), data }, &mut || {});
@@ -234,7 +237,7 @@ mod tests {
         send_event("runner_on_failed", event("two", 2, json!({"msg": "a<b"})));
         send_event("runner_on_skipped", event("three", 3, json!({"skip_reason": "no"})));
         send_event("playbook_on_stats", json!({"playbook": "/p/site.yml"}));
-        let file = std::fs::read_dir(folder.path().join("out"))
+        let file = std::fs::read_dir(directory.path().join("out"))
             .expect("it was made")
             .next()
             .expect("a file")

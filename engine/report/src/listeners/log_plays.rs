@@ -10,18 +10,18 @@ use std::path::PathBuf;
 
 /// Appends to the log files in a directory.
 pub struct LogPlays {
-    folder: PathBuf,
+    directory: PathBuf,
 }
 
 impl LogPlays {
     /// Creates the callback and, if necessary, its directory. Warns and returns `None` if the
     /// directory cannot be created.
-    pub fn new(folder: PathBuf) -> Option<LogPlays> {
-        match std::fs::create_dir_all(&folder) {
-            Ok(()) => Some(LogPlays { folder }),
+    pub fn new(directory: PathBuf) -> Option<LogPlays> {
+        match std::fs::create_dir_all(&directory) {
+            Ok(()) => Some(LogPlays { directory }),
             Err(error) => {
                 warn_failure(
-                    &format!("`log_plays` cannot write to {}", folder.display()),
+                    &format!("`log_plays` cannot write to {}", directory.display()),
                     &error.to_string(),
                 );
                 None
@@ -32,7 +32,7 @@ impl LogPlays {
 
 /// Formats a result as a timestamped log line.
 fn format_log_line(event: &JobEvent, category: &str) -> String {
-    let now = language::template::local_time("%b %d %Y %H:%M:%S");
+    let now = language::template::format_current_time("%b %d %Y %H:%M:%S");
     let playbook = string_field(&event.data, "playbook");
     let playbook = playbook.rsplit('/').next().unwrap_or(playbook);
     let result = event.data.get("res").cloned().unwrap_or(Json::Null);
@@ -45,7 +45,7 @@ fn format_log_line(event: &JobEvent, category: &str) -> String {
         &to_one_line_json(&result),
     ]
     .join(" - ");
-    format!("{}\n\n", terminal::legible::line(&fields))
+    format!("{}\n\n", terminal::escape::escape_single_line(&fields))
 }
 
 impl Listener for LogPlays {
@@ -64,7 +64,7 @@ impl Listener for LogPlays {
         if host.is_empty() || host.contains('/') || host.starts_with('.') {
             return;
         }
-        let path = self.folder.join(host);
+        let path = self.directory.join(host);
         // Results may contain sensitive data.
         let written = OpenOptions::new().create(true).append(true).mode(0o600).open(&path);
         if let Err(error) =
@@ -85,8 +85,8 @@ mod tests {
 
     #[test]
     fn each_host_has_a_log_of_its_own() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let log = LogPlays::new(folder.path().join("log")).expect("it can be written");
+        let directory = tempfile::tempdir().expect("a directory");
+        let log = LogPlays::new(directory.path().join("log")).expect("it can be written");
         for host in ["a", "../b"] {
             let Json::Object(data) = json!({"host": host, "playbook": "/x/p.yml", "task": "Say", "task_action": "command", "res": {"rc": 0, "changed": true}})
             else {
@@ -94,11 +94,11 @@ mod tests {
             };
             log.hear(&JobEvent { name: "runner_on_ok".into(), data }, &mut || {});
         }
-        let text = std::fs::read_to_string(folder.path().join("log/a")).expect("it is there");
+        let text = std::fs::read_to_string(directory.path().join("log/a")).expect("it is there");
         assert_eq!(
             text.split_once(" - ").expect("a date").1,
             "p.yml - Say - command - OK - {\"changed\": true, \"rc\": 0}\n\n"
         );
-        assert!(!folder.path().join("b").exists());
+        assert!(!directory.path().join("b").exists());
     }
 }

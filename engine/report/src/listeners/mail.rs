@@ -23,7 +23,7 @@ pub enum MailDelivery {
 #[derive(Debug, Clone)]
 pub struct MailEnvelope {
     /// The delivery method.
-    pub way: MailDelivery,
+    pub delivery: MailDelivery,
     /// The sender, as `address` or `Name <address>`.
     pub from: String,
     /// The recipients in the `To` header.
@@ -153,7 +153,7 @@ impl MailEnvelope {
             return Err(format!("{invalid:?} is not a valid email address"));
         }
         let text = self.build_message(subject, body);
-        match &self.way {
+        match &self.delivery {
             MailDelivery::Server(server, port, login) => smtp::send(
                 server,
                 *port,
@@ -234,7 +234,7 @@ mod tests {
     #[test]
     fn text_stays_text() {
         let envelope = MailEnvelope {
-            way: MailDelivery::Sendmail,
+            delivery: MailDelivery::Sendmail,
             from: "Jürgen <a@example.org>".into(),
             to: vec!["b@example.org".into()],
             cc: Vec::new(),

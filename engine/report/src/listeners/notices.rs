@@ -19,7 +19,7 @@ const MAX_SLACK_FAILURE_BYTES: usize = 2000;
 
 /// Which runs trigger a notification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum When {
+pub enum NotifyWhen {
     /// Every run.
     Always,
     /// Something changed or failed.
@@ -29,9 +29,9 @@ pub enum When {
 }
 
 /// Sends notifications when a run ends.
-pub struct Notices {
+pub struct Notifier {
     /// Which runs trigger a notification.
-    pub when: When,
+    pub when: NotifyWhen,
     /// The URL that receives a JSON summary of the run.
     pub webhook: Option<String>,
     /// The URL of a Slack webhook.
@@ -72,7 +72,7 @@ fn slack_text(title: &str, failures: &[String], data: &Map<String, Json>) -> Str
     format!("*{}*\n{}", escape_for_slack(title), code_block(&text))
 }
 
-impl Notices {
+impl Notifier {
     /// Builds the JSON summary of the run for the webhook: status, times, user, counts per host and
     /// the first failures.
     fn build_summary(&self, data: &Map<String, Json>) -> Json {
@@ -144,7 +144,7 @@ impl Notices {
     }
 }
 
-impl Listener for Notices {
+impl Listener for Notifier {
     /// Handles a job event: records a failure, or sends the notifications when the run ends.
     fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
         print_output();
@@ -166,9 +166,9 @@ impl Listener for Notices {
             }
             "playbook_on_stats" => {
                 let should_notify = match self.when {
-                    When::Always => true,
-                    When::Change => run_status(data) != "ok",
-                    When::Failure => run_status(data) == "failed",
+                    NotifyWhen::Always => true,
+                    NotifyWhen::Change => run_status(data) != "ok",
+                    NotifyWhen::Failure => run_status(data) == "failed",
                 };
                 if should_notify {
                     self.send(data);
@@ -200,8 +200,8 @@ mod tests {
 
     #[test]
     fn only_unrecovered_failures_are_listed() {
-        let notices = Notices {
-            when: When::Failure,
+        let notices = Notifier {
+            when: NotifyWhen::Failure,
             webhook: None,
             slack: None,
             mail: None,

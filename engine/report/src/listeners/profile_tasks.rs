@@ -45,7 +45,7 @@ impl ProfileTasks {
     /// Formats the line below a task heading: the current time, the previous task's duration, and
     /// the total elapsed time.
     fn format_timing_line(&self, last: Duration) -> String {
-        let now = language::template::local_time("%A %d %B %Y  %H:%M:%S");
+        let now = language::template::format_current_time("%A %d %B %Y  %H:%M:%S");
         let line = format!(
             "{now} ({}){:>17}",
             format_duration(last),

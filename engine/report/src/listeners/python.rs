@@ -6,7 +6,7 @@ use language::plugins::callbacks::{CallbackOutput, Callbacks};
 use serde_json::{Value as Json, json};
 use std::path::PathBuf;
 use std::sync::Mutex;
-use terminal::output::{eprint_painted, print_painted};
+use terminal::output::{eprint_with_colours, print_with_colours};
 
 /// A plugin with its options.
 #[derive(Debug)]
@@ -61,8 +61,8 @@ impl PythonCallbacks {
 /// default output, which the caller prints.
 fn print_plugin_output(output: CallbackOutput<'_>) {
     match output {
-        CallbackOutput::Text(text) => print_painted(text, true),
-        CallbackOutput::Complaint(text) => eprint_painted(text, true),
+        CallbackOutput::Text(text) => print_with_colours(text, true),
+        CallbackOutput::Complaint(text) => eprint_with_colours(text, true),
         CallbackOutput::Usual => {}
     }
 }

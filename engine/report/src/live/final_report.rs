@@ -1,18 +1,18 @@
 //! The final report of a run: failures grouped by cause, and totals per host.
 
 use super::indent_lines;
-use crate::plan::text::names;
+use crate::plan::text::format_hosts;
 use crate::similar_messages::normalize_for_grouping;
 use host::formats::shell::quoted;
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::Kind;
-use language::printable::brief;
-use plan::event::{Counts, Status, TaskName, TaskResult};
+use language::printable::truncated_value;
+use plan::event::{Counts, Status, TaskInfo, TaskResult};
 use protocol::value::Value;
 use std::fmt::Write;
 use std::sync::Arc;
 use std::time::Duration;
-use terminal::legible::{self, lines};
+use terminal::escape::{self, escape_multiline};
 use terminal::paint::Paint;
 use terminal::plural::pluralize;
 
@@ -25,14 +25,14 @@ const MAX_SUMMARY_LINES: usize = 10;
 const KEYSCAN_HINT_PREFIX: &str = "ssh-keyscan ";
 
 /// A host, its failed task and the result.
-pub(super) type Failure = (String, Arc<TaskName>, Arc<TaskResult>);
+pub(super) type Failure = (String, Arc<TaskInfo>, Arc<TaskResult>);
 
 /// A host, its failure and the rendered text.
 type RenderedFailure<'a> = (&'a str, &'a Failure, String);
 
 /// Formats all failures with their causes and last output, in task order. Hosts with the same
 /// failure are grouped.
-pub(super) fn failures(mut failures: Vec<Failure>, p: Paint) -> String {
+pub(super) fn format_failures(mut failures: Vec<Failure>, p: Paint) -> String {
     // Sort by task, since hosts finish in any order.
     failures.sort_by(|(a, first_task, _), (b, other, _)| {
         (first_task.id, a.len(), a).cmp(&(other.id, b.len(), b))
@@ -57,7 +57,7 @@ pub(super) fn failures(mut failures: Vec<Failure>, p: Paint) -> String {
         } else {
             format!(", for example on {first}")
         };
-        let hosts = legible::line(&names(&hosts)).into_owned();
+        let hosts = escape::escape_single_line(&format_hosts(&hosts)).into_owned();
         let text = with_all_addresses(text, group.iter().map(|(.., text)| text.as_str()));
         let _ = write!(
             out,
@@ -71,7 +71,7 @@ pub(super) fn failures(mut failures: Vec<Failure>, p: Paint) -> String {
 }
 
 /// Returns the hint to run `engine explain`, if a task failed because something is undefined.
-fn explain_hint(host: &str, task: &TaskName, result: &TaskResult) -> Option<String> {
+fn explain_hint(host: &str, task: &TaskInfo, result: &TaskResult) -> Option<String> {
     let is_undefined = result.problem.as_ref()?.kind == Kind::Undefined;
     // An ad hoc task is in no playbook.
     (is_undefined && task.at.as_ref()?.source.path().is_file()).then(|| {
@@ -80,7 +80,10 @@ fn explain_hint(host: &str, task: &TaskName, result: &TaskResult) -> Option<Stri
             quoted(host),
             quoted(&task.place)
         );
-        format!("hint: to trace the task's variables, run `{}`\n", legible::line(&command))
+        format!(
+            "hint: to trace the task's variables, run `{}`\n",
+            escape::escape_single_line(&command)
+        )
     })
 }
 
@@ -103,7 +106,7 @@ fn with_all_addresses<'a>(text: &str, messages: impl Iterator<Item = &'a str>) -
     )
 }
 
-fn failure_text(task: &TaskName, result: &TaskResult, p: Paint) -> String {
+fn failure_text(task: &TaskInfo, result: &TaskResult, p: Paint) -> String {
     let mut out = String::new();
     match &result.problem {
         Some(problem) => {
@@ -131,7 +134,7 @@ fn failure_text(task: &TaskName, result: &TaskResult, p: Paint) -> String {
 
 /// Formats one line per group of hosts with the same counts, followed by the overall totals.
 /// Unchanged hosts are only counted.
-pub(super) fn totals(counts: &[(String, Counts)], elapsed: Duration, p: Paint) -> String {
+pub(super) fn format_totals(counts: &[(String, Counts)], elapsed: Duration, p: Paint) -> String {
     let mut groups: IndexMap<String, Vec<(&str, &Counts)>> = IndexMap::new();
     for (host, c) in counts.iter().filter(|(_, c)| c.changed + c.failed + c.unreachable > 0) {
         groups.entry(format_counts(c, p)).or_default().push((host, c));
@@ -150,7 +153,7 @@ pub(super) fn totals(counts: &[(String, Counts)], elapsed: Duration, p: Paint) -
         groups = range.map(|range| (range, successful)).into_iter().chain(failed_groups).collect();
     }
     let label = |hosts: &[(&str, &Counts)]| {
-        let names = names(&hosts.iter().map(|(host, _)| *host).collect::<Vec<_>>());
+        let names = format_hosts(&hosts.iter().map(|(host, _)| *host).collect::<Vec<_>>());
         if names.chars().count() > MAX_HOST_LIST_WIDTH {
             format!("{} hosts", hosts.len())
         } else {
@@ -213,7 +216,7 @@ fn failed_items(value: &Value) -> Vec<Value> {
 /// Appends a `note: failed for the item …` line for each failed loop item.
 fn note_failed_items(out: &mut String, value: &Value) {
     for label in failed_items(value).iter().filter_map(|item| item.get("item")) {
-        let _ = writeln!(out, "note: failed for the item {}", brief(label, 60));
+        let _ = writeln!(out, "note: failed for the item {}", truncated_value(label, 60));
     }
 }
 
@@ -225,20 +228,20 @@ fn append_last_output(out: &mut String, value: &Value) {
             let _ = writeln!(
                 out,
                 "    item {}: {}",
-                brief(label, 60),
-                item.get("msg").map(|m| brief(m, 200)).unwrap_or_default()
+                truncated_value(label, 60),
+                item.get("msg").map(|m| truncated_value(m, 200)).unwrap_or_default()
             );
         }
         // A failed command's message may already contain its output.
-        let message =
-            lines(item.get("msg").and_then(Value::as_str).unwrap_or_default()).into_owned();
+        let message = escape_multiline(item.get("msg").and_then(Value::as_str).unwrap_or_default())
+            .into_owned();
         for stream in ["stdout", "stderr"] {
             let Some(text) =
                 item.get(stream).and_then(Value::as_str).filter(|t| !t.trim().is_empty())
             else {
                 continue;
             };
-            let text = lines(text);
+            let text = escape_multiline(text);
             let last: Vec<&str> = text
                 .split_terminator('\n')
                 .filter(|line| line.trim().is_empty() || !message.contains(line))

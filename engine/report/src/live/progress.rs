@@ -1,12 +1,12 @@
 //! Shows progress. A terminal gets one line per active host, or one shared line if there are many
 //! hosts. Logs get a message if a task takes long.
 
-use super::tally::Tally;
+use super::result_grouper::ResultGrouper;
 use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 use terminal::paint::Paint;
-use terminal::prompt::Screen;
+use terminal::prompt::ProgressTarget;
 
 /// The maximum number of hosts that get their own progress lines.
 const MAX_HOST_SPINNERS: usize = 8;
@@ -19,9 +19,9 @@ const INITIAL_SILENCE_LIMIT: Duration = Duration::from_secs(30);
 /// Tracks the active hosts.
 pub(super) struct Progress {
     bars: MultiProgress,
-    terminal: bool,
+    is_terminal: bool,
     /// The number of hosts in the play.
-    hosts: usize,
+    host_count: usize,
     active: HashMap<String, ActiveHost>,
     /// The shared progress line, used if there are many hosts.
     shared_bar: Option<ProgressBar>,
@@ -40,7 +40,7 @@ struct ActiveHost {
 /// Returns where progress bars are drawn: on the terminal, or nowhere.
 pub(super) fn draw_target(visible: bool) -> ProgressDrawTarget {
     if visible {
-        ProgressDrawTarget::term_like_with_hz(Box::new(Screen::default()), 20)
+        ProgressDrawTarget::term_like_with_hz(Box::new(ProgressTarget::default()), 20)
     } else {
         ProgressDrawTarget::hidden()
     }
@@ -51,8 +51,8 @@ impl Progress {
         let now = Instant::now();
         Progress {
             bars: MultiProgress::with_draw_target(draw_target(terminal)),
-            terminal,
-            hosts: 0,
+            is_terminal: terminal,
+            host_count: 0,
             active: HashMap::new(),
             shared_bar: None,
             refreshed: now,
@@ -73,14 +73,14 @@ impl Progress {
 
     /// Sets the number of hosts in the current play.
     pub(super) fn set_host_count(&mut self, hosts: usize) {
-        self.hosts = hosts;
+        self.host_count = hosts;
     }
 
     /// Marks a host as running a task, and updates its spinner or the shared progress line.
-    pub(super) fn begin(&mut self, host: &str, task: &str, tally: &Tally) {
-        let has_many_hosts = self.hosts > MAX_HOST_SPINNERS;
+    pub(super) fn start_task(&mut self, host: &str, task: &str, grouper: &ResultGrouper) {
+        let has_many_hosts = self.host_count > MAX_HOST_SPINNERS;
         let bars = &self.bars;
-        let has_own_spinner = self.terminal && !has_many_hosts;
+        let has_own_spinner = self.is_terminal && !has_many_hosts;
         let active = self.active.entry(host.to_owned()).or_insert_with(|| ActiveHost {
             task: String::new(),
             started_at: Instant::now(),
@@ -95,19 +95,19 @@ impl Progress {
             bar.reset_elapsed();
             bar.set_message(task.to_owned());
         }
-        if self.terminal && has_many_hosts {
-            self.refresh(tally);
+        if self.is_terminal && has_many_hosts {
+            self.refresh(grouper);
         }
     }
 
     /// Marks a host as idle, and removes its spinner or updates the shared progress line.
-    pub(super) fn end(&mut self, host: &str, tally: &Tally) {
+    pub(super) fn finish_task(&mut self, host: &str, grouper: &ResultGrouper) {
         if let Some(bar) = self.active.remove(host).and_then(|active| active.bar) {
             bar.finish_and_clear();
             self.bars.remove(&bar);
         }
         if self.shared_bar.is_some() {
-            self.refresh(tally);
+            self.refresh(grouper);
         }
     }
 
@@ -121,9 +121,9 @@ impl Progress {
 
     /// Updates the shared progress line: how many hosts have finished the oldest open task, and
     /// which have not.
-    fn refresh(&mut self, tally: &Tally) {
+    fn refresh(&mut self, grouper: &ResultGrouper) {
         let Some((task, finished_count, hosts, pending_hosts)) =
-            tally.progress().or_else(|| self.initial_progress())
+            grouper.progress().or_else(|| self.initial_progress())
         else {
             return;
         };
@@ -151,18 +151,18 @@ impl Progress {
     /// `ResultGrouper::progress`. Returns `None` if no host is active.
     fn initial_progress(&self) -> Option<(&str, usize, usize, Vec<&str>)> {
         let active = self.active.values().next()?;
-        Some((&active.task, 0, self.hosts, Vec::new()))
+        Some((&active.task, 0, self.host_count, Vec::new()))
     }
 
     /// Returns a `running` line for logs that names the hosts and the task being waited for, after
     /// a long silence, else `None`. Each such line doubles the silence needed for the next.
-    pub(super) fn waiting_line(&mut self, tally: &Tally, p: Paint) -> Option<String> {
+    pub(super) fn waiting_line(&mut self, grouper: &ResultGrouper, p: Paint) -> Option<String> {
         let silence_duration = self.last_output.elapsed();
         if silence_duration < self.silence_limit || self.active.is_empty() {
             return None;
         }
         self.silence_limit *= 2;
-        let text = match tally.progress() {
+        let text = match grouper.progress() {
             Some((task, finished_count, hosts, pending_hosts)) if finished_count > 0 => {
                 let pending_count = hosts - finished_count;
                 let pending_hosts = if pending_count > pending_hosts.len() {
@@ -210,20 +210,20 @@ mod tests {
 
     #[test]
     fn logs_name_the_hosts_being_waited_for() {
-        let (mut progress, mut tally) = (Progress::new(false), Tally::default());
+        let (mut progress, mut tally) = (Progress::new(false), ResultGrouper::default());
         progress.set_host_count(2);
         for (host, task) in [("a", "Install"), ("b", "Install"), ("c", "Copy")] {
-            progress.begin(host, task, &tally);
+            progress.start_task(host, task, &tally);
         }
         let p = Paint { colour: false };
         assert_eq!(progress.waiting_line(&tally, p), None);
         progress.silence_limit = Duration::ZERO;
-        progress.end("b", &tally);
+        progress.finish_task("b", &tally);
         assert_eq!(
             progress.waiting_line(&tally, p).as_deref(),
             Some("    running  a  Install  0s so far")
         );
-        tally.begin(&["a", "b", "c"].map(str::to_owned));
+        tally.begin_play(&["a", "b", "c"].map(str::to_owned));
         tally.record_task_done("b", 1, "Install", None, false);
         assert_eq!(
             progress.waiting_line(&tally, p).as_deref(),

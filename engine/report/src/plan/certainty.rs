@@ -5,7 +5,7 @@
 
 use super::outline::TaskLabel;
 use indexmap::IndexMap;
-use plan::{Plan, PlannedChange, PlannedTask, Row};
+use plan::{Plan, PlannedChange, PlannedResult, PlannedTask};
 use protocol::change::Action;
 use std::collections::HashMap;
 
@@ -22,19 +22,19 @@ pub(crate) struct Certainty<'a> {
     /// The tasks that cause unknown entries, with their counts, in descending order.
     causes: Vec<(TaskLabel<'a>, usize)>,
     /// The cause of each unknown row, keyed by the row's address.
-    cause_by_row: HashMap<*const Row, TaskLabel<'a>>,
+    cause_by_row: HashMap<*const PlannedResult, TaskLabel<'a>>,
 }
 
 impl<'a> Certainty<'a> {
     /// Counts a plan's known and unknown entries, and traces each unknown one to the task that
-    /// causes it. Task locations are relative to `folder`.
-    pub(crate) fn of(plan: &'a Plan, folder: &str) -> Certainty<'a> {
+    /// causes it. Task locations are relative to `directory`.
+    pub(crate) fn of(plan: &'a Plan, directory: &str) -> Certainty<'a> {
         let mut counts: IndexMap<TaskLabel<'a>, usize> = IndexMap::new();
         let mut cause_by_row = HashMap::new();
         for host in plan.hosts() {
             let mut earlier_effects = EarlierEffects::default();
-            for (task, row) in plan.of_host(host) {
-                let task_label = TaskLabel::of(task, folder);
+            for (task, row) in plan.host_results(host) {
+                let task_label = TaskLabel::of(task, directory);
                 let cause = if row.is_unknown() {
                     row.reason
                         .as_deref()
@@ -62,7 +62,11 @@ impl<'a> Certainty<'a> {
 
     /// Returns the earlier task that makes this row unknown until apply, or `None` if the row is
     /// known or `task` itself is the cause.
-    pub(crate) fn cause_of(&self, task: TaskLabel<'a>, row: &Row) -> Option<TaskLabel<'a>> {
+    pub(crate) fn cause_of(
+        &self,
+        task: TaskLabel<'a>,
+        row: &PlannedResult,
+    ) -> Option<TaskLabel<'a>> {
         self.cause_by_row.get(&std::ptr::from_ref(row)).copied().filter(|cause| *cause != task)
     }
 
@@ -106,7 +110,7 @@ impl<'a> Certainty<'a> {
 
 /// Counts the entries of a row that carry a note that they may already be done. Consecutive changes
 /// to one resource are one entry, as in `Plan::totals`.
-fn count_tentative(row: &Row) -> usize {
+fn count_tentative(row: &PlannedResult) -> usize {
     let is_same_entry = |a: &PlannedChange, b: &PlannedChange| {
         a.action != Action::Run && (a.action, &a.kind, &a.name) == (b.action, &b.kind, &b.name)
     };
@@ -127,7 +131,7 @@ struct EarlierEffects<'a> {
 impl<'a> EarlierEffects<'a> {
     /// Records `cause` as the origin of the task's registered variable, installed packages and
     /// commands.
-    fn add(&mut self, task: &'a PlannedTask, row: &'a Row, cause: TaskLabel<'a>) {
+    fn add(&mut self, task: &'a PlannedTask, row: &'a PlannedResult, cause: TaskLabel<'a>) {
         if let Some(name) = &task.register {
             self.results.insert(name, cause);
         }
@@ -178,7 +182,7 @@ mod tests {
             needed: false,
             brought_by: None,
         };
-        let row = Row {
+        let row = PlannedResult {
             status,
             changed: Changed::Yes,
             failed: false,
@@ -220,8 +224,8 @@ mod tests {
         let play =
             PlannedPlay { hosts: vec!["a".into(), "b".into()], tasks, ..PlannedPlay::default() };
         let plan = Plan { plays: vec![play], ..Plan::default() };
-        let reported =
-            Certainty::of(&plan, "").summarize(|task| format!("`{}` ({})", task.name, task.place));
+        let reported = Certainty::of(&plan, "")
+            .summarize(|task| format!("`{}` ({})", task.name, task.location));
         let (certain, causes) = reported.unwrap();
         assert_eq!(certain, "4 of 14 entries are certain (28 %).");
         assert_eq!(

@@ -12,8 +12,8 @@ use protocol::protection::{Destruction, FILE_COUNT, MIN_FILE_COUNT};
 const LONG_ENTRY_NAMES: usize = 10;
 
 /// Resources of one kind that a task destroys on the same hosts.
-pub(crate) struct Destructive<'a> {
-    pub(crate) action: Action<'a>,
+pub(crate) struct DestructiveChange<'a> {
+    pub(crate) action: DestructiveAction<'a>,
     pub(crate) names: Vec<String>,
     /// The home directory that is removed with a user.
     pub(crate) home: Option<String>,
@@ -22,7 +22,7 @@ pub(crate) struct Destructive<'a> {
     pub(crate) hosts: Vec<&'a str>,
 }
 
-impl Destructive<'_> {
+impl DestructiveChange<'_> {
     /// Returns the kind of resource, with their number if there are many: `45 × file`.
     pub(crate) fn counted_kind(&self) -> String {
         match self.names.len() {
@@ -52,7 +52,7 @@ impl Destructive<'_> {
 
 /// What a task does to a kind of resource.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-pub(crate) struct Action<'a> {
+pub(crate) struct DestructiveAction<'a> {
     pub(crate) task: TaskLabel<'a>,
     pub(crate) kind: &'a str,
     pub(crate) is_drift: bool,
@@ -60,7 +60,7 @@ pub(crate) struct Action<'a> {
     is_unknown: bool,
 }
 
-impl Action<'_> {
+impl DestructiveAction<'_> {
     /// Returns `remove` or `replace`, with `may` if that is known only after apply.
     pub(crate) fn verb(&self) -> String {
         format!("{}{}", if self.is_unknown { "may " } else { "" }, self.destruction.verb())
@@ -108,13 +108,16 @@ impl<'a> Resource<'a> {
 }
 
 /// Returns a plan's destructive changes, each once for all hosts.
-pub(crate) fn collect<'a>(overview: &Overview<'a>, outline: &Outline<'a>) -> Vec<Destructive<'a>> {
-    let mut resources: IndexMap<(Action<'a>, String, Option<String>), Resource<'a>> =
+pub(crate) fn collect<'a>(
+    overview: &Overview<'a>,
+    outline: &Outline<'a>,
+) -> Vec<DestructiveChange<'a>> {
+    let mut resources: IndexMap<(DestructiveAction<'a>, String, Option<String>), Resource<'a>> =
         IndexMap::new();
     for HostResult { play_index, task_index, task, host, row, .. } in overview.plan.results() {
         for (number, change) in row.changes.iter().enumerate().filter(|_| !row.failed) {
             let Some(destruction) = change.destruction() else { continue };
-            let action = Action {
+            let action = DestructiveAction {
                 task: outline.task_label(task),
                 kind: &change.kind,
                 is_drift: overview.annotations.is_drift(play_index, task_index, host, Some(number)),
@@ -127,8 +130,8 @@ pub(crate) fn collect<'a>(overview: &Overview<'a>, outline: &Outline<'a>) -> Vec
             resources.entry(key).or_insert_with(|| Resource::new(change)).add(host, change);
         }
     }
-    let mut entries: Vec<Destructive<'a>> = Vec::new();
-    let mut positions: IndexMap<(Action<'a>, Vec<&'a str>), usize> = IndexMap::new();
+    let mut entries: Vec<DestructiveChange<'a>> = Vec::new();
+    let mut positions: IndexMap<(DestructiveAction<'a>, Vec<&'a str>), usize> = IndexMap::new();
     for ((action, name, home), resource) in resources {
         let (size, Resource { change, hosts, .. }) = (resource.size(), resource);
         let (name, home) = if hosts.len() > 1 {
@@ -145,7 +148,9 @@ pub(crate) fn collect<'a>(overview: &Overview<'a>, outline: &Outline<'a>) -> Vec
         };
         match entries.get_mut(position) {
             Some(entry) => entry.names.push(name),
-            None => entries.push(Destructive { action, names: vec![name], home, size, hosts }),
+            None => {
+                entries.push(DestructiveChange { action, names: vec![name], home, size, hosts })
+            }
         }
     }
     entries.sort_by_key(|entry| entry.names.len() > LONG_ENTRY_NAMES);

@@ -16,8 +16,11 @@ use base64::Engine;
 use minijinja::{Environment, context};
 use plan::Plan;
 use sha2::{Digest, Sha256};
-use terminal::legible::html;
-pub use timeline::{Timed, Timeline};
+use terminal::escape::escape_html;
+pub use timeline::{TaskTimings, Timeline};
+
+#[doc(hidden)]
+pub use crate::compat::plan_html::*;
 
 const PAGE: &str = include_str!("html/page.html");
 const STYLE: &str = include_str!("html/page.css");
@@ -32,7 +35,7 @@ pub struct Page<'a> {
     /// The graph as SVG, if it was compiled.
     pub graph: Option<String>,
     /// The task timings, after an apply.
-    pub timeline: Option<Timed>,
+    pub timeline: Option<TaskTimings>,
 }
 
 impl Page<'_> {
@@ -50,13 +53,13 @@ impl Page<'_> {
         let outline = Outline::of(overview.plan);
         let certainty_summary = outline
             .certainty
-            .summarize(|task| format!("{} ({})", task.name, task.place))
+            .summarize(|task| format!("{} ({})", task.name, task.location))
             .map(|(certainty_summary, causes)| {
                 let items: String =
-                    causes.iter().map(|line| format!("<li>{}</li>", html(line))).collect();
+                    causes.iter().map(|line| format!("<li>{}</li>", escape_html(line))).collect();
                 format!(
                     "<details id=\"certain\" open><summary>{}</summary><ul>{items}</ul></details>",
-                    html(&certainty_summary)
+                    escape_html(&certainty_summary)
                 )
             });
         let mut environment = Environment::empty();
@@ -66,9 +69,9 @@ impl Page<'_> {
         let page = environment.render_str(
             PAGE,
             context! {
-                title => html(&summary),
-                summary => html(&summary),
-                about => html(&self.about),
+                title => escape_html(&summary),
+                summary => escape_html(&summary),
+                about => escape_html(&self.about),
                 head => head::render(overview, &outline),
                 certain => certainty_summary.unwrap_or_default(),
                 waves => rolling_update::find_rollouts(overview.plan).iter().map(render_rollout).collect::<String>(),
@@ -87,9 +90,10 @@ impl Page<'_> {
 
 /// Renders the waves (`serial` batches) of a play's rolling update as an HTML `<details>` block.
 fn render_rollout(rollout: &Rollout) -> String {
-    let Rollout { waves, rule, .. } = rollout;
-    let hosts: String = waves.iter().map(|hosts| format!("<li>{}</li>", html(hosts))).collect();
-    let (title, rule) = (html(&rollout.title()), html(rule));
+    let Rollout { waves, stop_rule: rule, .. } = rollout;
+    let hosts: String =
+        waves.iter().map(|hosts| format!("<li>{}</li>", escape_html(hosts))).collect();
+    let (title, rule) = (escape_html(&rollout.title()), escape_html(rule));
     format!(
         "<details class=\"waves\" open><summary>{title}</summary><ol>{hosts}</ol><p class=\"quiet\">{rule}</p></details>\n"
     )
@@ -119,7 +123,7 @@ fn sha256_base64(text: &str) -> String {
 mod tests {
     use super::*;
     use plan::event::{Changed, Status};
-    use plan::{PlannedChange, PlannedField, PlannedPlay, PlannedTask, Row};
+    use plan::{PlannedChange, PlannedField, PlannedPlay, PlannedResult, PlannedTask};
     use protocol::change::Action;
     use protocol::value::Value;
 
@@ -146,7 +150,7 @@ mod tests {
             needed: false,
             brought_by: None,
         };
-        let row = Row {
+        let row = PlannedResult {
             status: Status::Ok,
             changed: Changed::Yes,
             failed: false,
@@ -188,7 +192,7 @@ mod tests {
         assert!(!block.contains(['<', '>', '&', '\u{2028}']));
         let data: serde_json::Value = serde_json::from_str(block).unwrap();
         assert_eq!(
-            data["hosts"][0].as_str().map(terminal::legible::original).as_deref(),
+            data["hosts"][0].as_str().map(terminal::escape::unescape).as_deref(),
             Some(HOSTILE),
             "and yet it is all there"
         );

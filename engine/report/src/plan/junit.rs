@@ -7,10 +7,10 @@
 use super::overview::Overview;
 use plan::event::Status;
 use plan::rules::Verdict;
-use plan::{Plan, PlannedChange, Row, UndeclaredResources};
+use plan::{Plan, PlannedChange, PlannedResult, UndeclaredResources};
 use protocol::change::Action;
 use std::fmt::Write;
-use terminal::legible::xml;
+use terminal::escape::escape_xml;
 
 /// Renders the plan as XML.
 pub fn render(plan: &Plan) -> String {
@@ -28,14 +28,15 @@ pub fn render_overview(overview: &Overview<'_>) -> String {
         let rows = || play.tasks.iter().flat_map(|task| task.hosts.values());
         let (tests, failures) = (rows().count(), rows().filter(|row| row.failed).count());
         let skipped = rows().filter(|row| row.status == Status::Skipped).count();
-        let name = xml(&play.name);
+        let name = escape_xml(&play.name);
         let _ = writeln!(
             out,
             "  <testsuite name=\"{name}\" tests=\"{tests}\" failures=\"{failures}\" skipped=\"{skipped}\">"
         );
         for task in &play.tasks {
             for (host, row) in &task.hosts {
-                let (name, host, place) = (xml(&task.name), xml(host), xml(&task.place));
+                let (name, host, place) =
+                    (escape_xml(&task.name), escape_xml(host), escape_xml(&task.place));
                 let _ = write!(out, "    <testcase name=\"{name} ({place})\" classname=\"{host}\"");
                 let body = testcase_body(row);
                 let _ = if body.is_empty() {
@@ -64,7 +65,7 @@ fn write_undeclared(out: &mut String, undeclared: &[UndeclaredResources]) {
         "  <testsuite name=\"{name}\" tests=\"{tests}\" failures=\"0\" skipped=\"0\">"
     );
     for entry in undeclared {
-        let (host, resources) = (xml(&entry.host), xml(&entry.resources.join("\n")));
+        let (host, resources) = (escape_xml(&entry.host), escape_xml(&entry.resources.join("\n")));
         let _ = writeln!(
             out,
             "    <testcase name=\"{name}\" classname=\"{host}\"><system-out>{resources}</system-out></testcase>"
@@ -81,7 +82,8 @@ fn write_verdicts(out: &mut String, verdicts: &[Verdict]) {
         "  <testsuite name=\"rules\" tests=\"{tests}\" failures=\"{failures}\" skipped=\"0\">"
     );
     for verdict in verdicts {
-        let (rule, messages) = (xml(&verdict.rule), xml(&verdict.messages.join("\n")));
+        let (rule, messages) =
+            (escape_xml(&verdict.rule), escape_xml(&verdict.messages.join("\n")));
         let body = if verdict.passed {
             format!("<system-out>{messages}</system-out>")
         } else {
@@ -95,8 +97,8 @@ fn write_verdicts(out: &mut String, verdicts: &[Verdict]) {
 
 /// Returns the XML inside a row's `<testcase>`: a failure, a skip, or its changes as
 /// `<system-out>`. Is empty if there is nothing to report.
-fn testcase_body(row: &Row) -> String {
-    let reason = xml(row.reason.as_deref().unwrap_or_default());
+fn testcase_body(row: &PlannedResult) -> String {
+    let reason = escape_xml(row.reason.as_deref().unwrap_or_default());
     if row.failed {
         return format!("<failure message=\"{reason}\"/>");
     }
@@ -125,7 +127,7 @@ fn describe_change(change: &PlannedChange) -> String {
         Action::Delete => "remove",
         Action::Run => "run",
     };
-    xml(&format!("{verb} {} {}", change.kind, change.name))
+    escape_xml(&format!("{verb} {} {}", change.kind, change.name))
 }
 
 #[cfg(test)]
@@ -136,7 +138,7 @@ mod tests {
 
     #[test]
     fn a_plan_for_a_ci_system() {
-        let row = |status, failed, reason: Option<&str>, changes| Row {
+        let row = |status, failed, reason: Option<&str>, changes| PlannedResult {
             status,
             changed: Changed::Yes,
             failed,

@@ -6,14 +6,14 @@ mod head;
 
 use super::outline::{self, Entry, Group, Outline, RenderedPart, TaskLabel, TaskSummary};
 use super::overview::Overview;
-use super::text::abbreviated_names;
+use super::text::format_hosts_abbreviated;
 use super::unreported;
 use crate::similar_messages::HOSTNAME_PLACEHOLDER;
 use fit::Section;
-use plan::{Plan, PlannedChange, PlannedTask, Row};
+use plan::{Plan, PlannedChange, PlannedResult, PlannedTask};
 use protocol::change::Action;
 use std::fmt::Write;
-use terminal::legible::markdown::{code, escape_inline, fenced, within_html};
+use terminal::escape::markdown::{code, escape_inline, escape_within_html, fenced_block};
 
 /// The first line of every rendered plan, used to find and replace an earlier comment.
 pub const MARKER: &str = "<!-- engine plan -->";
@@ -27,8 +27,9 @@ pub fn render(plan: &Plan, max_bytes: usize) -> String {
 /// Renders a plan as `render` does, with its origin, counts per group and rule verdicts.
 pub fn render_overview(overview: &Overview<'_>, max_bytes: usize) -> String {
     let outline = Outline::of(overview.plan);
-    let (parts, unchanged_hosts) = outline
-        .parts(overview, |task_summary, task, row| render_task(&outline, task_summary, task, row));
+    let (parts, unchanged_hosts) = outline.render_parts(overview, |task_summary, task, row| {
+        render_task(&outline, task_summary, task, row)
+    });
     let sections: Vec<Section> = parts.iter().flat_map(render_part).collect();
     let mut out = format!("{MARKER}\n### {}\n", overview.title());
     head::write(&mut out, overview, &outline, max_bytes);
@@ -43,9 +44,13 @@ pub fn render_overview(overview: &Overview<'_>, max_bytes: usize) -> String {
     notes.extend(outline.footnotes().map(|note| format!("\n{}\n", escape_inline(&note))));
     let block_budget = max_bytes / 10;
     let blocks = [
-        fit::items(&notes, block_budget),
-        render_unchanged(&overview.without_undeclared(unchanged_hosts), block_budget),
-        unreported::markdown(overview.unreported(), overview.plan.hosts().len(), block_budget),
+        fit::join_items(&notes, block_budget),
+        render_unchanged(&overview.exclude_hosts_with_undeclared(unchanged_hosts), block_budget),
+        unreported::render_markdown(
+            overview.unreported(),
+            overview.plan.hosts().len(),
+            block_budget,
+        ),
     ];
     let mut tail = String::new();
     for block in blocks {
@@ -54,7 +59,7 @@ pub fn render_overview(overview: &Overview<'_>, max_bytes: usize) -> String {
         }
     }
     let remaining_bytes = max_bytes.saturating_sub(out.len() + tail.len());
-    out + &fit::sections(&sections, remaining_bytes) + &tail
+    out + &fit::render_sections(&sections, remaining_bytes) + &tail
 }
 
 /// Renders one collapsed section for each set of hosts that shares changes.
@@ -72,7 +77,7 @@ fn render_part((part, part_sections): &RenderedPart<'_>) -> Vec<Section> {
             .map(|(at, (group, summaries))| render_group(at, *group, summaries))
             .collect();
         let hosts = &section.hosts;
-        let (names, all_names) = (abbreviated_names(hosts), format_host_ranges(hosts));
+        let (names, all_names) = (format_hosts_abbreviated(hosts), format_host_ranges(hosts));
         let list = if names == all_names {
             String::new()
         } else {
@@ -80,7 +85,7 @@ fn render_part((part, part_sections): &RenderedPart<'_>) -> Vec<Section> {
         };
         let count =
             if hosts.len() > 1 { format!(" ({} hosts)", hosts.len()) } else { String::new() };
-        let title = format!("<b>{}</b>{count}", within_html(&names));
+        let title = format!("<b>{}</b>{count}", escape_within_html(&names));
         sections.push(Section { heading: std::mem::take(&mut heading), title, body, hosts: list });
     }
     sections
@@ -88,7 +93,7 @@ fn render_part((part, part_sections): &RenderedPart<'_>) -> Vec<Section> {
 
 /// Names the hosts without changes. A long list is collapsed, and cut if it exceeds `max_bytes`.
 fn render_unchanged(hosts: &[&str], max_bytes: usize) -> String {
-    let (names, all_names) = (abbreviated_names(hosts), format_host_ranges(hosts));
+    let (names, all_names) = (format_hosts_abbreviated(hosts), format_host_ranges(hosts));
     if hosts.is_empty() {
         String::new()
     } else if names == all_names || all_names.len() > max_bytes {
@@ -165,7 +170,7 @@ fn format_message(message: &str) -> String {
 
 /// Formats a task's name and `file:line` as Markdown.
 fn format_task_label(task: TaskLabel<'_>) -> String {
-    format!("{} ({})", escape_inline(task.name), code(task.place))
+    format!("{} ({})", escape_inline(task.name), code(task.location))
 }
 
 /// Renders a task's failure and changes on one host as Markdown list items, one piece per resource.
@@ -173,7 +178,7 @@ fn render_task(
     outline: &Outline<'_>,
     task_summary: &TaskSummary<'_>,
     task: &PlannedTask,
-    row: &Row,
+    row: &PlannedResult,
 ) -> Vec<String> {
     let (mut pieces, mut out) = (Vec::new(), String::new());
     let reason = row.reason.as_deref().unwrap_or_default();
@@ -183,7 +188,7 @@ fn render_task(
             out,
             "- **{status_label}** {}\n{}",
             escape_inline(&task.module),
-            fenced("", reason)
+            fenced_block("", reason)
         );
     }
     if row.failed {
@@ -232,7 +237,7 @@ fn render_task(
 }
 
 /// Returns the bold verb for an action, or an empty string if the row is known only after apply.
-fn action_verb(action: Action, row: &Row) -> &'static str {
+fn action_verb(action: Action, row: &PlannedResult) -> &'static str {
     match action {
         _ if row.is_unknown() => "",
         Action::Create => "**create** ",
@@ -248,13 +253,13 @@ fn write_resource(
     out: &mut String,
     outline: &Outline<'_>,
     change: &PlannedChange,
-    row: &Row,
+    row: &PlannedResult,
     suffix: &str,
 ) {
     let (mut short, mut long, mut diffs) = (Vec::new(), String::new(), String::new());
     for field in change.notable_fields() {
         if let Some(text) = outline::changed_lines(field) {
-            diffs.push_str(&fenced("diff", &text));
+            diffs.push_str(&fenced_block("diff", &text));
             continue;
         }
         let (before, after) = outline::format_values(change.action, field);
@@ -269,7 +274,7 @@ fn write_resource(
             false => short.push(format!("{} {value}", escape_inline(&field.name))),
         }
     }
-    let script = outline::multiline_script(change).map(|script| fenced("", script));
+    let script = outline::multiline_script(change).map(|script| fenced_block("", script));
     let name = if script.is_some() || change.name.is_empty() {
         String::new()
     } else {

@@ -5,11 +5,11 @@
 use super::certainty::Certainty;
 use super::overview::{Overview, Part};
 use crate::similar_messages::{normalize_for_grouping, replace_host_name};
-use host::files::content::wanted::{AS_DECLARED, is_shown_digest};
+use host::files::content::desired::{AS_DECLARED, is_displayed_digest};
 use indexmap::{IndexMap, IndexSet};
 use plan::unified_diff::unified;
-use plan::{Plan, PlannedChange, PlannedField, PlannedTask, Row};
-use protocol::change::{Action, Partial};
+use plan::{Plan, PlannedChange, PlannedField, PlannedResult, PlannedTask};
+use protocol::change::{Action, PartialContent};
 use protocol::value::Value;
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -44,15 +44,16 @@ pub(crate) struct TaskLabel<'a> {
     /// The task's name, without its role.
     pub(crate) name: &'a str,
     /// The shortened `file:line`.
-    pub(crate) place: &'a str,
+    pub(crate) location: &'a str,
 }
 
 impl<'a> TaskLabel<'a> {
-    /// Returns a task's name without its role, and its location with the prefix `folder` removed.
-    pub(crate) fn of(task: &'a PlannedTask, folder: &str) -> TaskLabel<'a> {
+    /// Returns a task's name without its role, and its location with the prefix `directory`
+    /// removed.
+    pub(crate) fn of(task: &'a PlannedTask, directory: &str) -> TaskLabel<'a> {
         TaskLabel {
             name: split_role(task).1,
-            place: task.place.strip_prefix(folder).unwrap_or(&task.place),
+            location: task.place.strip_prefix(directory).unwrap_or(&task.place),
         }
     }
 }
@@ -134,7 +135,7 @@ pub(crate) type RenderedPart<'a> = (Part, Sections<'a, TaskSummary<'a>>);
 pub(crate) struct Outline<'a> {
     plan: &'a Plan,
     /// The prefix to strip from task locations.
-    folder: &'a str,
+    directory: &'a str,
     pub(crate) certainty: Certainty<'a>,
     /// Things that may create a resource before its task does. Each is printed once, as a numbered
     /// footnote.
@@ -153,14 +154,14 @@ impl<'a> Outline<'a> {
         Outline::with_prefix(plan, "")
     }
 
-    fn with_prefix(plan: &'a Plan, folder: &'a str) -> Outline<'a> {
+    fn with_prefix(plan: &'a Plan, directory: &'a str) -> Outline<'a> {
         let rows =
             plan.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| task.hosts.values());
         let footnote_sources = rows
             .flat_map(|row| &row.changes)
             .filter_map(|change| change.brought_by.as_deref())
             .collect();
-        Outline { plan, folder, certainty: Certainty::of(plan, folder), footnote_sources }
+        Outline { plan, directory, certainty: Certainty::of(plan, directory), footnote_sources }
     }
 
     /// Returns the footnote mark, such as `[1]`, of a change that an earlier change (`brought_by`),
@@ -183,17 +184,17 @@ impl<'a> Outline<'a> {
 
     /// Returns a task's name and short `file:line`, for display.
     pub(crate) fn task_label(&self, task: &'a PlannedTask) -> TaskLabel<'a> {
-        TaskLabel::of(task, self.folder)
+        TaskLabel::of(task, self.directory)
     }
 
     /// Summarises each task that has something to report on each host, and groups the hosts that
     /// share summaries, separately for each part of the report. `render` renders the changes of one
     /// task on one host, in pieces that hosts can share one by one. Also returns the hosts that
     /// have nothing to report in any part.
-    pub(crate) fn parts(
+    pub(crate) fn render_parts(
         &self,
         overview: &Overview<'_>,
-        render: impl Fn(&TaskSummary<'a>, &PlannedTask, &Row) -> Vec<String>,
+        render: impl Fn(&TaskSummary<'a>, &PlannedTask, &PlannedResult) -> Vec<String>,
     ) -> (Vec<RenderedPart<'a>>, Vec<&'a str>) {
         let mut parts = Vec::new();
         for part in overview.parts() {
@@ -212,37 +213,33 @@ impl<'a> Outline<'a> {
         host: &str,
         overview: &Overview<'_>,
         part: Part,
-        render: &impl Fn(&TaskSummary<'a>, &PlannedTask, &Row) -> Vec<String>,
+        render: &impl Fn(&TaskSummary<'a>, &PlannedTask, &PlannedResult) -> Vec<String>,
     ) -> Vec<TaskSummary<'a>> {
         let mut summaries = Vec::new();
         for (number, play) in self.plan.plays.iter().enumerate() {
             for (at, task) in play.tasks.iter().enumerate() {
                 let Some(row) = task.hosts.get(host) else { continue };
-                if !(row.is_worth_showing() || row.is_tolerated_failure() && row.reason.is_some()) {
+                if !(row.is_reportable() || row.is_tolerated_failure() && row.reason.is_some()) {
                     continue;
                 }
-                let Some(shown) =
-                    overview.annotations.select((number, at, host), row, part.is_drift)
+                let Some(selected) =
+                    overview.annotations.filter_by_drift((number, at, host), row, part.is_drift)
                 else {
                     continue;
                 };
-                let source = self.task_label(task);
+                let label = self.task_label(task);
                 let group = match (play.undeclared, split_role(task).0) {
                     _ if row.is_unknown() => Group::KnownAfterApply(
                         split_reason(row.reason.as_deref().unwrap_or_default()).1,
-                        self.certainty.cause_of(source, row),
+                        self.certainty.cause_of(label, row),
                     ),
                     (true, _) => Group::Undeclared,
                     (false, Some(role)) => Group::Role(role),
                     (false, None) => Group::Play,
                 };
-                let summary = TaskSummary {
-                    group,
-                    task: source,
-                    failed: row.failed,
-                    rendered: String::new(),
-                };
-                let pieces = render(&summary, task, &shown).into_iter();
+                let summary =
+                    TaskSummary { group, task: label, failed: row.failed, rendered: String::new() };
+                let pieces = render(&summary, task, &selected).into_iter();
                 summaries
                     .extend(pieces.map(|rendered| TaskSummary { rendered, ..summary.clone() }));
             }
@@ -280,7 +277,7 @@ fn generalize_host_names<'a>(
         *entry.or_default() += 1;
         number
     };
-    let mut number = |host: &str, summary: TaskSummary<'a>| {
+    let mut intern_both_forms = |host: &str, summary: TaskSummary<'a>| {
         // In failures, such as for unreachable hosts, IP addresses are normalised too.
         let rendered = if summary.failed {
             Some(normalize_for_grouping(&summary.rendered, host))
@@ -292,7 +289,7 @@ fn generalize_host_names<'a>(
     };
     let hosts: Vec<(&str, Vec<SummaryIndices>)> = summaries_by_host
         .map(|(host, tasks)| {
-            (host, tasks.into_iter().map(|summary| number(host, summary)).collect())
+            (host, tasks.into_iter().map(|summary| intern_both_forms(host, summary)).collect())
         })
         .collect();
     hosts.into_iter().map(move |(host, tasks)| {
@@ -363,7 +360,7 @@ fn common_directory(plan: &Plan) -> &str {
             .rposition(|byte| *byte == b'/')
             .map_or(0, |at| at + 1)]
     });
-    common.filter(|folder| folder.len() > 1).unwrap_or_default()
+    common.filter(|directory| directory.len() > 1).unwrap_or_default()
 }
 
 /// Splits the reason why a result is unknown into its subject (such as a path; possibly empty) and
@@ -398,7 +395,7 @@ pub(crate) fn display_entries(changes: &[PlannedChange], show_all: bool) -> Vec<
     let mut entries: Vec<Entry<'_>> = Vec::new();
     // Always show removals, updates and text content. A digest does not count as text.
     let is_digest = |field: &PlannedField| {
-        matches!(field.before, Value::Null) && field.after.as_str().is_some_and(is_shown_digest)
+        matches!(field.before, Value::Null) && field.after.as_str().is_some_and(is_displayed_digest)
     };
     let is_text = |field: &PlannedField| changed_lines(field).is_some() && !is_digest(field);
     let is_truncatable = |change: &PlannedChange| {
@@ -549,7 +546,7 @@ pub(crate) fn changed_lines(field: &PlannedField) -> Option<String> {
         _ => None,
     };
     // Changes to lines of unknown content are described in words instead.
-    let is_partial = field.partial == Some(Partial::Lines);
+    let is_partial = field.partial == Some(PartialContent::Lines);
     if field.name != "content"
         || is_partial
         || is_unknown_value(&field.after)

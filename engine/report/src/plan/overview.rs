@@ -4,7 +4,7 @@ use super::text::summary;
 use crate::similar_messages::normalize_for_grouping;
 use indexmap::{IndexMap, IndexSet};
 use plan::annotations::Annotations;
-use plan::saved::{Command, Extras, Saved};
+use plan::saved::{Extras, PlanOptions, SavedPlan};
 use plan::unreported::Unreported;
 use plan::{HostResult, Plan, PlannedChange, PlannedTask, Totals};
 use protocol::change::Action;
@@ -25,7 +25,7 @@ static NO_ANNOTATIONS: LazyLock<Annotations> = LazyLock::new(Annotations::defaul
 pub struct Overview<'a> {
     pub(crate) plan: &'a Plan,
     pub(crate) annotations: &'a Annotations,
-    origin: Option<(&'a Command, &'a Extras)>,
+    origin: Option<(&'a PlanOptions, &'a Extras)>,
 }
 
 /// One of the parts in which a report lists changes.
@@ -60,7 +60,11 @@ pub(crate) struct Failure<'a> {
 
 impl<'a> Overview<'a> {
     /// Creates the overview of a saved plan.
-    pub fn new(saved: &'a Saved, extras: &'a Extras, annotations: &'a Annotations) -> Overview<'a> {
+    pub fn new(
+        saved: &'a SavedPlan,
+        extras: &'a Extras,
+        annotations: &'a Annotations,
+    ) -> Overview<'a> {
         Overview { plan: &saved.plan, annotations, origin: Some((&saved.command, extras)) }
     }
 
@@ -87,7 +91,7 @@ impl<'a> Overview<'a> {
     }
 
     /// Returns the labels and values that say what was planned. They are not escaped.
-    pub(crate) fn origin(&self) -> Vec<(&'static str, String)> {
+    pub(crate) fn origin_details(&self) -> Vec<(&'static str, String)> {
         let Some((command, extras)) = self.origin else { return Vec::new() };
         let commits = &extras.commits;
         let mut applied: Vec<String> =
@@ -98,10 +102,10 @@ impl<'a> Overview<'a> {
             command.playbooks.iter().map(|path| path.display().to_string()).collect();
         let limits: Vec<&str> =
             command.limit.iter().chain(&command.target).map(String::as_str).collect();
-        let mut facts =
+        let mut entries =
             vec![("Commit", commits.commit.as_ref().map(ToString::to_string).unwrap_or_default())];
-        facts.extend(self.comparison());
-        facts.extend([
+        entries.extend(self.comparison_sources());
+        entries.extend([
             ("Last applied", applied.join(", ")),
             ("Inventory", command.inventory.join(", ")),
             ("Playbook", playbooks.join(", ")),
@@ -109,28 +113,28 @@ impl<'a> Overview<'a> {
             ("Tags", command.tags.join(", ")),
             ("Skipped tags", command.skip_tags.join(", ")),
         ]);
-        facts.retain(|(_, value)| !value.is_empty());
-        facts
+        entries.retain(|(_, value)| !value.is_empty());
+        entries
     }
 
     /// Returns the labels and values of the base revision and the snapshot, if there are any.
-    pub(crate) fn comparison(&self) -> Vec<(&'static str, String)> {
-        let mut facts = Vec::new();
+    pub(crate) fn comparison_sources(&self) -> Vec<(&'static str, String)> {
+        let mut entries = Vec::new();
         if let Some(base) = &self.annotations.base {
             let commit: String = base.commit.chars().take(10).collect();
-            let is_id = base.commit.starts_with(&base.revision);
-            facts.push((
+            let is_commit_id = base.commit.starts_with(&base.revision);
+            entries.push((
                 "Base",
-                if is_id { commit } else { format!("{} ({commit})", base.revision) },
+                if is_commit_id { commit } else { format!("{} ({commit})", base.revision) },
             ));
         }
         if let Some(snapshot) = &self.annotations.snapshot {
             let age = format_age(snapshot.age_seconds);
-            facts.push(("Snapshot", format!("{age} old ({})", snapshot.made)));
+            entries.push(("Snapshot", format!("{age} old ({})", snapshot.recorded_at)));
         } else if self.annotations.is_diff {
-            facts.push(("Snapshot", "none, so facts are unknown".into()));
+            entries.push(("Snapshot", "none, so facts are unknown".into()));
         }
-        facts
+        entries
     }
 
     /// Returns the actions that tasks perform without reporting a change.
@@ -199,7 +203,7 @@ impl<'a> Overview<'a> {
 
     /// For a diff, returns the resources that are no longer declared, by the hosts that have them.
     /// They are a part of what the commit changes, so they are listed in full.
-    pub(crate) fn undeclared(&self) -> IndexMap<Vec<&'a str>, Vec<&'a str>> {
+    pub(crate) fn undeclared_by_hosts(&self) -> IndexMap<Vec<&'a str>, Vec<&'a str>> {
         let mut hosts_by_resource: IndexMap<&'a str, IndexSet<&'a str>> = IndexMap::new();
         for undeclared in self.plan.left.iter().filter(|_| self.annotations.is_diff) {
             for resource in &undeclared.resources {
@@ -215,8 +219,11 @@ impl<'a> Overview<'a> {
 
     /// Filters the list of hosts without changes, removing those that have resources that are no
     /// longer declared.
-    pub(crate) fn without_undeclared<'h>(&self, mut hosts: Vec<&'h str>) -> Vec<&'h str> {
-        let listed: IndexSet<&str> = self.undeclared().into_keys().flatten().collect();
+    pub(crate) fn exclude_hosts_with_undeclared<'h>(
+        &self,
+        mut hosts: Vec<&'h str>,
+    ) -> Vec<&'h str> {
+        let listed: IndexSet<&str> = self.undeclared_by_hosts().into_keys().flatten().collect();
         hosts.retain(|host| !listed.contains(*host));
         hosts
     }
@@ -232,7 +239,7 @@ fn counts_by_host(plan: &Plan) -> HashMap<&str, Counts> {
     let mut by_host: HashMap<&str, Counts> = HashMap::new();
     for (host, row) in plan.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| &task.hosts) {
         let mut totals = Totals::default();
-        totals.count(row);
+        totals.add_result(row);
         // As in the title, package dependencies are not counted as created.
         let is_new_dependency =
             |change: &&PlannedChange| change.needed && change.action == Action::Create;

@@ -4,7 +4,7 @@
 use super::outline;
 use plan::{PlannedChange, PlannedField};
 use protocol::change::Action;
-use terminal::legible;
+use terminal::escape;
 
 /// A line of changes.
 pub(super) struct ResourceLine<'a> {
@@ -35,7 +35,7 @@ impl Attributes {
     fn of(change: &PlannedChange, shows_context: bool) -> Attributes {
         let mut attributes = Attributes::default();
         for field in change.notable_fields() {
-            let name = legible::line(&field.name);
+            let name = escape::escape_single_line(&field.name);
             if let Some(text) = outline::changed_lines(field) {
                 match if shows_context {
                     None
@@ -43,8 +43,8 @@ impl Attributes {
                     shorten_content_diff(field, change.action, &text)
                 } {
                     None => attributes.diff_lines.push_str(&text),
-                    Some((place, lines)) => {
-                        attributes.short.extend(place);
+                    Some((note, lines)) => {
+                        attributes.short.extend(note);
                         attributes.diff_lines.push_str(&lines);
                     }
                 }
@@ -52,9 +52,13 @@ impl Attributes {
             }
             let value = match outline::format_values(change.action, field) {
                 (Some(before), after) => {
-                    format!("{} -> {}", legible::line(&before), legible::line(&after))
+                    format!(
+                        "{} -> {}",
+                        escape::escape_single_line(&before),
+                        escape::escape_single_line(&after)
+                    )
                 }
-                (None, after) => legible::line(&after).into_owned(),
+                (None, after) => escape::escape_single_line(&after).into_owned(),
             };
             // Combine owner and group as `owner:group`, like `chown`.
             let is_name = |text: &str| !text.contains([' ', ':']);
@@ -130,28 +134,28 @@ fn shorten_content_diff(
     let hunks = split_into_hunks(text);
     let lines = || hunks.iter().flat_map(|(_, lines)| lines).copied();
     if let [(number, hunk_lines)] = hunks.as_slice() {
-        let place = number.map(|number| format!("line {number}"));
+        let line_label = number.map(|number| format!("line {number}"));
         return Some(match hunk_lines.as_slice() {
             [line]
                 if line.chars().count() <= outline::MAX_INLINE_CHARS
                     && !line[1..].trim().is_empty() =>
             {
                 let (sign, line_text) = line.split_at(1);
-                let line_text = format!("\"{}\"", legible::line(line_text));
+                let line_text = format!("\"{}\"", escape::escape_single_line(line_text));
                 let verb = match (action, sign) {
                     (Action::Update, "+") => "adds",
                     (Action::Update, _) => "removes",
                     _ => "content",
                 };
-                let place = place.map(|place| format!(" {place}")).unwrap_or_default();
-                (Some(format!("{verb}{place} {line_text}")), String::new())
+                let line_label = line_label.map(|place| format!(" {place}")).unwrap_or_default();
+                (Some(format!("{verb}{line_label} {line_text}")), String::new())
             }
-            _ => (place, lines().map(|line| format!("{line}\n")).collect()),
+            _ => (line_label, lines().map(|line| format!("{line}\n")).collect()),
         });
     }
     let format_hunk = |(number, lines): &(Option<usize>, Vec<&str>)| {
-        let place = number.map(|number| format!("@@ line {number}\n")).unwrap_or_default();
-        place + &lines.iter().map(|line| format!("{line}\n")).collect::<String>()
+        let hunk_header = number.map(|number| format!("@@ line {number}\n")).unwrap_or_default();
+        hunk_header + &lines.iter().map(|line| format!("{line}\n")).collect::<String>()
     };
     Some((None, hunks.iter().map(format_hunk).collect()))
 }

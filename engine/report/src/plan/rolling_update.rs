@@ -16,7 +16,7 @@ pub(crate) struct Rollout {
     /// The hosts of each wave.
     pub(crate) waves: Vec<String>,
     /// A description of the stop condition and the health checks.
-    pub(crate) rule: String,
+    pub(crate) stop_rule: String,
 }
 
 impl Rollout {
@@ -82,20 +82,20 @@ fn describe_rollout(plays: &[PlannedPlay]) -> Rollout {
         format!(" Checked by: {}.", checks.join(", "))
     };
     let rule = format!("The run stops after a wave in which {stop_condition}.{checks}");
-    Rollout { play: plays[0].name.clone(), waves, rule }
+    Rollout { play: plays[0].name.clone(), waves, stop_rule: rule }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use plan::Wave;
+    use plan::SerialBatch;
 
     #[test]
     fn waves_with_their_rule() {
         let play = |number, hosts: &[&str], most_failed| PlannedPlay {
             name: "Deploy".into(),
             hosts: hosts.iter().map(ToString::to_string).collect(),
-            wave: Some(Wave { number, of: 2, most_failed }),
+            wave: Some(SerialBatch { number, of: 2, most_failed }),
             ..PlannedPlay::default()
         };
         let plays = vec![
@@ -107,7 +107,7 @@ mod tests {
         ];
         let descriptions: Vec<String> = find_rollouts(&Plan { plays, ..Plan::default() })
             .iter()
-            .map(|r| format!("{}: {} {}", r.play, r.waves.join("; "), r.rule))
+            .map(|r| format!("{}: {} {}", r.play, r.waves.join("; "), r.stop_rule))
             .collect();
         assert_eq!(
             descriptions,

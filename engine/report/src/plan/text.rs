@@ -9,12 +9,15 @@ use super::wrapping::WrappedLine;
 use super::{outline, rolling_update};
 use crate::similar_messages::HOSTNAME_PLACEHOLDER;
 use plan::rules::Verdict;
-use plan::{Plan, PlannedChange, PlannedTask, Row};
+use plan::{Plan, PlannedChange, PlannedResult, PlannedTask};
 use protocol::change::Action;
 use std::fmt::Write;
-use terminal::paint::{Paint, columns};
+use terminal::paint::{Paint, terminal_width};
 use terminal::plural::pluralize;
-use terminal::{legible, wrap};
+use terminal::{escape, wrap};
+
+#[doc(hidden)]
+pub use crate::compat::text::*;
 
 /// Longer host lists are collapsed into ranges.
 const MAX_HOSTS_WITHOUT_RANGES: usize = 8;
@@ -39,23 +42,23 @@ pub struct Style {
 
 impl Style {
     /// Returns the style for stdout.
-    pub fn stdout(all: bool) -> Style {
-        Style { all, ..Style::of(Paint::stdout()) }
+    pub fn stdout(verbose: bool) -> Style {
+        Style { all: verbose, ..Style::of(Paint::stdout()) }
     }
 
     fn of(paint: Paint) -> Style {
-        Style { paint, width: columns().unwrap_or(DEFAULT_WIDTH), all: false }
+        Style { paint, width: terminal_width().unwrap_or(DEFAULT_WIDTH), all: false }
     }
 }
 
 /// Renders a plan as text, ending with its summary.
 pub fn render(plan: &Plan, paint: Paint) -> String {
-    styled(plan, Style::of(paint))
+    render_with_style(plan, Style::of(paint))
 }
 
 /// Renders a plan as text in the given style: changes, `serial` batches, summary, resources that
 /// are no longer declared, and the causes of unknown results.
-pub fn styled(plan: &Plan, style: Style) -> String {
+pub fn render_with_style(plan: &Plan, style: Style) -> String {
     render_overview(&Overview::of_plan(plan), style)
 }
 
@@ -66,44 +69,47 @@ pub fn render_overview(overview: &Overview<'_>, style: Style) -> String {
     let outline = Outline::of(plan);
     let mut out = render_changes(overview, &outline, style);
     for rollout in rolling_update::find_rollouts(plan) {
-        write_prose(&mut out, &paint.bold(&legible::line(&rollout.title())));
-        let Rollout { waves, rule, .. } = rollout;
+        write_prose(&mut out, &paint.bold(&escape::escape_single_line(&rollout.title())));
+        let Rollout { waves, stop_rule: rule, .. } = rollout;
         for (number, hosts) in waves.iter().enumerate() {
-            write_prose(&mut out, &format!("  {}  {}", number + 1, legible::line(hosts)));
+            write_prose(
+                &mut out,
+                &format!("  {}  {}", number + 1, escape::escape_single_line(hosts)),
+            );
         }
-        write_prose(&mut out, &format!("  {}\n", paint.dim(&legible::line(&rule))));
+        write_prose(&mut out, &format!("  {}\n", paint.dim(&escape::escape_single_line(&rule))));
     }
     write_prose(&mut out, &overview.title());
     if let Some(message) =
         super::leftovers::undeclared_message(&plan.left).filter(|_| !overview.annotations.is_diff)
     {
-        write_prose(&mut out, &legible::line(&message));
+        write_prose(&mut out, &escape::escape_single_line(&message));
     }
     if let Some((certainty_summary, causes)) =
-        outline.certainty.summarize(|task| format!("`{}` ({})", task.name, task.place))
+        outline.certainty.summarize(|task| format!("`{}` ({})", task.name, task.location))
     {
         write_prose(&mut out, &certainty_summary);
         for line in causes {
             let mut wrapped_line = WrappedLine::new(2, "", str::to_owned, 4, style.width);
-            wrapped_line.add_sentence("", &legible::line(&line), str::to_owned);
-            out.push_str(&wrapped_line.end());
+            wrapped_line.add_sentence("", &escape::escape_single_line(&line), str::to_owned);
+            out.push_str(&wrapped_line.finish());
         }
     }
-    for (label, value) in overview.comparison() {
-        let _ = writeln!(out, "{label}: {}.", legible::line(&value));
+    for (label, value) in overview.comparison_sources() {
+        let _ = writeln!(out, "{label}: {}.", escape::escape_single_line(&value));
     }
     out
 }
 
 /// Renders the verdicts of rules, with rejections last. The text is empty if there are none.
-pub fn verdicts(verdicts: &[Verdict], paint: Paint) -> String {
+pub fn render_verdicts(verdicts: &[Verdict], paint: Paint) -> String {
     let mut out = if verdicts.is_empty() { String::new() } else { "\n".to_owned() };
     for passed in [true, false] {
         for verdict in verdicts.iter().filter(|verdict| verdict.passed == passed) {
             let result = if passed { paint.green("Passed") } else { paint.red("Rejected by") };
-            let _ = writeln!(out, "{result} {}", legible::line(&verdict.rule));
+            let _ = writeln!(out, "{result} {}", escape::escape_single_line(&verdict.rule));
             for message in &verdict.messages {
-                let _ = writeln!(out, "  {}", legible::line(message));
+                let _ = writeln!(out, "  {}", escape::escape_single_line(message));
             }
         }
     }
@@ -111,20 +117,20 @@ pub fn verdicts(verdicts: &[Verdict], paint: Paint) -> String {
 }
 
 /// Renders the changes by host, without the summary.
-pub fn changes(plan: &Plan, paint: Paint) -> String {
+pub fn render_changes_only(plan: &Plan, paint: Paint) -> String {
     render_changes(&Overview::of_plan(plan), &Outline::of(plan), Style::of(paint))
 }
 
 /// Renders the changes that hosts report, like `render_changes_only` but with full task locations,
 /// because the tasks may belong to several projects.
-pub fn found(plan: &Plan, paint: Paint) -> String {
+pub fn render_reported_changes(plan: &Plan, paint: Paint) -> String {
     render_changes(&Overview::of_plan(plan), &Outline::for_several_projects(plan), Style::of(paint))
 }
 
 /// Renders the changes in sections of hosts that share them, followed by footnotes and the hosts
 /// without changes.
 fn render_changes(overview: &Overview<'_>, outline: &Outline<'_>, style: Style) -> String {
-    let (parts, unchanged_hosts) = outline.parts(overview, |task_summary, task, row| {
+    let (parts, unchanged_hosts) = outline.render_parts(overview, |task_summary, task, row| {
         vec![render_task(outline, task_summary, task, row, style)]
     });
     let mut out = String::new();
@@ -134,7 +140,7 @@ fn render_changes(overview: &Overview<'_>, outline: &Outline<'_>, style: Style) 
             let _ = writeln!(out, "{}{none_suffix}\n", style.paint.bold(&format!("{heading}:")));
         }
         for section in &part_sections.sections {
-            write_prose(&mut out, &style.paint.bold(&names(&section.hosts)));
+            write_prose(&mut out, &style.paint.bold(&format_hosts(&section.hosts)));
             for (at, (group, summaries)) in
                 outline::group_by_heading(part_sections.entries_in(section)).into_iter().enumerate()
             {
@@ -146,24 +152,26 @@ fn render_changes(overview: &Overview<'_>, outline: &Outline<'_>, style: Style) 
             out.push('\n');
         }
     }
-    for (hosts, resources) in &overview.undeclared() {
-        let heading = format!("{UNDECLARED_HEADING}: {}", names(hosts));
+    for (hosts, resources) in &overview.undeclared_by_hosts() {
+        let heading = format!("{UNDECLARED_HEADING}: {}", format_hosts(hosts));
         write_prose(&mut out, &style.paint.bold(&heading));
-        resources.iter().for_each(|resource| _ = writeln!(out, "  {}", legible::line(resource)));
+        resources
+            .iter()
+            .for_each(|resource| _ = writeln!(out, "  {}", escape::escape_single_line(resource)));
         out.push('\n');
     }
-    let unchanged_hosts = overview.without_undeclared(unchanged_hosts);
+    let unchanged_hosts = overview.exclude_hosts_with_undeclared(unchanged_hosts);
     let placeholder_note = out
         .contains(HOSTNAME_PLACEHOLDER)
         .then(|| format!("{HOSTNAME_PLACEHOLDER} stands for the name of each host"));
     for note in placeholder_note.iter().cloned().chain(outline.footnotes()) {
-        write_prose(&mut out, &style.paint.dim(&legible::line(&note)));
+        write_prose(&mut out, &style.paint.dim(&escape::escape_single_line(&note)));
     }
     if placeholder_note.is_some() || outline.footnotes().next().is_some() {
         out.push('\n');
     }
     if !unchanged_hosts.is_empty() {
-        let unchanged = format!("no changes: {}", names(&unchanged_hosts));
+        let unchanged = format!("no changes: {}", format_hosts(&unchanged_hosts));
         write_prose(&mut out, &style.paint.dim(&unchanged));
         out.push('\n');
     }
@@ -181,7 +189,7 @@ fn write_group(out: &mut String, group: Group<'_>, summaries: &[&TaskSummary<'_>
     let paint = style.paint;
     let heading = match group {
         Group::Play => "",
-        Group::Role(role) => &format!("role {}", legible::line(role)),
+        Group::Role(role) => &format!("role {}", escape::escape_single_line(role)),
         Group::Undeclared => "no longer declared:",
         Group::KnownAfterApply(..) => "known after apply",
     };
@@ -189,7 +197,7 @@ fn write_group(out: &mut String, group: Group<'_>, summaries: &[&TaskSummary<'_>
         WrappedLine::new(2, heading, |text| paint.bold(text), 2 + DETAIL_INDENT, style.width);
     if let Group::KnownAfterApply(reason, cause) = group {
         if !reason.is_empty() {
-            line.add_sentence(" ", &format!("({})", legible::line(reason)), |text| {
+            line.add_sentence(" ", &format!("({})", escape::escape_single_line(reason)), |text| {
                 paint.bold(text)
             });
         }
@@ -198,7 +206,7 @@ fn write_group(out: &mut String, group: Group<'_>, summaries: &[&TaskSummary<'_>
         }
     }
     if !heading.is_empty() {
-        out.push_str(&line.end());
+        out.push_str(&line.finish());
     }
     for summary in summaries {
         out.push_str(&summary.rendered);
@@ -207,7 +215,11 @@ fn write_group(out: &mut String, group: Group<'_>, summaries: &[&TaskSummary<'_>
 
 /// Formats the trailing comment `# <task> (<file:line>)`.
 fn task_comment(task: TaskLabel<'_>) -> String {
-    format!("# {} ({})", legible::line(task.name), legible::line(task.place))
+    format!(
+        "# {} ({})",
+        escape::escape_single_line(task.name),
+        escape::escape_single_line(task.location)
+    )
 }
 
 /// Returns the indentation of a group's changes, which is larger under a heading.
@@ -216,18 +228,18 @@ fn group_margin(group: Group<'_>) -> usize {
 }
 
 /// Formats host names for display: a short list in full, and a long one as inventory ranges.
-pub fn names(hosts: &[&str]) -> String {
+pub fn format_hosts(hosts: &[&str]) -> String {
     let names = if hosts.len() > MAX_HOSTS_WITHOUT_RANGES {
         super::markdown::format_host_ranges(hosts)
     } else {
         hosts.join(", ")
     };
-    legible::line(&names).into_owned()
+    escape::escape_single_line(&names).into_owned()
 }
 
 /// Formats host names as inventory ranges, or names only the first hosts if that is still too long.
 /// The text is not escaped.
-pub(crate) fn abbreviated_names(hosts: &[&str]) -> String {
+pub(crate) fn format_hosts_abbreviated(hosts: &[&str]) -> String {
     let ranges = super::markdown::format_host_ranges(hosts);
     if ranges.len() <= MAX_HOST_LIST_BYTES || hosts.len() <= ABBREVIATED_HOSTS + 1 {
         return ranges;
@@ -280,7 +292,7 @@ pub fn summary(plan: &Plan) -> String {
 struct Writer<'a> {
     outline: &'a Outline<'a>,
     out: String,
-    row: &'a Row,
+    row: &'a PlannedResult,
     margin: usize,
     style: Style,
     /// The task comment, until it has been appended to the first change.
@@ -292,7 +304,7 @@ fn render_task<'a>(
     outline: &'a Outline<'a>,
     task_summary: &TaskSummary<'_>,
     task: &PlannedTask,
-    row: &'a Row,
+    row: &'a PlannedResult,
     style: Style,
 ) -> String {
     let pending_comment = Some(task_comment(task_summary.task));
@@ -333,7 +345,7 @@ fn render_task<'a>(
                     writer.out,
                     "{:margin$}{}",
                     "",
-                    style.paint.dim(&legible::line(&rest))
+                    style.paint.dim(&escape::escape_single_line(&rest))
                 );
             }
             Entry::Change(_) => {}
@@ -356,10 +368,11 @@ impl Writer<'_> {
             self.margin + DETAIL_INDENT,
             self.style.width,
         );
-        line.add(" ", &legible::line(module));
+        line.add(" ", &escape::escape_single_line(module));
         self.end_line(line);
         let detail_indent = self.margin + DETAIL_INDENT;
-        for text in legible::lines(self.row.reason.as_deref().unwrap_or_default()).lines() {
+        for text in escape::escape_multiline(self.row.reason.as_deref().unwrap_or_default()).lines()
+        {
             write_prose(&mut self.out, &format!("{:detail_indent$}{}", "", colour(paint, text)));
         }
     }
@@ -382,7 +395,7 @@ impl Writer<'_> {
             self.margin + DETAIL_INDENT,
             self.style.width,
         );
-        line.add(" ", &legible::line(subject.trim_end()));
+        line.add(" ", &escape::escape_single_line(subject.trim_end()));
         line
     }
 
@@ -391,7 +404,7 @@ impl Writer<'_> {
         if let Some(pending_comment) = self.pending_comment.take() {
             line.add_sentence("  ", &pending_comment, |text| self.style.paint.dim(text));
         }
-        self.out.push_str(&line.end());
+        self.out.push_str(&line.finish());
     }
 
     /// Writes the packages that are installed or changed together.
@@ -405,7 +418,7 @@ impl Writer<'_> {
         for (at, package) in packages.iter().enumerate() {
             line.add(
                 if at == 0 { " " } else { ", " },
-                &legible::line(&outline::format_package(package)),
+                &escape::escape_single_line(&outline::format_package(package)),
             );
         }
         if let Some(note) = outline::dependency_note(dependency_count) {
@@ -436,7 +449,7 @@ impl Writer<'_> {
         let mut line =
             self.begin_line(resource_line.action, &format!("{} {first}", resource_line.kind));
         for name in other_names {
-            line.add(", ", &legible::line(name.trim_end()));
+            line.add(", ", &escape::escape_single_line(name.trim_end()));
         }
         for note in &resource_line.notes {
             line.add(if note.starts_with('[') { " " } else { "  " }, note);
@@ -446,13 +459,13 @@ impl Writer<'_> {
         }
         self.end_line(line);
         let detail_indent = self.margin + DETAIL_INDENT;
-        for text in legible::lines(resource_line.script.unwrap_or_default())
+        for text in escape::escape_multiline(resource_line.script.unwrap_or_default())
             .split_terminator('\n')
             .chain(resource_line.attributes.long.iter().map(String::as_str))
         {
             let _ = writeln!(self.out, "{:detail_indent$}{text}", "");
         }
-        self.out.push_str(&painted_diff(
+        self.out.push_str(&paint_diff(
             &resource_line.attributes.diff_lines,
             self.style.paint,
             detail_indent,
@@ -461,8 +474,8 @@ impl Writer<'_> {
 }
 
 /// Escapes and colours the lines of a diff, and indents them by `margin`.
-fn painted_diff(text: &str, paint: Paint, margin: usize) -> String {
-    legible::lines(text)
+fn paint_diff(text: &str, paint: Paint, margin: usize) -> String {
+    escape::escape_multiline(text)
         .split_terminator('\n')
         .map(|line| format!("{:margin$}{}\n", "", paint_line(line, paint)))
         .collect()

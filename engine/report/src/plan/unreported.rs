@@ -1,10 +1,10 @@
 //! Lists what a plan's tasks do without reporting a change.
 
-use super::text::names;
+use super::text::format_hosts;
 use plan::unreported::Unreported;
 use std::fmt::Write;
-use terminal::legible;
-use terminal::legible::markdown::{code, escape_inline};
+use terminal::escape;
+use terminal::escape::markdown::{code, escape_inline};
 use terminal::paint::Paint;
 
 const HEADING: &str = "Also runs, without reporting a change (`changed_when`)";
@@ -14,8 +14,11 @@ const HEADING: &str = "Also runs, without reporting a change (`changed_when`)";
 fn describe_entry(entry: &Unreported, host_count: usize) -> (&'static str, String, String) {
     let action = &entry.action;
     let hosts: Vec<&str> = entry.hosts.iter().map(String::as_str).collect();
-    let hosts =
-        if hosts.len() == host_count { String::new() } else { format!(" on {}", names(&hosts)) };
+    let hosts = if hosts.len() == host_count {
+        String::new()
+    } else {
+        format!(" on {}", format_hosts(&hosts))
+    };
     let sign = if action.unknown { "?" } else { "!" };
     (
         sign,
@@ -25,7 +28,7 @@ fn describe_entry(entry: &Unreported, host_count: usize) -> (&'static str, Strin
 }
 
 /// Renders the list as text. It is empty if there is nothing to list.
-pub fn text(entries: &[Unreported], host_count: usize, paint: Paint) -> String {
+pub fn render_text(entries: &[Unreported], host_count: usize, paint: Paint) -> String {
     let mut out = if entries.is_empty() {
         String::new()
     } else {
@@ -33,9 +36,9 @@ pub fn text(entries: &[Unreported], host_count: usize, paint: Paint) -> String {
     };
     for entry in entries {
         let (sign, action, task) = describe_entry(entry, host_count);
-        let action = legible::lines(action.trim_end());
+        let action = escape::escape_multiline(action.trim_end());
         let mut lines = action.lines();
-        let comment = paint.dim(&format!("# {}", legible::line(&task)));
+        let comment = paint.dim(&format!("# {}", escape::escape_single_line(&task)));
         let _ =
             writeln!(out, "  {} {}  {comment}", paint.cyan(sign), lines.next().unwrap_or_default());
         lines.for_each(|line| _ = writeln!(out, "      {line}"));
@@ -45,7 +48,7 @@ pub fn text(entries: &[Unreported], host_count: usize, paint: Paint) -> String {
 
 /// Renders the list as a folded Markdown section of about `max_bytes` at most. Entries that do not
 /// fit are counted.
-pub fn markdown(entries: &[Unreported], host_count: usize, max_bytes: usize) -> String {
+pub fn render_markdown(entries: &[Unreported], host_count: usize, max_bytes: usize) -> String {
     if entries.is_empty() {
         return String::new();
     }

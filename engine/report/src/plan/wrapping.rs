@@ -84,7 +84,7 @@ impl WrappedLine {
     }
 
     /// Returns the finished text with a final newline.
-    pub(crate) fn end(self) -> String {
+    pub(crate) fn finish(self) -> String {
         self.text + "\n"
     }
 }
@@ -100,12 +100,12 @@ mod tests {
             line.add(if at == 0 { " " } else { ", " }, word);
         }
         assert_eq!(
-            line.end(),
+            line.finish(),
             "  + package one 1,\n    two 2,\n    a-very-long-name 12345,\n    x\n"
         );
         let mut line = WrappedLine::new(2, "known", str::to_owned, 4, 20);
         line.add_sentence("  ", "# goes below", str::to_owned);
         line.add_sentence("  ", "# more than fits below", str::to_owned);
-        assert_eq!(line.end(), "  known\n    # goes below\n    # more than\n    fits below\n");
+        assert_eq!(line.finish(), "  known\n    # goes below\n    # more than\n    fits below\n");
     }
 }

@@ -5,7 +5,7 @@ use super::{MAX_ROWS, Profile, Span, format_seconds, group_by_host};
 use indexmap::{IndexMap, IndexSet};
 use std::fmt::Write;
 use std::time::Duration;
-use terminal::legible::line;
+use terminal::escape::escape_single_line;
 use terminal::paint::Paint;
 
 /// Smaller savings do not justify changing a playbook.
@@ -46,13 +46,13 @@ impl Profile {
                     spans.iter().copied().filter(|span| span.module() == module).collect();
                 let calls: usize = module_spans
                     .iter()
-                    .map(|span| if is_batched { 1 } else { span.items.max(1) })
+                    .map(|span| if is_batched { 1 } else { span.item_count.max(1) })
                     .sum();
                 if calls >= MIN_REPEATED_CALLS {
                     let place = module_spans
                         .iter()
-                        .max_by_key(|span| span.items)
-                        .and_then(|span| span.place.as_deref())
+                        .max_by_key(|span| span.item_count)
+                        .and_then(|span| span.location.as_deref())
                         .unwrap_or_default();
                     let suggestion = format!(
                         "`{module}` runs {calls} times, as in {place}: pass a list as its `name` to make a single call"
@@ -82,11 +82,11 @@ impl Profile {
                 );
             }
             for span in spans.iter().filter(|span| {
-                span.items >= MIN_REPEATED_CALLS
+                span.item_count >= MIN_REPEATED_CALLS
                     && playbook::controller_actions::traits(span.module()).starts_process
             }) {
                 let (module, items, place) =
-                    (span.module(), span.items, span.place.as_deref().unwrap_or_default());
+                    (span.module(), span.item_count, span.location.as_deref().unwrap_or_default());
                 let suggestion = format!(
                     "{place} runs `{module}` for each of {items} items: use one script, or a module that accepts a list"
                 );
@@ -108,7 +108,12 @@ impl Profile {
             );
         }
         for Advice { max_saving, suggestion } in suggestions.iter().take(MAX_ROWS) {
-            let _ = writeln!(out, "  {:>7}  {}", format_seconds(*max_saving), line(suggestion));
+            let _ = writeln!(
+                out,
+                "  {:>7}  {}",
+                format_seconds(*max_saving),
+                escape_single_line(suggestion)
+            );
         }
     }
 }
@@ -136,9 +141,9 @@ mod tests {
         Span {
             host: host.into(),
             name: String::new(),
-            place: Some(format!("site.yaml:{from}")),
+            location: Some(format!("site.yaml:{from}")),
             module: module.into(),
-            items,
+            item_count: items,
             is_skipped: false,
             began: at(from),
             ended: at(to),

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 impl Profile {
     /// Returns the trace as JSON.
-    pub fn trace(&self) -> String {
+    pub fn to_trace_json(&self) -> String {
         let hosts: IndexSet<&str> =
             self.tasks.iter().chain(&self.connections).map(|span| span.host.as_str()).collect();
         // Thread 0 is the controller.
@@ -33,7 +33,7 @@ fn trace_event(span: &Span, category: &str, thread: usize) -> Value {
         "ph": "X", "name": span.name, "cat": category, "pid": 1, "tid": thread,
         "ts": micros(span.began), "dur": micros(span.duration()),
     });
-    if let Some(place) = &span.place {
+    if let Some(place) = &span.location {
         event["args"] = json!({"place": place});
     }
     event

@@ -1,5 +1,5 @@
 //! Dispatches a task to a controller action or to a module on the host. Controller actions are
-//! registered in `playbook/task_action/controller_actions.rs`.
+//! registered in `playbook/src/task_action/controller_actions.rs`.
 
 pub(crate) mod argument_spec;
 pub(crate) mod assert;
@@ -17,11 +17,11 @@ mod variables;
 pub(crate) use variables::{add_host, facts, include_vars, set_stats};
 
 use crate::apply::context::TaskContext;
-use crate::apply::module::arguments::{arguments, content, render_module_name};
-use crate::apply::module::request::throttle;
+use crate::apply::module::arguments::{content, render_arguments, render_module_name};
+use crate::apply::module::request::throttle_semaphore;
 use crate::apply::module::rules::refuse_without_plan;
 use crate::apply::module::target::with_delegated_vars;
-use crate::apply::module::{background, depends_on_unknown, external, on_host, subject};
+use crate::apply::module::{background, external, run_module, subject, unknown_arguments_result};
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::output_limit::limit_output_lines;
 use crate::apply::run::redaction::{Redactor, with_secrets_marked};
@@ -33,10 +33,10 @@ use std::sync::Arc;
 
 /// Renders a task's arguments, runs its action once (for the task or for one loop item), and
 /// redacts secrets in the result.
-pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionResult> {
+pub(crate) async fn run_action(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionResult> {
     let module_name = render_module_name(ctx, scope)?;
     let name = short_name(&module_name);
-    throttle(ctx, scope)?;
+    throttle_semaphore(ctx, scope)?;
     let scope = &with_delegated_vars(ctx, scope)?;
     match name {
         "assert" => return assert::assert(ctx, scope),
@@ -45,29 +45,29 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
     }
     // `stray`: the task has free-form text that its module does not accept.
     if ctx.task.action.stray {
-        return Err(Box::new(crate::graph::check::stray_text(ctx.task)));
+        return Err(Box::new(crate::graph::check::stray_text_error(ctx.task)));
     }
     if let Some(refusal) = refuse_without_plan(ctx, scope, name).await? {
         return Ok(refusal);
     }
-    let mut args = with_secrets_marked(name, arguments(ctx, scope)?, scope.hidden);
-    ctx.run.host_secrets.mark(ctx.host, &mut args);
+    let mut args = with_secrets_marked(name, render_arguments(ctx, scope)?, scope.hidden);
+    ctx.run.host_secrets.mark_known_secrets(ctx.host, &mut args);
     if ctx.inherited.sections.iter().any(|section| section.rescues) {
         *language::locks::lock(&ctx.rendered_arguments) = Some(args.clone());
     }
     if name == "fetch" {
-        ctx.run.host_secrets.share(ctx.host);
+        ctx.run.host_secrets.share_with_all_hosts(ctx.host);
     }
     let redactor = Arc::new(Redactor::for_task(&args, &[], ctx.run.templates.vault()));
     // A result can be unknown only in a plan, or if `--target` (`aims`) skips some tasks.
     let may_be_unknown = !ctx.run.live || !ctx.run.settings.aims.is_empty();
-    let subject_argument = may_be_unknown.then(|| subject::arguments(&args));
+    let subject_argument = may_be_unknown.then(|| subject::only_subject_argument(&args));
     let query = ctx
         .run
         .more_settings
         .recorder
         .as_ref()
-        .and_then(|_| recording::snapshot_query(ctx, scope, name, &args));
+        .and_then(|_| recording::snapshot_key(ctx, scope, name, &args));
     let asks_for_version = query.is_some() && crate::declarations::asks_for_version(&args);
     let mut result = if ctx.run.rules.reviewed_plan.get().is_some() {
         let subject = subject::of(ctx, scope, &args);
@@ -82,7 +82,7 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
         dispatch(ctx, scope, &module_name, args).await
     };
     if let Some(argument) = subject_argument {
-        result = result.map(|result| subject::name_if_unknown(ctx, scope, name, &argument, result));
+        result = result.map(|result| subject::add_if_unknown(ctx, scope, name, &argument, result));
     }
     // `async_status` forwards a module's result.
     result.iter_mut().for_each(|result| external::register_secrets(ctx, result));
@@ -96,7 +96,7 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
     if let Ok(result) = &result {
         recording::record_unit_alias(ctx, scope, name, result);
         if let Some(query) = query {
-            recording::record(ctx, query, asks_for_version, result);
+            recording::record_result(ctx, query, asks_for_version, result);
         }
     }
     result
@@ -112,7 +112,9 @@ pub(crate) async fn dispatch(
 ) -> Result<ActionResult> {
     let name = short_name(module_name);
     if playbook::controller_actions::traits(name).no_async
-        && ctx.number(ctx.task.background.as_ref(), "async", scope)?.is_some_and(|s| s > 0.0)
+        && ctx
+            .numeric_keyword(ctx.task.background.as_ref(), "async", scope)?
+            .is_some_and(|s| s > 0.0)
     {
         return Ok(ActionResult::failed(format!("This action ({name}) does not support async.")));
     }
@@ -132,16 +134,16 @@ pub(crate) async fn dispatch(
         "copy" | "template" | "unarchive" | "script" | "binary" | "assemble" | "uri" | "k8s"
         | "kubernetes" => match content::prepare(ctx, scope, name, args.clone()) {
             Ok(content::ModuleCall::Unknown(cause)) => {
-                Ok(depends_on_unknown(ctx, scope, name, &args, &cause).await)
+                Ok(unknown_arguments_result(ctx, scope, name, &args, &cause).await)
             }
             Ok(content::ModuleCall::Ready { module, args }) => {
-                on_host(ctx, scope, &module, args).await
+                run_module(ctx, scope, &module, args).await
             }
             Ok(content::ModuleCall::MissingTemplate(error)) => {
                 Ok(ActionResult { is_task_error: false, ..ActionResult::task_error(&error) })
             }
             Err(error) if error.kind == Kind::Unknown => {
-                Ok(depends_on_unknown(ctx, scope, name, &args, &error.summary).await)
+                Ok(unknown_arguments_result(ctx, scope, name, &args, &error.summary).await)
             }
             Err(error) => Err(error),
         },
@@ -149,21 +151,21 @@ pub(crate) async fn dispatch(
         "fetch" => Box::pin(fetch::fetch(ctx, scope, &args)).await,
         "synchronize" => Box::pin(synchronize::synchronize(ctx, scope, args)).await,
         "wait_for_connection" => Box::pin(raw::wait_for_connection(ctx, scope, &args)).await,
-        _ if modules::registry::find(name).is_some() => on_host(ctx, scope, name, args).await,
+        _ if modules::registry::find(name).is_some() => run_module(ctx, scope, name, args).await,
         _ => match (
-            library::action_among(module_name, &ctx.inherited.collections()),
+            library::find_action_plugin_among(module_name, &ctx.inherited.collections()),
             external::find(ctx, scope, module_name),
         ) {
             (Some(plugin), _) => Box::pin(python::run(ctx, scope, plugin, args)).await,
             (None, Some(path)) => {
                 // Ansible's original Python module declares no resources, but it still manages
                 // those that the built-in module has recorded for this task.
-                if library::originals::unmarked_name(module_name) != module_name {
-                    ctx.note_unevaluated();
+                if library::originals::without_prefix(module_name) != module_name {
+                    ctx.record_unevaluated();
                 }
                 Box::pin(external::run(ctx, scope, name, &path, args)).await
             }
-            (None, None) => on_host(ctx, scope, name, args).await,
+            (None, None) => run_module(ctx, scope, name, args).await,
         },
     }
 }

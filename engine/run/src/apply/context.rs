@@ -12,13 +12,13 @@ pub(crate) mod selection;
 
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
-use crate::apply::run::host_queue::{QueueSlot, Snapshot};
+use crate::apply::run::host_queue::{QueueSlot, QueueSnapshot};
 use crate::declarations::Declaration;
 use crate::graph::{Context, Step};
 use crate::vars::HostScope;
 use language::confinement::Identity;
 use name::task_name;
-use plan::event::{Event, TaskName};
+use plan::event::{Event, TaskInfo};
 use playbook::{Task, short_name};
 use probes::Probes;
 use protocol::messages;
@@ -36,16 +36,16 @@ pub(crate) struct TaskContext<'a> {
     pub(crate) inherited: &'a Arc<Context>,
     pub(crate) host: &'a str,
     pub(crate) scope: HostScope,
-    pub(crate) name: Arc<TaskName>,
+    pub(crate) name: Arc<TaskInfo>,
     /// The index among the play's handlers, if the task is a handler.
-    pub(crate) handler: Option<usize>,
+    pub(crate) handler_index: Option<usize>,
     /// True if this is a handler and it is unknown at plan time whether it is notified.
     pub(crate) may_not_be_notified: bool,
     /// The enclosing included file or role, if it is unknown at plan time whether the include
     /// happens.
     pub(crate) uncertain_include: Option<Arc<UncertainInclude>>,
     pub(crate) slot: &'a QueueSlot,
-    pub(crate) snapshot: &'a Snapshot,
+    pub(crate) snapshot: &'a QueueSnapshot,
     /// True if the task may be prepared before the host's earlier steps have finished, and may let
     /// later steps do the same.
     pub(crate) may_speculate: bool,
@@ -57,14 +57,14 @@ pub(crate) struct TaskContext<'a> {
     /// The results of finished items, if the task's expressions read them.
     pub(crate) finished_items: Arc<std::sync::Mutex<Vec<Value>>>,
     /// The scope of the last item, used to evaluate the `register` expressions when the task ends.
-    pub(crate) last_item: std::sync::Mutex<Option<HostScope>>,
+    pub(crate) last_item_scope: std::sync::Mutex<Option<HostScope>>,
     /// The arguments of the last attempt, kept if a `rescue` may need them.
     pub(crate) rendered_arguments: std::sync::Mutex<Option<Map>>,
     /// Held while sending an item, so that the host receives items in order.
     pub(crate) send_lock: Mutex<()>,
     /// True once an item has needed the results of earlier items. The remaining items then run one
     /// at a time.
-    pub(crate) items_run_singly: AtomicBool,
+    pub(crate) items_run_sequentially: AtomicBool,
     /// True if the host refused to start the task.
     pub(crate) was_refused: AtomicBool,
     /// The read-only requests that the task sent before its turn.
@@ -99,13 +99,13 @@ pub(crate) fn step_scope(
     batch: &Batch,
     step: &Step,
     host: &str,
-    snapshot: &Snapshot,
+    snapshot: &QueueSnapshot,
 ) -> HostScope {
     let scope = HostScope::of_host(&run.fleet, host)
         .in_play(batch.instance.clone())
         .in_context(step.context.clone());
     let scope = scope.for_module(step.module());
-    let failure = run.progress.failure(host);
+    let failure = run.progress.failure_variables(host);
     let scope = if failure.is_empty() { scope } else { scope.with_locals(failure) };
     scope.with_pending(snapshot.pending.clone())
 }
@@ -117,7 +117,7 @@ impl<'a> TaskContext<'a> {
         (step, task): (&'a Step, &'a Arc<Task>),
         host: &'a str,
         scope: HostScope,
-        (slot, snapshot): (&'a QueueSlot, &'a Snapshot),
+        (slot, snapshot): (&'a QueueSlot, &'a QueueSnapshot),
     ) -> TaskContext<'a> {
         TaskContext {
             run,
@@ -127,7 +127,7 @@ impl<'a> TaskContext<'a> {
             host,
             name: task_name(run, step, task, &scope),
             scope,
-            handler: None,
+            handler_index: None,
             may_not_be_notified: false,
             uncertain_include: None,
             slot,
@@ -136,10 +136,10 @@ impl<'a> TaskContext<'a> {
             started: OnceCell::new(),
             items_to_send: AtomicUsize::new(1),
             finished_items: Arc::default(),
-            last_item: std::sync::Mutex::default(),
+            last_item_scope: std::sync::Mutex::default(),
             rendered_arguments: std::sync::Mutex::default(),
             send_lock: Mutex::default(),
-            items_run_singly: AtomicBool::new(false),
+            items_run_sequentially: AtomicBool::new(false),
             was_refused: AtomicBool::new(false),
             probes: Probes::default(),
             declarations: std::sync::Mutex::default(),
@@ -153,17 +153,17 @@ impl TaskContext<'_> {
     /// not hold, and must be prepared again.
     pub(crate) async fn start(&self) -> bool {
         let start = async || {
-            self.slot.wait_for_earlier().await;
-            let is_valid = self.probes.all_passed().await && self.slot.is_valid(self.snapshot);
+            self.slot.wait_for_earlier_steps().await;
+            let is_valid = self.probes.all_accepted().await && self.slot.is_valid(self.snapshot);
             if !is_valid {
                 tracing::debug!(host = self.host, task = %self.task.place, "speculation failed; preparing the task again");
             }
             if !is_valid && (self.probes.any_sent() || self.slot.has_released_next()) {
-                self.slot.roll_back_later();
+                self.slot.roll_back_later_steps();
             }
             if is_valid {
                 self.snapshot.mark_earlier_steps_finished();
-                self.run.progress.begin(self.host, &self.name);
+                self.run.progress.begin_task(self.host, &self.name);
                 if short_name(&self.task.action.module) != "meta" {
                     self.run.observer.observe(&Event::TaskStarted {
                         task: self.name.clone(),
@@ -182,7 +182,7 @@ impl TaskContext<'_> {
         let is_view_valid = scope.pending.as_ref().is_none_or(|pending| pending.is_valid());
         let may_send = is_view_valid
             && (self.started.get() == Some(&true) || self.slot.is_valid(self.snapshot));
-        self.items_run_singly.fetch_or(!may_send, Ordering::Relaxed);
+        self.items_run_sequentially.fetch_or(!may_send, Ordering::Relaxed);
         may_send
     }
 
@@ -204,7 +204,7 @@ impl TaskContext<'_> {
     /// Returns the position of the task's requests in the host's queue. The agent uses it to refuse
     /// requests sent before a failure.
     pub(crate) fn queue_position(&self) -> messages::QueuePosition {
-        let is_speculative = !self.snapshot.is_next && self.started.get().is_none();
+        let is_speculative = !self.snapshot.earlier_steps_finished && self.started.get().is_none();
         messages::QueuePosition {
             number: self.slot.number(),
             failures: self.snapshot.failures,

@@ -16,14 +16,14 @@ impl Run {
     /// Evaluates all tasks, and returns the inspector's answer.
     ///
     /// # Errors
-    /// The same as [`Run::playbooks`].
+    /// The same as [`Run::run_playbooks`].
     pub fn explain_tasks<'a>(
         self: &'a Arc<Run>,
         inspector: &'a Inspector,
         paths: &'a [PathBuf],
     ) -> BoxFuture<'a, Result<Explanation, Vec<Diagnostic>>> {
         Box::pin(async move {
-            self.playbooks(paths).await?;
+            self.run_playbooks(paths).await?;
             Ok(inspector.finish(&self.templates, &self.fleet))
         })
     }
@@ -31,26 +31,30 @@ impl Run {
     /// Evaluates only the start of each play, and returns the inspector's answer.
     ///
     /// # Errors
-    /// The same as [`Run::run_playbooks`].
+    /// The same as [`Run::run_playbooks_inner`].
     pub fn explain_plays(
         self: &Arc<Run>,
         inspector: &Inspector,
         paths: &[PathBuf],
     ) -> Result<Explanation, Vec<Diagnostic>> {
         for path in paths {
-            for play_use in self.flatten(path, &[], 0)? {
+            for play_use in self.load_plays(path, &[], 0)? {
                 let dir = play_use.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
                 self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
                 inspector.enter_playbook_dir(&dir);
                 let (play, steps) = play::prepare_without_running(self, &play_use, &dir)?;
                 for step in &steps {
-                    inspect::note_secret_arguments(inspector, step);
+                    inspect::record_secret_arguments(inspector, step);
                     inspector.add_secret_names(self.secrets_of_included_role(step, &dir));
                 }
                 let gathers_facts = steps.iter().any(|step| step.module() == "setup");
-                for host in play.batch.iter().filter(|host| inspector.covers(host)) {
-                    if gathers_facts && !self.fleet.memory(host).has_gathered_facts() {
-                        self.fleet.add_uncertain(host, UncertainNames::Facts, MISSING_FACT.into());
+                for host in play.batch.iter().filter(|host| inspector.includes_host(host)) {
+                    if gathers_facts && !self.fleet.host_variables(host).has_gathered_facts() {
+                        self.fleet.add_uncertain_variables(
+                            host,
+                            UncertainNames::Facts,
+                            MISSING_FACT.into(),
+                        );
                     }
                     inspect::end_play(self, inspector, &play, host);
                 }
@@ -71,13 +75,13 @@ impl Run {
             let role = self
                 .compiler
                 .loader
-                .role_among(name.as_str()?, dir, sibling_roles_dir, &collections)
+                .load_role_among(name.as_str()?, dir, sibling_roles_dir, &collections)
                 .ok()?;
             role.argument_specs.clone()
         };
         let specs = specs();
         let entries = specs.iter().flat_map(|specs| specs.as_map().unwrap_or_default());
         let options = entries.filter_map(|(_, spec)| spec.get("options"));
-        options.flat_map(|options| argument_spec::secret_names(&options.raw())).collect()
+        options.flat_map(|options| argument_spec::secret_names(&options.raw_value())).collect()
     }
 }

@@ -8,7 +8,7 @@ pub(crate) mod prune;
 mod undo;
 
 use crate::apply::run::Run;
-use plan::event::{Event, TaskName, TaskResult};
+use plan::event::{Event, TaskInfo, TaskResult};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
@@ -20,10 +20,10 @@ fn recorded_task_name(
     place: &str,
     identity: &str,
     check_mode: bool,
-) -> Arc<TaskName> {
+) -> Arc<TaskInfo> {
     let mut hasher = DefaultHasher::new();
     (name, module, place, identity).hash(&mut hasher);
-    Arc::new(TaskName {
+    Arc::new(TaskInfo {
         id: (hasher.finish() >> 32) as u32,
         name: name.into(),
         module: module.into(),
@@ -43,7 +43,7 @@ fn recorded_task_name(
 }
 
 /// Emits the `TaskStarted` and `TaskDone` events for a result.
-fn report_result(run: &Run, task: Arc<TaskName>, host: &str, result: TaskResult) {
+fn report_result(run: &Run, task: Arc<TaskInfo>, host: &str, result: TaskResult) {
     run.observer.observe(&Event::TaskStarted { task: task.clone(), host: host.to_owned() });
     run.observer.observe(&Event::TaskDone {
         task,

@@ -19,9 +19,10 @@ use crate::apply::outcome::action_result::{ActionResult, result_from_response};
 use crate::apply::run::connection_options::Target;
 use crate::vars::HostScope;
 use crate::vars::prediction::{must_not_execute, without_executing};
-use arguments::{at_argument, invocation, packages};
+use arguments::{argument_diagnostic, invocation, packages};
 use check_mode::{
-    NOT_IN_CHECK_MODE, changes_host, runs_in_check_mode, without_output, without_unknown,
+    NOT_IN_CHECK_MODE, applies_all_changes, runs_in_check_mode, with_empty_output,
+    without_unknown_values,
 };
 use contract::module::Effects;
 use language::diagnostic::{Diagnostic, Kind, Result};
@@ -33,9 +34,9 @@ use playbook::short_name;
 use protocol::arguments::FromValue;
 use protocol::change::{Action as ChangeAction, Change};
 use protocol::messages::{Request, Status as WireStatus};
-use protocol::value::{GAP, Map, Value};
-use request::send;
-use target::{controller_target, target};
+use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
+use request::send_request;
+use target::{controller_target, resolve_target};
 
 /// The internal argument that marks content as having placeholders for values unknown at plan time.
 /// Its value names what they depend on.
@@ -50,7 +51,7 @@ const CONTENT_ARGUMENTS: [&str; 4] = ["content", "line", "block", "value"];
 const ACCOUNT_ARGUMENTS: [&str; 2] = ["owner", "group"];
 
 /// Password arguments of the modules that can plan a new account or database without them.
-const PASSWORDS: [&str; 2] = ["password", "login_password"];
+const PASSWORD_ARGUMENTS: [&str; 2] = ["password", "login_password"];
 
 /// Returns true if a module can plan what it creates without knowing the password.
 fn plans_without_password(module: &str) -> bool {
@@ -63,7 +64,7 @@ fn plans_without_password(module: &str) -> bool {
 struct PartialArguments {
     args: Map,
     /// True if an argument with an unknown value also contains a secret.
-    secret: bool,
+    has_secret: bool,
 }
 
 /// In a plan, substitutes placeholders for the unknown parts of content, owner and password
@@ -74,7 +75,7 @@ fn with_placeholders(
     args: &Map,
 ) -> Option<PartialArguments> {
     let passwords = if plans_without_password(short_name(&ctx.task.action.module)) {
-        &PASSWORDS[..]
+        &PASSWORD_ARGUMENTS[..]
     } else {
         &[]
     };
@@ -100,29 +101,29 @@ fn with_placeholders_for(
     let (mut args, mut secret) = (args.clone(), false);
     for (name, value) in args.iter_mut().filter(|(_, value)| value.first_unknown().is_some()) {
         let name = name.as_str().filter(|name| names.contains(name))?;
-        if PASSWORDS.contains(&name) {
-            *value = GAP.into();
+        if PASSWORD_ARGUMENTS.contains(&name) {
+            *value = UNKNOWN_PLACEHOLDER.into();
             continue;
         }
         let text = ctx
             .run
             .templates
-            .render_partial(subject::unrendered_argument(ctx, name)?, &scope.shared())?;
+            .render_partial(subject::unrendered_argument(ctx, name)?, &scope.template_scope())?;
         secret |= value.has_secret() || text.contains(REDACTED);
         *value = text.into();
     }
-    Some(PartialArguments { args, secret })
+    Some(PartialArguments { args, has_secret: secret })
 }
 
 /// Runs a module on the task's host with rendered arguments.
-pub(crate) async fn on_host(
+pub(crate) async fn run_module(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     module: &str,
     mut args: Map,
 ) -> Result<ActionResult> {
     let Some(definition) = modules::registry::find(module) else {
-        return Err(Box::new(playbook::unknown_module(
+        return Err(Box::new(playbook::unknown_module_error(
             &ctx.task.action.module,
             &ctx.task.action.place,
         )));
@@ -135,16 +136,16 @@ pub(crate) async fn on_host(
         .then(|| args.clone());
     if let Some(cause) = args.values().find_map(Value::first_unknown) {
         let Some(partial_args) = with_placeholders(ctx, scope, &args) else {
-            return Ok(depends_on_unknown(ctx, scope, module, &args, cause).await);
+            return Ok(unknown_arguments_result(ctx, scope, module, &args, cause).await);
         };
         let cause = Value::from(cause);
-        placeholder_cause = Some(if partial_args.secret { cause.into_secret() } else { cause });
+        placeholder_cause = Some(if partial_args.has_secret { cause.into_secret() } else { cause });
         args = partial_args.args;
     }
     if let Err(error) = (definition.check)(&args) {
-        let message = error.familiar.clone();
-        let mut result = ActionResult::task_error(&at_argument(ctx, error));
-        if let Some(message) = message {
+        let ansible_message = error.familiar.clone();
+        let mut result = ActionResult::task_error(&argument_diagnostic(ctx, error));
+        if let Some(message) = ansible_message {
             result.returns.insert("msg".into(), message.into());
         }
         return Ok(result);
@@ -152,7 +153,7 @@ pub(crate) async fn on_host(
     let target = if definition.effects == Effects::Controller {
         controller_target()
     } else {
-        target(ctx, scope)?
+        resolve_target(ctx, scope)?
     };
     let (name, traits) = (unambiguous_name(definition), modules::registry::traits(definition.name));
     if traits.plan_has_side_effects && must_not_execute() {
@@ -172,8 +173,8 @@ pub(crate) async fn on_host(
         .then(|| invocation::invocation(definition, &args));
     args.extend(placeholder_cause.map(|cause| (PLACEHOLDERS_ARGUMENT.into(), cause)));
     args.extend(redacted_content.map(|text| (REDACTED_CONTENT_ARGUMENT.into(), text)));
-    let requested_packages = packages::names(&args);
-    let mut response = send(ctx, scope, &target, &name, args)
+    let requested_packages = packages::requested_names(&args);
+    let mut response = send_request(ctx, scope, &target, &name, args)
         .await
         .map_err(|error| explain_unknown_delegate(ctx, &target, error))?;
     packages::mark_dependencies(&mut response.changes, &requested_packages);
@@ -186,10 +187,10 @@ pub(crate) async fn on_host(
     if let Some(args) = original_args.filter(|_| response.changes.iter().any(changes_ownership))
         && let Some(cause) = args.values().find_map(Value::first_unknown)
     {
-        return Ok(depends_on_unknown(ctx, scope, module, &args, cause).await);
+        return Ok(unknown_arguments_result(ctx, scope, module, &args, cause).await);
     }
     if ctx.targeted_resources().is_some() {
-        return Ok(ctx.selected_result(response, &target));
+        return Ok(ctx.targeted_result(response, &target));
     }
     let is_skipped = traits.reports_skipped && matches!(response.status, WireStatus::Skipped);
     let mut result = result_from_response(response, target.delegate);
@@ -212,7 +213,8 @@ pub(crate) async fn on_host(
         && result.changes.iter().all(is_run)
     {
         let is_command = traits.runs_command;
-        let mut returns = if is_command { without_output(result.returns) } else { Map::default() };
+        let mut returns =
+            if is_command { with_empty_output(result.returns) } else { Map::default() };
         let msg = if is_command {
             "Command would have run if not in check mode"
         } else {
@@ -225,14 +227,14 @@ pub(crate) async fn on_host(
             false => ActionResult { status: Status::Skipped, ..ActionResult::ok(returns) },
         });
     }
-    if ctx.run.live && !changes_host(ctx, scope)? {
-        return Ok(without_unknown(result));
+    if ctx.run.live && !applies_all_changes(ctx, scope)? {
+        return Ok(without_unknown_values(result));
     }
     Ok(result)
 }
 
 /// Runs a module on a host other than the task's own.
-pub(crate) async fn on_target(
+pub(crate) async fn run_module_on(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     target: &Target,
@@ -240,19 +242,23 @@ pub(crate) async fn on_target(
     args: Map,
 ) -> Result<ActionResult> {
     if let Some(cause) = args.values().find_map(Value::first_unknown) {
-        return Ok(depends_on_unknown(ctx, scope, module, &args, cause).await);
+        return Ok(unknown_arguments_result(ctx, scope, module, &args, cause).await);
     }
     let definition = modules::registry::find(module)
         .ok_or_else(|| Diagnostic::input(format!("this build has no module `{module}`")))?;
     if let Err(error) = (definition.check)(&args) {
-        return Ok(ActionResult::task_error(&at_argument(ctx, error)));
+        return Ok(ActionResult::task_error(&argument_diagnostic(ctx, error)));
     }
-    let response = send(ctx, scope, target, &unambiguous_name(definition), args).await?;
+    let response = send_request(ctx, scope, target, &unambiguous_name(definition), args).await?;
     if ctx.targeted_resources().is_some() {
-        return Ok(ctx.selected_result(response, target));
+        return Ok(ctx.targeted_result(response, target));
     }
     let result = result_from_response(response, target.delegate.clone());
-    Ok(if ctx.run.live && !changes_host(ctx, scope)? { without_unknown(result) } else { result })
+    Ok(if ctx.run.live && !applies_all_changes(ctx, scope)? {
+        without_unknown_values(result)
+    } else {
+        result
+    })
 }
 
 /// Adds a spelling suggestion to an unreachable error if the `delegate_to` host is not in the
@@ -263,12 +269,12 @@ fn explain_unknown_delegate(
     error: Box<Diagnostic>,
 ) -> Box<Diagnostic> {
     let inventory = language::locks::read(&ctx.run.fleet.inventory);
-    match (&target.delegate, ctx.inherited.nearest("delegate_to")) {
+    match (&target.delegate, ctx.inherited.innermost_keyword("delegate_to")) {
         (Some(name), Some(node))
             if error.kind == Kind::Unreachable && !inventory.hosts.contains_key(name) =>
         {
             let error = error.at(node.place()).label(format!("the inventory has no host `{name}`"));
-            Box::new(error.nearest(name, inventory.hosts.keys().map(String::as_str)))
+            Box::new(error.suggest_similar(name, inventory.hosts.keys().map(String::as_str)))
         }
         _ => error,
     }
@@ -287,7 +293,7 @@ pub(crate) async fn mark_changes_unknown(
         return;
     }
     let path = modules::registry::written_path(&ctx.task.action.module, args)
-        .or_else(|| known_directory(ctx, scope, args));
+        .or_else(|| known_parent_directory(ctx, scope, args));
     let removes_unknown_path = path.is_none()
         && args.get("state").and_then(Value::as_str) == Some("absent")
         && ["path", "dest"].iter().any(|name| args.contains_key(*name));
@@ -295,7 +301,7 @@ pub(crate) async fn mark_changes_unknown(
     if removes_unknown_path {
         return;
     }
-    if let Ok(target) = target(ctx, scope) {
+    if let Ok(target) = resolve_target(ctx, scope) {
         controller_files::mark_path_unknown(&target, path.as_deref(), reason);
         let (connection, user, origin) =
             (&target.connection, target.user.as_ref(), reason.to_owned());
@@ -315,13 +321,17 @@ pub(crate) async fn mark_changes_unknown(
         // If the host is unreachable, the task itself reports that.
         let _ = match definition.zip(args) {
             Some((definition, args)) => {
-                let args = args.into_iter().map(|(name, value)| (name, value.revealed())).collect();
+                let args =
+                    args.into_iter().map(|(name, value)| (name, value.reveal_deep())).collect();
                 let request = Request {
                     module: unambiguous_name(definition).into_owned(),
                     args,
                     ..Request::default()
                 };
-                ctx.run.remotes.may_run(connection, user, Box::new(request), origin).await
+                ctx.run
+                    .remotes
+                    .record_uncertain_task(connection, user, Box::new(request), origin)
+                    .await
             }
             None => ctx.run.remotes.mark_content_unknown(connection, user, path, origin).await,
         };
@@ -330,25 +340,25 @@ pub(crate) async fn mark_changes_unknown(
 
 /// Returns the directory, with a trailing slash, below which a task writes if only the beginning of
 /// its path is known.
-fn known_directory(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Option<String> {
+fn known_parent_directory(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Option<String> {
     let path = ["path", "dest"]
         .iter()
         .any(|name| args.contains_key(*name))
         .then(|| subject::of(ctx, scope, args))?;
-    let (directory, _) = path.split_once(GAP)?.0.rsplit_once('/')?;
+    let (directory, _) = path.split_once(UNKNOWN_PLACEHOLDER)?.0.rsplit_once('/')?;
     directory.starts_with('/').then(|| format!("{directory}/"))
 }
 
 /// Returns the result of a task whose arguments are unknown at plan time, and marks what the task
 /// may change as unknown.
-pub(crate) async fn depends_on_unknown(
+pub(crate) async fn unknown_arguments_result(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     module: &str,
     args: &Map,
     cause: &str,
 ) -> ActionResult {
-    if !ctx.run.live && !modules::registry::only_reads(module) {
+    if !ctx.run.live && !modules::registry::is_read_only(module) {
         mark_changes_unknown(ctx, scope, args, &format!("the task `{}`", ctx.name.name)).await;
     }
     ActionResult::unknown(format!("depends on {cause}"))
@@ -359,7 +369,9 @@ pub(crate) async fn depends_on_unknown(
 fn includes_invocation(ctx: &TaskContext<'_>, scope: &HostScope) -> bool {
     let variable = match scope.lookup("ansible_inject_invocation") {
         Some(Binding::Value(value)) => Some(value),
-        Some(Binding::Source(node)) => ctx.run.templates.value(&node, &scope.shared()).ok(),
+        Some(Binding::Source(node)) => {
+            ctx.run.templates.render_value(&node, &scope.template_scope()).ok()
+        }
         _ => None,
     };
     let is_enabled = variable

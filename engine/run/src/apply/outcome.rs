@@ -10,7 +10,7 @@ use action_result::{ActionResult, FactOwner};
 use language::diagnostic::{Diagnostic, Kind};
 use language::vault::{REDACTED, Redaction};
 use language::yaml::Node;
-use plan::event::{Changed, FAILED_WHEN, Status, TaskResult};
+use plan::event::{Changed, FAILED_WHEN_MESSAGE, Status, TaskResult};
 use protocol::change::{Action, Change};
 use protocol::value::{Map, Value, python_lines};
 use std::sync::Arc;
@@ -32,7 +32,7 @@ pub(crate) struct TaskOutcome {
     /// True for a failure that `ignore_errors` does not apply to.
     pub(crate) cannot_be_ignored: bool,
     /// True if this combines the results of all items of a loop.
-    pub(crate) looped: bool,
+    pub(crate) is_loop_result: bool,
     /// True if the task itself has an error, such as a bad template or argument. `failed_when`
     /// cannot override this.
     pub(crate) is_task_error: bool,
@@ -42,10 +42,10 @@ pub(crate) struct TaskOutcome {
     /// The variables that `set_fact` assigns.
     pub(crate) assignments: Vec<(String, Value)>,
     /// Variables that the task may have set, each with its origin as a clause: `which … may set`.
-    pub(crate) may_set: Vec<(UncertainNames, String)>,
+    pub(crate) possibly_set_variables: Vec<(UncertainNames, String)>,
     pub(crate) changes: Vec<Change>,
     /// Actions that the task performs without reporting a change.
-    pub(crate) unreported: Vec<Unreported>,
+    pub(crate) unreported: Vec<UnreportedChange>,
     /// False if it is unknown at plan time whether the task runs.
     pub(crate) is_certain_to_run: bool,
     pub(crate) warnings: Vec<String>,
@@ -54,7 +54,7 @@ pub(crate) struct TaskOutcome {
     pub(crate) delegate: Option<String>,
     pub(crate) problem: Option<Arc<Diagnostic>>,
     /// The handlers notified by the loop's items, with the source nodes of their names.
-    pub(crate) notifies: Option<Vec<(String, Node)>>,
+    pub(crate) notified_handlers: Option<Vec<(String, Node)>>,
     /// True if the output should be brief.
     pub(crate) quiet: bool,
     /// True if the result is hidden, by `no_log` or by the action itself.
@@ -65,17 +65,17 @@ pub(crate) struct TaskOutcome {
 
 /// An action that a task does not report as a change.
 #[derive(Debug, Clone)]
-pub(crate) struct Unreported {
+pub(crate) struct UnreportedChange {
     pub(crate) change: Change,
     /// True if whether the task runs, or its arguments, are known only after apply.
     pub(crate) unknown: bool,
 }
 
 /// The return key that an action sets if even the keys of its result are unknown at plan time.
-pub(crate) const UNKNOWN_RESULT: &str = host::processes::forecast::UNKNOWN_RESULT;
+pub(crate) const UNKNOWN_RESULT: &str = host::processes::check_mode::UNKNOWN_RESULT_KEY;
 
 /// The return key that an action sets to request brief output.
-pub(crate) const QUIET: &str = "_quiet";
+pub(crate) const QUIET_KEY: &str = "_quiet";
 
 impl TaskOutcome {
     /// Returns an outcome with this status and registered value, and no changes or messages.
@@ -85,13 +85,13 @@ impl TaskOutcome {
             changed: Changed::No,
             ignored: false,
             cannot_be_ignored: false,
-            looped: false,
+            is_loop_result: false,
             is_task_error: false,
             value,
             facts: None,
-            fact_owner: FactOwner::Own,
+            fact_owner: FactOwner::TaskHost,
             assignments: Vec::new(),
-            may_set: Vec::new(),
+            possibly_set_variables: Vec::new(),
             changes: Vec::new(),
             unreported: Vec::new(),
             is_certain_to_run: true,
@@ -100,7 +100,7 @@ impl TaskOutcome {
             hint: None,
             delegate: None,
             problem: None,
-            notifies: None,
+            notified_handlers: None,
             quiet: false,
             hidden: false,
             is_replayed: false,
@@ -115,9 +115,9 @@ impl TaskOutcome {
         value.insert("skip_reason".into(), "Conditional result was False".into());
         if let Some(condition) = &condition {
             // A literal `false` condition is shown as a boolean.
-            let shown =
+            let condition_value =
                 if condition == "False" { Value::Bool(false) } else { condition.as_str().into() };
-            value.insert("false_condition".into(), shown);
+            value.insert("false_condition".into(), condition_value);
         }
         value.insert("failed".into(), Value::Bool(false));
         TaskOutcome {
@@ -146,10 +146,10 @@ impl TaskOutcome {
     pub(crate) fn include_failed(error: &Diagnostic) -> TaskOutcome {
         let mut outcome = TaskOutcome::task_error(error);
         if outcome.status == Status::Failed {
-            outcome.set_value("reason", error.ansible_message().into());
+            outcome.set_result_entry("reason", error.ansible_message().into());
             // Only template errors are worded as a task failure.
             if !matches!(error.kind, Kind::Undefined | Kind::Template) {
-                outcome.set_value("msg", error.ansible_message().into());
+                outcome.set_result_entry("msg", error.ansible_message().into());
             }
         }
         outcome
@@ -158,7 +158,7 @@ impl TaskOutcome {
     /// Fails the task because a condition on its result cannot be evaluated. The module's return
     /// values and message are kept. As in Ansible, the error is registered as `changed_when_result`
     /// or the equivalent for `keyword`.
-    pub(crate) fn fail_condition(&mut self, keyword: &str, error: &Diagnostic) {
+    pub(crate) fn fail_with_condition_error(&mut self, keyword: &str, error: &Diagnostic) {
         let failed_before = self.status == Status::Failed;
         let error_result = ActionResult::task_error(error);
         (self.status, self.is_task_error) = (Status::Failed, true);
@@ -174,9 +174,9 @@ impl TaskOutcome {
         if keyword != "break_when" {
             self.set_default_message(&message);
         }
-        self.set_value(&format!("{keyword}_result"), error.ansible_message().into());
-        self.set_value("failed", Value::Bool(true));
-        self.set_value("exception", "(traceback unavailable)".into());
+        self.set_result_entry(&format!("{keyword}_result"), error.ansible_message().into());
+        self.set_result_entry("failed", Value::Bool(true));
+        self.set_result_entry("exception", "(traceback unavailable)".into());
         (self.message, self.hint, self.problem) =
             (Some(message), error_result.hint, error_result.problem);
     }
@@ -189,13 +189,13 @@ impl TaskOutcome {
                 && !existing.as_str().is_some_and(|text| text.starts_with("Task failed: "))
         };
         if !self.value.get("msg").is_some_and(is_meaningful) {
-            self.set_value("msg", message.into());
+            self.set_result_entry("msg", message.into());
         }
     }
 
     /// Fails the task because a value that belongs to its result cannot be evaluated. The module's
     /// return values are kept.
-    pub(crate) fn fail_evaluation(&mut self, entry: &str, error: &Diagnostic) {
+    pub(crate) fn fail_with_evaluation_error(&mut self, entry: &str, error: &Diagnostic) {
         let error_result = ActionResult::task_error(error);
         self.status = Status::Failed;
         self.is_task_error = true;
@@ -205,20 +205,23 @@ impl TaskOutcome {
             ("failed", Value::Bool(true)),
             ("msg", message.as_str().into()),
         ] {
-            self.set_value(name, value);
+            self.set_result_entry(name, value);
         }
         (self.message, self.hint, self.problem) =
             (error_result.message, error_result.hint, error_result.problem);
     }
 
     /// Fails the task because an item's label cannot be rendered.
-    pub(crate) fn fail_label(&mut self, error: &Diagnostic) {
+    pub(crate) fn fail_with_label_error(&mut self, error: &Diagnostic) {
         let error_result = ActionResult::task_error(error);
         self.status = Status::Failed;
         self.is_task_error = true;
         let message = error.ansible_message();
-        self.set_value("msg", format!("Failed to template loop_control.label: {message}").into());
-        self.set_value("failed", Value::Bool(true));
+        self.set_result_entry(
+            "msg",
+            format!("Failed to template loop_control.label: {message}").into(),
+        );
+        self.set_result_entry("failed", Value::Bool(true));
         (self.message, self.hint, self.problem) =
             (error_result.message, error_result.hint, error_result.problem);
     }
@@ -239,7 +242,7 @@ impl TaskOutcome {
             delegate,
             is_task_error,
             problem,
-            earlier,
+            resumed_step: earlier,
         } = result;
         if status == Status::Unknown && returns.is_empty() {
             let mut outcome = TaskOutcome::unknown(register, message.unwrap_or_default());
@@ -256,7 +259,7 @@ impl TaskOutcome {
                 ..TaskOutcome::with_status(status, Value::unknown(register))
             };
         }
-        let quiet = returns.shift_remove(QUIET).is_some();
+        let quiet = returns.shift_remove(QUIET_KEY).is_some();
         let hidden = returns.shift_remove("_ansible_no_log").is_some_and(|value| value.truthy());
         let changes_nothing = changes.is_empty();
         let facts = returns.get("ansible_facts").and_then(Value::as_map).cloned();
@@ -315,7 +318,7 @@ impl TaskOutcome {
             facts,
             fact_owner,
             assignments,
-            may_set: Vec::new(),
+            possibly_set_variables: Vec::new(),
             changes,
             unreported: Vec::new(),
             is_certain_to_run: true,
@@ -324,13 +327,13 @@ impl TaskOutcome {
             hint,
             delegate,
             problem,
-            notifies: None,
+            notified_handlers: None,
             quiet,
             hidden,
             is_replayed: earlier.is_some_and(|earlier| earlier.finished) && changes_nothing,
             ignored: false,
             cannot_be_ignored: false,
-            looped: false,
+            is_loop_result: false,
         }
     }
 
@@ -345,16 +348,17 @@ impl TaskOutcome {
 
     /// Redacts secrets in all messages.
     pub(crate) fn redacted(mut self, redaction: &Redaction) -> TaskOutcome {
-        let text = |text: Option<String>| text.map(|text| redaction.text(&text));
+        let text = |text: Option<String>| text.map(|text| redaction.redact(&text));
         self.message = text(self.message);
         self.hint = text(self.hint);
         self.delegate = text(self.delegate);
-        self.problem =
-            self.problem.map(|problem| Arc::new(redaction.diagnostic(problem.as_ref().clone())));
-        self.warnings.iter_mut().for_each(|warning| *warning = redaction.text(warning));
+        self.problem = self
+            .problem
+            .map(|problem| Arc::new(redaction.redact_diagnostic(problem.as_ref().clone())));
+        self.warnings.iter_mut().for_each(|warning| *warning = redaction.redact(warning));
         for entry in ["msg", "exception"] {
             if let Some(Value::Str(message)) = self.value.get(entry).cloned() {
-                self.set_value(entry, redaction.text(&message).into());
+                self.set_result_entry(entry, redaction.redact(&message).into());
             }
         }
         self
@@ -366,7 +370,7 @@ impl TaskOutcome {
     }
 
     /// Sets one entry of the registered result.
-    pub(crate) fn set_value(&mut self, name: &str, value: Value) {
+    pub(crate) fn set_result_entry(&mut self, name: &str, value: Value) {
         if let Some(map) = self.value.as_map() {
             let mut map = map.clone();
             map.insert(Value::str(name), value);
@@ -377,7 +381,7 @@ impl TaskOutcome {
     /// Adds a warning to both the outcome and the registered result.
     pub(crate) fn warn(&mut self, warning: String) {
         self.warnings.push(warning);
-        self.set_value("warnings", Value::list(self.warnings.iter().map(Value::str)));
+        self.set_result_entry("warnings", Value::list(self.warnings.iter().map(Value::str)));
     }
 
     /// Renames an entry of the registered result, if it exists.
@@ -393,14 +397,14 @@ impl TaskOutcome {
 
     /// Fails the task because a `register` expression cannot be evaluated. The module's return
     /// values are kept.
-    pub(crate) fn fail_register(&mut self, error: &Diagnostic) {
+    pub(crate) fn fail_with_register_error(&mut self, error: &Diagnostic) {
         // An earlier failure takes precedence.
         if matches!(self.status, Status::Failed | Status::Unreachable) {
             return;
         }
         let error_result = ActionResult::task_error(error);
-        (self.status, self.is_task_error, self.looped) = (Status::Failed, true, false);
-        self.set_value("failed", Value::Bool(true));
+        (self.status, self.is_task_error, self.is_loop_result) = (Status::Failed, true, false);
+        self.set_result_entry("failed", Value::Bool(true));
         (self.message, self.hint, self.problem) =
             (error_result.message, error_result.hint, error_result.problem);
     }
@@ -409,17 +413,17 @@ impl TaskOutcome {
     pub(crate) fn apply_changed_when(&mut self, changed: Changed) {
         self.set_changed(changed);
         if let Some(condition_result) = self.value.get("changed").cloned() {
-            self.set_value("changed_when_result", condition_result);
+            self.set_result_entry("changed_when_result", condition_result);
         }
     }
 
     fn set_changed(&mut self, changed: Changed) {
         self.changed = changed;
-        if changed == Changed::No && self.changes.iter().all(protocol::change::Change::may_be_none)
+        if changed == Changed::No && self.changes.iter().all(protocol::change::Change::may_be_no_op)
         {
             self.suppress_changes();
         }
-        self.set_value(
+        self.set_result_entry(
             "changed",
             match changed {
                 Changed::Yes => Value::Bool(true),
@@ -432,14 +436,15 @@ impl TaskOutcome {
     /// Stops reporting the task's changes, because the playbook declares that it changes nothing.
     pub(crate) fn suppress_changes(&mut self) {
         let unknown = self.status == Status::Unknown;
-        self.unreported.extend(self.changes.drain(..).map(|change| Unreported { change, unknown }));
+        self.unreported
+            .extend(self.changes.drain(..).map(|change| UnreportedChange { change, unknown }));
     }
 
     /// Returns the unreported actions for observers, with secrets redacted.
-    pub(crate) fn redacted_unreported(&self) -> impl Iterator<Item = Unreported> {
-        self.unreported.iter().map(|Unreported { change, unknown }| {
+    pub(crate) fn redacted_unreported(&self) -> impl Iterator<Item = UnreportedChange> {
+        self.unreported.iter().map(|UnreportedChange { change, unknown }| {
             let change = Change::new(change.action, &change.kind, &change.name);
-            Unreported {
+            UnreportedChange {
                 change: if self.hidden { hide_change(&change, Value::into_secret) } else { change },
                 unknown: *unknown,
             }
@@ -447,13 +452,13 @@ impl TaskOutcome {
     }
 
     /// Applies the result of `failed_when`.
-    pub(crate) fn set_failed(&mut self, failed: bool, condition: &str) {
-        self.set_value("failed", Value::Bool(failed));
-        self.set_value("failed_when_result", Value::Bool(failed));
+    pub(crate) fn apply_failed_when(&mut self, failed: bool, condition: &str) {
+        self.set_result_entry("failed", Value::Bool(failed));
+        self.set_result_entry("failed_when_result", Value::Bool(failed));
         if failed && self.status != Status::Failed {
             self.status = Status::Failed;
             self.message.get_or_insert_with(|| format!("`failed_when` is true: {condition}"));
-            self.set_default_message(&format!("Task failed: Action failed: {FAILED_WHEN}"));
+            self.set_default_message(&format!("Task failed: Action failed: {FAILED_WHEN_MESSAGE}"));
         } else if !failed && self.status == Status::Failed {
             self.status = Status::Ok;
             self.message = None;
@@ -462,13 +467,13 @@ impl TaskOutcome {
         }
         if failed {
             self.rename_entry("exception", "failed_when_suppressed_exception");
-            self.set_value("exception", "(traceback unavailable)".into());
+            self.set_result_entry("exception", "(traceback unavailable)".into());
         }
     }
 
     /// Hides the details of a `no_log` item, so that the loop's combined result does not reveal
     /// them.
-    pub(crate) fn hide(&mut self) {
+    pub(crate) fn redact_if_hidden(&mut self) {
         if !self.hidden {
             return;
         }
@@ -483,7 +488,7 @@ impl TaskOutcome {
     }
 
     /// Builds the result for observers, with secrets redacted.
-    pub(crate) fn report(&self, elapsed: Duration, item: Option<String>) -> TaskResult {
+    pub(crate) fn to_task_result(&self, elapsed: Duration, item: Option<String>) -> TaskResult {
         let hidden = self.hidden;
         if hidden {
             self.changes.iter().for_each(hidden_names::redact_in_later_messages);
@@ -525,7 +530,7 @@ impl TaskOutcome {
             elapsed,
             hidden,
             quiet: self.quiet,
-            looped: self.looped,
+            looped: self.is_loop_result,
             earlier: self.is_replayed,
         }
     }

@@ -10,9 +10,9 @@ use crate::apply::module::rules::needs_plan;
 use crate::apply::run::batch::Batch;
 use crate::apply::run::batch::forced_handlers::ForcedHandlers;
 use crate::apply::run::batch::handler_table::HandlerTable;
-use crate::apply::run::batch::instance::instance;
+use crate::apply::run::batch::instance::instantiate_play;
 use crate::apply::run::progress::HostExit;
-use crate::apply::run::{Listing, PlayUse, Run, play_variables};
+use crate::apply::run::{PlayListing, PlayOccurrence, Run, play_variables};
 use crate::apply::task::offline;
 use crate::graph::dag::{Dag, Strategy};
 use crate::graph::dependencies::Dependencies;
@@ -20,14 +20,17 @@ use crate::graph::scheduler::{walk, walk_in_chains};
 use crate::graph::{Context, Step, StepKind, dag};
 use crate::vars::{HostScope, PlayInstance};
 use futures::FutureExt;
-use hosts::{batches, no_hosts_warning, order, pattern_text, refuse_unmatched, select};
+use hosts::{
+    check_pattern_matches, no_hosts_warning, render_host_pattern, select_hosts, sort_hosts,
+    split_into_batches,
+};
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::lock;
 use language::template::Scope;
 use language::yaml::Node;
 use order::{add_turns, may_run_on_controller, synchronization_rules};
-use plan::Wave;
+use plan::SerialBatch;
 use plan::event::Event;
 use playbook::Vars;
 use protocol::arguments::FromValue;
@@ -48,44 +51,44 @@ struct SelectedPlay {
 }
 
 /// Renders a play's name and host pattern, and selects and orders its hosts.
-fn prepare(run: &Run, play_use: &PlayUse, dir: &Path) -> Result<SelectedPlay> {
+fn prepare(run: &Run, play_use: &PlayOccurrence, dir: &Path) -> Result<SelectedPlay> {
     let play = &play_use.play;
     let run_scope = HostScope::of_run(&run.fleet);
     let vars = play_variables(play_use);
     let hostless_instance =
-        instance(run, play_use, dir, String::new(), vars.clone(), Vec::new(), Vec::new())?;
-    let scope = run_scope.in_play(hostless_instance).shared();
-    let pattern = pattern_text(run, &play.hosts, &scope)?;
+        instantiate_play(run, play_use, dir, String::new(), vars.clone(), Vec::new(), Vec::new())?;
+    let scope = run_scope.in_play(hostless_instance).template_scope();
+    let pattern = render_host_pattern(run, &play.hosts, &scope)?;
     let name = match &play.name {
-        Some(node) => run.templates.value(node, &scope).map_or_else(
+        Some(node) => run.templates.render_value(node, &scope).map_or_else(
             |_| node.as_str().unwrap_or_default().to_string(),
             |v| v.redacted().to_string(),
         ),
         None => pattern.clone(),
     };
-    let mut hosts = select(run, &pattern, &play.hosts)?;
-    order(&mut hosts, play.order.as_ref(), run, &scope)?;
+    let mut hosts = select_hosts(run, &pattern, &play.hosts)?;
+    sort_hosts(&mut hosts, play.order.as_ref(), run, &scope)?;
     Ok(SelectedPlay { name, pattern, vars, hosts, scope })
 }
 
 /// Builds a play's graph without running it. Includes and handlers are single nodes.
-pub(crate) fn graph(
+pub(crate) fn build_graph(
     run: &Arc<Run>,
-    play_use: &PlayUse,
+    play_use: &PlayOccurrence,
     dir: &Path,
 ) -> Result<(String, Dag), Vec<Diagnostic>> {
     let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, play_use, dir)?;
-    hosts.iter().try_for_each(|host| run.fleet.require_variables(host))?;
-    let instance = instance(run, play_use, dir, name.clone(), vars, hosts.clone(), hosts)?;
+    hosts.iter().try_for_each(|host| run.fleet.check_variable_files(host))?;
+    let instance = instantiate_play(run, play_use, dir, name.clone(), vars, hosts.clone(), hosts)?;
     let (batch, steps) = compile(run, play_use, instance, Vec::new(), &scope)?;
     let may_change =
         |step: &Arc<Step>| step.is_include() || step.task().is_some() && needs_plan(step.module());
     // One refusal is enough for all plays.
-    if !run.is_rejected() && steps.iter().any(may_change) {
+    if !run.is_rejected_by_rule() && steps.iter().any(may_change) {
         run.require_plan_for(&batch.instance.batch)?;
     }
     if !run.live {
-        run.package_tasks.expect_play(&batch.instance, &steps);
+        run.package_tasks.add_upcoming_play(&batch.instance, &steps);
     }
     let mut dag = Dag::new();
     dag::append(&mut dag, &[(steps, batch.hosts())], None, &synchronization_rules(run, &batch));
@@ -95,11 +98,12 @@ pub(crate) fn graph(
 /// Lists a play's hosts, tags and tasks, as far as they are known before it runs.
 pub(crate) fn listing(
     run: &Arc<Run>,
-    play_use: &PlayUse,
+    play_use: &PlayOccurrence,
     dir: &Path,
-) -> Result<Listing, Vec<Diagnostic>> {
+) -> Result<PlayListing, Vec<Diagnostic>> {
     let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, play_use, dir)?;
-    let instance = instance(run, play_use, dir, name.clone(), vars, hosts.clone(), hosts.clone())?;
+    let instance =
+        instantiate_play(run, play_use, dir, name.clone(), vars, hosts.clone(), hosts.clone())?;
     let (_, steps) = compile(run, play_use, instance, Vec::new(), &scope)?;
     let outer_keywords = play_use
         .imports
@@ -118,17 +122,17 @@ pub(crate) fn listing(
             .map_or_else(|| task_name.to_string(), |role| format!("{} : {task_name}", role.name));
         Some((name, step.context.tags.clone()))
     });
-    Ok(Listing { name, hosts, tags, tasks: tasks.collect() })
+    Ok(PlayListing { name, hosts, tags, tasks: tasks.collect() })
 }
 
 /// Prepares a play for all its hosts as one batch, and returns it with its steps.
 pub(crate) fn prepare_without_running(
     run: &Arc<Run>,
-    play_use: &PlayUse,
+    play_use: &PlayOccurrence,
     dir: &Path,
 ) -> Result<(Arc<PlayInstance>, Steps), Vec<Diagnostic>> {
     let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, play_use, dir)?;
-    let instance = instance(run, play_use, dir, name, vars, hosts.clone(), hosts)?;
+    let instance = instantiate_play(run, play_use, dir, name, vars, hosts.clone(), hosts)?;
     let (_, steps) = compile(run, play_use, instance.clone(), Vec::new(), &scope)?;
     Ok((instance, steps))
 }
@@ -136,12 +140,12 @@ pub(crate) fn prepare_without_running(
 /// Runs a play: selects hosts, splits them by `serial`, and walks the graph of each batch.
 pub(crate) async fn run(
     run: &Arc<Run>,
-    play_use: &PlayUse,
+    play_use: &PlayOccurrence,
     dir: &Path,
 ) -> Result<(), Vec<Diagnostic>> {
     let SelectedPlay { name, pattern, vars, hosts, scope } = prepare(run, play_use, dir)?;
     run.package_tasks.begin_play();
-    refuse_unmatched(run, &pattern, &play_use.play.hosts)?;
+    check_pattern_matches(run, &pattern, &play_use.play.hosts)?;
     offline::begin_play(run, &name, &hosts, dir, &play_use.play.place);
     if hosts.is_empty() {
         run.warn(no_hosts_warning(run, &name, &pattern, &play_use.play.hosts));
@@ -152,14 +156,14 @@ pub(crate) async fn run(
     hosts
         .iter()
         .filter(|_| run.settings.project.is_some())
-        .for_each(|host| run.records.ledger_use.note_play(host, &name));
+        .for_each(|host| run.records.ledger_use.record_play(host, &name));
     let is_active = |host: &String| run.progress.exit_reason(host).is_none();
     hosts
         .iter()
         .filter(|host| is_active(host))
-        .try_for_each(|host| run.fleet.require_variables(host))?;
+        .try_for_each(|host| run.fleet.check_variable_files(host))?;
     // As in Ansible, hosts that failed in an earlier play keep their places in the batches.
-    let batches = batches(run, play_use.play.serial.as_ref(), &hosts, &scope)?;
+    let batches = split_into_batches(run, play_use.play.serial.as_ref(), &hosts, &scope)?;
     let (batch_count, max_failed_percent) =
         (batches.len(), max_fail_percentage(run, play_use, &scope)?);
     let mut batches = batches.into_iter().enumerate();
@@ -167,14 +171,21 @@ pub(crate) async fn run(
         let size = batch_hosts.len();
         let (batch_hosts, failed_earlier): (Vec<String>, Vec<String>) =
             batch_hosts.into_iter().partition(is_active);
-        if run.stopped() {
+        if run.is_stopped() {
             batch_hosts
                 .iter()
                 .for_each(|host| run.progress.mark_task_unreached(host, || name.clone()));
             continue;
         }
-        let instance =
-            instance(run, play_use, dir, name.clone(), vars.clone(), hosts.clone(), batch_hosts)?;
+        let instance = instantiate_play(
+            run,
+            play_use,
+            dir,
+            name.clone(),
+            vars.clone(),
+            hosts.clone(),
+            batch_hosts,
+        )?;
         let (batch, steps) = compile(run, play_use, instance, failed_earlier, &scope)?;
         run.observer.observe(&Event::PlayStarted {
             play: name.clone(),
@@ -183,9 +194,9 @@ pub(crate) async fn run(
             checks: play_use
                 .play
                 .keywords
-                .other("check_mode")
+                .get("check_mode")
                 .map_or(!run.live, |node| run.is_known_true(node, &scope)),
-            wave: (batch_count > 1).then_some(Wave {
+            wave: (batch_count > 1).then_some(SerialBatch {
                 number: number + 1,
                 of: batch_count,
                 most_failed: max_failed_percent,
@@ -199,7 +210,7 @@ pub(crate) async fn run(
         }
         if has_play_ended {
             for host in batches.flat_map(|(_, hosts)| hosts) {
-                steps.iter().for_each(|step| run.note_unreached(&host, step));
+                steps.iter().for_each(|step| run.record_unreached_as_skipped(&host, step));
             }
             break;
         }
@@ -208,22 +219,22 @@ pub(crate) async fn run(
 }
 
 /// Renders a play keyword. Returns `None` if it is absent, null or `omit`.
-pub(crate) fn keyword(
+pub(crate) fn render_play_keyword(
     run: &Run,
     node: Option<&Node>,
     scope: &Arc<dyn Scope>,
 ) -> Result<Option<Value>> {
-    let value = node.map(|n| run.templates.value(n, scope)).transpose()?;
+    let value = node.map(|n| run.templates.render_value(n, scope)).transpose()?;
     Ok(value.filter(|v| !matches!(v, Value::Null) && v.as_str() != Some(language::template::OMIT)))
 }
 
 /// Returns the play's `max_fail_percentage`, or `None` if it is unset or not a number.
 fn max_fail_percentage(
     run: &Run,
-    play_use: &PlayUse,
+    play_use: &PlayOccurrence,
     scope: &Arc<dyn Scope>,
 ) -> Result<Option<f64>> {
-    let value = keyword(run, play_use.play.max_fail_percentage.as_ref(), scope)?;
+    let value = render_play_keyword(run, play_use.play.max_fail_percentage.as_ref(), scope)?;
     Ok(value.and_then(|value| f64::from_value(&value).ok()))
 }
 
@@ -332,7 +343,7 @@ type Steps = Vec<Arc<Step>>;
 /// Creates a play's batch and the steps that its hosts run.
 fn compile(
     run: &Arc<Run>,
-    play_use: &PlayUse,
+    play_use: &PlayOccurrence,
     instance: Arc<PlayInstance>,
     failed_earlier: Vec<String>,
     scope: &Arc<dyn Scope>,
@@ -349,11 +360,11 @@ fn compile(
             base.tags.extend(tag.split(',').map(|t| t.trim().to_string()));
         }
     }
-    let expansion = run.compiler.play(&run.fleet, &instance, &base)?;
+    let expansion = run.compiler.compile_play(&run.fleet, &instance, &base)?;
     if !expansion.problems.is_empty() {
         return Err(expansion.problems);
     }
-    let strategy = keyword(run, play.strategy.as_ref(), scope)?
+    let strategy = render_play_keyword(run, play.strategy.as_ref(), scope)?
         .map(|v| v.to_string())
         .or_else(|| run.settings.strategy.clone());
     let strategy = match strategy.as_deref().map(|s| s.rsplit('.').next().unwrap_or(s)) {
@@ -362,26 +373,26 @@ fn compile(
         Some(other) => {
             let error = Diagnostic::input(format!("unknown strategy `{other}`"));
             let error = play.strategy.iter().fold(error, |e, n| e.at(n.place()));
-            return Err(vec![error.nearest(other, ["linear", "free", "host_pinned"])]);
+            return Err(vec![error.suggest_similar(other, ["linear", "free", "host_pinned"])]);
         }
     };
     let mut dependency_index =
-        Dependencies::over(run.inventory.dependencies(&run.fleet), &instance);
+        Dependencies::for_play(run.inventory.dependencies(&run.fleet), &instance);
     dependency_index.index_variables(&expansion.steps);
     let flag = |value: Option<Value>| value.is_some_and(|v| bool::from_value(&v).unwrap_or(false));
-    let forces_handlers = match keyword(run, play.force_handlers.as_ref(), scope)? {
+    let forces_handlers = match render_play_keyword(run, play.force_handlers.as_ref(), scope)? {
         None => run.settings.force_handlers,
         value => flag(value),
     };
     let batch = Arc::new(Batch {
-        handlers: Mutex::new(HandlerTable::new(run.compiler.handlers(
+        handlers: Mutex::new(HandlerTable::new(run.compiler.compile_handlers(
             &run.fleet,
             &instance,
             &expansion.handlers,
             0,
         )?)),
         failed_earlier,
-        requests: Mutex::default(),
+        include_requests: Mutex::default(),
         strategy,
         turns: (strategy == Strategy::Linear && instance.batch.len() > 1).then(Arc::default),
         forced_handlers: forces_handlers.then(ForcedHandlers::default),
@@ -412,7 +423,7 @@ fn skip_to_start_task(run: &Run, steps: Vec<Arc<Step>>) -> Vec<Arc<Step>> {
         [Some(task_name.to_string()), qualified_name]
             .into_iter()
             .flatten()
-            .any(|text| text == *name || inventory::is_like(&text, name))
+            .any(|text| text == *name || inventory::matches_glob(&text, name))
     };
     let Some(first) = steps.iter().position(is_start_task) else { return Vec::new() };
     *start_at = None;

@@ -42,7 +42,7 @@ use progress::{HostExit, Progress};
 use protocol::arguments::FromValue;
 use python_libraries::PythonLibraries;
 use records::RunRecords;
-use records::commit::CommitProbe;
+use records::commit::CommitLookup;
 use remote::Remotes;
 use rules::RunRules;
 use selection::SelectionState;
@@ -67,7 +67,7 @@ pub struct Run {
     /// Options.
     pub settings: Settings,
     /// A handle to this run, which `to_arc` upgrades.
-    this: Weak<Run>,
+    weak_self: Weak<Run>,
     /// Additional options.
     pub(crate) more_settings: MoreSettings,
     /// The state of each host: failures, notified handlers, counts.
@@ -79,7 +79,7 @@ pub struct Run {
     /// The run's ID, and its records on hosts and on the bus.
     pub(crate) records: RunRecords,
     /// The git commit of the playbooks.
-    pub commit: CommitProbe,
+    pub commit: CommitLookup,
     /// With `--prune`, the batches that have run, each with the step that flushes its handlers.
     pub(crate) finished_batches: Mutex<Vec<(Arc<Batch>, Arc<Step>)>>,
     /// The reviewed plan and the rules that restrict what the run may change.
@@ -118,7 +118,7 @@ pub(crate) struct Termination {
 
 /// A play with the `import_playbook` entries that lead to it.
 #[derive(Clone)]
-pub struct PlayUse {
+pub struct PlayOccurrence {
     /// The play.
     pub play: Arc<Play>,
     /// The keywords of the imports, outermost first.
@@ -129,7 +129,7 @@ pub struct PlayUse {
 
 /// The summary of a play printed by `--list-tasks` and similar options.
 #[derive(Debug, Clone)]
-pub struct Listing {
+pub struct PlayListing {
     /// The rendered name.
     pub name: String,
     /// The hosts that the play selects.
@@ -141,7 +141,7 @@ pub struct Listing {
 }
 
 /// The components needed to create a run.
-pub struct Setup {
+pub struct RunSetup {
     /// The inventory, and the variables of all hosts.
     pub fleet: Arc<Fleet>,
     /// Compiles plays into steps.
@@ -160,21 +160,21 @@ pub struct Setup {
 
 impl Run {
     /// Creates a run without starting it.
-    pub fn new(setup: Setup) -> Arc<Run> {
-        Run::with(setup, MoreSettings::default())
+    pub fn new(setup: RunSetup) -> Arc<Run> {
+        Run::with_more_settings(setup, MoreSettings::default())
     }
 
     /// Like `new`, with additional options.
-    pub fn with(setup: Setup, more_settings: MoreSettings) -> Arc<Run> {
-        language::files::planned::forget();
+    pub fn with_more_settings(setup: RunSetup, more_settings: MoreSettings) -> Arc<Run> {
+        language::files::planned::clear();
         transport::raise_open_file_limit(language::locks::read(&setup.fleet.inventory).hosts.len());
         let observer = setup.observer.clone();
         setup.remotes.on_warning(move |warning| emit_warning(&*observer, warning));
         let playbook =
             more_settings.playbook.as_deref().filter(|_| setup.settings.project.is_some());
-        let commit = playbook.map(CommitProbe::start).unwrap_or_default();
+        let commit = playbook.map(CommitLookup::start).unwrap_or_default();
         Arc::new_cyclic(|this| Run {
-            this: this.clone(),
+            weak_self: this.clone(),
             commit,
             finished_batches: Mutex::default(),
             templates: setup.compiler.templates.clone(),
@@ -204,8 +204,8 @@ impl Run {
     }
 
     /// Returns the shared handle to this run, for public API methods that take `&self`.
-    pub(crate) fn shared(&self) -> Option<Arc<Run>> {
-        self.this.upgrade()
+    pub(crate) fn to_arc(&self) -> Option<Arc<Run>> {
+        self.weak_self.upgrade()
     }
 
     /// Shuts down the agents on all hosts.
@@ -232,7 +232,7 @@ impl Run {
     }
 
     /// Returns true if the run has been stopped and must not start new work.
-    pub fn stopped(&self) -> bool {
+    pub fn is_stopped(&self) -> bool {
         self.termination.stopped.load(Ordering::Relaxed)
     }
 
@@ -245,20 +245,20 @@ impl Run {
     pub fn stop(&self) {
         if !self.termination.stopped.swap(true, Ordering::Relaxed) {
             let remotes = self.remotes.clone();
-            tokio::spawn(async move { remotes.hold().await });
+            tokio::spawn(async move { remotes.hold_pipelined_requests().await });
         }
     }
 
     /// Returns a new request ID, unique within the run.
-    pub(crate) fn request_id(&self) -> u64 {
+    pub(crate) fn new_request_id(&self) -> u64 {
         self.next_request_id.fetch_add(1, Ordering::Relaxed)
     }
 
     /// Returns a unique ID for a background job, in Ansible's format.
-    pub(crate) fn job_name(&self) -> String {
+    pub(crate) fn new_job_id(&self) -> String {
         let now =
             std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
-        format!("j{}{:03}.{}", now.as_micros(), self.request_id() % 1000, std::process::id())
+        format!("j{}{:03}.{}", now.as_micros(), self.new_request_id() % 1000, std::process::id())
     }
 
     /// Reports a warning to the observer.
@@ -269,18 +269,18 @@ impl Run {
     /// Returns true if a boolean keyword is known to be true.
     pub(crate) fn is_known_true(&self, node: &Node, scope: &Arc<dyn Scope>) -> bool {
         self.templates
-            .value(node, scope)
+            .render_value(node, scope)
             .is_ok_and(|value| bool::from_value(&value).unwrap_or(false))
     }
 
     /// Reports warnings about files that were read since the last call, such as duplicate keys.
     pub(crate) fn report_file_warnings(&self) {
-        self.compiler.loader.warnings().into_iter().for_each(|warning| self.warn(warning));
+        self.compiler.loader.take_warnings().into_iter().for_each(|warning| self.warn(warning));
         self.templates.take_warnings().into_iter().for_each(|warning| self.warn(warning));
     }
 
     /// Stops the run because of an input error that was found at runtime.
-    pub(crate) fn reject(&self, error: Diagnostic) {
+    pub(crate) fn stop_with_error(&self, error: Diagnostic) {
         language::locks::lock(&self.termination.errors).push(error);
         self.stop();
     }
@@ -293,7 +293,7 @@ pub(crate) fn emit_warning(observer: &dyn Observer, warning: Diagnostic) {
 }
 
 /// Returns the variables of the imports and the play, lowest precedence first.
-pub(crate) fn play_variables(play_use: &PlayUse) -> Vars {
+pub(crate) fn play_variables(play_use: &PlayOccurrence) -> Vars {
     play_use
         .imports
         .iter()

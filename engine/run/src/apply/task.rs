@@ -17,10 +17,10 @@ use crate::apply::action;
 use crate::apply::context::{RolledBack, TaskContext, pipelining, step_scope};
 use crate::apply::module::target::empty_delegate_error;
 use crate::apply::outcome::action_result::{ActionResult, FactOwner};
-use crate::apply::outcome::{TaskOutcome, Unreported};
+use crate::apply::outcome::{TaskOutcome, UnreportedChange};
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
-use crate::apply::run::host_queue::{QueueSlot, Snapshot};
+use crate::apply::run::host_queue::{QueueSlot, QueueSnapshot};
 use crate::apply::run::progress::HostExit;
 use crate::graph::{Step, StepKind};
 use crate::vars::{HostScope, prediction};
@@ -28,7 +28,7 @@ use language::diagnostic::{Diagnostic, Result};
 use language::template::Condition;
 use language::vault::Redaction;
 use language::yaml::Node;
-use offline::inspect::{self, Reach};
+use offline::inspect::{self, Reachability};
 use plan::event::{Changed, Event, Notice, Status};
 use playbook::controller_actions::Trait;
 use playbook::{Task, controller_actions, short_name};
@@ -46,36 +46,35 @@ pub(crate) async fn should_flush_handlers(
 ) -> bool {
     let slot = run.queues.push(host, None, None, 1);
     let snapshot = slot.snapshot(false, false).await;
-    perform(run, batch, step, host, &slot, &snapshot)
+    run_task(run, batch, step, host, &slot, &snapshot)
         .await
         .is_ok_and(|status| status == Some(Status::Ok))
 }
 
 /// Runs the task of a step on `host` and applies its result. Returns its status, `None` if nothing
 /// could run, or `RolledBack` if it was prepared speculatively and must run again.
-pub(crate) async fn perform(
+pub(crate) async fn run_task(
     run: &Arc<Run>,
     batch: &Arc<Batch>,
     step: &Arc<Step>,
     host: &Arc<str>,
     slot: &QueueSlot,
-    snapshot: &Snapshot,
+    snapshot: &QueueSnapshot,
 ) -> Result<Option<Status>, RolledBack> {
-    let depends_on_check_mode =
-        run.fleet.prediction.as_ref().is_some_and(|prediction| {
-            prediction.is_dependent_task(&step.path, step.context.handler)
-        });
-    let executed_before = run.fleet.executed_lookups();
-    let result = prediction::track(
+    let depends_on_check_mode = run.fleet.prediction.as_ref().is_some_and(|prediction| {
+        prediction.task_depends_on_check_mode(&step.path, step.context.handler)
+    });
+    let executed_before = run.fleet.executed_lookup_count();
+    let result = prediction::track_check_mode_dependence(
         depends_on_check_mode,
         run_and_commit(run, batch, step, host, slot, snapshot),
     )
     .await;
     if run.live
         && (!pipelining::reports_all_changes(run, step)
-            || run.fleet.executed_lookups() != executed_before)
+            || run.fleet.executed_lookup_count() != executed_before)
     {
-        slot.note_change();
+        slot.record_change();
     }
     result
 }
@@ -88,14 +87,14 @@ async fn run_and_commit(
     step: &Arc<Step>,
     host: &Arc<str>,
     slot: &QueueSlot,
-    snapshot: &Snapshot,
+    snapshot: &QueueSnapshot,
 ) -> Result<Option<Status>, RolledBack> {
     let Some(task) = step.task() else { return Ok(None) };
     let scope = step_scope(run, batch, step, host, snapshot);
     // `group_by` may have added the host to a group whose variables cannot be read.
     let rendered_task = match run
         .fleet
-        .require_variables(host)
+        .check_variable_files(host)
         .and_then(|()| render_module_name(run, task, &scope))
     {
         Ok(rendered_task) => rendered_task,
@@ -105,7 +104,7 @@ async fn run_and_commit(
             });
         }
         Err(error) => {
-            run.reject(*error);
+            run.stop_with_error(*error);
             return Ok(None);
         }
     };
@@ -115,7 +114,7 @@ async fn run_and_commit(
         .is_some_and(|number| !run.live && run.progress.take_uncertain_notification(host, number));
     let may_speculate = pipelining::may_speculate(run, step);
     let ctx = TaskContext {
-        handler,
+        handler_index: handler,
         may_not_be_notified,
         may_speculate,
         ..TaskContext::new((run, batch), (step, task), host, scope, (slot, snapshot))
@@ -123,10 +122,10 @@ async fn run_and_commit(
     if snapshot.pending.is_none() {
         ctx.start().await;
     }
-    inspect::begin_task(&ctx, step, Reach::Certain);
+    inspect::begin_task(&ctx, step, Reachability::Certain);
     let started = Instant::now();
     let outcome = match step.is_include() {
-        true => include::request(&ctx, step, host).await,
+        true => include::request_include(&ctx, step, host).await,
         false => ctx.run_loop().await,
     };
     check_mode_dependence::propagate(&ctx, step);
@@ -136,7 +135,7 @@ async fn run_and_commit(
     if !has_started || ctx.was_refused.load(Ordering::Relaxed) {
         if has_started {
             // The host refused the task, so it is no longer running and still has to be done.
-            run.progress.end(host);
+            run.progress.end_task(host);
         }
         return Err(RolledBack { depends_on_pending_hosts: snapshot.depends_on_pending_hosts() });
     }
@@ -149,7 +148,7 @@ async fn run_and_commit(
     if !run.live && unknown::may_fail(&outcome) {
         run.progress.mark_failure_uncertain(host, &step.context.sections);
     } else if run.fleet.prediction.is_some() && !outcome.changes.is_empty() {
-        run.progress.note_change_in_blocks(host, &step.context.sections);
+        run.progress.record_change_in_blocks(host, &step.context.sections);
     }
     let may_withdraw_notifications = run.live
         && outcome.changed == Changed::No
@@ -157,8 +156,8 @@ async fn run_and_commit(
         && ctx.may_notify();
     let continues =
         apply_outcome(&ctx, step, outcome, run.progress.record_task_duration(host, started));
-    run.end_task(host, continues, status == Status::Failed).await;
-    run.progress.end(host);
+    run.finish_journal_steps(host, continues, status == Status::Failed).await;
+    run.progress.end_task(host);
     if may_withdraw_notifications {
         // The host recorded handlers as pending that turned out not to be notified.
         match ctx.notified_handlers(&ctx.scope) {
@@ -189,7 +188,7 @@ fn render_module_name(run: &Run, task: &Task, scope: &HostScope) -> Result<Optio
         language::yaml::Data::Str(task.action.module.as_str().into()),
     );
     let mut task = task.clone();
-    task.action.module = run.templates.value(&node, &scope.shared())?.to_string();
+    task.action.module = run.templates.render_value(&node, &scope.template_scope())?.to_string();
     Ok(Some(Arc::new(task)))
 }
 
@@ -208,7 +207,7 @@ fn apply_outcome(
         let keyword =
             if outcome.status == Status::Failed { "ignore_errors" } else { "ignore_unreachable" };
         // A loop has already evaluated this for each item.
-        match if outcome.looped { Ok(outcome.ignored) } else { ctx.flag(keyword) } {
+        match if outcome.is_loop_result { Ok(outcome.ignored) } else { ctx.bool_keyword(keyword) } {
             Ok(ignored) => outcome.ignored |= ignored,
             Err(error) => outcome = TaskOutcome::task_error(&error),
         }
@@ -216,7 +215,8 @@ fn apply_outcome(
     outcome.ignored &= !run.has_deviated(ctx.host);
     // All hosts get the result of a `run_once` task, including those that left the play and may be
     // in the next one.
-    let runs_once = ctx.batch.is_linear() && ctx.flag_or("run_once", false).unwrap_or(false);
+    let runs_once =
+        ctx.batch.is_linear() && ctx.bool_keyword_or("run_once", false).unwrap_or(false);
     let other_hosts = ctx
         .batch
         .instance
@@ -231,7 +231,7 @@ fn apply_outcome(
         std::iter::once(ctx.host).chain(runs_once.then_some(other_hosts).into_iter().flatten())
     {
         for (name, value) in &registered {
-            run.fleet.remember(host, name, value.clone());
+            run.fleet.set_variable(host, name, value.clone());
         }
         store_facts(run, host, &outcome);
         let owner = match &outcome.fact_owner {
@@ -240,49 +240,52 @@ fn apply_outcome(
         };
         inspect::record_assignments(ctx, (host, registered.as_slice()), (owner, &outcome));
         for (name, fact) in &outcome.assignments {
-            run.fleet.remember(owner, name, fact.clone());
+            run.fleet.set_variable(owner, name, fact.clone());
         }
-        for (names, origin) in &outcome.may_set {
-            run.fleet.add_uncertain(owner, names.clone(), origin.clone());
+        for (names, origin) in &outcome.possibly_set_variables {
+            run.fleet.add_uncertain_variables(owner, names.clone(), origin.clone());
         }
     }
     let has_run =
         !matches!(outcome.status, Status::Skipped | Status::Unreachable) && step.module() != "meta";
     if let Some(role) = ctx.inherited.role.as_ref().filter(|_| has_run) {
-        run.progress.ran_role(ctx.host, role);
+        run.progress.record_role_run(ctx.host, role);
     }
     if outcome.changed != Changed::No && matches!(outcome.status, Status::Ok | Status::Unknown) {
         // A loop has already evaluated this for each item. If the items are unknown, the names may
         // be too.
-        let names = match (&outcome.notifies, &ctx.task.looped) {
+        let names = match (&outcome.notified_handlers, &ctx.task.looped) {
             (Some(names), _) => Ok(names.clone()),
             (None, Some(_)) => Ok(ctx.notified_handlers(&ctx.scope).unwrap_or_default()),
             (None, None) => ctx.notified_handlers(&ctx.scope),
         };
         // The change may already have happened by apply time, but it is planned like any other.
-        let is_planned =
-            outcome.changes.iter().any(|change| !change.is_certain() && !change.may_find_nothing());
+        let is_planned = outcome
+            .changes
+            .iter()
+            .any(|change| !change.is_certain() && !change.edit_may_match_nothing());
         let is_certain = outcome.changed == Changed::Yes
             || is_planned
-            || unknown::definitely_runs(ctx, &outcome);
+            || unknown::definitely_runs_command(ctx, &outcome);
         match names.map(|names| handlers::notify(ctx, names, is_certain)) {
             // An error in the playbook ends the run and cannot be rescued.
-            Ok(Err(error)) => run.reject(*error),
+            Ok(Err(error)) => run.stop_with_error(*error),
             // The host has changed, but its handlers are unknown. Only this host fails.
-            Err(error) => outcome.fail_evaluation("notify", &error),
+            Err(error) => outcome.fail_with_evaluation_error("notify", &error),
             Ok(Ok(())) => {}
         }
     }
-    let mut result = outcome.report(elapsed, None);
+    let mut result = outcome.to_task_result(elapsed, None);
     // The plan guard has already checked the changes.
     let sealer = run.settings.sealer.as_ref().filter(|_| run.rules.reviewed_plan.get().is_none());
-    result.seals =
-        sealer.map(|sealer| sealer.seals(&outcome.changes, outcome.hidden)).unwrap_or_default();
-    ctx.report_unreported(&outcome);
-    irreversible::note(ctx, &outcome);
+    result.seals = sealer
+        .map(|sealer| sealer.fingerprint_changes(&outcome.changes, outcome.hidden))
+        .unwrap_or_default();
+    ctx.emit_unreported_changes(&outcome);
+    irreversible::record_if_irreversible(ctx, &outcome);
     if outcome.is_failure() {
         result.rescued =
-            failure::fail(ctx, step, &outcome, runs_once || step.applies_to_whole_play());
+            failure::apply_failure(ctx, step, &outcome, runs_once || step.applies_to_whole_play());
     }
     if step.module() == "meta" {
         // As in Ansible, `meta` is not reported or counted unless it fails.
@@ -299,7 +302,7 @@ fn apply_outcome(
             .observe(&Event::TaskStarted { task: ctx.name.clone(), host: ctx.host.to_string() });
     }
     if step.module() != "meta" || result.is_failure() {
-        statistics::count(run, ctx.host, short_name(&ctx.task.action.module), &result);
+        statistics::count_result(run, ctx.host, short_name(&ctx.task.action.module), &result);
     }
     let continues = !result.is_failure();
     run.observer.observe(&Event::TaskDone {
@@ -314,7 +317,7 @@ fn apply_outcome(
 fn store_facts(run: &Run, host: &str, outcome: &TaskOutcome) {
     let Some(facts) = &outcome.facts else { return };
     match &outcome.fact_owner {
-        FactOwner::Own => run.fleet.store_reported_facts(host, facts),
+        FactOwner::TaskHost => run.fleet.store_reported_facts(host, facts),
         // `set_fact`: values set by the user, which also become variables.
         FactOwner::Delegate(other) if !outcome.assignments.is_empty() => {
             run.fleet.add_facts(other, facts)
@@ -346,12 +349,12 @@ impl TaskContext<'_> {
         }
         let mut outcome = self.fail_if_target_unknown(self.run_if_condition_holds(scope).await);
         self.mark_failure_unknown(scope, &mut outcome);
-        self.redact_outcome(self.without_unreported(outcome))
+        self.redact_outcome(self.suppress_uncertain_changes(outcome))
     }
 
     /// Stops reporting changes that are uncertain at plan time if the task declares that it changes
     /// nothing or is not selected by `--target`.
-    fn without_unreported(&self, mut outcome: TaskOutcome) -> TaskOutcome {
+    fn suppress_uncertain_changes(&self, mut outcome: TaskOutcome) -> TaskOutcome {
         // A temporary file is a change unless `changed_when` overrides that.
         let is_transient = !self.run.live
             && modules::registry::traits(short_name(&self.task.action.module))
@@ -359,7 +362,7 @@ impl TaskContext<'_> {
         if outcome.status != Status::Unknown && !is_transient {
             return outcome;
         }
-        if self.is_unselected(&outcome.changes) {
+        if self.matches_no_target(&outcome.changes) {
             outcome.changed = Changed::No;
             outcome.changes.clear();
         } else if self.changes_nothing() {
@@ -370,11 +373,11 @@ impl TaskContext<'_> {
     }
 
     /// Notifies observers of the task's unreported actions, if the plan is going to be applied.
-    fn report_unreported(&self, outcome: &TaskOutcome) {
+    fn emit_unreported_changes(&self, outcome: &TaskOutcome) {
         if self.run.live || self.run.settings.sealer.is_none() {
             return;
         }
-        for Unreported { change, unknown } in outcome.redacted_unreported() {
+        for UnreportedChange { change, unknown } in outcome.redacted_unreported() {
             self.run.observer.notice(&Notice::Unreported {
                 task: self.name.clone(),
                 host: self.host.to_owned(),
@@ -395,7 +398,7 @@ impl TaskContext<'_> {
 
     /// Returns the outcome for a false condition. The task is still treated as declared.
     pub(crate) fn skipped_by_condition(&self, condition: Option<String>) -> TaskOutcome {
-        self.note_unevaluated();
+        self.record_unevaluated();
         TaskOutcome::skipped(condition)
     }
 
@@ -406,7 +409,8 @@ impl TaskContext<'_> {
         if let Some(changed_when) = &self.task.changed_when {
             return matches!(changed_when.data(), language::yaml::Data::Bool(false));
         }
-        modules::registry::only_reads(name) || controller_actions::has(name, Trait::ReadOnly)
+        modules::registry::is_read_only(name)
+            || controller_actions::has_trait(name, Trait::ReadOnly)
     }
 
     /// Evaluates `when` and, if it is true, runs the task with its retries. If the condition is
@@ -425,7 +429,7 @@ impl TaskContext<'_> {
             }
             Ok((Condition::True, _)) => {}
             Ok((Condition::False, _)) if is_meta => {
-                if let Some(returns) = action::meta::skipped(self) {
+                if let Some(returns) = action::meta::skipped_result(self) {
                     return TaskOutcome::of(
                         ActionResult { status: Status::Skipped, ..ActionResult::ok(returns) },
                         self.register_name(),

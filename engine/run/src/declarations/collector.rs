@@ -1,7 +1,7 @@
 //! Receives the declarations of an offline run, and answers its queries from a snapshot.
 
 use super::spool::{self, Index};
-use super::{Declaration, Observation, Snapshot};
+use super::{Declaration, RecordedResult, Snapshot};
 use language::confinement::Identity;
 use language::locks::lock;
 use protocol::value::Value;
@@ -18,7 +18,7 @@ pub struct Collector {
     snapshot: Option<Snapshot>,
     state: Mutex<State>,
     /// The content of the files that tasks copy. Every host copies the same ones.
-    pub(crate) files: Mutex<HashMap<PathBuf, FileContent>>,
+    pub(crate) file_cache: Mutex<HashMap<PathBuf, FileContent>>,
 }
 
 struct State {
@@ -37,7 +37,7 @@ struct State {
     /// The unreadable sources of variables that have been declared, as host and digest.
     unreadable: BTreeSet<(String, String)>,
     /// The hosts on which a task may have changed the inventory.
-    inventory_changers: BTreeSet<String>,
+    hosts_changing_inventory: BTreeSet<String>,
 }
 
 impl std::fmt::Debug for Collector {
@@ -58,9 +58,9 @@ impl Collector {
             recurring_handlers: HashSet::new(),
             query_counts: HashMap::new(),
             unreadable: BTreeSet::new(),
-            inventory_changers: BTreeSet::new(),
+            hosts_changing_inventory: BTreeSet::new(),
         };
-        Collector { snapshot, state: Mutex::new(state), files: Mutex::default() }
+        Collector { snapshot, state: Mutex::new(state), file_cache: Mutex::default() }
     }
 
     /// Completes the output after the run has ended.
@@ -127,17 +127,17 @@ impl Collector {
         lock(&self.state).unreadable.insert((host.to_owned(), source.digest().to_owned()))
     }
 
-    pub(crate) fn note_inventory_change(&self, host: &str) {
-        lock(&self.state).inventory_changers.insert(host.to_owned());
+    pub(crate) fn record_inventory_change(&self, host: &str) {
+        lock(&self.state).hosts_changing_inventory.insert(host.to_owned());
     }
 
     /// Returns the hosts on which a task may have changed the inventory in an unknown way.
-    pub(crate) fn inventory_changers(&self) -> BTreeSet<String> {
-        lock(&self.state).inventory_changers.clone()
+    pub(crate) fn hosts_changing_inventory(&self) -> BTreeSet<String> {
+        lock(&self.state).hosts_changing_inventory.clone()
     }
 
     /// Returns the recorded result of a host's query. A repeated query gets the next result.
-    pub(crate) fn answer(&self, host: &str, query: &str) -> Option<&Observation> {
+    pub(crate) fn recorded_result(&self, host: &str, query: &str) -> Option<&RecordedResult> {
         let results = self.snapshot.as_ref()?.results(host, query);
         if results.len() < 2 {
             return results.first().copied();

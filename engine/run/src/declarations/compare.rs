@@ -7,10 +7,10 @@ use super::spool::Reader;
 use super::{Category, Declaration};
 use indexmap::{IndexMap, IndexSet};
 use plan::event::{Changed, Status};
-use plan::{Plan, PlannedChange, PlannedPlay, PlannedTask, Row, UndeclaredResources};
+use plan::{Plan, PlannedChange, PlannedPlay, PlannedResult, PlannedTask, UndeclaredResources};
 use protocol::change::Action;
 pub(crate) use resource::{BECOME_USER, join_causes};
-use resource::{Difference, Verdict};
+use resource::{Certainty, Difference};
 use std::collections::HashSet;
 use std::fs::File;
 use std::io;
@@ -24,7 +24,7 @@ pub struct Comparison {
     /// The hosts for which an input has changed whose effects cannot be evaluated.
     pub(super) uncertain_hosts: HashSet<String>,
     /// The new or changed handlers that no difference triggers, as host and `file:line`.
-    pub(super) idle_handlers: Vec<(String, String)>,
+    pub(super) untriggered_handlers: Vec<(String, String)>,
 }
 
 /// The differences that share a row in each host's results.
@@ -34,7 +34,7 @@ struct TaskKey {
     name: String,
     place: String,
     delegate: Option<String>,
-    verdict: Verdict,
+    certainty: Certainty,
 }
 
 /// Compares the files that two [`Collector`](super::Collector)s have written, from their current
@@ -62,11 +62,13 @@ pub fn compare(base: File, head: File, directories: (&str, &str)) -> io::Result<
     let mut tasks: IndexMap<TaskKey, (usize, PlannedTask)> = IndexMap::new();
     let mut warnings = IndexSet::new();
     for host in &hosts {
-        let host::HostComparison { differences, removed, idle_handlers } =
+        let host::HostComparison { differences, removed, untriggered_handlers: idle_handlers } =
             host::compare(host, &mut base, &mut head)?;
         for handler in idle_handlers {
-            warnings.insert(describe_idle_handler(&handler));
-            comparison.idle_handlers.push((host.clone(), handler.declaration.origin.place.clone()));
+            warnings.insert(describe_untriggered_handler(&handler));
+            comparison
+                .untriggered_handlers
+                .push((host.clone(), handler.declaration.origin.place.clone()));
         }
         for difference in differences {
             if difference.declaration.category == Category::Opaque {
@@ -97,11 +99,12 @@ fn add_difference(
     host: &str,
     difference: Difference,
 ) {
-    let Difference { position, declaration, change, verdict, .. } = difference;
+    let Difference { position, declaration, change, certainty: verdict, .. } = difference;
     let (origin, delegate) = (&declaration.origin, &declaration.delegate);
-    let row = Row { delegate: delegate.clone(), ..empty_row(&verdict) };
+    let row = PlannedResult { delegate: delegate.clone(), ..empty_row(&verdict) };
     let (name, place) = (origin.task.clone(), origin.place.clone());
-    let key = TaskKey { play: origin.play, name, place, delegate: delegate.clone(), verdict };
+    let key =
+        TaskKey { play: origin.play, name, place, delegate: delegate.clone(), certainty: verdict };
     let (_, task) = tasks.entry(key).or_insert_with(|| {
         let task = empty_task(&origin.task, &origin.module, &origin.place);
         (position, PlannedTask { handler: origin.handler.is_some(), ..task })
@@ -124,18 +127,18 @@ fn empty_task(name: &str, module: &str, place: &str) -> PlannedTask {
     }
 }
 
-fn empty_row(verdict: &Verdict) -> Row {
+fn empty_row(verdict: &Certainty) -> PlannedResult {
     let (status, changed, reason) = match verdict {
-        Verdict::Known => (Status::Ok, Changed::Yes, None),
-        Verdict::Unknown(reason) => (Status::Unknown, Changed::Unknown, Some(reason.clone())),
-        Verdict::Failed(reason) => (Status::Failed, Changed::No, Some(reason.clone())),
+        Certainty::Known => (Status::Ok, Changed::Yes, None),
+        Certainty::Unknown(reason) => (Status::Unknown, Changed::Unknown, Some(reason.clone())),
+        Certainty::Failed(reason) => (Status::Failed, Changed::No, Some(reason.clone())),
     };
     let failed = status == Status::Failed;
-    Row { status, changed, failed, reason, delegate: None, changes: Vec::new() }
+    PlannedResult { status, changed, failed, reason, delegate: None, changes: Vec::new() }
 }
 
 /// Returns the warning for a new or changed handler that no change triggers.
-fn describe_idle_handler(handler: &Difference) -> String {
+fn describe_untriggered_handler(handler: &Difference) -> String {
     let (origin, change) = (&handler.declaration.origin, &handler.change);
     let resource = format!("{} {}", change.kind, change.name.lines().next().unwrap_or_default());
     format!(
@@ -171,7 +174,10 @@ impl Comparison {
             needed: false,
             brought_by: None,
         };
-        let row = Row { changes: vec![change], ..empty_row(&Verdict::Unknown(reason.to_owned())) };
+        let row = PlannedResult {
+            changes: vec![change],
+            ..empty_row(&Certainty::Unknown(reason.to_owned()))
+        };
         let hosts: Vec<String> = self.plan.hosts().into_iter().map(str::to_owned).collect();
         let mut task = empty_task("project files", kind, name);
         task.hosts = hosts.iter().map(|host| (host.clone(), row.clone())).collect();
@@ -183,6 +189,8 @@ impl Comparison {
 
     /// Returns true if the revisions differ, or may differ, in anything that they declare.
     pub fn has_differences(&self) -> bool {
-        self.plan.totals().any() || !self.plan.left.is_empty() || !self.idle_handlers.is_empty()
+        self.plan.totals().has_work()
+            || !self.plan.left.is_empty()
+            || !self.untriggered_handlers.is_empty()
     }
 }

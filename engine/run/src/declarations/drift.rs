@@ -2,7 +2,7 @@
 
 use super::Comparison;
 use plan::annotations::Annotations;
-use plan::{Plan, PlannedChange, Row};
+use plan::{Plan, PlannedChange, PlannedResult};
 use std::collections::{HashMap, HashSet};
 use std::path::Path;
 
@@ -35,7 +35,7 @@ impl Comparison {
                 }
             }
         }
-        for (host, place) in &self.idle_handlers {
+        for (host, place) in &self.untriggered_handlers {
             hosts.entry(host.as_str()).or_default().tasks.entry(place.as_str()).or_default();
         }
         for undeclared in &self.plan.left {
@@ -77,7 +77,7 @@ impl HostDifferences<'_> {
     }
 
     /// Returns true if a difference may be the reason for a change by the task at `place`.
-    fn explains(&self, place: &str, row: &Row, change: &PlannedChange) -> bool {
+    fn explains(&self, place: &str, row: &PlannedResult, change: &PlannedChange) -> bool {
         if self.names.contains(change.name.as_str()) {
             return true;
         }

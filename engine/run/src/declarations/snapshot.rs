@@ -57,8 +57,10 @@ const STATUS_CODES: [&str; 2] = ["rc", "status"];
 pub struct Snapshot {
     format: String,
     version: u32,
-    made: String,
-    made_seconds: u64,
+    #[serde(rename = "made")]
+    recorded_at: String,
+    #[serde(rename = "made_seconds")]
+    recorded_at_seconds: u64,
     /// The number of results of each module.
     contents: BTreeMap<String, usize>,
     hosts: IndexMap<String, RecordedHost>,
@@ -69,7 +71,7 @@ struct RecordedHost {
     /// The file name of the inventory source that lists the host.
     source: String,
     groups: Vec<String>,
-    results: Vec<Observation>,
+    results: Vec<RecordedResult>,
     /// The systemd units that tasks name by an alias, by the alias without `.service`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     unit_aliases: BTreeMap<String, String>,
@@ -77,7 +79,7 @@ struct RecordedHost {
 
 /// The result of one read-only task, or of one item of its loop.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Observation {
+pub(crate) struct RecordedResult {
     /// The digest of the module and its arguments.
     query: String,
     module: String,
@@ -90,7 +92,7 @@ pub(crate) struct Observation {
     task_path: String,
 }
 
-impl Observation {
+impl RecordedResult {
     /// Returns the module's return values. Values that the snapshot omits become unknown.
     pub(crate) fn returns(&self) -> Map {
         recorded_json_to_value(&self.returns, &self.query, "").as_map().cloned().unwrap_or_default()
@@ -135,7 +137,7 @@ impl Snapshot {
             format: String,
             version: u32,
         }
-        let bytes = std::fs::read(path).map_err(|e| language::files::unreadable(path, &e))?;
+        let bytes = std::fs::read(path).map_err(|e| language::files::file_read_error(path, &e))?;
         let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&bytes);
         let invalid = |reason: String| {
             let error = Diagnostic::input(format!("`{}` is not a valid snapshot", path.display()));
@@ -157,20 +159,20 @@ impl Snapshot {
     /// Fails if the file cannot be written.
     pub fn write(&self, path: &Path) -> Result<()> {
         let text = serde_json::to_vec_pretty(self).map_err(std::io::Error::from);
-        text.and_then(|text| language::files::write::private(path, &text)).map_err(|error| {
+        text.and_then(|text| language::files::write::write_private(path, &text)).map_err(|error| {
             let summary = format!("cannot write the snapshot `{}`", path.display());
             Box::new(Diagnostic::new(Kind::System, summary).note(error.to_string()))
         })
     }
 
     /// Returns the time of recording, in RFC 3339.
-    pub fn made(&self) -> &str {
-        &self.made
+    pub fn recorded_at(&self) -> &str {
+        &self.recorded_at
     }
 
     /// Returns the seconds since the recording.
     pub fn age_seconds(&self) -> u64 {
-        seconds_since_epoch().saturating_sub(self.made_seconds)
+        seconds_since_epoch().saturating_sub(self.recorded_at_seconds)
     }
 
     /// Describes the contents: `2 hosts; results of setup (2), stat (4)`.
@@ -192,7 +194,7 @@ impl Snapshot {
     }
 
     /// Returns the results of a host's query, in the order in which they were observed.
-    pub(super) fn results(&self, host: &str, query: &str) -> Vec<&Observation> {
+    pub(super) fn results(&self, host: &str, query: &str) -> Vec<&RecordedResult> {
         let results = self.hosts.get(host).into_iter().flat_map(|host| &host.results);
         results.filter(|result| result.query == query).collect()
     }
@@ -210,14 +212,14 @@ fn short_unit_name(name: &str) -> &str {
 /// Collects the results for a snapshot during a plan (see `MoreSettings::recorder`).
 #[derive(Debug, Default)]
 pub struct SnapshotRecorder {
-    results: Mutex<BTreeMap<String, Vec<(Observation, Map)>>>,
+    results: Mutex<BTreeMap<String, Vec<(RecordedResult, Map)>>>,
     /// Units by host and alias.
     unit_aliases: Mutex<BTreeMap<(String, String), String>>,
 }
 
 impl SnapshotRecorder {
     /// Records that a host resolves `name` to `unit`, if `name` is an alias.
-    pub(crate) fn record_unit(&self, host: &str, name: &str, unit: &str) {
+    pub(crate) fn record_unit_alias(&self, host: &str, name: &str, unit: &str) {
         let name = short_unit_name(name);
         if name != short_unit_name(unit) {
             lock(&self.unit_aliases).insert((host.to_owned(), name.to_owned()), unit.to_owned());
@@ -229,12 +231,12 @@ impl SnapshotRecorder {
         &self,
         host: &str,
         (module, query): (&str, String),
-        task: &plan::event::TaskName,
+        task: &plan::event::TaskInfo,
         failed: bool,
         asks_for_version: bool,
         returns: &Map,
     ) {
-        let observation = Observation {
+        let observation = RecordedResult {
             query,
             module: module.to_owned(),
             task: task.place.clone(),
@@ -249,9 +251,9 @@ impl SnapshotRecorder {
         });
         let is_metadata = METADATA_MODULES.contains(&module);
         let filter_entry = |(name, value): (&Value, &Value)| {
-            let is_code = value.as_int().is_some() && is_among(name, &STATUS_CODES);
+            let is_code = value.as_int().is_some() && is_one_of(name, &STATUS_CODES);
             let is_version = asks_for_version
-                && is_among(name, &["stdout", "stderr"])
+                && is_one_of(name, &["stdout", "stderr"])
                 && value.as_str().is_some_and(versions::is_version_banner);
             let is_recorded = is_metadata
                 || is_code
@@ -277,27 +279,27 @@ impl SnapshotRecorder {
             for (observation, returns) in results {
                 *contents.entry(observation.module.clone()).or_default() += 1;
                 let returns = without_secrets(&returns.into(), false, vault);
-                let observation = Observation { returns, ..observation };
+                let observation = RecordedResult { returns, ..observation };
                 hosts.entry(host.clone()).or_default().results.push(observation);
             }
         }
         for ((host, alias), unit) in std::mem::take(&mut *lock(&self.unit_aliases)) {
-            if vault.within(&alias).is_empty() && vault.within(&unit).is_empty() {
+            if vault.secrets_in(&alias).is_empty() && vault.secrets_in(&unit).is_empty() {
                 hosts.entry(host).or_default().unit_aliases.insert(alias, unit);
             }
         }
         Snapshot {
             format: FORMAT.into(),
             version: VERSION,
-            made: plan::saved::now(),
-            made_seconds: seconds_since_epoch(),
+            recorded_at: plan::saved::now(),
+            recorded_at_seconds: seconds_since_epoch(),
             contents,
             hosts,
         }
     }
 }
 
-fn is_among(name: &Value, names: &[&str]) -> bool {
+fn is_one_of(name: &Value, names: &[&str]) -> bool {
     name.as_str().is_some_and(|name| names.contains(&name))
 }
 
@@ -306,7 +308,7 @@ fn without_secrets(value: &Value, is_environment: bool, vault: &Vault) -> Json {
     let is_secret = |value: &Value| match value {
         Value::Secret(_) | Value::Unknown(_) => true,
         // `$6$…` is a password hash, which some systems keep in /etc/passwd.
-        Value::Str(text) => text.starts_with('$') || !vault.within(text).is_empty(),
+        Value::Str(text) => text.starts_with('$') || !vault.secrets_in(text).is_empty(),
         _ => false,
     };
     match value {
@@ -315,12 +317,12 @@ fn without_secrets(value: &Value, is_environment: bool, vault: &Vault) -> Json {
         }
         Value::Map(entries) if !entries.keys().any(is_secret) => {
             let entry = |(name, item): (&Value, &Value)| {
-                let is_omitted = is_among(name, &OMITTED_ENTRIES) && item.truthy()
-                    || is_environment && !is_among(name, &PUBLIC_ENVIRONMENT);
+                let is_omitted = is_one_of(name, &OMITTED_ENTRIES) && item.truthy()
+                    || is_environment && !is_one_of(name, &PUBLIC_ENVIRONMENT);
                 let item = if is_omitted {
                     OMITTED.into()
                 } else {
-                    without_secrets(item, is_among(name, &["ansible_env"]), vault)
+                    without_secrets(item, is_one_of(name, &["ansible_env"]), vault)
                 };
                 (name.to_string(), item)
             };

@@ -11,7 +11,7 @@ use inventory::origins::{Layer, LayerKind};
 use inventory::{Var, merge};
 use language::diagnostic::Result;
 use language::locks::read;
-use language::source::Place;
+use language::source::SourceLocation;
 use language::template::{Binding, Scope};
 use language::yaml::{Data, Node};
 use playbook::Vars;
@@ -33,7 +33,7 @@ pub(super) struct Candidate {
     group: Option<String>,
     binding: Binding,
     /// The location of a value that is not a node, such as the result of `set_fact`.
-    place: Option<Place>,
+    place: Option<SourceLocation>,
     /// The inventory script or plugin file that returned the value.
     source: Option<PathBuf>,
     status: DefinitionStatus,
@@ -51,17 +51,17 @@ impl Candidate {
         if let Binding::Source(node) = &self.binding { Some(node) } else { None }
     }
 
-    fn place(&self) -> Option<&Place> {
+    fn place(&self) -> Option<&SourceLocation> {
         self.node().map(Node::place).or(self.place.as_ref())
     }
 
     /// Returns a definition at the same level.
-    fn sibling(&self, binding: Binding) -> Candidate {
+    fn at_same_level(&self, binding: Binding) -> Candidate {
         Candidate { binding, ..self.clone() }
     }
 
     /// Returns the unrendered value of the definition, if it has one to show.
-    fn written(&self) -> Option<Value> {
+    fn unrendered_value(&self) -> Option<Value> {
         match &self.binding {
             _ if !self.has_path || self.origin == Origin::Magic => None,
             Binding::Source(node) => Some(as_written(node)),
@@ -95,11 +95,11 @@ impl Explainer<'_> {
                 }
                 _ => None,
             };
-            let mut candidate = self.locate(scope, name, origin, binding, layer);
+            let mut candidate = self.build_candidate(scope, name, origin, binding, layer);
             if candidate.level == BUILT_IN_DEFAULT && !candidates.is_empty() {
                 continue;
             }
-            is_merging &= !merge::ends(&candidate.binding);
+            is_merging &= !merge::stops_merging(&candidate.binding);
             if is_merging && candidate.node().is_none() {
                 candidate.status = DefinitionStatus::Merged;
             }
@@ -127,19 +127,21 @@ impl Explainer<'_> {
     fn is_same_definition(&self, first: &Candidate, second: &Candidate) -> bool {
         let is_same_node = |(first, second): (&Node, &Node)| {
             // All `-e` options have the same source name.
-            first.is(second)
-                || self.is_same_place(first.place(), second.place()) && first.raw() == second.raw()
+            first.ptr_eq(second)
+                || self.is_same_place(first.place(), second.place())
+                    && first.raw_value() == second.raw_value()
         };
         first.node().zip(second.node()).is_some_and(is_same_node)
     }
 
-    fn is_same_place(&self, first: &Place, second: &Place) -> bool {
+    fn is_same_place(&self, first: &SourceLocation, second: &SourceLocation) -> bool {
         (first.line, first.column) == (second.line, second.column)
-            && self.locations.file(first.source.path()) == self.locations.file(second.source.path())
+            && self.locations.relative_path(first.source.path())
+                == self.locations.relative_path(second.source.path())
     }
 
     /// Determines the precedence level of a value that the scope has found.
-    fn locate(
+    fn build_candidate(
         &self,
         scope: &HostScope,
         name: &str,
@@ -229,7 +231,7 @@ impl Explainer<'_> {
         let host = scope.host_name().unwrap_or_default();
         if candidate.origin == Origin::SetFact {
             let kinds = [AssignmentKind::SetFact, AssignmentKind::Register];
-            let mut assignments = self.history.of(host, name, &kinds).into_iter();
+            let mut assignments = self.history.assignments(host, name, &kinds).into_iter();
             if let Some(latest) = assignments.next() {
                 // The scope has the current value, which a loop may have changed since.
                 let binding = candidate.binding.clone();
@@ -257,14 +259,15 @@ impl Explainer<'_> {
         let bindings = match (candidate.origin, &scope.play) {
             (Origin::ExtraVars, _) => bindings_in(self.extra_vars),
             (Origin::IncludeVars, _) => {
-                let assignments = self.history.of(host, name, &[AssignmentKind::IncludeVars]);
+                let assignments =
+                    self.history.assignments(host, name, &[AssignmentKind::IncludeVars]);
                 assignments.into_iter().map(|assignment| assignment.binding).collect()
             }
             (Origin::PlayVars, Some(play)) => {
                 // An answer that is a template is stored with the play's variables.
                 let level = (Some(12), "play vars");
                 let siblings =
-                    bindings_in(&play.vars).into_iter().map(|found| candidate.sibling(found));
+                    bindings_in(&play.vars).into_iter().map(|found| candidate.at_same_level(found));
                 return Ok(siblings.map(|sibling| Candidate { level, ..sibling }).collect());
             }
             (Origin::VarsFiles, Some(play)) => {
@@ -277,7 +280,7 @@ impl Explainer<'_> {
                 let uses = read(&play.used);
                 let role = uses.iter().map(|role_use| &role_use.instance.role).find(|role| {
                     let table = if is_default { &role.defaults } else { &role.vars };
-                    table.get(name).is_some_and(|found| found.is(node))
+                    table.get(name).is_some_and(|found| found.ptr_eq(node))
                 });
                 let kind = if is_default { "defaults" } else { "vars" };
                 let all = role.map(|role| role.main_definitions(kind)).transpose()?;
@@ -285,7 +288,7 @@ impl Explainer<'_> {
             }
             _ => Vec::new(),
         };
-        Ok(bindings.into_iter().map(|binding| candidate.sibling(binding)).collect())
+        Ok(bindings.into_iter().map(|binding| candidate.at_same_level(binding)).collect())
     }
 
     /// Converts definitions to their masked form.
@@ -298,7 +301,7 @@ impl Explainer<'_> {
         // The definitions so far that have secrets. They determine what is masked below them.
         let mut secret_definitions: Vec<Value> = Vec::new();
         let describe = |candidate: &Candidate| {
-            let written = candidate.written().map(|written| match secrecy {
+            let written = candidate.unrendered_value().map(|written| match secrecy {
                 Secrecy::All => written.into_secret(),
                 Secrecy::Value(value) => {
                     let masked = mask_like(&written, value);
@@ -309,10 +312,11 @@ impl Explainer<'_> {
                 Secrecy::Undetermined if candidate.status == DefinitionStatus::Wins => written,
                 Secrecy::Undetermined => mask_literals(&written),
             });
-            secret_definitions.extend(candidate.written().filter(Value::has_secret));
+            secret_definitions.extend(candidate.unrendered_value().filter(Value::has_secret));
             let path = candidate.place().map(|place| place.source.path());
-            let file = path.or(candidate.source.as_deref()).map(|path| self.locations.file(path));
-            let line = match (candidate.node(), reference.last_name()) {
+            let file =
+                path.or(candidate.source.as_deref()).map(|path| self.locations.relative_path(path));
+            let line = match (candidate.node(), reference.last_key_name()) {
                 _ if file.as_ref().is_some_and(|file| file.starts_with("--")) => None,
                 (Some(node), Some(key)) if candidate.has_path => {
                     Some(self.locations.line_of_key(node, key))
@@ -339,7 +343,7 @@ impl Explainer<'_> {
 }
 
 fn contains(vars: &Vars, node: &Node) -> bool {
-    vars.iter().any(|(_, other)| other.is(node))
+    vars.iter().any(|(_, other)| other.ptr_eq(node))
 }
 
 /// Returns the definition that an assignment by `set_fact` or `register` has made.
@@ -349,14 +353,14 @@ fn assignment_candidate(current: &Candidate, assignment: Assignment) -> Candidat
         level: (current.level.0, name),
         place: Some(assignment.place),
         status: DefinitionStatus::Overridden,
-        ..current.sibling(assignment.binding)
+        ..current.at_same_level(assignment.binding)
     }
 }
 
 fn inventory_layers(scope: &HostScope) -> Vec<Layer> {
     let playbook_vars = read(&scope.fleet.playbook_vars).clone();
     let host = scope.host_name().unwrap_or_default();
-    read(&scope.fleet.inventory).layers(host, Some(&playbook_vars))
+    read(&scope.fleet.inventory).layer_origins(host, Some(&playbook_vars))
 }
 
 fn level_of_layer(layer: &Layer) -> Level {
@@ -401,7 +405,7 @@ fn inventory_definitions(
     let replaced = definitions.into_iter().rev().map(|definition| Candidate {
         source: definition.source,
         status: DefinitionStatus::Overridden,
-        ..candidate.sibling(definition.var.binding())
+        ..candidate.at_same_level(definition.var.binding())
     });
     Ok(replaced.collect())
 }
@@ -428,11 +432,11 @@ fn select_path(
             || candidate
                 .node()
                 .zip(effective.as_ref())
-                .is_some_and(|(part, all)| is_part(part, all));
+                .is_some_and(|(part, all)| contributes_to(part, all));
         let has_winner = selected.iter().any(|other| other.status == DefinitionStatus::Wins);
         candidate.status = match (is_used, has_winner) {
             (true, false) => DefinitionStatus::Wins,
-            (true, true) if !merge::ends(&candidate.binding) => DefinitionStatus::Merged,
+            (true, true) if !merge::stops_merging(&candidate.binding) => DefinitionStatus::Merged,
             _ => DefinitionStatus::Overridden,
         };
         selected.push(candidate);
@@ -445,17 +449,19 @@ fn select_path(
 }
 
 /// Returns true if a value of `part` survives in `whole`, which is the result of merging.
-fn is_part(part: &Node, whole: &Node) -> bool {
+fn contributes_to(part: &Node, whole: &Node) -> bool {
     match (part.data(), whole.data()) {
         (Data::Map(parts), Data::Map(entries)) => parts.iter().any(|(key, part)| {
-            let key = key.raw();
-            entries.iter().any(|(other, whole)| other.raw() == key && is_part(part, whole))
+            let key = key.raw_value();
+            entries
+                .iter()
+                .any(|(other, whole)| other.raw_value() == key && contributes_to(part, whole))
         }),
         _ => {
             let (first, second) = (part.place(), whole.place());
             (first.line, first.column, first.source.path())
                 == (second.line, second.column, second.source.path())
-                && part.raw() == whole.raw()
+                && part.raw_value() == whole.raw_value()
         }
     }
 }

@@ -2,7 +2,7 @@
 //! not the task that set it.
 
 use language::locks::lock;
-use language::source::Place;
+use language::source::SourceLocation;
 use language::template::Binding;
 use protocol::hash_map::HashMap;
 use std::sync::Mutex;
@@ -19,7 +19,7 @@ pub(crate) enum AssignmentKind {
 #[derive(Clone)]
 pub(crate) struct Assignment {
     pub(crate) kind: AssignmentKind,
-    pub(crate) place: Place,
+    pub(crate) place: SourceLocation,
     pub(crate) binding: Binding,
 }
 
@@ -33,7 +33,12 @@ impl History {
     }
 
     /// Returns the assignments of these kinds to a host's variable, latest first.
-    pub(super) fn of(&self, host: &str, name: &str, kinds: &[AssignmentKind]) -> Vec<Assignment> {
+    pub(super) fn assignments(
+        &self,
+        host: &str,
+        name: &str,
+        kinds: &[AssignmentKind],
+    ) -> Vec<Assignment> {
         let all = lock(&self.0);
         let assignments = all.get(&(host.to_owned(), name.to_owned())).into_iter().flatten();
         assignments.rev().filter(|assignment| kinds.contains(&assignment.kind)).cloned().collect()

@@ -10,12 +10,12 @@ use super::reference::Reference;
 use super::variable::{Detail, Explainer, Input};
 use crate::vars::{Fleet, HostScope, UncertainNames};
 use indexmap::{IndexMap, IndexSet};
-use language::confinement::without_identities;
+use language::confinement::describe_identities;
 use language::locks::{lock, read};
 use language::template::{Binding, Templates};
 use language::yaml::Node;
 use playbook::{Task, Vars};
-use protocol::change::Named;
+use protocol::change::ResourcePattern;
 use protocol::value::{SECRET_PLACEHOLDER, Value};
 use std::collections::{BTreeSet, HashSet};
 use std::fmt;
@@ -28,7 +28,7 @@ pub enum Subject {
     /// A variable.
     Variable(Reference),
     /// The tasks that manage a resource.
-    Resource(Named),
+    Resource(ResourcePattern),
     /// The selected tasks, with the variables that they read.
     Tasks,
 }
@@ -137,7 +137,7 @@ impl Inspector {
     }
 
     /// Returns true if the question is about this host.
-    pub(crate) fn covers(&self, host: &str) -> bool {
+    pub(crate) fn includes_host(&self, host: &str) -> bool {
         self.records.contains_key(host)
     }
 
@@ -165,7 +165,7 @@ impl Inspector {
 
     /// Returns true if the question selects this task, or no particular task. `name` is its rendered
     /// name, prefixed with its role.
-    pub(crate) fn selects(&self, task: &Task, name: &str) -> bool {
+    pub(crate) fn selects_task(&self, task: &Task, name: &str) -> bool {
         let Some(selector) = &self.question.task else { return true };
         let raw_name = task.name.as_ref().and_then(Node::as_str);
         let without_role = name.split_once(" : ").map(|(_, task_name)| task_name);
@@ -173,10 +173,10 @@ impl Inspector {
         let is_at_location = |(file, line): (&str, &str)| {
             let (selected_file, task_file) = (Path::new(file), task.place.source.path());
             line.parse() == Ok(task.place.line)
-                && Path::new(&self.locations.file(task_file))
-                    .ends_with(self.locations.file(selected_file))
+                && Path::new(&self.locations.relative_path(task_file))
+                    .ends_with(self.locations.relative_path(selected_file))
         };
-        names.any(|name| name == selector || inventory::is_like(name, selector))
+        names.any(|name| name == selector || inventory::matches_glob(name, selector))
             || selector.rsplit_once(':').is_some_and(is_at_location)
     }
 
@@ -230,10 +230,10 @@ impl Inspector {
         task: Option<&Task>,
         reference: &Reference,
     ) -> Variable {
-        let explain = |explainer: &mut Explainer<'_>| explainer.variable(scope, reference);
+        let explain = |explainer: &mut Explainer<'_>| explainer.explain_variable(scope, reference);
         let (variable, other_hosts) = self.with_explainer(templates, task, self.detail(), explain);
         if matches!(variable.evaluation, Evaluation::Unknown { .. }) {
-            self.request_facts(scope, &other_hosts);
+            self.record_missing_facts(scope, &other_hosts);
         }
         variable
     }
@@ -245,22 +245,23 @@ impl Inspector {
         task: Option<&Task>,
         reference: &Reference,
     ) -> Variable {
-        let explain = |explainer: &mut Explainer<'_>| explainer.variable(scope, reference);
+        let explain = |explainer: &mut Explainer<'_>| explainer.explain_variable(scope, reference);
         self.with_explainer(templates, task, Detail::Brief, explain).0
     }
 
     /// Records which of the scope's host and `other_hosts` lacked a fact that a template read.
-    fn request_facts(&self, scope: &HostScope, other_hosts: &IndexSet<String>) {
+    fn record_missing_facts(&self, scope: &HostScope, other_hosts: &IndexSet<String>) {
         let hosts = scope.host_name().into_iter().chain(other_hosts.iter().map(String::as_str));
-        let hosts_lacking_facts =
-            hosts.filter(|host| read(&scope.fleet.memory(host).open).has_read_missing_fact());
+        let hosts_lacking_facts = hosts
+            .filter(|host| read(&scope.fleet.host_variables(host).open).has_read_missing_fact());
         lock(&self.hosts_without_facts).extend(hosts_lacking_facts.map(str::to_owned));
     }
 
     /// Adds a note if variables of any name may have been set by something that could not be
     /// evaluated. Returns true in that case.
     fn note_unknown_definitions(&self, scope: &HostScope) -> bool {
-        let origin = scope.host.as_ref().and_then(|host| read(&host.open).any().cloned());
+        let origin =
+            scope.host.as_ref().and_then(|host| read(&host.open).any_variable_origin().cloned());
         if let Some(origin) = &origin {
             self.notes.add(format!("tasks may also see unknown variables, {origin}"));
         }
@@ -275,7 +276,7 @@ impl Inspector {
         let Some(reference) = self.play_level_variable() else { return };
         let result = self.answer_variable(templates, scope, None, reference);
         if self.note_unknown_definitions(scope) {
-            self.request_facts(scope, &IndexSet::new());
+            self.record_missing_facts(scope, &IndexSet::new());
         }
         record.at_play_start = Some(match self.detail() {
             Detail::Brief => result.clone(),
@@ -301,7 +302,7 @@ impl Inspector {
         let has_unknown_definitions = self.note_unknown_definitions(scope);
         if self.play_level_variable().is_none() {
             if has_unknown_definitions {
-                self.request_facts(scope, &IndexSet::new());
+                self.record_missing_facts(scope, &IndexSet::new());
             }
             return;
         }
@@ -350,7 +351,8 @@ impl Inspector {
                 self.answer_variable(templates, scope, Some(task), reference)
             }
             _ => {
-                let explain = |explainer: &mut Explainer<'_>| explainer.variable(scope, reference);
+                let explain =
+                    |explainer: &mut Explainer<'_>| explainer.explain_variable(scope, reference);
                 self.with_explainer(templates, Some(task), self.detail(), explain).0
             }
         };
@@ -365,7 +367,7 @@ impl Inspector {
         let result =
             self.answer_variable(visit.templates, visit.scope, Some(visit.task), reference);
         if self.note_unknown_definitions(visit.scope) {
-            self.request_facts(visit.scope, &IndexSet::new());
+            self.record_missing_facts(visit.scope, &IndexSet::new());
         }
         let viewpoint = self.viewpoint(visit);
         lock(record).values.push(Observation { host: host.clone(), viewpoint, result });
@@ -374,8 +376,9 @@ impl Inspector {
     /// Records what a task does, and explains the variables that it reads.
     pub(crate) fn explain_task(&self, visit: &TaskVisit<'_>, rendered: RenderedTask) {
         let Some((host, record)) = self.host_record(visit.scope) else { return };
-        let explain =
-            |explainer: &mut Explainer<'_>| explainer.inputs(&rendered.scope, &rendered.inputs);
+        let explain = |explainer: &mut Explainer<'_>| {
+            explainer.explain_inputs(&rendered.scope, &rendered.inputs)
+        };
         let ((variables, truncated), other_hosts) =
             self.with_explainer(visit.templates, Some(visit.task), self.detail(), explain);
         let is_unknown = self.note_unknown_definitions(visit.scope)
@@ -383,7 +386,7 @@ impl Inspector {
             || rendered.is_partial
             || rendered.arguments.first_unknown().is_some();
         if is_unknown {
-            self.request_facts(visit.scope, &other_hosts);
+            self.record_missing_facts(visit.scope, &other_hosts);
         }
         let is_hidden = visit.scope.hidden;
         let masked = |text: String| if is_hidden { SECRET_PLACEHOLDER.to_owned() } else { text };
@@ -392,10 +395,10 @@ impl Inspector {
         let result = TaskUse {
             module: visit.task.action.module.clone(),
             runs: rendered.runs,
-            reason: rendered.reason.as_deref().map(without_identities),
+            reason: rendered.reason.as_deref().map(describe_identities),
             arguments: arguments.redacted().to_json(),
             content: rendered.content.map(masked),
-            error: rendered.error.as_deref().map(without_identities).map(masked),
+            error: rendered.error.as_deref().map(describe_identities).map(masked),
             variables,
             truncated,
         };
@@ -412,13 +415,13 @@ impl Inspector {
                 !record.values.is_empty() || !record.tasks.is_empty()
             };
             if !has_result && self.play_level_variable().is_some() {
-                if !fleet.memory(host).has_gathered_facts() {
-                    fleet.add_uncertain(host, UncertainNames::Facts, MISSING_FACT.into());
+                if !fleet.host_variables(host).has_gathered_facts() {
+                    fleet.add_uncertain_variables(host, UncertainNames::Facts, MISSING_FACT.into());
                 }
                 self.start_play(templates, &HostScope::of_host(fleet, host));
             } else if !has_result {
                 // The task may be in a file whose name depends on a fact.
-                self.request_facts(&HostScope::of_host(fleet, host), &IndexSet::new());
+                self.record_missing_facts(&HostScope::of_host(fleet, host), &IndexSet::new());
             }
             let mut record = std::mem::take(&mut *lock(record));
             // Omit the plays in which the variable is undefined, so that the others stand out.

@@ -1,7 +1,7 @@
 //! Converts source locations to the file names and line numbers that explanations show.
 
 use language::locks::lock;
-use language::source::{Place, Source};
+use language::source::{Source, SourceLocation};
 use language::yaml::{Data, Node};
 use protocol::hash_map::HashMap;
 use std::path::{Path, PathBuf};
@@ -21,14 +21,14 @@ impl Locations {
     }
 
     /// Returns a path relative to the working directory, if it is inside it.
-    pub(super) fn file(&self, path: &Path) -> String {
+    pub(super) fn relative_path(&self, path: &Path) -> String {
         let path = path.strip_prefix(&self.working_directory).unwrap_or(path);
         path.strip_prefix(".").unwrap_or(path).display().to_string()
     }
 
     /// Returns `file:line`.
-    pub(super) fn file_and_line(&self, place: &Place) -> String {
-        format!("{}:{}", self.file(place.source.path()), place.line)
+    pub(super) fn file_and_line(&self, place: &SourceLocation) -> String {
+        format!("{}:{}", self.relative_path(place.source.path()), place.line)
     }
 
     /// Returns the line on which `key` introduces a value. A dictionary or list in block style

@@ -23,17 +23,17 @@ pub const PASSWORD_VARIABLES: [&str; 11] = [
 /// Returns a node's unrendered value, with everything that is or was encrypted marked as secret.
 pub(super) fn as_written(node: &Node) -> Value {
     if node.place().source.is_secret() {
-        return node.raw().into_secret();
+        return node.raw_value().into_secret();
     }
     match node.data() {
-        Data::Vault(_) => node.raw().into_secret(),
+        Data::Vault(_) => node.raw_value().into_secret(),
         Data::Unsafe(inner) => as_written(inner),
         Data::List(items) => Value::list(items.iter().map(as_written)),
         Data::Map(pairs) => {
             let pairs = pairs.iter().map(|(key, value)| (as_written(key), as_written(value)));
             pairs.collect::<Map>().into()
         }
-        _ => node.raw(),
+        _ => node.raw_value(),
     }
 }
 

@@ -1,7 +1,7 @@
 //! The remarks that accompany an explanation.
 
 use indexmap::IndexSet;
-use language::confinement::without_identities;
+use language::confinement::describe_identities;
 use language::locks::lock;
 use std::sync::Mutex;
 
@@ -13,7 +13,7 @@ impl Notes {
     /// Adds a note, with the internal IDs of unknown values replaced by descriptions of their
     /// causes.
     pub(crate) fn add(&self, note: String) {
-        lock(&self.0).insert(without_identities(&note));
+        lock(&self.0).insert(describe_identities(&note));
     }
 
     pub(super) fn take(&self) -> Vec<String> {

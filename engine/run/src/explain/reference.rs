@@ -1,6 +1,6 @@
 //! A reference to a variable, or to a part of one: `nginx.sites[0]['example.org']`.
 
-use language::source::Place;
+use language::source::SourceLocation;
 use language::template::Binding;
 use language::yaml::{Data, Node};
 use protocol::value::Value;
@@ -60,7 +60,7 @@ impl Reference {
             format!("lookup('vars', '{}')", self.name)
         };
         let text = format!("{{{{ {variable}{subscripts} }}}}");
-        Node::new(Place::synthetic("explain"), Data::Str(text.into()))
+        Node::new(SourceLocation::synthetic("explain"), Data::Str(text.into()))
     }
 
     /// Returns the part of a definition that the path selects, or `None` if it has no such part.
@@ -78,7 +78,7 @@ impl Reference {
     }
 
     /// Returns the dictionary key that the selected value is written under.
-    pub(super) fn last_name(&self) -> Option<&str> {
+    pub(super) fn last_key_name(&self) -> Option<&str> {
         match self.keys.last() {
             None => Some(&self.name),
             Some(Key::Name(name)) => Some(name),
@@ -111,7 +111,11 @@ fn select_node(node: &Node, key: &Key) -> Option<Node> {
     match node.data() {
         Data::Map(pairs) => {
             let key = key.value();
-            pairs.iter().rev().find(|(other, _)| other.raw() == key).map(|(_, value)| value.clone())
+            pairs
+                .iter()
+                .rev()
+                .find(|(other, _)| other.raw_value() == key)
+                .map(|(_, value)| value.clone())
         }
         Data::List(items) => key.item(items).cloned(),
         Data::Unsafe(inner) => select_node(inner, key),

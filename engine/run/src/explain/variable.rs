@@ -9,9 +9,9 @@ use super::reads::{self, Reads};
 use super::reference::{Key, Reference, is_template};
 use crate::vars::HostScope;
 use indexmap::IndexSet;
-use language::confinement::without_identities;
+use language::confinement::describe_identities;
 use language::diagnostic::{Kind, Result};
-use language::source::{Place, Source};
+use language::source::{Source, SourceLocation};
 use language::template::{Binding, Scope, Templates};
 use language::yaml::{Data, Node};
 use playbook::{FUNCTIONS, Task, Vars};
@@ -77,52 +77,61 @@ struct Position<'a> {
 }
 
 impl Explainer<'_> {
-    pub(super) fn variable(&mut self, scope: &HostScope, reference: &Reference) -> Variable {
+    pub(super) fn explain_variable(
+        &mut self,
+        scope: &HostScope,
+        reference: &Reference,
+    ) -> Variable {
         self.explain(Position { root: scope, depth: 0, is_masked: scope.hidden }, reference)
     }
 
     /// Explains the variables that a task reads. The flag is true if some are omitted.
-    pub(super) fn inputs(&mut self, scope: &HostScope, inputs: &[Input]) -> (Vec<Variable>, bool) {
+    pub(super) fn explain_inputs(
+        &mut self,
+        scope: &HostScope,
+        inputs: &[Input],
+    ) -> (Vec<Variable>, bool) {
         let templates = self.templates;
         let is_complete = |value: Result<Value>| value.is_ok_and(|v| v.first_unknown().is_none());
         for input in inputs {
             if let Input::Secret(node) = input {
                 let mut names = Vec::new();
                 self.collect_names(node, &mut names);
-                let (_, mut reads) = reads::record(scope.shared(), None, |recording| {
-                    templates.value(node, recording)
+                let (_, mut reads) = reads::record(scope.template_scope(), None, |recording| {
+                    templates.render_value(node, recording)
                 });
-                add_defined(&mut reads, scope, None, &names);
+                add_defined_variables(&mut reads, scope, None, &names);
                 self.passwords.extend(reads);
             }
         }
         let mut template_names = Vec::new();
-        let mut unreached = Vec::new();
-        let ((), mut reads) = reads::record(scope.shared(), None, |recording| {
+        let mut unreached_names = Vec::new();
+        let ((), mut reads) = reads::record(scope.template_scope(), None, |recording| {
             for input in inputs {
                 let start = template_names.len();
                 let was_finished = match input {
                     Input::Value(node) | Input::Secret(node) => {
                         self.collect_names(node, &mut template_names);
-                        is_complete(templates.value(node, recording))
+                        is_complete(templates.render_value(node, recording))
                     }
                     Input::Condition(node) => {
                         let text = node.as_str().unwrap_or_default();
                         template_names.extend(self.names_in(text, node.place(), true));
-                        templates.condition(node, recording).is_ok()
+                        templates.evaluate_condition(node, recording).is_ok()
                     }
                     Input::File(file, options) => {
-                        let place = Place { source: file.clone(), line: 1, column: 1, length: 0 };
+                        let place =
+                            SourceLocation { source: file.clone(), line: 1, column: 1, length: 0 };
                         template_names.extend(self.names_in(file.text(), &place, false));
-                        is_complete(templates.file(file, options, recording))
+                        is_complete(templates.render_file(file, options, recording))
                     }
                 };
                 if !was_finished {
-                    unreached.extend_from_slice(&template_names[start..]);
+                    unreached_names.extend_from_slice(&template_names[start..]);
                 }
             }
         });
-        add_defined(&mut reads, scope, None, &unreached);
+        add_defined_variables(&mut reads, scope, None, &unreached_names);
         self.other_hosts.extend(reads.iter().filter_map(|read| read.host.clone()));
         let is_encrypted =
             |input: &Input| matches!(input, Input::File(file, _) if file.is_secret());
@@ -167,7 +176,7 @@ impl Explainer<'_> {
             nodes.iter().for_each(|node| self.collect_names(node, &mut template_names));
         }
         if !matches!(variable.evaluation, Evaluation::Known { .. }) {
-            add_defined(&mut reads, &scope, reference.host.as_ref(), &template_names);
+            add_defined_variables(&mut reads, &scope, reference.host.as_ref(), &template_names);
         }
         reads.retain(|read| (&read.host, &read.name) != (&reference.host, &reference.name));
         self.other_hosts.extend(reads.iter().filter_map(|read| read.host.clone()));
@@ -190,9 +199,9 @@ impl Explainer<'_> {
         let render = |recording: &Arc<dyn Scope>| {
             scope
                 .error()
-                .map_or_else(|| self.templates.value(&reference.template(), recording), Err)
+                .map_or_else(|| self.templates.render_value(&reference.template(), recording), Err)
         };
-        reads::record(scope.shared(), reference.host.clone(), render)
+        reads::record(scope.template_scope(), reference.host.clone(), render)
     }
 
     /// Explains the variables that a template uses directly. `reads` also has those that they are
@@ -247,9 +256,9 @@ impl Explainer<'_> {
     }
 
     /// Returns the variable names in a template or condition, and `ansible_facts.NAME` for each fact.
-    fn names_in(&self, text: &str, place: &Place, is_condition: bool) -> Vec<String> {
+    fn names_in(&self, text: &str, place: &SourceLocation, is_condition: bool) -> Vec<String> {
         // A template with a syntax error reads nothing. Rendering it reports the error.
-        let names = self.templates.names(text, place, is_condition).unwrap_or_default();
+        let names = self.templates.variables_read(text, place, is_condition).unwrap_or_default();
         let facts = text.split(FACTS).skip(1).filter_map(|rest| {
             let rest = rest
                 .strip_prefix('.')
@@ -294,7 +303,12 @@ fn reference_scope(root: &HostScope, reference: &Reference) -> HostScope {
 
 /// Adds the defined variables among `names` to `reads`, for a template whose rendering stopped at
 /// an error or an unknown value before it could read them.
-fn add_defined(reads: &mut Reads, scope: &HostScope, host: Option<&String>, names: &[String]) {
+fn add_defined_variables(
+    reads: &mut Reads,
+    scope: &HostScope,
+    host: Option<&String>,
+    names: &[String],
+) {
     let is_value =
         |name: &&String| matches!(scope.lookup(name), Some(Binding::Value(_) | Binding::Source(_)));
     reads.extend(names.iter().filter(is_value).map(|name| Reference {
@@ -308,13 +322,13 @@ fn add_defined(reads: &mut Reads, scope: &HostScope, host: Option<&String>, name
 fn evaluation(result: &Result<Value>, is_masked: bool) -> Evaluation {
     match result {
         Ok(value) => {
-            let shown = if is_masked { value.clone().into_secret() } else { value.clone() };
-            let shown = shown.redacted().to_json();
+            let masked = if is_masked { value.clone().into_secret() } else { value.clone() };
+            let json = masked.redacted().to_json();
             match value.first_unknown() {
                 Some(cause) => {
-                    Evaluation::Unknown { value: shown, depends_on: without_identities(cause) }
+                    Evaluation::Unknown { value: json, depends_on: describe_identities(cause) }
                 }
-                None => Evaluation::Known { value: shown },
+                None => Evaluation::Known { value: json },
             }
         }
         // Messages may quote a key or a part of the definition.

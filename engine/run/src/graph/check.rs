@@ -2,16 +2,18 @@
 
 use contract::module::Module;
 use language::diagnostic::Diagnostic;
-use language::source::Place;
+use language::source::SourceLocation;
 use language::template::Templates;
 use language::yaml::{Data, Node};
-use playbook::controller_actions::{Action, FREE, META};
-use playbook::{Loop, Task, Vars, controller_actions, is_task_keyword, known_module, short_name};
-use protocol::arguments::{Argument, ArgumentError, check_choices, refuse_unknown};
+use playbook::controller_actions::{Action, META_ACTIONS, RAW_PARAMS};
+use playbook::{
+    Loop, Task, Vars, controller_actions, is_builtin_module, is_task_keyword, short_name,
+};
+use protocol::arguments::{Argument, ArgumentError, check_choices, reject_unknown};
 use protocol::value::{Map, Value};
 
 /// Arguments that a task may set although their names start with `_`.
-const ALLOWED_UNDERSCORE_ARGUMENTS: [&str; 2] = [FREE, "_diff_peek"];
+const ALLOWED_UNDERSCORE_ARGUMENTS: [&str; 2] = [RAW_PARAMS, "_diff_peek"];
 
 /// Returns the errors in a task that can be found without a host. `has_defaults` is true if
 /// `module_defaults` may supply missing arguments.
@@ -28,7 +30,7 @@ pub(crate) fn has_stray_text(task: &Task) -> bool {
 }
 
 /// Builds the error for argument words that are not `name=value`.
-pub(crate) fn stray_text(task: &Task) -> Diagnostic {
+pub(crate) fn stray_text_error(task: &Task) -> Diagnostic {
     let action = &task.action;
     let place = action.free_form.as_ref().map_or(&action.place, Node::place);
     let error = Diagnostic::input(format!("`{}` takes no free text", action.module))
@@ -46,7 +48,7 @@ pub(crate) fn stray_text(task: &Task) -> Diagnostic {
 /// Returns an error for the task's first boolean keyword whose string value is not a valid boolean.
 pub(crate) fn invalid_boolean_keyword(task: &Task) -> Option<Diagnostic> {
     task.keywords.others.iter().find_map(|(name, node)| {
-        let text = node.as_str().filter(|text| playbook::is_no_flag(name, text))?;
+        let text = node.as_str().filter(|text| playbook::is_invalid_boolean(name, text))?;
         let error =
             Diagnostic::input(format!("`{name}` must be a boolean, not `{text}`")).at(node.place());
         Some(
@@ -86,16 +88,19 @@ fn syntax_error(task: &Task, templates: &Templates) -> Option<Diagnostic> {
         .chain(asserted);
     let conditions = conditions
         .flat_map(|node| node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec));
-    let error = values.map(|node| templates.readable(node)).find_map(Result::err);
+    let error = values.map(|node| templates.check_syntax(node)).find_map(Result::err);
     let error = error.or_else(|| {
-        conditions.map(|node| templates.readable_condition(&node)).find_map(Result::err)
+        conditions.map(|node| templates.check_condition_syntax(&node)).find_map(Result::err)
     })?;
     Some(error.at(&task.place))
 }
 
 /// Returns the first template syntax error in the values of `vars`; `None` if all parse.
-pub fn readable_variables(vars: &Vars, templates: &Templates) -> Option<Diagnostic> {
-    vars.iter().map(|(_, node)| templates.readable(node)).find_map(Result::err).map(|error| *error)
+pub fn variable_syntax_error(vars: &Vars, templates: &Templates) -> Option<Diagnostic> {
+    vars.iter()
+        .map(|(_, node)| templates.check_syntax(node))
+        .find_map(Result::err)
+        .map(|error| *error)
 }
 
 /// Returns the first error in a task's arguments. Also returns `None` if they cannot be checked
@@ -119,26 +124,27 @@ fn argument_error(task: &Task, has_defaults: bool) -> Option<ArgumentError> {
         return action_argument_error(task, action, has_defaults);
     }
     let module = modules::registry::find(name)?;
-    let mut given: Map = task
+    let mut args: Map = task
         .action
         .args
         .iter()
-        .filter(|(k, v)| declares(module, k) || !may_be_omitted(v))
-        .map(|(k, v)| (Value::str(k), v.raw()))
+        .filter(|(k, v)| has_argument(module, k) || !may_be_omitted(v))
+        .map(|(k, v)| (Value::str(k), v.raw_value()))
         .collect();
     if let Some(free_form) = &task.action.free_form {
-        given.insert("_raw_params".into(), free_form.raw());
+        args.insert("_raw_params".into(), free_form.raw_value());
     }
-    module_argument_error(module, &given, task, has_defaults)
+    module_argument_error(module, &args, task, has_defaults)
 }
 
 /// Returns the error for an unknown argument that is accepted only while its template yields
 /// `omit`.
-pub fn refused_unless_omitted(task: &Task) -> Option<Diagnostic> {
+pub fn omittable_unknown_argument_error(task: &Task) -> Option<Diagnostic> {
     let module = modules::registry::find(short_name(&task.action.module))?;
     let args = task.action.args.iter().filter(|(_, value)| may_be_omitted(value));
-    let given: Map = args.map(|(name, value)| (Value::str(name), value.raw())).collect();
-    let error = refuse_unknown(module.name, &given, (module.arguments)()).err()?;
+    let omittable_args: Map =
+        args.map(|(name, value)| (Value::str(name), value.raw_value())).collect();
+    let error = reject_unknown(module.name, &omittable_args, (module.arguments)()).err()?;
     Some(located_error(task, error).note("the task fails unless this argument evaluates to `omit`"))
 }
 
@@ -148,7 +154,7 @@ fn may_be_omitted(value: &Node) -> bool {
 }
 
 /// Returns true if a module has an argument with this name or alias.
-fn declares(module: &Module, name: &str) -> bool {
+fn has_argument(module: &Module, name: &str) -> bool {
     (module.arguments)()
         .iter()
         .any(|argument| argument.name == name || argument.aliases.contains(&name))
@@ -162,7 +168,7 @@ fn action_argument_error(
     has_defaults: bool,
 ) -> Option<ArgumentError> {
     let is_set = |name: &str| {
-        if name == FREE {
+        if name == RAW_PARAMS {
             task.action.free_form.is_some()
         } else {
             task.action.args.iter().any(|(k, _)| k == name)
@@ -175,7 +181,7 @@ fn action_argument_error(
         .iter()
         .find(|(k, _)| !supported.is_empty() && !supported.contains(&k.as_str()));
     if let Some((invalid, _)) = unknown {
-        let suggestion = protocol::arguments::nearest(invalid, supported.iter().copied())
+        let suggestion = protocol::arguments::closest_match(invalid, supported.iter().copied())
             .map(|suggestion| format!("did you mean `{suggestion}`?"));
         let hint = suggestion.or_else(|| Some(format!("it takes: {}", supported.join(", "))));
         return Some(ArgumentError {
@@ -190,25 +196,28 @@ fn action_argument_error(
         .free_form
         .as_ref()
         .filter(|node| name == "meta" && !has_template(node))
-        .map(|node| node.raw().to_string());
-    if let Some(invalid) = meta_action.as_deref().map(str::trim).filter(|text| !META.contains(text))
+        .map(|node| node.raw_value().to_string());
+    if let Some(invalid) =
+        meta_action.as_deref().map(str::trim).filter(|text| !META_ACTIONS.contains(text))
     {
-        let suggestion = protocol::arguments::nearest(invalid, META)
+        let suggestion = protocol::arguments::closest_match(invalid, META_ACTIONS)
             .map(|suggestion| format!("did you mean `{suggestion}`?"));
         return Some(ArgumentError {
             argument: None,
             message: format!("unknown `meta` action `{invalid}`"),
-            hint: suggestion.or_else(|| Some(format!("it takes: {}", META.join(", ")))),
+            hint: suggestion.or_else(|| Some(format!("it takes: {}", META_ACTIONS.join(", ")))),
             familiar: Some(format!("invalid meta action requested: {invalid}")),
         });
     }
     let missing = action
-        .needed
+        .required
         .iter()
         .find(|names| !names.iter().any(|name| is_set(name)))
         .filter(|_| !has_defaults)?;
     let message = match missing.first() {
-        Some(argument) if *argument != FREE => format!("`{name}` needs the argument `{argument}`"),
+        Some(argument) if *argument != RAW_PARAMS => {
+            format!("`{name}` needs the argument `{argument}`")
+        }
         _ => format!("`{name}` is empty"),
     };
     let ansible_message =
@@ -220,12 +229,12 @@ fn action_argument_error(
 /// reported. Templated values are not checked.
 fn module_argument_error(
     module: &Module,
-    given: &Map,
+    args: &Map,
     task: &Task,
     has_defaults: bool,
 ) -> Option<ArgumentError> {
     let declared = (module.arguments)();
-    let internal_name = given
+    let internal_name = args
         .keys()
         .filter_map(Value::as_str)
         .find(|k| k.starts_with('_') && !ALLOWED_UNDERSCORE_ARGUMENTS.contains(k));
@@ -238,7 +247,7 @@ fn module_argument_error(
             familiar: None,
         });
     }
-    if let Err(error) = refuse_unknown(module.name, given, declared) {
+    if let Err(error) = reject_unknown(module.name, args, declared) {
         return Some(error);
     }
     if has_defaults {
@@ -247,7 +256,7 @@ fn module_argument_error(
     let is_given = |argument: &Argument| {
         std::iter::once(argument.name)
             .chain(argument.aliases.iter().copied())
-            .any(|n| given.contains_key(n))
+            .any(|n| args.contains_key(n))
     };
     let missing = declared.iter().find(|argument| argument.required && !is_given(argument));
     let has_templates = task.action.args.iter().any(|(_, node)| has_template(node))
@@ -262,12 +271,12 @@ fn module_argument_error(
             let literal_args = task.action.args.iter().filter(|(_, node)| !has_template(node));
             check_choices(
                 module.name,
-                &literal_args.map(|(name, node)| (Value::str(name), node.raw())).collect(),
+                &literal_args.map(|(name, node)| (Value::str(name), node.raw_value())).collect(),
                 declared,
             )
             .err()
         }
-        _ => (module.check)(given).err(),
+        _ => (module.check)(args).err(),
     }
 }
 
@@ -277,8 +286,9 @@ pub fn may_have_defaults<'a>(
     mut module_defaults: impl Iterator<Item = &'a Node>,
 ) -> bool {
     let short = short_name(&task.action.module);
-    let applies_to_module =
-        |name: &str| name.starts_with("group/") || short_name(name) == short || !known_module(name);
+    let applies_to_module = |name: &str| {
+        name.starts_with("group/") || short_name(name) == short || !is_builtin_module(name)
+    };
     module_defaults.any(|node| {
         let dictionaries = node.as_list().unwrap_or(std::slice::from_ref(node));
         dictionaries.iter().any(|dictionary| {
@@ -294,7 +304,7 @@ fn accepts_argument(task: &Task, argument: &str) -> bool {
     let name = short_name(&task.action.module);
     match controller_actions::find(name) {
         Some(action) => action.arguments.is_empty() || action.arguments.contains(&argument),
-        None => modules::registry::find(name).is_some_and(|module| declares(module, argument)),
+        None => modules::registry::find(name).is_some_and(|module| has_argument(module, argument)),
     }
 }
 
@@ -326,7 +336,7 @@ fn located_error(task: &Task, error: ArgumentError) -> Diagnostic {
 
 /// Returns the source position of an argument's name if it is on the same line as its value, and
 /// otherwise that of the value.
-fn argument_name_place(value: &Place, name: &str) -> Place {
+fn argument_name_place(value: &SourceLocation, name: &str) -> SourceLocation {
     let line = value.source.line(value.line).unwrap_or_default();
     let line_prefix: String = line
         .chars()
@@ -337,7 +347,7 @@ fn argument_name_place(value: &Place, name: &str) -> Place {
     }) {
         Some(offset) => {
             let count = |text: &str| u32::try_from(text.chars().count()).unwrap_or(0);
-            Place {
+            SourceLocation {
                 column: count(&line_prefix[..offset]) + 1,
                 length: count(name),
                 ..value.clone()

@@ -8,10 +8,10 @@ mod roles;
 mod unknown_tags;
 
 use super::tags::Selection;
-use super::{Context, Found, Part, Section, Step, StepKind};
+use super::{Cached, Context, Section, SectionKind, Step, StepKind};
 use crate::vars::{Fleet, HostScope, PlayInstance};
 use language::diagnostic::{Diagnostic, Result};
-use language::source::Place;
+use language::source::SourceLocation;
 use language::template::Templates;
 use language::yaml::Node;
 use playbook::{Action, Block, Item, Keywords, Loader, Task, Vars, library};
@@ -23,7 +23,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use unknown_tags::TagSurvey;
 
-pub use files::{missing_file, task_file};
+pub use files::{find_task_file, missing_file_error};
 pub use roles::RoleCall;
 
 #[doc(hidden)]
@@ -81,17 +81,17 @@ struct PlayExpander<'a> {
     /// True within a block of handlers.
     in_handler_block: bool,
     /// The number of steps produced by each source line.
-    lines: HashMap<String, usize>,
+    steps_per_line: HashMap<String, usize>,
 }
 
 impl Compiler {
     /// Creates a compiler whose step ids begin at 1.
     pub fn new(loader: Arc<Loader>, templates: Arc<Templates>, selection: Selection) -> Compiler {
-        let names_tags = selection.explicit_tags().next().is_some();
+        let has_explicit_tags = selection.explicit_tags().next().is_some();
         Compiler {
             loader,
             templates,
-            tag_survey: Mutex::new(names_tags.then(TagSurvey::default)),
+            tag_survey: Mutex::new(has_explicit_tags.then(TagSurvey::default)),
             selection,
             left_out: Mutex::default(),
             private_roles: None,
@@ -101,13 +101,13 @@ impl Compiler {
     }
 
     /// Allocates an id that no other step or block of the run has.
-    pub fn number(&self) -> u32 {
+    pub fn allocate_id(&self) -> u32 {
         self.next_id.fetch_add(1, Ordering::Relaxed)
     }
 
     /// Expands a whole play: fact gathering, `pre_tasks`, roles, tasks and `post_tasks`, with
     /// handler flushes in between.
-    pub fn play(
+    pub fn compile_play(
         &self,
         fleet: &Arc<Fleet>,
         play: &Arc<PlayInstance>,
@@ -121,30 +121,30 @@ impl Compiler {
         for (name, node) in &source_play.keywords.vars {
             self.loader.warn_if_reserved(name, node.place());
         }
-        expander
-            .out
-            .problems
-            .extend(super::check::readable_variables(&source_play.keywords.vars, &self.templates));
-        expander.gather(&context)?;
-        expander.play_validation(&context)?;
+        expander.out.problems.extend(super::check::variable_syntax_error(
+            &source_play.keywords.vars,
+            &self.templates,
+        ));
+        expander.add_fact_gathering(&context)?;
+        expander.add_play_validation(&context)?;
         // Role variables are visible to the whole play, so load them before the first task.
         let mut roles = Vec::new();
         for role in &source_play.roles {
             expander.resolve_role(role, &context, None, None, &mut roles)?;
         }
         let role_handlers = take(&mut expander.out.handlers);
-        expander.items(&source_play.pre_tasks, &context)?;
+        expander.expand_selected_items(&source_play.pre_tasks, &context)?;
         let imported_by_pre_tasks = take(&mut expander.out.handlers);
-        expander.flush(&context);
+        expander.add_handler_flush(&context);
         for (instance, context) in roles {
             expander.add_role_validation(&instance, "main", &context, &source_play.place);
-            expander.role_tasks(&instance, "main", &context)?;
+            expander.expand_role_tasks(&instance, "main", &context)?;
         }
         let imported_by_roles = take(&mut expander.out.handlers);
-        expander.items(&source_play.tasks, &context)?;
+        expander.expand_selected_items(&source_play.tasks, &context)?;
         let imported_by_tasks = take(&mut expander.out.handlers);
-        expander.flush(&context);
-        expander.items(&source_play.post_tasks, &context)?;
+        expander.add_handler_flush(&context);
+        expander.expand_selected_items(&source_play.post_tasks, &context)?;
         let imported_by_post_tasks = take(&mut expander.out.handlers);
         let play_handlers =
             source_play.handlers.iter().map(|item| (item.clone(), context.clone())).collect();
@@ -161,10 +161,10 @@ impl Compiler {
         ]
         .concat();
         if expander.out.handlers.is_empty() {
-            expander.flush(&context);
+            expander.add_handler_flush(&context);
         } else {
             // A handler may notify one that is defined before it, so flush once more.
-            expander.push(StepKind::Flush(None), context.clone(), &context);
+            expander.push_step(StepKind::Flush(None), context.clone(), &context);
         }
         Ok(expander.out)
     }
@@ -178,10 +178,10 @@ impl Compiler {
         context: &Context,
     ) -> Result<Expansion> {
         let mut expander = PlayExpander::new(self, fleet, play, context.dirs.len());
-        let items = self.loader.tasks(file)?;
-        let context = in_dir(context, file);
+        let items = self.loader.load_tasks(file)?;
+        let context = with_search_dir(context, file);
         expander.check_depth(file)?;
-        expander.items(&items, &context)?;
+        expander.expand_selected_items(&items, &context)?;
         Ok(expander.out)
     }
 
@@ -194,12 +194,12 @@ impl Compiler {
         context: &Context,
     ) -> Result<Expansion> {
         let mut expander = PlayExpander::new(self, fleet, play, context.dirs.len());
-        expander.call_role(role, context)?;
+        expander.expand_role_call(role, context)?;
         Ok(expander.out)
     }
 
     /// Turns handlers into steps, numbered from `first`.
-    pub fn handlers(
+    pub fn compile_handlers(
         &self,
         fleet: &Arc<Fleet>,
         play: &Arc<PlayInstance>,
@@ -232,7 +232,7 @@ impl Compiler {
 
 /// Returns a copy of `context` with the directory of `file` added to the search path for relative
 /// paths.
-fn in_dir(context: &Context, file: &Path) -> Context {
+fn with_search_dir(context: &Context, file: &Path) -> Context {
     let mut context = context.clone();
     context.dirs.push(file.parent().map_or_else(PathBuf::new, Path::to_path_buf));
     context
@@ -252,13 +252,13 @@ impl<'a> PlayExpander<'a> {
             out: Expansion::default(),
             depth,
             in_handler_block: false,
-            lines: HashMap::new(),
+            steps_per_line: HashMap::new(),
         }
     }
 
     /// Returns the key that identifies a step in every run of the same input: include trail, role,
     /// file and line, with `#n` for repeats. Empty for a step without a task.
-    fn path(&mut self, kind: &StepKind, context: &Context) -> Arc<str> {
+    fn step_path(&mut self, kind: &StepKind, context: &Context) -> Arc<str> {
         let (StepKind::Task(task) | StepKind::Handler(task, _) | StepKind::Flush(Some(task))) =
             kind
         else {
@@ -268,7 +268,7 @@ impl<'a> PlayExpander<'a> {
         let file = task.place.source.path().file_name().unwrap_or_default().to_string_lossy();
         let role = context.role.as_ref().map(|role| format!("{}:", role.name)).unwrap_or_default();
         let key = format!("{}/{role}{file}:{}", context.trail, task.place.line);
-        let occurrences = self.lines.entry(key.clone()).or_default();
+        let occurrences = self.steps_per_line.entry(key.clone()).or_default();
         *occurrences += 1;
         if *occurrences == 1 { key.into() } else { format!("{key}#{occurrences}").into() }
     }
@@ -278,12 +278,12 @@ impl<'a> PlayExpander<'a> {
         HostScope::of_run(self.fleet)
             .in_play(self.play.clone())
             .in_context(Arc::new(context.clone()))
-            .shared()
+            .template_scope()
     }
 
     /// Renders the name of an imported file or role without any host variables.
-    fn static_text(&self, node: &Node, context: &Context, keyword: &str) -> Result<String> {
-        let value = self.compiler.templates.value(node, &self.scope(context)).map_err(|e| {
+    fn render_static_name(&self, node: &Node, context: &Context, keyword: &str) -> Result<String> {
+        let value = self.compiler.templates.render_value(node, &self.scope(context)).map_err(|e| {
             let include = keyword.replace("import", "include");
             e.note(format!("`{keyword}` is resolved before any host is known, so facts and host variables cannot be used here"))
                 .hint(format!("use `{include}` when the name depends on a host"))
@@ -321,7 +321,7 @@ impl<'a> PlayExpander<'a> {
     fn read_tags(&self, node: &Node, context: &Context, tags: &mut Vec<String>) -> Result<()> {
         let value = match node.as_str() {
             Some(text) if !text.contains("{{") => Value::str(text),
-            _ => self.compiler.templates.value(node, &self.scope(context))?,
+            _ => self.compiler.templates.render_value(node, &self.scope(context))?,
         };
         let texts: Vec<String> = match value.as_list() {
             Some(list) => list.iter().map(Value::to_string).collect(),
@@ -337,21 +337,21 @@ impl<'a> PlayExpander<'a> {
     }
 
     /// Appends a step with a new id. `outer` is its context without its own keywords.
-    fn push(&mut self, kind: StepKind, context: Context, outer: &Context) {
-        let (id, path) = (self.compiler.number(), self.path(&kind, &context));
+    fn push_step(&mut self, kind: StepKind, context: Context, outer: &Context) {
+        let (id, path) = (self.compiler.allocate_id(), self.step_path(&kind, &context));
         self.out.steps.push(Arc::new(Step {
             id,
             path,
             kind,
             context: Arc::new(context),
             outer: Arc::new(outer.clone()),
-            name: Found::default(),
-            plain: Found::default(),
+            name: Cached::default(),
+            plain: Cached::default(),
         }));
     }
 
     /// Adds a handler flush, unless no earlier step could have notified a handler.
-    fn flush(&mut self, context: &Context) {
+    fn add_handler_flush(&mut self, context: &Context) {
         let notifies = |step: &Step| {
             step.is_include()
                 || !step.context.notify.is_empty()
@@ -360,12 +360,12 @@ impl<'a> PlayExpander<'a> {
         // An earlier flush may have left handlers pending: a handler can notify one that is defined
         // before it.
         if self.out.steps.iter().any(|step| notifies(step)) {
-            self.push(StepKind::Flush(None), context.clone(), context);
+            self.push_step(StepKind::Flush(None), context.clone(), context);
         }
     }
 
     /// Expands tasks and blocks into steps, omitting those excluded by tags.
-    fn items(&mut self, items: &[Item], context: &Context) -> Result<()> {
+    fn expand_selected_items(&mut self, items: &[Item], context: &Context) -> Result<()> {
         self.expand_items(items, context, true)
     }
 
@@ -379,8 +379,8 @@ impl<'a> PlayExpander<'a> {
     ) -> Result<()> {
         for item in items {
             match item {
-                Item::Task(task) => self.task(task, context, filter_by_tags)?,
-                Item::Block(block) => self.block(block, context, filter_by_tags)?,
+                Item::Task(task) => self.expand_task(task, context, filter_by_tags)?,
+                Item::Block(block) => self.expand_block(block, context, filter_by_tags)?,
             }
         }
         Ok(())
@@ -388,7 +388,12 @@ impl<'a> PlayExpander<'a> {
 
     /// Expands a block into steps, as `expand_sections` does. Fails for a block within a block of
     /// handlers.
-    fn block(&mut self, block: &Arc<Block>, outer: &Context, filter_by_tags: bool) -> Result<()> {
+    fn expand_block(
+        &mut self,
+        block: &Arc<Block>,
+        outer: &Context,
+        filter_by_tags: bool,
+    ) -> Result<()> {
         if outer.handler && std::mem::replace(&mut self.in_handler_block, true) {
             let error =
                 Diagnostic::input("a handler cannot be a block within a block").at(&block.place);
@@ -412,23 +417,23 @@ impl<'a> PlayExpander<'a> {
         let mut context = self.inherit(outer, &block.keywords)?;
         context.notify.extend(block.notify.iter().cloned());
         let section = Section {
-            block: self.compiler.number(),
-            part: Part::Body,
+            block: self.compiler.allocate_id(),
+            part: SectionKind::Body,
             rescues: !block.rescue.is_empty(),
             always: !block.always.is_empty(),
         };
         let first = self.out.steps.len();
         let mut rescues = section.rescues;
         for (part, items) in [
-            (Part::Body, &block.body),
-            (Part::Rescue, &block.rescue),
-            (Part::Always, &block.always),
+            (SectionKind::Body, &block.body),
+            (SectionKind::Rescue, &block.rescue),
+            (SectionKind::Always, &block.always),
         ] {
             let mut inner = context.clone();
             inner.sections.push(Section { part, ..section });
             let before = self.out.steps.len();
             self.expand_items(items, &inner, filter_by_tags)?;
-            rescues &= part != Part::Rescue
+            rescues &= part != SectionKind::Rescue
                 || self.out.steps[before..].iter().any(|step| step.task().is_some());
         }
         if rescues != section.rescues {
@@ -438,14 +443,23 @@ impl<'a> PlayExpander<'a> {
                 .for_each(|step| *step = Arc::new(without_rescue(step, section.block)));
         }
         if rescues || section.always {
-            self.push(StepKind::BlockEnd(Section { rescues, ..section }), outer.clone(), outer);
+            self.push_step(
+                StepKind::BlockEnd(Section { rescues, ..section }),
+                outer.clone(),
+                outer,
+            );
         }
         Ok(())
     }
 
     /// Adds the step for a task and records its errors, or expands the task if it is a static
     /// import. If `filter_by_tags` is true, omits a task excluded by tags.
-    fn task(&mut self, task: &Arc<Task>, outer: &Context, filter_by_tags: bool) -> Result<()> {
+    fn expand_task(
+        &mut self,
+        task: &Arc<Task>,
+        outer: &Context,
+        filter_by_tags: bool,
+    ) -> Result<()> {
         let context = self.inherit(outer, &task.keywords)?;
         if let Some(survey) = &mut *language::locks::lock(&self.compiler.tag_survey) {
             survey.add(task, &context, self.play);
@@ -486,20 +500,20 @@ impl<'a> PlayExpander<'a> {
                 ));
             }
             "import_tasks" => return self.import_tasks(task, &context_with_notify()),
-            "include" if is_import(task) => {
+            "include" if is_static_include(task) => {
                 let mut context = context_with_notify();
                 context.vars.push(Arc::new(included_variables(task)));
                 return self.import_tasks(task, &context);
             }
             "import_role" => {
                 let context = context_with_notify();
-                let call = self.role_call(task, &context)?;
-                return self.call_role(&call, &context);
+                let call = self.render_role_call(task, &context)?;
+                return self.expand_role_call(&call, &context);
             }
             _ => {}
         }
         // Handlers run regardless of their tags, and so do the tasks that they import.
-        if filter_by_tags && !context.handler && !self.compiler.selection.takes(&context.tags) {
+        if filter_by_tags && !context.handler && !self.compiler.selection.selects(&context.tags) {
             language::locks::lock(&self.compiler.left_out).push(task.clone());
             return Ok(());
         }
@@ -508,33 +522,33 @@ impl<'a> PlayExpander<'a> {
             self.out.problems.extend(
                 self.compiler
                     .templates
-                    .readable_condition(first)
+                    .check_condition_syntax(first)
                     .err()
                     .map(|error| error.at(&task.place)),
             );
         }
         if always_runs_and_is_fatal(task, &context) {
-            let defaults = super::check::may_have_defaults(
+            let has_defaults = super::check::may_have_defaults(
                 task,
                 context.others.get("module_defaults").into_iter().flatten(),
             );
             self.out.problems.extend(super::check::static_errors(
                 task,
                 &self.compiler.templates,
-                defaults,
+                has_defaults,
             ));
             // As in Ansible, this is not an error in a play without hosts.
             if !self.play.all_hosts.is_empty() && super::check::has_stray_text(task) {
-                self.out.problems.push(super::check::stray_text(task));
+                self.out.problems.push(super::check::stray_text_error(task));
             }
         }
         // An unknown module cannot be rescued. A confined process cannot look for the modules of an
         // installed Ansible, and does not need them.
         if context.when.is_empty() && !language::confinement::is_active() {
             let module = &task.action.module;
-            let is_known = playbook::known_module(module) || module.contains("{{");
-            if !is_known && !library::has_among(module, &task.path, &collections) {
-                self.out.problems.push(playbook::unknown_module(module, &task.action.place));
+            let is_known = playbook::is_builtin_module(module) || module.contains("{{");
+            if !is_known && !library::module_exists_among(module, &task.path, &collections) {
+                self.out.problems.push(playbook::unknown_module_error(module, &task.action.place));
             }
         }
         let kind = if is_meta("flush_handlers") {
@@ -542,7 +556,7 @@ impl<'a> PlayExpander<'a> {
         } else {
             StepKind::Task(task.clone())
         };
-        self.push(kind, context, outer);
+        self.push_step(kind, context, outer);
         Ok(())
     }
 
@@ -556,13 +570,13 @@ impl<'a> PlayExpander<'a> {
             .or(task.action.free_form.as_ref());
         let file =
             file.ok_or_else(|| Diagnostic::input("`import_tasks` needs a file").at(&task.place))?;
-        let name = self.static_text(file, context, "import_tasks")?;
-        let path = task_file(&name, context, self.play)
-            .ok_or_else(|| missing_file(&name, context, self.play, file.place()))?;
+        let name = self.render_static_name(file, context, "import_tasks")?;
+        let path = find_task_file(&name, context, self.play)
+            .ok_or_else(|| missing_file_error(&name, context, self.play, file.place()))?;
         self.depth += 1;
         self.check_depth(&path).map_err(|e| e.at(file.place()))?;
-        let items = self.compiler.loader.tasks(&path).map_err(|e| e.at(file.place()))?;
-        let result = self.items(&items, &in_dir(context, &path));
+        let items = self.compiler.loader.load_tasks(&path).map_err(|e| e.at(file.place()))?;
+        let result = self.expand_selected_items(&items, &with_search_dir(context, &path));
         self.depth -= 1;
         result
     }
@@ -584,7 +598,7 @@ fn without_rescue(step: &Step, block: u32) -> Step {
 
 /// Returns true if a legacy `include` can be expanded statically, because it does not depend on a
 /// host.
-fn is_import(task: &Task) -> bool {
+fn is_static_include(task: &Task) -> bool {
     let file = task
         .action
         .args
@@ -623,13 +637,13 @@ fn always_runs_and_is_fatal(task: &Task, context: &Context) -> bool {
 fn failure_is_fatal(task: &Task, context: &Context) -> bool {
     let failure_ignored =
         task.failed_when.is_some() || context.others.contains_key("ignore_errors");
-    let rescued = context.sections.iter().any(|s| s.rescues && s.part == Part::Body);
+    let rescued = context.sections.iter().any(|s| s.rescues && s.part == SectionKind::Body);
     task.looped.is_none() && !failure_ignored && !rescued
 }
 
 /// Builds an implicit task, such as the one that gathers facts at the start of a play or checks the
 /// arguments of a role.
-fn implicit_task(module: &str, place: Place, path: &Path, name: Node, args: Vars) -> Task {
+fn implicit_task(module: &str, place: SourceLocation, path: &Path, name: Node, args: Vars) -> Task {
     Task {
         action: Action {
             place: place.clone(),
@@ -663,7 +677,7 @@ fn implicit_task(module: &str, place: Place, path: &Path, name: Node, args: Vars
 }
 
 /// Returns the source location of the role name in a task.
-pub(crate) fn role_name_location(task: &Task) -> Place {
+pub(crate) fn role_name_location(task: &Task) -> SourceLocation {
     let name = task.action.args.iter().find(|(k, _)| matches!(k.as_str(), "name" | "role"));
     name.map_or(&task.place, |(_, node)| node.place()).clone()
 }

@@ -1,6 +1,6 @@
 //! Builds a play's graph: a node for each step and host, and an edge for each ordering constraint.
 
-use super::dependencies::Needs;
+use super::dependencies::ExternalReads;
 use super::{Step, StepKind};
 use contract::module::Effects;
 use petgraph::Direction;
@@ -86,11 +86,11 @@ pub enum Strategy {
 }
 
 /// The rules for where hosts wait for each other.
-pub struct Order<'a> {
+pub struct OrderingRules<'a> {
     /// The play's strategy.
     pub strategy: Strategy,
     /// Returns what a step reads other than its own host.
-    pub needs: Box<dyn Fn(&Step) -> Needs + 'a>,
+    pub needs: Box<dyn Fn(&Step) -> ExternalReads + 'a>,
     /// True if some hosts are the controller, so that their file changes are visible on it.
     pub here: bool,
     /// Returns true if one host runs a step for all.
@@ -110,12 +110,12 @@ pub type Fragment = (Vec<Arc<Step>>, Hosts);
 pub fn append(
     dag: &mut Dag,
     fragments: &[Fragment],
-    entry: Option<NodeIndex>,
-    order: &Order<'_>,
+    entry_node: Option<NodeIndex>,
+    rules: &OrderingRules<'_>,
 ) -> Tails {
     let mut tails = Tails::default();
     for (steps, hosts) in fragments {
-        if let Some(entry) = entry {
+        if let Some(entry) = entry_node {
             for host in hosts.iter() {
                 tails.entry(host.clone()).or_insert(entry);
             }
@@ -125,9 +125,9 @@ pub fn append(
             dag,
             hosts,
             tails: &mut tails,
-            order,
-            last_step_observes: false,
-            controller_files_dirty: entry.is_some(),
+            rules,
+            last_step_reads_other_hosts: false,
+            controller_files_dirty: entry_node.is_some(),
         };
         steps.iter().for_each(|step| builder.add(step));
     }
@@ -136,7 +136,7 @@ pub fn append(
 
 /// Makes the nodes `after` wait for the newly added nodes `tails`. Each waits for its own host's
 /// tail or, if `waits_for_all_hosts` is true, for the tails of all hosts.
-pub fn insert(
+pub fn insert_before(
     dag: &mut Dag,
     after: &[(NodeIndex, Edge)],
     mut tails: Tails,
@@ -144,7 +144,7 @@ pub fn insert(
 ) {
     if waits_for_all_hosts && after.len() > 1 {
         let gate = dag.add_node(Vertex::Gate);
-        connect(dag, tails.values().copied(), gate);
+        add_barrier_edges(dag, tails.values().copied(), gate);
         tails.values_mut().for_each(|end| *end = gate);
     }
     for (after, edge) in after {
@@ -154,7 +154,7 @@ pub fn insert(
                     dag.add_edge(*host_tail, *after, *edge);
                 }
             }
-            _ => connect(dag, tails.values().copied(), *after),
+            _ => add_barrier_edges(dag, tails.values().copied(), *after),
         }
     }
 }
@@ -165,25 +165,25 @@ pub fn successors(dag: &Dag, node: NodeIndex) -> Vec<(NodeIndex, Edge)> {
 }
 
 /// Adds a barrier for these hosts after a node.
-pub fn barrier(dag: &mut Dag, after: NodeIndex, hosts: &Hosts) -> NodeIndex {
+pub fn add_barrier(dag: &mut Dag, after: NodeIndex, hosts: &Hosts) -> NodeIndex {
     let node = dag.add_node(Vertex::Barrier { hosts: hosts.clone() });
     dag.add_edge(after, node, Edge::Barrier);
     node
 }
 
 /// Makes `node` wait for every predecessor that `step` has on any host.
-pub fn wait_as(dag: &mut Dag, node: NodeIndex, step: &Step) {
-    let same = |index: &NodeIndex| matches!(&dag[*index], Vertex::Run { step: other, .. } if other.id == step.id);
-    let same: Vec<NodeIndex> = dag.node_indices().filter(same).collect();
-    let before: Vec<NodeIndex> = same
+pub fn copy_predecessors(dag: &mut Dag, node: NodeIndex, step: &Step) {
+    let is_step_node = |index: &NodeIndex| matches!(&dag[*index], Vertex::Run { step: other, .. } if other.id == step.id);
+    let step_nodes: Vec<NodeIndex> = dag.node_indices().filter(is_step_node).collect();
+    let predecessors: Vec<NodeIndex> = step_nodes
         .into_iter()
         .flat_map(|index| dag.neighbors_directed(index, Direction::Incoming))
         .collect();
-    connect(dag, before.into_iter(), node);
+    add_barrier_edges(dag, predecessors.into_iter(), node);
 }
 
 /// Makes a node wait for others, without duplicate edges.
-fn connect(dag: &mut Dag, before: impl Iterator<Item = NodeIndex>, node: NodeIndex) {
+fn add_barrier_edges(dag: &mut Dag, before: impl Iterator<Item = NodeIndex>, node: NodeIndex) {
     let before: BTreeSet<NodeIndex> = before.collect();
     for before in before {
         dag.add_edge(before, node, Edge::Barrier);
@@ -195,10 +195,10 @@ struct GraphBuilder<'a> {
     dag: &'a mut Dag,
     hosts: &'a Hosts,
     tails: &'a mut Tails,
-    order: &'a Order<'a>,
+    rules: &'a OrderingRules<'a>,
     /// True if the last step reads other hosts, which must not continue until every host has
     /// started it.
-    last_step_observes: bool,
+    last_step_reads_other_hosts: bool,
     /// True if steps since the last barrier may have changed files on the controller.
     controller_files_dirty: bool,
 }
@@ -208,14 +208,14 @@ impl GraphBuilder<'_> {
     /// handler flush gets an `Unfold` node, at which it is expanded during the run. If the step's
     /// failure may end the play for all hosts, they wait for each other at a `Meet` node after it.
     fn add(&mut self, step: &Arc<Step>) {
-        let linear = self.order.strategy == Strategy::Linear;
+        let linear = self.rules.strategy == Strategy::Linear;
         let all_hosts = || self.hosts.clone();
         match step.kind {
             StepKind::Flush(_) => self.add_expansion_node(step),
-            StepKind::Task(_) | StepKind::Handler(..) if (self.order.once)(step) => {
-                self.join(Vertex::Once { step: step.clone(), hosts: all_hosts() });
+            StepKind::Task(_) | StepKind::Handler(..) if (self.rules.once)(step) => {
+                self.add_join_node(Vertex::Once { step: step.clone(), hosts: all_hosts() });
                 if step.is_include() {
-                    self.join(Vertex::Unfold { step: step.clone(), hosts: all_hosts() });
+                    self.add_join_node(Vertex::Unfold { step: step.clone(), hosts: all_hosts() });
                 }
             }
             _ => {
@@ -236,22 +236,23 @@ impl GraphBuilder<'_> {
                 }
             }
         }
-        if linear && step.task().is_some() && (self.order.meets)(step) {
-            self.join(Vertex::Meet { step: step.clone(), hosts: self.hosts.clone() });
+        if linear && step.task().is_some() && (self.rules.meets)(step) {
+            self.add_join_node(Vertex::Meet { step: step.clone(), hosts: self.hosts.clone() });
         }
     }
 
     /// Adds a barrier if the step needs one, and returns true if the step may observe other hosts.
     fn synchronize_before(&mut self, step: &Step) -> bool {
-        let (needs, affects_other_hosts) = ((self.order.needs)(step), reaches_other_hosts(step));
-        let observes =
+        let (needs, affects_other_hosts) = ((self.rules.needs)(step), reaches_other_hosts(step));
+        let reads_other_hosts =
             affects_other_hosts || needs.others || needs.files && self.controller_files_dirty;
-        let last_step_observes = std::mem::replace(&mut self.last_step_observes, observes);
+        let last_step_reads_other_hosts =
+            std::mem::replace(&mut self.last_step_reads_other_hosts, reads_other_hosts);
         // `here` means that a host may be the controller, so any step may change its files.
-        self.controller_files_dirty = self.controller_files_dirty && !observes
+        self.controller_files_dirty = self.controller_files_dirty && !reads_other_hosts
             || affects_other_hosts
             || step.is_include()
-            || self.order.here;
+            || self.rules.here;
         let predecessors: BTreeSet<NodeIndex> =
             self.hosts.iter().filter_map(|host| self.tails.get(host).copied()).collect();
         // Hosts that come from one of these nodes have already synchronized.
@@ -261,19 +262,21 @@ impl GraphBuilder<'_> {
                 Vertex::Barrier { .. } | Vertex::Once { .. } | Vertex::Meet { .. }
             )
         };
-        if observes && !(predecessors.len() <= 1 && predecessors.iter().all(is_sync_point)) {
-            self.join(Vertex::Barrier { hosts: self.hosts.clone() });
-        } else if last_step_observes && predecessors.len() > 1 {
-            self.join(Vertex::Gate);
+        if reads_other_hosts && !(predecessors.len() <= 1 && predecessors.iter().all(is_sync_point))
+        {
+            self.add_join_node(Vertex::Barrier { hosts: self.hosts.clone() });
+        } else if last_step_reads_other_hosts && predecessors.len() > 1 {
+            self.add_join_node(Vertex::Gate);
         }
-        observes
+        reads_other_hosts
     }
 
     /// Adds the node at which an include or a flush of handlers is expanded: one for all hosts
     /// under the linear strategy, else one per host.
     fn add_expansion_node(&mut self, step: &Arc<Step>) {
-        if self.order.strategy == Strategy::Linear {
-            return self.join(Vertex::Unfold { step: step.clone(), hosts: self.hosts.clone() });
+        if self.rules.strategy == Strategy::Linear {
+            return self
+                .add_join_node(Vertex::Unfold { step: step.clone(), hosts: self.hosts.clone() });
         }
         for host in self.hosts.iter() {
             let node = self
@@ -286,21 +289,25 @@ impl GraphBuilder<'_> {
     }
 
     /// Adds one node that waits for the last node of every host and becomes the last node of each.
-    fn join(&mut self, vertex: Vertex) {
+    fn add_join_node(&mut self, vertex: Vertex) {
         let node = self.dag.add_node(vertex);
-        connect(self.dag, self.hosts.iter().filter_map(|host| self.tails.get(host).copied()), node);
+        add_barrier_edges(
+            self.dag,
+            self.hosts.iter().filter_map(|host| self.tails.get(host).copied()),
+            node,
+        );
         self.tails.extend(self.hosts.iter().map(|host| (host.clone(), node)));
     }
 }
 
 /// Returns true if a step can observe other hosts, because of its module or its arguments.
-pub fn observes_other_hosts(step: &Step, order: &Order<'_>) -> bool {
-    reaches_other_hosts(step) || (order.needs)(step).others
+pub fn observes_other_hosts(step: &Step, rules: &OrderingRules<'_>) -> bool {
+    reaches_other_hosts(step) || (rules.needs)(step).others
 }
 
 /// Returns true if the step runs on a machine other than its host.
 fn is_delegated(step: &Step) -> bool {
-    step.context.nearest("delegate_to").is_some()
+    step.context.innermost_keyword("delegate_to").is_some()
         || step.task().is_some_and(|task| task.action.local)
 }
 
@@ -311,7 +318,7 @@ pub(crate) fn reaches_other_hosts(step: &Step) -> bool {
     }
     is_delegated(step)
         || match step.module() {
-            name if controller_actions::has(name, Trait::ObservesOwnHostOnly) => false,
+            name if controller_actions::has_trait(name, Trait::ObservesOwnHostOnly) => false,
             name => {
                 modules::registry::find(name).is_none_or(|module| module.effects == Effects::World)
             }

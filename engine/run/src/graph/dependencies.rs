@@ -8,7 +8,7 @@
 
 use super::Step;
 use crate::vars::{CROSS_HOST_VARIABLES, Fleet, PlayInstance, RoleInstance};
-use inventory::{LOCAL_NAMES, PlaybookVars, Var};
+use inventory::{LOCALHOST_NAMES, PlaybookVars, Var};
 use language::locks::read;
 use language::template::Binding;
 use language::yaml::{Data, Node};
@@ -22,10 +22,10 @@ use std::sync::Arc;
 pub use crate::compat::graph_dependencies::*;
 
 /// Identifiers that let a template read variables by computed name.
-const DYNAMIC_VARIABLE_WORDS: [&str; 2] = ["vars", "varnames"];
+const DYNAMIC_VARIABLE_IDENTIFIERS: [&str; 2] = ["vars", "varnames"];
 
 /// Identifiers that let a template read files.
-const FILE_ACCESS_WORDS: [&str; 14] = [
+const FILE_ACCESS_IDENTIFIERS: [&str; 14] = [
     "lookup",
     "query",
     "q",
@@ -58,7 +58,7 @@ const VARIABLE_ONLY_LOOKUPS: [&str; 10] = [
 
 /// What a step reads other than its own host.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Needs {
+pub struct ExternalReads {
     /// True if the step reads other hosts' variables.
     pub others: bool,
     /// True if the step reads files on the controller.
@@ -70,8 +70,8 @@ pub struct Needs {
 pub struct Dependencies {
     /// The index shared by all plays.
     shared: Option<Arc<Dependencies>>,
-    words: HashMap<String, HashSet<Box<str>>>,
-    files: HashMap<PathBuf, HashSet<Box<str>>>,
+    identifiers_by_variable: HashMap<String, HashSet<Box<str>>>,
+    identifiers_by_file: HashMap<PathBuf, HashSet<Box<str>>>,
     /// True if any variable reads other hosts.
     reads_other_hosts: bool,
     /// True if some host may be the controller.
@@ -96,12 +96,12 @@ impl Dependencies {
         {
             index.here |= may_be_controller(name, || var.raw().to_string());
             if let Var::Source(node) = var {
-                index.define(name, node);
+                index.index_variable(name, node);
             }
         }
         for (name, binding) in &fleet.extra {
             if let Binding::Source(node) = binding {
-                index.define(name, node);
+                index.index_variable(name, node);
             }
         }
         index
@@ -109,18 +109,18 @@ impl Dependencies {
 
     /// Returns an index of the variables of a play and its roles, layered over the shared index
     /// `shared`.
-    pub fn over(shared: Arc<Dependencies>, play: &PlayInstance) -> Dependencies {
-        let here =
-            shared.here || play.batch.iter().any(|host| LOCAL_NAMES.contains(&host.as_str()));
+    pub fn for_play(shared: Arc<Dependencies>, play: &PlayInstance) -> Dependencies {
+        let may_include_controller =
+            shared.here || play.batch.iter().any(|host| LOCALHOST_NAMES.contains(&host.as_str()));
         let mut index = Dependencies {
             reads_other_hosts: shared.reads_other_hosts,
-            here,
+            here: may_include_controller,
             shared: Some(shared),
             ..Dependencies::default()
         };
-        index.define_all(&play.vars);
-        read(&play.files).values().for_each(|vars| index.define_all(vars));
-        read(&play.roles).iter().for_each(|role| index.define_role(role));
+        index.index_all(&play.vars);
+        read(&play.files).values().for_each(|vars| index.index_all(vars));
+        read(&play.roles).iter().for_each(|role| index.index_role(role));
         index
     }
 
@@ -136,11 +136,11 @@ impl Dependencies {
                 .chain(&context.params)
                 .filter(|vars| seen.insert(Arc::as_ptr(vars).cast::<()>()))
             {
-                self.define_all(vars);
+                self.index_all(vars);
             }
             for role in std::iter::successors(context.role.as_ref(), |role| role.parent.as_ref()) {
                 if seen.insert(Arc::as_ptr(role).cast::<()>()) {
-                    self.define_role(role);
+                    self.index_role(role);
                 }
             }
         }
@@ -148,34 +148,35 @@ impl Dependencies {
 
     /// Indexes the variables, defaults and parameters of a role, and the variables of its
     /// dependencies.
-    fn define_role(&mut self, role: &RoleInstance) {
+    fn index_role(&mut self, role: &RoleInstance) {
         [&role.vars, &role.defaults, &role.params]
             .into_iter()
-            .for_each(|vars| self.define_all(vars));
-        read(&role.dependencies).iter().for_each(|role| self.define_all(&role.vars));
+            .for_each(|vars| self.index_all(vars));
+        read(&role.dependencies).iter().for_each(|role| self.index_all(&role.vars));
     }
 
     /// Indexes the template identifiers of each variable in `vars`.
-    fn define_all(&mut self, vars: &Vars) {
-        vars.iter().for_each(|(name, node)| self.define(name, node));
+    fn index_all(&mut self, vars: &Vars) {
+        vars.iter().for_each(|(name, node)| self.index_variable(name, node));
     }
 
     /// Records the template identifiers of one variable, and whether it reads other hosts or may
     /// make a host the controller.
-    fn define(&mut self, name: &str, node: &Node) {
-        self.here |= may_be_controller(name, || node.raw().to_string());
-        let mut words = HashSet::new();
-        collect_template_words(node, &mut words);
-        if !words.is_empty() {
-            self.reads_other_hosts |= CROSS_HOST_VARIABLES.iter().any(|word| words.contains(*word));
-            self.words.entry(name.to_owned()).or_default().extend(words);
+    fn index_variable(&mut self, name: &str, node: &Node) {
+        self.here |= may_be_controller(name, || node.raw_value().to_string());
+        let mut identifiers = HashSet::new();
+        collect_template_identifiers(node, &mut identifiers);
+        if !identifiers.is_empty() {
+            self.reads_other_hosts |=
+                CROSS_HOST_VARIABLES.iter().any(|word| identifiers.contains(*word));
+            self.identifiers_by_variable.entry(name.to_owned()).or_default().extend(identifiers);
         }
     }
 
     /// Returns what a step may read other than its own host.
-    pub fn needs(&mut self, step: &Step, play: &PlayInstance) -> Needs {
-        let Some(task) = step.task() else { return Needs::default() };
-        let mut words = HashSet::new();
+    pub fn external_reads(&mut self, step: &Step, play: &PlayInstance) -> ExternalReads {
+        let Some(task) = step.task() else { return ExternalReads::default() };
+        let mut identifiers = HashSet::new();
         let expressions = step
             .context
             .when
@@ -185,14 +186,18 @@ impl Dependencies {
             .chain(&task.failed_when);
         expressions
             .chain(&task.loop_control)
-            .for_each(|node| collect_expression_words(node, &mut words));
+            .for_each(|node| collect_expression_identifiers(node, &mut identifiers));
         let action = &task.action;
         // `assert` and `debug` accept conditions and variable names without braces.
         match step.module() {
-            "assert" | "debug" => {
-                action.args.iter().for_each(|(_, node)| collect_expression_words(node, &mut words))
-            }
-            _ => action.args.iter().for_each(|(_, node)| collect_template_words(node, &mut words)),
+            "assert" | "debug" => action
+                .args
+                .iter()
+                .for_each(|(_, node)| collect_expression_identifiers(node, &mut identifiers)),
+            _ => action
+                .args
+                .iter()
+                .for_each(|(_, node)| collect_template_identifiers(node, &mut identifiers)),
         }
         let keywords =
             step.context.others.values().flatten().chain(&step.context.notify).chain(&task.notify);
@@ -201,27 +206,27 @@ impl Dependencies {
             .chain(&action.templates)
             .chain(&task.name)
             .chain(task.looped.iter().map(|l| &l.items));
-        templates.for_each(|node| collect_template_words(node, &mut words));
+        templates.for_each(|node| collect_template_identifiers(node, &mut identifiers));
         if step.module() == "template" {
-            self.collect_file_words(step, play, &mut words);
+            self.collect_file_identifiers(step, play, &mut identifiers);
         }
         let lookup_name = task.looped.as_ref().and_then(|task_loop| task_loop.lookup.as_deref());
         let lookup_may_read_files = lookup_name.is_some_and(|lookup| {
             !VARIABLE_ONLY_LOOKUPS.contains(&lookup.rsplit('.').next().unwrap_or(lookup))
         });
-        let needs = self.resolve_needs(words);
-        Needs {
-            files: needs.files
+        let reads = self.resolve_external_reads(identifiers);
+        ExternalReads {
+            files: reads.files
                 || lookup_may_read_files
                 || modules::registry::traits(step.module()).reads_controller_files
-                || controller_actions::has(step.module(), Trait::ReadsControllerFiles),
-            ..needs
+                || controller_actions::has_trait(step.module(), Trait::ReadsControllerFiles),
+            ..reads
         }
     }
 
     /// Adds to `words` the template identifiers in the file that a `template` step renders. If the
     /// file name is itself a template, uses all files in `templates` directories.
-    fn collect_file_words(
+    fn collect_file_identifiers(
         &mut self,
         step: &Step,
         play: &PlayInstance,
@@ -232,7 +237,8 @@ impl Dependencies {
         let source = source.and_then(|(_, node)| node.as_str()).unwrap_or("{{ }}");
         let role = std::iter::successors(step.context.role.as_ref(), |role| role.parent.as_ref())
             .map(|role| role.role.path.as_path());
-        let directories = search::folders("templates", role, &step.context.dirs, Some(&play.dir));
+        let directories =
+            search::search_path("templates", role, &step.context.dirs, Some(&play.dir));
         let files = match source.contains("{{") {
             true => directories
                 .iter()
@@ -247,10 +253,10 @@ impl Dependencies {
                 .collect::<Vec<_>>(),
         };
         for file in files {
-            let file_words = self.files.entry(file.clone()).or_insert_with(|| {
+            let file_words = self.identifiers_by_file.entry(file.clone()).or_insert_with(|| {
                 let mut words = HashSet::new();
                 // An unreadable file is reported where it is used.
-                collect_words_in_templates(
+                collect_identifiers_in_braces(
                     &std::fs::read_to_string(&file).unwrap_or_default(),
                     &mut words,
                 );
@@ -262,22 +268,30 @@ impl Dependencies {
 
     /// Returns whether these identifiers read other hosts or controller files, directly or through
     /// the variables that they name.
-    fn resolve_needs(&self, words: HashSet<Box<str>>) -> Needs {
-        let (mut needs, mut seen) = (Needs::default(), HashSet::new());
-        let mut pending: Vec<&str> = words.iter().map(|word| &**word).collect();
-        while let Some(word) = pending.pop().filter(|_| !needs.others) {
-            needs.others = CROSS_HOST_VARIABLES.contains(&word)
-                || self.reads_other_hosts && DYNAMIC_VARIABLE_WORDS.contains(&word);
-            needs.files |=
-                FILE_ACCESS_WORDS.contains(&word) || DYNAMIC_VARIABLE_WORDS.contains(&word);
+    fn resolve_external_reads(&self, identifiers: HashSet<Box<str>>) -> ExternalReads {
+        let (mut reads, mut seen) = (ExternalReads::default(), HashSet::new());
+        let mut pending: Vec<&str> = identifiers.iter().map(|word| &**word).collect();
+        while let Some(word) = pending.pop().filter(|_| !reads.others) {
+            reads.others = CROSS_HOST_VARIABLES.contains(&word)
+                || self.reads_other_hosts && DYNAMIC_VARIABLE_IDENTIFIERS.contains(&word);
+            reads.files |= FILE_ACCESS_IDENTIFIERS.contains(&word)
+                || DYNAMIC_VARIABLE_IDENTIFIERS.contains(&word);
             if seen.insert(word) {
-                let shared = self.shared.iter().filter_map(|shared| shared.words.get(word));
+                let shared = self
+                    .shared
+                    .iter()
+                    .filter_map(|shared| shared.identifiers_by_variable.get(word));
                 pending.extend(
-                    self.words.get(word).into_iter().chain(shared).flatten().map(|word| &**word),
+                    self.identifiers_by_variable
+                        .get(word)
+                        .into_iter()
+                        .chain(shared)
+                        .flatten()
+                        .map(|word| &**word),
                 );
             }
         }
-        needs
+        reads
     }
 }
 
@@ -285,19 +299,21 @@ impl Dependencies {
 fn may_be_controller(name: &str, value: impl Fn() -> String) -> bool {
     match name {
         "ansible_connection" => !value().ends_with("ssh"),
-        "ansible_host" | "ansible_ssh_host" => LOCAL_NAMES.contains(&value().as_str()),
+        "ansible_host" | "ansible_ssh_host" => LOCALHOST_NAMES.contains(&value().as_str()),
         _ => false,
     }
 }
 
 /// Adds to `words` the identifiers inside all templates of a value, recursively.
-fn collect_template_words(node: &Node, words: &mut HashSet<Box<str>>) {
+fn collect_template_identifiers(node: &Node, words: &mut HashSet<Box<str>>) {
     match node.data() {
-        Data::Str(text) => collect_words_in_templates(text, words),
-        Data::List(items) => items.iter().for_each(|item| collect_template_words(item, words)),
+        Data::Str(text) => collect_identifiers_in_braces(text, words),
+        Data::List(items) => {
+            items.iter().for_each(|item| collect_template_identifiers(item, words))
+        }
         Data::Map(pairs) => pairs.iter().for_each(|(key, value)| {
-            collect_template_words(key, words);
-            collect_template_words(value, words);
+            collect_template_identifiers(key, words);
+            collect_template_identifiers(value, words);
         }),
         _ => {}
     }
@@ -305,19 +321,21 @@ fn collect_template_words(node: &Node, words: &mut HashSet<Box<str>>) {
 
 /// Adds to `words` the identifiers of a value whose strings are bare Jinja expressions,
 /// recursively.
-fn collect_expression_words(node: &Node, words: &mut HashSet<Box<str>>) {
+fn collect_expression_identifiers(node: &Node, words: &mut HashSet<Box<str>>) {
     match node.data() {
-        Data::Str(text) => collect_words(text, words),
-        Data::List(items) => items.iter().for_each(|item| collect_expression_words(item, words)),
+        Data::Str(text) => collect_identifiers(text, words),
+        Data::List(items) => {
+            items.iter().for_each(|item| collect_expression_identifiers(item, words))
+        }
         Data::Map(pairs) => {
-            pairs.iter().for_each(|(_, value)| collect_expression_words(value, words))
+            pairs.iter().for_each(|(_, value)| collect_expression_identifiers(value, words))
         }
         _ => {}
     }
 }
 
 /// Adds to `words` the identifiers inside the `{{ }}` and `{% %}` of a string.
-fn collect_words_in_templates(text: &str, words: &mut HashSet<Box<str>>) {
+fn collect_identifiers_in_braces(text: &str, words: &mut HashSet<Box<str>>) {
     let mut rest = text;
     while let Some(start) = rest.find("{{").into_iter().chain(rest.find("{%")).min() {
         let expression = &rest[start + 2..];
@@ -327,13 +345,13 @@ fn collect_words_in_templates(text: &str, words: &mut HashSet<Box<str>>) {
             .chain(expression.find("%}"))
             .min()
             .unwrap_or(expression.len());
-        collect_words(&expression[..end], words);
+        collect_identifiers(&expression[..end], words);
         rest = &expression[end..];
     }
 }
 
 /// Adds every identifier in `text` to `words`.
-fn collect_words(text: &str, words: &mut HashSet<Box<str>>) {
+fn collect_identifiers(text: &str, words: &mut HashSet<Box<str>>) {
     let parts = text.split(|c: char| !(c.is_alphanumeric() || c == '_'));
     for word in parts.filter(|word| word.starts_with(|c: char| !c.is_ascii_digit())) {
         if !words.contains(word) {
@@ -354,7 +372,7 @@ mod tests {
 
     fn words(text: &str) -> Vec<String> {
         let mut words = HashSet::new();
-        collect_words_in_templates(text, &mut words);
+        collect_identifiers_in_braces(text, &mut words);
         let mut words: Vec<String> = words.into_iter().map(String::from).collect();
         words.sort();
         words
@@ -372,15 +390,20 @@ mod tests {
     #[test]
     fn variables_are_followed_transitively() {
         let mut index = Dependencies::default();
-        index.words.insert("peers".into(), ["all".into()].into());
-        index.words.insert("all".into(), ["hostvars".into(), "peers".into()].into());
-        index.words.insert("own".into(), ["port".into()].into());
+        index.identifiers_by_variable.insert("peers".into(), ["all".into()].into());
+        index
+            .identifiers_by_variable
+            .insert("all".into(), ["hostvars".into(), "peers".into()].into());
+        index.identifiers_by_variable.insert("own".into(), ["port".into()].into());
         let resolve_needs = |index: &Dependencies, words: &[&str]| {
-            index.resolve_needs(words.iter().map(|word| Box::from(*word)).collect())
+            index.resolve_external_reads(words.iter().map(|word| Box::from(*word)).collect())
         };
         assert!(resolve_needs(&index, &["peers"]).others);
-        assert_eq!(resolve_needs(&index, &["own"]), Needs::default());
-        assert_eq!(resolve_needs(&index, &["own", "lookup"]), Needs { others: false, files: true });
+        assert_eq!(resolve_needs(&index, &["own"]), ExternalReads::default());
+        assert_eq!(
+            resolve_needs(&index, &["own", "lookup"]),
+            ExternalReads { others: false, files: true }
+        );
         assert!(!resolve_needs(&index, &["vars"]).others);
         index.reads_other_hosts = true;
         assert!(resolve_needs(&index, &["vars"]).others);

@@ -2,8 +2,8 @@
 
 use super::StepKind;
 use super::dag::{Dag, Edge, Vertex};
-use language::printable::line;
-use language::printable::markup::html;
+use language::printable::escape_single_line;
+use language::printable::markup::escape_html;
 use petgraph::Direction;
 use petgraph::stable_graph::NodeIndex;
 use petgraph::visit::{EdgeRef, IntoEdgeReferences};
@@ -128,14 +128,17 @@ fn step_name(kind: &StepKind) -> String {
 
 /// Returns `text` as an escaped, quoted, single-line DOT string.
 fn dot_string(text: &str) -> String {
-    format!("\"{}\"", line(text).replace('\\', "\\\\").replace('"', "\\\"").replace('\n', " "))
+    format!(
+        "\"{}\"",
+        escape_single_line(text).replace('\\', "\\\\").replace('"', "\\\"").replace('\n', " ")
+    )
 }
 
 /// Returns `text` as an escaped, quoted, single-line Mermaid label.
 fn mermaid_text(text: &str) -> String {
     format!(
         "\"{}\"",
-        line(text)
+        escape_single_line(text)
             .replace('#', "#35;")
             .replace('"', "#quot;")
             .replace('<', "#lt;")
@@ -145,8 +148,8 @@ fn mermaid_text(text: &str) -> String {
 }
 
 /// The width and height of a node in the SVG, in pixels.
-const BOX: (usize, usize) = (220, 30);
-const GAP: (usize, usize) = (24, 22);
+const NODE_SIZE: (usize, usize) = (220, 30);
+const NODE_GAP: (usize, usize) = (24, 22);
 const MARGIN: usize = 20;
 
 /// Renders plays as SVG. Each play is a frame, and each row shows the nodes that can run
@@ -157,8 +160,10 @@ pub fn svg(plays: &[Play]) -> String {
     for (name, dag) in plays {
         let rows = rows(dag);
         let max_row_length = rows.iter().map(Vec::len).max().unwrap_or(0);
-        let frame =
-            (max_row_length.max(1) * (BOX.0 + GAP.0) + GAP.0, rows.len() * (BOX.1 + GAP.1) + 44);
+        let frame = (
+            max_row_length.max(1) * (NODE_SIZE.0 + NODE_GAP.0) + NODE_GAP.0,
+            rows.len() * (NODE_SIZE.1 + NODE_GAP.1) + 44,
+        );
         let _ = writeln!(
             body,
             r##"<rect x="{MARGIN}" y="{top}" width="{}" height="{}" rx="8" fill="#f6f8fa" stroke="#d0d7de"/><text x="{}" y="{}" font-weight="bold">{}</text>"##,
@@ -166,7 +171,7 @@ pub fn svg(plays: &[Play]) -> String {
             frame.1,
             MARGIN + 12,
             top + 22,
-            html(name)
+            escape_html(name)
         );
         draw_play(&mut body, dag, &rows, top + 36);
         top += frame.1 + MARGIN;
@@ -198,11 +203,14 @@ fn draw_play(body: &mut String, dag: &Dag, rows: &[Vec<NodeIndex>], top: usize) 
     let mut positions: HashMap<NodeIndex, (usize, usize)> = HashMap::new();
     let max_row_length = rows.iter().map(Vec::len).max().unwrap_or(0);
     for (row, nodes) in rows.iter().enumerate() {
-        let indent = (max_row_length - nodes.len()) * (BOX.0 + GAP.0) / 2;
+        let indent = (max_row_length - nodes.len()) * (NODE_SIZE.0 + NODE_GAP.0) / 2;
         for (column, node) in nodes.iter().enumerate() {
             positions.insert(
                 *node,
-                (MARGIN + GAP.0 + indent + column * (BOX.0 + GAP.0), top + row * (BOX.1 + GAP.1)),
+                (
+                    MARGIN + NODE_GAP.0 + indent + column * (NODE_SIZE.0 + NODE_GAP.0),
+                    top + row * (NODE_SIZE.1 + NODE_GAP.1),
+                ),
             );
         }
     }
@@ -212,13 +220,13 @@ fn draw_play(body: &mut String, dag: &Dag, rows: &[Vec<NodeIndex>], top: usize) 
         let _ = writeln!(
             body,
             r##"<line x1="{}" y1="{}" x2="{}" y2="{}" stroke="#57606a" marker-end="url(#a)"{dash}/>"##,
-            from.0 + BOX.0 / 2,
-            from.1 + BOX.1,
-            to.0 + BOX.0 / 2,
+            from.0 + NODE_SIZE.0 / 2,
+            from.1 + NODE_SIZE.1,
+            to.0 + NODE_SIZE.0 / 2,
             to.1
         );
     }
-    for (row, node) in rows.iter().flatten().map(|n| (positions[n], n)) {
+    for (position, node) in rows.iter().flatten().map(|n| (positions[n], n)) {
         let full = label(&dag[*node]);
         let short: String = if full.chars().count() > 32 {
             full.chars().take(31).chain(['…']).collect()
@@ -228,14 +236,14 @@ fn draw_play(body: &mut String, dag: &Dag, rows: &[Vec<NodeIndex>], top: usize) 
         let _ = writeln!(
             body,
             r##"<g><title>{}</title><rect x="{}" y="{}" width="{}" height="{}" rx="4" fill="#fff" stroke="#57606a"/><text x="{}" y="{}">{}</text></g>"##,
-            html(&full),
-            row.0,
-            row.1,
-            BOX.0,
-            BOX.1,
-            row.0 + 8,
-            row.1 + 19,
-            html(&short)
+            escape_html(&full),
+            position.0,
+            position.1,
+            NODE_SIZE.0,
+            NODE_SIZE.1,
+            position.0 + 8,
+            position.1 + 19,
+            escape_html(&short)
         );
     }
 }

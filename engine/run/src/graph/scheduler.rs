@@ -21,19 +21,19 @@ pub type GraphEdit<N, E> = Option<Box<dyn FnOnce(&mut StableDiGraph<N, E>, NodeI
 
 /// Lets a node's successors start while it is still running.
 #[derive(Clone)]
-pub struct Continuation {
+pub struct ReleaseHandle {
     node: NodeIndex,
     release_sender: UnboundedSender<NodeIndex>,
 }
 
-impl Continuation {
+impl ReleaseHandle {
     pub(crate) fn node(&self) -> NodeIndex {
         self.node
     }
 
     /// Lets the successors of this node start while it still runs. The node cannot change the graph
     /// after that.
-    pub fn make(&self) {
+    pub fn release_successors(&self) {
         // This fails only if the walk has ended, in which case nothing is waiting.
         let _ = self.release_sender.send(self.node);
     }
@@ -48,7 +48,7 @@ pub async fn walk<N, E, F>(dag: &mut StableDiGraph<N, E>, use_worker_threads: bo
 where
     N: Clone + 'static,
     E: 'static,
-    F: FnMut(N, Continuation) -> BoxFuture<'static, GraphEdit<N, E>>,
+    F: FnMut(N, ReleaseHandle) -> BoxFuture<'static, GraphEdit<N, E>>,
 {
     let (release_sender, mut release_receiver) = unbounded_channel();
     let mut running = if use_worker_threads {
@@ -56,14 +56,14 @@ where
     } else {
         Running::InOrder(FuturesUnordered::new())
     };
-    let mut waiting = Waiting::default();
+    let mut waiting = WalkState::default();
     let mut ready: Vec<NodeIndex> =
         dag.node_indices().filter(|node| waiting.count_predecessors(dag, *node)).collect();
     loop {
         for node in ready.drain(..) {
             let work = run(
                 dag[node].clone(),
-                Continuation { node, release_sender: release_sender.clone() },
+                ReleaseHandle { node, release_sender: release_sender.clone() },
             );
             running.push(async move { (node, work.await) });
         }
@@ -109,15 +109,15 @@ impl<T: Send + 'static> Running<T> {
 
 /// The state of the walk.
 #[derive(Default)]
-struct Waiting {
+struct WalkState {
     /// The number of predecessors that each node still waits for, by node index. 0 once the node
     /// has started.
-    counts: Vec<u32>,
+    pending_predecessors: Vec<u32>,
     /// Whether each node has released its successors, by node index.
     released: Vec<bool>,
 }
 
-impl Waiting {
+impl WalkState {
     /// Records that a node has finished or released its successors. Returns the nodes that can now
     /// start, in order.
     fn release<N, E>(
@@ -147,10 +147,10 @@ impl Waiting {
             .neighbors_directed(node, Direction::Incoming)
             .filter(|before| !self.has_released(*before))
             .count();
-        if self.counts.len() <= node.index() {
-            self.counts.resize(dag.node_count().max(node.index() + 1), 0);
+        if self.pending_predecessors.len() <= node.index() {
+            self.pending_predecessors.resize(dag.node_count().max(node.index() + 1), 0);
         }
-        self.counts[node.index()] = u32::try_from(count).unwrap_or(u32::MAX);
+        self.pending_predecessors[node.index()] = u32::try_from(count).unwrap_or(u32::MAX);
         count == 0
     }
 
@@ -184,7 +184,8 @@ impl Waiting {
         let mut ready = Vec::new();
         for successor in dag.neighbors(node) {
             // A node that has started waits for nothing.
-            if let Some(count) = self.counts.get_mut(successor.index()).filter(|count| **count > 0)
+            if let Some(count) =
+                self.pending_predecessors.get_mut(successor.index()).filter(|count| **count > 0)
             {
                 *count -= 1;
                 if *count == 0 {
@@ -217,7 +218,7 @@ mod tests {
                 let note = |text: String| log.lock().expect("not poisoned").push(text);
                 note(name.to_string());
                 if name == releasing_node {
-                    continuation.make();
+                    continuation.release_successors();
                     for _ in 0..9 {
                         tokio::task::yield_now().await;
                     }

@@ -22,7 +22,7 @@ impl Selection {
     }
 
     /// Returns true if something with these tags is selected.
-    pub fn takes(&self, tags: &[String]) -> bool {
+    pub fn selects(&self, tags: &[String]) -> bool {
         let has = |wanted: &[String], name: &str| wanted.iter().any(|w| w == name);
         let has_any_of = |wanted: &[String]| wanted.iter().any(|w| tags.contains(w));
         let tagged = tags.iter().any(|t| t != "untagged");
@@ -48,7 +48,7 @@ mod tests {
     fn selects_as_documented() {
         let takes = |only: &[&str], skip: &[&str], tags: &[&str]| {
             let texts = |list: &[&str]| list.iter().map(|t| t.to_string()).collect::<Vec<_>>();
-            Selection { only: texts(only), skip: texts(skip) }.takes(&texts(tags))
+            Selection { only: texts(only), skip: texts(skip) }.selects(&texts(tags))
         };
         for (only, skip, tags, expected) in [
             (&[][..], &[][..], &[][..], true),

@@ -45,16 +45,16 @@ impl FactCache {
     /// Caches a host's facts. If that fails, they are gathered again next time.
     pub fn store(&self, host: &str, facts: &Map) {
         let Some(path) = self.path(host) else { return };
-        let visible: Map = facts
+        let cacheable: Map = facts
             .iter()
             .filter(|(_, v)| !v.has_secret() && v.first_unknown().is_none())
             .map(|(k, v)| (k.clone(), v.clone()))
             .collect();
-        if visible.is_empty() {
+        if cacheable.is_empty() {
             let _ = std::fs::remove_file(path);
             return;
         }
-        let payload = Value::from(visible).to_json().to_string();
+        let payload = Value::from(cacheable).to_json().to_string();
         let _ = write_atomically(
             &self.folder,
             &path,

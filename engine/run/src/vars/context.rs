@@ -42,17 +42,17 @@ pub struct Context {
 
 impl Context {
     /// The innermost value of a keyword.
-    pub fn nearest(&self, name: &str) -> Option<&Node> {
+    pub fn innermost_keyword(&self, name: &str) -> Option<&Node> {
         self.others.get(name)?.last()
     }
 
     /// Returns the collections searched for short module names.
     pub fn collections(&self) -> Vec<String> {
-        playbook::library::searched_collections(self.nearest("collections"))
+        playbook::library::searched_collections(self.innermost_keyword("collections"))
     }
 
     /// Enters a role. Its tasks search the role's own collections, not the caller's.
-    pub(crate) fn enter(&mut self, role: Arc<RoleInstance>) {
+    pub(crate) fn enter_role(&mut self, role: Arc<RoleInstance>) {
         self.others.remove("collections");
         self.others.extend(
             role.role.collections.clone().map(|named| ("collections".to_owned(), vec![named])),
@@ -67,7 +67,7 @@ pub struct Section {
     /// The block's ID, unique within the run.
     pub block: u32,
     /// The section.
-    pub part: Part,
+    pub part: SectionKind,
     /// True if the block has a `rescue`.
     pub rescues: bool,
     /// True if the block has an `always`.
@@ -76,7 +76,7 @@ pub struct Section {
 
 /// The sections of a block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Part {
+pub enum SectionKind {
     /// `block`.
     Body,
     /// `rescue`.

@@ -187,7 +187,7 @@ mod tests {
         for kind in container::KINDS {
             let mut asked = Vec::new();
             let mut option = |ending: &str| {
-                asked.extend(container::names(kind, ending).0);
+                asked.extend(container::option_variable_names(kind, ending).0);
                 Ok(None)
             };
             ContainerConnection::new(

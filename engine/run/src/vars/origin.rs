@@ -1,7 +1,7 @@
 //! The precedence level at which a scope finds a value. Scopes derive it while searching and store
 //! nothing, so it costs ordinary runs no memory.
 
-use super::{Levels, magic};
+use super::{VariableSources, magic};
 use language::template::Binding;
 use std::ops::ControlFlow;
 
@@ -33,7 +33,7 @@ pub(crate) enum Origin {
     ConnectionDefault,
 }
 
-impl Levels {
+impl VariableSources {
     /// Returns every value that the scope has for `name`, highest precedence first, and the name
     /// under which they are defined. That name differs for an alias such as `ansible_ssh_host`.
     pub(crate) fn definitions<'a>(&self, name: &'a str) -> (&'a str, Vec<(Origin, Binding)>) {

@@ -38,13 +38,13 @@ pub enum ExpectedFacts {
 pub struct PendingView {
     effects: Vec<Arc<ExpectedEffects>>,
     /// The effects that set variables. They are searched for every name that a template reads.
-    setting_variables: Vec<Arc<ExpectedEffects>>,
+    variable_setters: Vec<Arc<ExpectedEffects>>,
     /// The widest set of facts that any pending step reports.
     facts: ExpectedFacts,
     /// True if other hosts may not have reached this point of the play.
     other_hosts_pending: bool,
     /// True once all earlier steps have finished.
-    settled: AtomicBool,
+    earlier_steps_finished: AtomicBool,
     /// True if the evaluation read a value that was not known yet.
     is_invalid: AtomicBool,
     /// True if the evaluation read state from hosts that may not have reached this point.
@@ -62,7 +62,7 @@ impl PendingView {
         let facts = effects.iter().map(|effects| effects.facts).max().unwrap_or_default();
         PendingView {
             effects,
-            setting_variables,
+            variable_setters: setting_variables,
             facts,
             other_hosts_pending,
             ..PendingView::default()
@@ -97,16 +97,16 @@ impl PendingView {
     }
 
     /// Marks all earlier steps as finished, so that values read from now on are final.
-    pub fn settle(&self) {
-        self.settled.store(true, Ordering::Relaxed);
+    pub fn mark_earlier_steps_finished(&self) {
+        self.earlier_steps_finished.store(true, Ordering::Relaxed);
     }
 
-    fn is_settled(&self) -> bool {
-        self.settled.load(Ordering::Relaxed)
+    fn earlier_steps_finished(&self) -> bool {
+        self.earlier_steps_finished.load(Ordering::Relaxed)
     }
 
     fn effects(&self) -> &[Arc<ExpectedEffects>] {
-        if self.is_settled() { &[] } else { &self.effects }
+        if self.earlier_steps_finished() { &[] } else { &self.effects }
     }
 
     /// Returns true if everything that was read will be unchanged when the earlier steps have
@@ -123,15 +123,15 @@ impl PendingView {
 
     /// Records a read that is valid only once all earlier steps have finished. Returns true if they
     /// have, and otherwise invalidates the evaluation.
-    pub fn require_settled(&self) -> bool {
-        let is_settled = self.effects().is_empty();
-        self.is_invalid.fetch_or(!is_settled, Ordering::Relaxed);
-        is_settled
+    pub fn require_earlier_steps_finished(&self) -> bool {
+        let have_finished = self.effects().is_empty();
+        self.is_invalid.fetch_or(!have_finished, Ordering::Relaxed);
+        have_finished
     }
 
     /// Records that the evaluation looked for a file on the controller, which invalidates it if a
     /// pending step may write such files.
-    pub(super) fn read_controller_files(&self) {
+    pub(super) fn record_controller_file_read(&self) {
         self.is_invalid.fetch_or(
             self.effects().iter().any(|effects| effects.writes_controller_files),
             Ordering::Relaxed,
@@ -140,40 +140,40 @@ impl PendingView {
 
     /// Records a read of other hosts, possibly including this one. `hostvars` does not expose
     /// expected values.
-    pub(super) fn read_all_hosts(&self) {
-        self.require_settled();
+    pub(super) fn record_cross_host_read(&self) {
+        self.require_earlier_steps_finished();
         self.depends_on_pending_hosts.fetch_or(self.other_hosts_pending, Ordering::Relaxed);
     }
 
     /// The expected value of a variable that an earlier step sets.
-    pub(super) fn variable(&self, name: &str) -> Option<Binding> {
-        let setters = if self.is_settled() { &[][..] } else { &self.setting_variables };
+    pub(super) fn expected_variable(&self, name: &str) -> Option<Binding> {
+        let setters = if self.earlier_steps_finished() { &[][..] } else { &self.variable_setters };
         let variables = setters.iter().rev().flat_map(|effects| effects.variables.iter().rev());
         let (_, value) = variables.into_iter().find(|(candidate, _)| candidate == name)?;
-        Some(Binding::Value(value.clone().unwrap_or_else(|| self.not_known_yet(name))))
+        Some(Binding::Value(value.clone().unwrap_or_else(|| self.invalidate_as_unknown(name))))
     }
 
     /// Returns an unknown value, and invalidates the evaluation, if a pending step may report this
     /// fact. Otherwise returns `None`.
-    pub(super) fn fact(&self, name: &str) -> Option<Binding> {
+    pub(super) fn pending_fact(&self, name: &str) -> Option<Binding> {
         let is_expected = match self.facts {
             ExpectedFacts::None => false,
             ExpectedFacts::Gathered => name.starts_with("ansible_"),
             ExpectedFacts::Any => true,
         };
-        (is_expected && !self.is_settled() && facts::becomes_variable(name))
-            .then(|| Binding::Value(self.not_known_yet(name)))
+        (is_expected && !self.earlier_steps_finished() && facts::becomes_variable(name))
+            .then(|| Binding::Value(self.invalidate_as_unknown(name)))
     }
 
     /// Returns an unknown value for `ansible_facts`, and invalidates the evaluation, if a pending
     /// step may report facts. Otherwise returns `None`.
-    pub(super) fn all_facts(&self) -> Option<Binding> {
-        (self.facts != ExpectedFacts::None && !self.is_settled())
-            .then(|| Binding::Value(self.not_known_yet("ansible_facts")))
+    pub(super) fn pending_facts(&self) -> Option<Binding> {
+        (self.facts != ExpectedFacts::None && !self.earlier_steps_finished())
+            .then(|| Binding::Value(self.invalidate_as_unknown("ansible_facts")))
     }
 
     /// Invalidates the evaluation and returns an unknown value for `name`.
-    fn not_known_yet(&self, name: &str) -> Value {
+    fn invalidate_as_unknown(&self, name: &str) -> Value {
         self.is_invalid.store(true, Ordering::Relaxed);
         Value::unknown(name)
     }
@@ -193,7 +193,7 @@ mod tests {
                 })],
                 false,
             );
-            view.fact(name).is_some() && !view.is_valid()
+            view.pending_fact(name).is_some() && !view.is_valid()
         };
         assert_eq!(
             ["ansible_distribution", "ansible_user", "ansible_inject_invocation"].map(waits),

@@ -16,9 +16,9 @@ pub struct RoleInstance {
     /// The name used in the play.
     pub name: String,
     /// `defaults`, with `defaults_from`.
-    pub defaults: playbook::Table,
+    pub defaults: playbook::VarTable,
     /// `vars`, with `vars_from`.
-    pub vars: playbook::Table,
+    pub vars: playbook::VarTable,
     /// The parameters of this use.
     pub params: playbook::Vars,
     /// The role that depends on or includes this one.
@@ -65,10 +65,10 @@ impl RoleInstance {
     }
 
     /// Adds a dependency to this role and to the roles that depend on it.
-    pub fn depends_on(&self, role: &Arc<Role>) {
+    pub fn add_dependency(&self, role: &Arc<Role>) {
         write(&self.dependencies).push(role.clone());
         if let Some(parent) = self.parent.as_ref().filter(|_| self.dependency) {
-            parent.depends_on(role);
+            parent.add_dependency(role);
         }
     }
 }
@@ -85,8 +85,8 @@ impl RoleRun {
     /// Returns true if `other` with these keywords duplicates this use: same role, parameters,
     /// variables, conditions, tags and other keywords. Returns false if this use is an import or
     /// include.
-    pub fn is_repeated_by(&self, other: &RoleInstance, keywords: &playbook::Keywords) -> bool {
-        let raw = |nodes: &[Node]| nodes.iter().map(Node::raw).collect::<Vec<Value>>();
+    pub fn is_duplicated_by(&self, other: &RoleInstance, keywords: &playbook::Keywords) -> bool {
+        let raw = |nodes: &[Node]| nodes.iter().map(Node::raw_value).collect::<Vec<Value>>();
         let Some(own_keywords) = &self.keywords else { return false };
         self.instance.role.path == other.role.path
             && same_variables(&self.instance.params, &other.params)
@@ -97,14 +97,15 @@ impl RoleRun {
     }
 
     /// Returns the play's first use of this role with the same parameters, which may be this one.
-    pub fn root(&self) -> Arc<RoleInstance> {
+    pub fn first_instance(&self) -> Arc<RoleInstance> {
         self.instance.first.clone().unwrap_or_else(|| self.instance.clone())
     }
 }
 
 /// Returns true if two variable lists have the same names and unrendered values, in the same order.
 fn same_variables(a: &playbook::Vars, b: &playbook::Vars) -> bool {
-    a.len() == b.len() && a.iter().zip(b).all(|(x, y)| x.0 == y.0 && x.1.raw() == y.1.raw())
+    a.len() == b.len()
+        && a.iter().zip(b).all(|(x, y)| x.0 == y.0 && x.1.raw_value() == y.1.raw_value())
 }
 
 /// A play for one batch of hosts.
@@ -131,14 +132,14 @@ pub struct PlayInstance {
     /// Hosts that have failed or ended. They do not rejoin.
     pub gone: RwLock<BTreeSet<String>>,
     /// The cached magic variables that list these hosts, shared by all hosts.
-    pub shown: Mutex<Option<VisibleHosts>>,
+    pub shown: Mutex<Option<PlayHostLists>>,
     /// The playbook's directory.
     pub dir: PathBuf,
 }
 
 /// The magic variables that list the hosts of a play.
 #[derive(Clone)]
-pub struct VisibleHosts {
+pub struct PlayHostLists {
     /// The number of hosts that had left when these lists were computed.
     departed_count: usize,
     /// All hosts that the play selects.
@@ -152,10 +153,10 @@ pub struct VisibleHosts {
 impl PlayInstance {
     /// Returns the host lists behind `ansible_play_hosts_all`, `ansible_play_hosts` and
     /// `ansible_play_batch`, cached until a host leaves the play.
-    pub fn shown(&self) -> VisibleHosts {
+    pub fn host_lists(&self) -> PlayHostLists {
         let departed = read(&self.gone);
-        let mut shown = lock(&self.shown);
-        match &*shown {
+        let mut cache = lock(&self.shown);
+        match &*cache {
             Some(cached) if cached.departed_count == departed.len() => cached.clone(),
             _ => {
                 let all = Value::list(self.all_hosts.iter().map(Value::str));
@@ -164,8 +165,8 @@ impl PlayInstance {
                         hosts.iter().filter(|host| !departed.contains(*host)).map(Value::str),
                     )
                 };
-                shown
-                    .insert(VisibleHosts {
+                cache
+                    .insert(PlayHostLists {
                         departed_count: departed.len(),
                         all,
                         active: remaining(&self.all_hosts),

@@ -15,18 +15,18 @@ tokio::task_local! {
     /// True once the current task has read something that depends on `ansible_check_mode`. It is
     /// task-local because templates also read variables through scopes that belong to no task, such
     /// as `hostvars`.
-    static TASK_DEPENDS: Cell<bool>;
+    static DEPENDS_ON_CHECK_MODE: Cell<bool>;
 }
 
 /// What may differ in Ansible's check mode, on any host.
 #[derive(Default)]
 pub struct Prediction {
-    variables: RwLock<HashSet<String>>,
+    dependent_variables: RwLock<HashSet<String>>,
     /// Path prefixes of included tasks.
-    includes: RwLock<Vec<String>>,
-    handlers: AtomicBool,
+    dependent_includes: RwLock<Vec<String>>,
+    handlers_are_dependent: AtomicBool,
     /// True if check mode may have ended the play or changed the inventory.
-    all_later_tasks: AtomicBool,
+    later_tasks_are_dependent: AtomicBool,
     forbids_execution: bool,
 }
 
@@ -41,67 +41,70 @@ impl Prediction {
     }
 
     /// Returns true if the value of a variable depends on `ansible_check_mode`.
-    pub(super) fn is_dependent_variable(&self, name: &str) -> bool {
-        name == "ansible_check_mode" || read(&self.variables).contains(name)
+    pub(super) fn variable_depends_on_check_mode(&self, name: &str) -> bool {
+        name == "ansible_check_mode" || read(&self.dependent_variables).contains(name)
     }
 
     /// Records that the current task reads a variable.
-    pub(super) fn note_read(&self, name: &str) {
-        if self.is_dependent_variable(name) {
-            mark_dependent();
+    pub(super) fn record_read(&self, name: &str) {
+        if self.variable_depends_on_check_mode(name) {
+            mark_depends_on_check_mode();
         }
     }
 
     /// Returns true if check mode might not reach the task with this path.
-    pub(crate) fn is_dependent_task(&self, path: &str, is_handler: bool) -> bool {
-        self.all_later_tasks.load(Ordering::Relaxed)
-            || is_handler && self.handlers.load(Ordering::Relaxed)
-            || read(&self.includes).iter().any(|prefix| path.starts_with(prefix))
+    pub(crate) fn task_depends_on_check_mode(&self, path: &str, is_handler: bool) -> bool {
+        self.later_tasks_are_dependent.load(Ordering::Relaxed)
+            || is_handler && self.handlers_are_dependent.load(Ordering::Relaxed)
+            || read(&self.dependent_includes).iter().any(|prefix| path.starts_with(prefix))
     }
 
     /// Marks a variable as dependent on `ansible_check_mode`.
-    pub(crate) fn add_variable(&self, name: &str) {
-        write(&self.variables).insert(name.to_owned());
+    pub(crate) fn mark_variable_dependent(&self, name: &str) {
+        write(&self.dependent_variables).insert(name.to_owned());
     }
 
     /// Marks the tasks of the include with this path as dependent on `ansible_check_mode`.
-    pub(crate) fn add_include(&self, path: &str) {
-        let (prefix, mut includes) = (format!("{path}["), write(&self.includes));
+    pub(crate) fn mark_include_dependent(&self, path: &str) {
+        let (prefix, mut includes) = (format!("{path}["), write(&self.dependent_includes));
         if !includes.iter().any(|known| prefix.starts_with(known)) {
             includes.push(prefix);
         }
     }
 
     /// Marks all handlers as dependent on `ansible_check_mode`.
-    pub(crate) fn add_handlers(&self) {
-        self.handlers.store(true, Ordering::Relaxed);
+    pub(crate) fn mark_handlers_dependent(&self) {
+        self.handlers_are_dependent.store(true, Ordering::Relaxed);
     }
 
     /// Marks all remaining tasks as dependent on `ansible_check_mode`.
-    pub(crate) fn add_all_later_tasks(&self) {
-        self.all_later_tasks.store(true, Ordering::Relaxed);
+    pub(crate) fn mark_later_tasks_dependent(&self) {
+        self.later_tasks_are_dependent.store(true, Ordering::Relaxed);
     }
 }
 
 /// Runs a task and tracks whether it depends on `ansible_check_mode`. `depends` is the initial
 /// value.
-pub(crate) fn track<F: Future>(depends: bool, task: F) -> impl Future<Output = F::Output> {
-    TASK_DEPENDS.scope(Cell::new(depends), task)
+pub(crate) fn track_check_mode_dependence<F: Future>(
+    depends: bool,
+    task: F,
+) -> impl Future<Output = F::Output> {
+    DEPENDS_ON_CHECK_MODE.scope(Cell::new(depends), task)
 }
 
 /// Records that the current task depends on check mode.
-pub(crate) fn mark_dependent() {
+pub(crate) fn mark_depends_on_check_mode() {
     // Nothing is executed outside of tasks.
-    let _ = TASK_DEPENDS.try_with(|depends| depends.set(true));
+    let _ = DEPENDS_ON_CHECK_MODE.try_with(|depends| depends.set(true));
 }
 
 /// Renders the templates of a task that may never run, without executing any lookup.
 pub(crate) fn without_executing<T>(render: impl FnOnce() -> T) -> T {
-    TASK_DEPENDS.sync_scope(Cell::new(true), render)
+    DEPENDS_ON_CHECK_MODE.sync_scope(Cell::new(true), render)
 }
 
 /// Returns true if the current task must not execute anything, because Ansible's check mode might
 /// not run it in the same way.
 pub(crate) fn must_not_execute() -> bool {
-    TASK_DEPENDS.try_with(Cell::get).unwrap_or(false)
+    DEPENDS_ON_CHECK_MODE.try_with(Cell::get).unwrap_or(false)
 }

@@ -1,8 +1,8 @@
 //! The scope of one task on one host. Resolves variables by precedence level.
 
 use super::{
-    Context, ExpectedEffects, Fleet, HostMemory, Origin, PendingView, PlayInstance, RoleInstance,
-    TaskResults, UncertainVariables, facts, last, lock, magic, read,
+    Context, ExpectedEffects, Fleet, HostVariables, Origin, PendingView, PlayInstance,
+    RoleInstance, TaskResults, UncertainVariables, facts, last_definition, lock, magic, read,
 };
 use inventory::merge;
 use language::template::{Binding, Scope, Scopes};
@@ -16,15 +16,15 @@ use std::sync::{Arc, Mutex};
 
 /// The variables that a task on a host can use. It is cheap to clone and to pass to templates.
 #[derive(Clone)]
-pub struct HostScope(Arc<Levels>);
+pub struct HostScope(Arc<VariableSources>);
 
 /// The sources of a scope's variables.
 #[derive(Clone)]
-pub struct Levels {
+pub struct VariableSources {
     /// The variables of the whole run.
     pub fleet: Arc<Fleet>,
     /// The host, or `None` for values that are evaluated once per play.
-    pub host: Option<Arc<HostMemory>>,
+    pub host: Option<Arc<HostVariables>>,
     /// The play, or `None` for `hostvars` of other hosts.
     pub play: Option<Arc<PlayInstance>>,
     /// The task's inherited context, if this is a task scope.
@@ -47,8 +47,8 @@ pub struct Levels {
 }
 
 impl std::ops::Deref for HostScope {
-    type Target = Levels;
-    fn deref(&self) -> &Levels {
+    type Target = VariableSources;
+    fn deref(&self) -> &VariableSources {
         &self.0
     }
 }
@@ -56,7 +56,7 @@ impl std::ops::Deref for HostScope {
 impl HostScope {
     /// The scope without a play or a host.
     pub fn of_run(fleet: &Arc<Fleet>) -> HostScope {
-        HostScope(Arc::new(Levels {
+        HostScope(Arc::new(VariableSources {
             fleet: fleet.clone(),
             host: None,
             play: None,
@@ -73,10 +73,10 @@ impl HostScope {
 
     /// Returns a host's scope, as exposed by `hostvars[host]`.
     pub fn of_host(fleet: &Arc<Fleet>, host: &str) -> HostScope {
-        HostScope::of_run(fleet).with(|levels| levels.host = Some(fleet.memory(host)))
+        HostScope::of_run(fleet).with(|levels| levels.host = Some(fleet.host_variables(host)))
     }
 
-    fn with(mut self, change: impl FnOnce(&mut Levels)) -> HostScope {
+    fn with(mut self, change: impl FnOnce(&mut VariableSources)) -> HostScope {
         change(Arc::make_mut(&mut self.0));
         self
     }
@@ -97,7 +97,7 @@ impl HostScope {
     /// keywords).
     #[must_use]
     pub fn for_other_host(&self, host: &str) -> HostScope {
-        let host = Some(self.fleet.memory(host));
+        let host = Some(self.fleet.host_variables(host));
         self.clone().with(|levels| (levels.host, levels.context) = (host, None))
     }
 
@@ -136,11 +136,11 @@ impl HostScope {
 
     /// Sets whether `no_log` applies.
     #[must_use]
-    pub fn with_no_log(&self, hidden: bool) -> HostScope {
-        if self.0.hidden == hidden {
+    pub fn with_no_log(&self, no_log: bool) -> HostScope {
+        if self.0.hidden == no_log {
             self.clone()
         } else {
-            self.clone().with(|levels| levels.hidden = hidden)
+            self.clone().with(|levels| levels.hidden = no_log)
         }
     }
 
@@ -159,12 +159,12 @@ impl HostScope {
     }
 
     /// Returns the scope in the form that templates accept.
-    pub fn shared(&self) -> Arc<dyn Scope> {
+    pub fn template_scope(&self) -> Arc<dyn Scope> {
         self.0.clone()
     }
 }
 
-impl Levels {
+impl VariableSources {
     /// The host's name.
     pub fn host_name(&self) -> Option<&str> {
         self.host.as_ref().map(|host| &*host.name)
@@ -193,7 +193,7 @@ impl Levels {
     /// until it breaks.
     pub(super) fn visit_levels(&self, name: &str, visit: &mut LevelVisitor<'_>) -> ControlFlow<()> {
         self.visit_task_levels(name, visit)?;
-        self.visit_uncertain_override(name, UncertainVariables::may_be_set, visit, |visit| {
+        self.visit_uncertain_override(name, UncertainVariables::set_origin, visit, |visit| {
             self.visit_below_set_fact(name, visit)
         })?;
         self.visit_below_set_fact(name, visit)
@@ -209,7 +209,7 @@ impl Levels {
         };
         self.visit_uncertain_override(
             name,
-            UncertainVariables::may_be_included,
+            UncertainVariables::included_origin,
             visit,
             visit_lower_levels,
         )?;
@@ -272,7 +272,7 @@ impl Levels {
         }
         if let Some(host) = &self.host {
             if let Some(pending_value) =
-                self.pending.as_ref().and_then(|pending| pending.variable(name))
+                self.pending.as_ref().and_then(|pending| pending.expected_variable(name))
             {
                 visit(Origin::SetFact, pending_value)?;
             }
@@ -332,7 +332,7 @@ impl Levels {
             self.visit_facts(name, visit)?;
         }
         if let Some(host) = &self.host {
-            for (index, layer) in self.fleet.layers(host).iter().enumerate().rev() {
+            for (index, layer) in self.fleet.inventory_layers(host).iter().enumerate().rev() {
                 if let Some(var) = layer.get(name) {
                     visit(Origin::Inventory(index), var.binding())?;
                 }
@@ -348,7 +348,9 @@ impl Levels {
     /// if a pending step may report it.
     fn visit_facts(&self, name: &str, visit: &mut LevelVisitor<'_>) -> ControlFlow<()> {
         let Some(host) = &self.host else { return ControlFlow::Continue(()) };
-        if let Some(pending_value) = self.pending.as_ref().and_then(|pending| pending.fact(name)) {
+        if let Some(pending_value) =
+            self.pending.as_ref().and_then(|pending| pending.pending_fact(name))
+        {
             visit(Origin::Facts, pending_value)?;
         }
         let fact = if self.fleet.options.hides_facts { None } else { host.fact(name) };
@@ -363,7 +365,7 @@ impl Levels {
         }
         let mut bindings: Vec<Binding> = Vec::new();
         let _ = self.visit_levels(name, &mut |_, binding| {
-            let ends_merge = merge::ends(&binding);
+            let ends_merge = merge::stops_merging(&binding);
             if !ends_merge || bindings.is_empty() {
                 bindings.push(binding);
             }
@@ -371,7 +373,7 @@ impl Levels {
         });
         let mut ascending = bindings.into_iter().rev();
         let lowest = ascending.next()?;
-        Some(ascending.fold(lowest, |lower, higher| merge::bindings(&lower, higher)))
+        Some(ascending.fold(lowest, |lower, higher| merge::merge_bindings(&lower, higher)))
     }
 }
 
@@ -395,7 +397,7 @@ fn visit_lists<'a>(
     origin: Origin,
     visit: &mut LevelVisitor<'_>,
 ) -> ControlFlow<()> {
-    vars.into_iter().try_for_each(|vars| visit_node(last(vars, name), origin, visit))
+    vars.into_iter().try_for_each(|vars| visit_node(last_definition(vars, name), origin, visit))
 }
 
 /// Passes `node` to `visit` if it is `Some`, else continues the search.
@@ -407,10 +409,10 @@ fn visit_node(
     node.map_or(ControlFlow::Continue(()), |node| visit(origin, Binding::Source(node.clone())))
 }
 
-impl Scope for Levels {
+impl Scope for VariableSources {
     fn lookup(&self, name: &str) -> Option<Binding> {
         if let Some(prediction) = &self.fleet.prediction {
-            prediction.note_read(name);
+            prediction.record_read(name);
         }
         let defined = magic::lookup(self, name).or_else(|| self.lookup_by_precedence(name));
         defined
@@ -424,17 +426,18 @@ impl Scope for Levels {
         let mut names: Vec<String> = magic::NAMES.iter().map(|n| n.to_string()).collect();
         names.extend(self.fleet.extra.keys().cloned());
         names.extend(self.locals.keys().map(Value::to_string));
-        let mut vars = |vars: &playbook::Vars| names.extend(vars.iter().map(|(k, _)| k.clone()));
+        let mut add_names =
+            |vars: &playbook::Vars| names.extend(vars.iter().map(|(k, _)| k.clone()));
         if let Some(context) = &self.context {
-            context.params.iter().chain(&context.vars).for_each(|v| vars(v));
+            context.params.iter().chain(&context.vars).for_each(|v| add_names(v));
         }
         let _ = self.visit_roles(&mut |role| {
-            [&role.params, &role.vars, &role.defaults].into_iter().for_each(&mut vars);
+            [&role.params, &role.vars, &role.defaults].into_iter().for_each(&mut add_names);
             ControlFlow::Continue(())
         });
         if let Some(play) = &self.play {
-            vars(&play.vars);
-            read(&play.files).values().for_each(vars);
+            add_names(&play.vars);
+            read(&play.files).values().for_each(add_names);
             names.extend(play.prompted.keys().map(Value::to_string));
         }
         if let Some(host) = &self.host {
@@ -448,7 +451,7 @@ impl Scope for Levels {
                         .filter(|name| facts::becomes_variable(name)),
                 );
             }
-            names.extend(self.fleet.layers(host).iter().flat_map(|l| l.keys().cloned()));
+            names.extend(self.fleet.inventory_layers(host).iter().flat_map(|l| l.keys().cloned()));
         }
         names.sort();
         names.dedup();
@@ -456,7 +459,7 @@ impl Scope for Levels {
     }
 
     fn error(&self) -> Option<Box<language::diagnostic::Diagnostic>> {
-        self.fleet.require_variables(self.host_name()?).err()
+        self.fleet.check_variable_files(self.host_name()?).err()
     }
 
     fn is_secret(&self, name: &str) -> bool {
@@ -466,7 +469,7 @@ impl Scope for Levels {
 
     /// Returns true if the user wrote this string, so that it may be evaluated as code.
     fn is_written(&self, text: &str) -> bool {
-        self.fleet.is_written(text, self.host.as_deref())
+        self.fleet.is_user_written(text, self.host.as_deref())
     }
 
     /// Records a secret that a template has used, so that it can be redacted from messages.
@@ -486,8 +489,8 @@ impl Scope for Levels {
             .fleet
             .prediction
             .as_ref()
-            .is_some_and(|prediction| prediction.is_dependent_variable(name));
-        (!is_tracked).then(|| self.fleet.age(name))
+            .is_some_and(|prediction| prediction.variable_depends_on_check_mode(name));
+        (!is_tracked).then(|| self.fleet.variable_version(name))
     }
 
     /// Returns true in a plan that predicts an apply, as opposed to an apply or `--check`.
@@ -509,7 +512,7 @@ impl Scope for Levels {
     /// Returns true if the host's earlier steps have finished. Otherwise invalidates this
     /// speculative evaluation.
     fn is_over(&self) -> bool {
-        self.pending.as_ref().is_none_or(|pending| pending.require_settled())
+        self.pending.as_ref().is_none_or(|pending| pending.require_earlier_steps_finished())
     }
 
     fn module(&self) -> Option<&str> {
@@ -518,11 +521,11 @@ impl Scope for Levels {
 
     fn search_path(&self, kind: &str) -> Vec<PathBuf> {
         if let Some(pending) = &self.pending {
-            pending.read_controller_files();
+            pending.record_controller_file_read();
         }
         let roles: Vec<_> = self.roles().collect();
         let dirs = self.context.as_ref().map(|c| c.dirs.as_slice()).unwrap_or_default();
-        search::folders(
+        search::search_path(
             kind,
             roles.iter().map(|r| r.role.path.as_path()),
             dirs,
@@ -532,13 +535,13 @@ impl Scope for Levels {
 }
 
 /// The `hostvars` variable.
-pub(super) struct AllHosts(pub(super) Arc<Fleet>);
+pub(super) struct HostvarsScopes(pub(super) Arc<Fleet>);
 
-impl Scopes for AllHosts {
+impl Scopes for HostvarsScopes {
     fn scope(&self, name: &str) -> Option<Arc<dyn Scope>> {
         let exists = read(&self.0.inventory).hosts.contains_key(name)
             || matches!(name, "localhost" | "127.0.0.1" | "::1");
-        exists.then(|| HostScope::of_host(&self.0, name).shared())
+        exists.then(|| HostScope::of_host(&self.0, name).template_scope())
     }
     fn names(&self) -> Vec<String> {
         read(&self.0.inventory).hosts.keys().cloned().collect()

@@ -1,7 +1,7 @@
 //! The `_task` object, through which a task's conditions and `register` expressions read its
 //! results.
 
-use super::{last, lock};
+use super::{last_definition, lock};
 use language::template::{Binding, Scope};
 use playbook::Vars;
 use protocol::value::Value;
@@ -31,7 +31,7 @@ impl TaskResults {
             NAME => Some(Binding::Scope(self.clone())),
             // The `register` variables cannot be computed before the first result.
             _ if self.result().is_none() => None,
-            _ => last(&self.projections, name).cloned().map(Binding::Source),
+            _ => last_definition(&self.projections, name).cloned().map(Binding::Source),
         }
     }
 

@@ -54,12 +54,12 @@ impl UncertainVariables {
     }
 
     /// Returns the origin of a name that `register` or `set_fact` may have set.
-    pub(super) fn may_be_set(&self, name: &str) -> Option<&String> {
+    pub(super) fn set_origin(&self, name: &str) -> Option<&String> {
         self.set.get(name)
     }
 
     /// Returns the origin of a name that may have been included.
-    pub(super) fn may_be_included(&self, name: &str) -> Option<&String> {
+    pub(super) fn included_origin(&self, name: &str) -> Option<&String> {
         self.included.get(name)
     }
 
@@ -68,7 +68,7 @@ impl UncertainVariables {
     pub(super) fn uncertain_origin(&self, name: &str) -> Option<&String> {
         let fact = || {
             let is_fact = name.starts_with("ansible_") && facts::becomes_variable(name);
-            if is_fact { self.facts() } else { None }
+            if is_fact { self.facts_origin() } else { None }
         };
         let by_name = self
             .set
@@ -79,7 +79,7 @@ impl UncertainVariables {
     }
 
     /// Returns the clause that describes what may have reported additional facts, if anything.
-    pub(super) fn facts(&self) -> Option<&String> {
+    pub(super) fn facts_origin(&self) -> Option<&String> {
         self.facts.as_ref().inspect(|_| self.has_read_missing_fact.store(true, Ordering::Relaxed))
     }
 
@@ -89,7 +89,7 @@ impl UncertainVariables {
     }
 
     /// Returns the clause that describes what may have set variables of any name, if anything.
-    pub(crate) fn any(&self) -> Option<&String> {
+    pub(crate) fn any_variable_origin(&self) -> Option<&String> {
         self.any.as_ref()
     }
 }

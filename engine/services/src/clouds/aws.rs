@@ -11,17 +11,20 @@ mod shapes;
 mod signature;
 mod single_sign_on;
 
-pub use crate::xml::Answer;
-pub use credentials::{Chain, Chosen, Credentials};
-pub use endpoint::endpoint;
+pub use crate::xml::XmlResponse;
+pub use credentials::{CredentialChain, CredentialOptions, Credentials};
+pub use endpoint::resolve_endpoint;
 pub use profiles::Profiles;
 pub use query::Query;
 pub use shapes::Shape;
-pub use signature::encoded;
+pub use signature::percent_encode;
 
 use crate::{Environment, Failure, Result, retry};
 use host::clients::http::{Request, Response};
 use std::time::Duration;
+
+#[doc(hidden)]
+pub use crate::compat::clouds_aws::*;
 
 /// An authenticated client for one service in one region.
 #[derive(Clone)]
@@ -64,11 +67,11 @@ impl Client<'_> {
         let request = Request {
             timeout: Duration::from_secs(60),
             agent: concat!("engine/", env!("CARGO_PKG_VERSION")).into(),
-            ca_path: self.around.get("AWS_CA_BUNDLE").map(|path| self.around.path(path)),
+            ca_path: self.around.get("AWS_CA_BUNDLE").map(|path| self.around.expand_path(path)),
             ..request
         };
         let signed = signature::sign_request(request, self, signature::now());
-        retry::ask(&signed, self.around, |response| {
+        retry::send_idempotent(&signed, self.around, |response| {
             response.status.is_some_and(|status| status >= 400) && {
                 let body_text = String::from_utf8_lossy(&response.body);
                 RETRYABLE_ERROR_CODES.iter().any(|code| {

@@ -9,7 +9,7 @@
 //! variables and the credentials file.
 
 use super::oauth;
-use crate::{Api, Environment, Failure, Result, encoded};
+use crate::{Api, Environment, Failure, Result, percent_encode};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use host::clients::http::{self, Request};
@@ -20,8 +20,11 @@ use std::collections::HashMap;
 use std::process::Command;
 use std::time::Duration;
 
+#[doc(hidden)]
+pub use crate::compat::clouds_azure::*;
+
 /// The authentication options, each with its equivalent environment variables.
-pub const FIELDS: [(&str, &[&str]); 13] = [
+pub const AUTH_OPTIONS: [(&str, &[&str]); 13] = [
     ("subscription_id", &["AZURE_SUBSCRIPTION_ID"]),
     ("client_id", &["AZURE_CLIENT_ID"]),
     ("secret", &["AZURE_SECRET", "AZURE_CLIENT_SECRET"]),
@@ -39,7 +42,7 @@ pub const FIELDS: [(&str, &[&str]); 13] = [
 
 /// The authentication options that the user has set, such as in an inventory file.
 #[derive(Clone, Default)]
-pub struct Chosen {
+pub struct CredentialOptions {
     /// `auto`, `cli`, `credential_file`, `env` or `msi`.
     pub source: Option<String>,
     /// The profile to use from the credentials file.
@@ -50,15 +53,15 @@ pub struct Chosen {
 
 /// An Azure cloud's login endpoint, Resource Manager endpoint and Key Vault DNS suffix.
 struct Cloud {
-    login: String,
-    manager: String,
-    vaults: String,
+    login_url: String,
+    resource_manager_url: String,
+    key_vault_suffix: String,
 }
 
 /// How the access token is obtained.
 #[derive(Debug, PartialEq, Eq)]
 enum AuthMethod {
-    Fields,
+    ConfiguredCredentials,
     Cli,
     ManagedIdentity,
 }
@@ -88,17 +91,17 @@ impl<'a> Account<'a> {
     ///
     /// # Errors
     /// No credentials are found, or the cloud is unknown.
-    pub fn find(options: &Chosen, environment: &'a Environment) -> Result<Account<'a>> {
+    pub fn find(options: &CredentialOptions, environment: &'a Environment) -> Result<Account<'a>> {
         let source = options
             .source
             .as_deref()
             .or_else(|| environment.get("ANSIBLE_AZURE_AUTH_SOURCE"))
             .unwrap_or("auto");
         let from_environment = || -> HashMap<&'static str, String> {
-            FIELDS
+            AUTH_OPTIONS
                 .iter()
                 .filter_map(|(name, variables)| {
-                    Some((*name, environment.first(variables)?.to_owned()))
+                    Some((*name, environment.first_set(variables)?.to_owned()))
                 })
                 .collect()
         };
@@ -113,9 +116,9 @@ impl<'a> Account<'a> {
         };
         let (mut fields, auth_method) = match source {
             // Falling back from a named profile would silently select another account.
-            _ if uses_profile => (from_file(), AuthMethod::Fields),
-            "env" => (from_environment(), AuthMethod::Fields),
-            "credential_file" => (from_file(), AuthMethod::Fields),
+            _ if uses_profile => (from_file(), AuthMethod::ConfiguredCredentials),
+            "env" => (from_environment(), AuthMethod::ConfiguredCredentials),
+            "credential_file" => (from_file(), AuthMethod::ConfiguredCredentials),
             "cli" => (from_environment(), AuthMethod::Cli),
             "msi" => (from_environment(), AuthMethod::ManagedIdentity),
             "auto" => {
@@ -128,9 +131,9 @@ impl<'a> Account<'a> {
                     .flat_map(|fields| fields.iter().map(|(name, value)| (*name, value.clone())))
                     .collect();
                 match sources.into_iter().find(has_credentials) {
-                    Some(fields) => (fields, AuthMethod::Fields),
+                    Some(fields) => (fields, AuthMethod::ConfiguredCredentials),
                     None if has_explicit_identity || has_credentials(&merged) => {
-                        (merged, AuthMethod::Fields)
+                        (merged, AuthMethod::ConfiguredCredentials)
                     }
                     None => (merged, AuthMethod::Cli),
                 }
@@ -150,7 +153,7 @@ impl<'a> Account<'a> {
                 fields.entry(name).or_insert(value);
             }
         }
-        if auth_method == AuthMethod::Fields && !has_credentials(&fields) {
+        if auth_method == AuthMethod::ConfiguredCredentials && !has_credentials(&fields) {
             let failure = Failure::new("there are no credentials for Azure")
                 .note(format!("searched with `auth_source: {source}`"));
             let failure = match profile {
@@ -176,7 +179,7 @@ impl<'a> Account<'a> {
             .get("cloud_environment")
             .map(String::as_str)
             .or(active["environmentName"].as_str());
-        let cloud = cloud(cloud_name.unwrap_or("AzureCloud"), environment)?;
+        let cloud = cloud_endpoints(cloud_name.unwrap_or("AzureCloud"), environment)?;
         let active_subscription = active["id"].as_str().map(str::to_owned);
         Ok(Account { fields, auth_method, active_subscription, cloud, environment })
     }
@@ -191,16 +194,16 @@ impl<'a> Account<'a> {
         match self.auth_method {
             AuthMethod::Cli => self.token_from_cli(resource),
             AuthMethod::ManagedIdentity => self.token_from_managed_identity(resource),
-            AuthMethod::Fields => self.token_from_fields(resource),
+            AuthMethod::ConfiguredCredentials => self.token_from_credentials(resource),
         }
     }
 
     /// Requests an OAuth token with the configured client assertion, client secret, or user and
     /// password.
-    fn token_from_fields(&self, resource: &str) -> Result<String> {
+    fn token_from_credentials(&self, resource: &str) -> Result<String> {
         let tenant = self.field("tenant").unwrap_or("organizations");
         let authority =
-            self.field("adfs_authority_url").unwrap_or(&self.cloud.login).trim_end_matches('/');
+            self.field("adfs_authority_url").unwrap_or(&self.cloud.login_url).trim_end_matches('/');
         // An authority with a path already names its tenant.
         let url =
             if self.field("adfs_authority_url").is_some() && authority.matches('/').count() > 2 {
@@ -212,7 +215,7 @@ impl<'a> Account<'a> {
         // Default to Microsoft's own public client ID, which is allowed to use the password grant.
         let client = self.field("client_id").unwrap_or("04b07795-8ddb-461a-bbee-02f9e1bf7b46");
         let mut fields = vec![("client_id", client), ("scope", scope.as_str())];
-        let assertion = self.assertion(client, &url)?;
+        let assertion = self.client_assertion(client, &url)?;
         match (&assertion, self.field("secret"), self.field("ad_user")) {
             (Some(assertion), ..) => fields.extend([
                 ("grant_type", "client_credentials"),
@@ -228,14 +231,14 @@ impl<'a> Account<'a> {
                 ("password", self.field("password").unwrap_or_default()),
             ]),
         }
-        oauth::token("Azure", &url, &fields, self.environment)
+        oauth::request_token("Azure", &url, &fields, self.environment)
     }
 
     /// Returns the client assertion: a federated OIDC token, or a JWT signed with the certificate's
     /// key; `None` if neither is configured.
-    fn assertion(&self, client: &str, url: &str) -> Result<Option<String>> {
+    fn client_assertion(&self, client: &str, url: &str) -> Result<Option<String>> {
         let read = |path: &str| {
-            let path = self.environment.path(path);
+            let path = self.environment.expand_path(path);
             std::fs::read_to_string(&path).map_err(|e| {
                 Box::new(
                     Failure::new(format!("cannot read {}", path.display())).note(e.to_string()),
@@ -296,10 +299,10 @@ impl<'a> Account<'a> {
         };
         let client_id_query = self
             .field("client_id")
-            .map_or_else(String::new, |id| format!("&client_id={}", encoded(id)));
+            .map_or_else(String::new, |id| format!("&client_id={}", percent_encode(id)));
         let url = format!(
             "{endpoint}?api-version={version}&resource={}{client_id_query}",
-            encoded(resource)
+            percent_encode(resource)
         );
         let headers = vec![(header.0.to_owned(), header.1.to_owned())];
         let request = Request {
@@ -312,8 +315,9 @@ impl<'a> Account<'a> {
             let failure = Failure::new("this machine has no Azure managed identity").note(why);
             Box::new(failure.hint("assign it a managed identity, and set `client_id` if it has several; elsewhere, use another `auth_source`"))
         };
-        let response = http::ask(&request).map_err(|error| missing_error(error.to_string()))?;
-        let token_json = crate::json(&response).unwrap_or_default();
+        let response =
+            http::send_request(&request).map_err(|error| missing_error(error.to_string()))?;
+        let token_json = crate::parse_json_body(&response).unwrap_or_default();
         let text = |name: &str| token_json.get(name).and_then(Json::as_str).map(str::to_owned);
         text("access_token").ok_or_else(|| {
             missing_error(text("error_description").unwrap_or_else(|| response.reason.clone()))
@@ -324,12 +328,12 @@ impl<'a> Account<'a> {
     ///
     /// # Errors
     /// The credentials are rejected.
-    pub fn manager(&self) -> Result<Api<'a>> {
-        let token = self.token(&self.cloud.manager)?;
+    pub fn resource_manager_client(&self) -> Result<Api<'a>> {
+        let token = self.token(&self.cloud.resource_manager_url)?;
         let validate_certs = self.field("cert_validation_mode") != Some("ignore");
         Ok(Api {
             validate_certs,
-            ..Api::new("Azure", self.cloud.manager.as_str(), self.environment)
+            ..Api::new("Azure", self.cloud.resource_manager_url.as_str(), self.environment)
                 .with_bearer_token(&token)
         })
     }
@@ -338,9 +342,9 @@ impl<'a> Account<'a> {
     ///
     /// # Errors
     /// The credentials are rejected.
-    pub fn vault(&self, url: &str) -> Result<Api<'a>> {
+    pub fn key_vault_client(&self, url: &str) -> Result<Api<'a>> {
         Ok(Api::new("the key vault", url.trim_end_matches('/'), self.environment)
-            .with_bearer_token(&self.token(&format!("https://{}", self.cloud.vaults))?))
+            .with_bearer_token(&self.token(&format!("https://{}", self.cloud.key_vault_suffix))?))
     }
 
     /// Returns the configured subscription ID, else the Azure CLI's active one, else the only one
@@ -353,7 +357,7 @@ impl<'a> Account<'a> {
             return Ok(id.to_owned());
         }
         let subscriptions =
-            manager.pages("/subscriptions?api-version=2022-12-01", "value", |page| {
+            manager.collect_pages("/subscriptions?api-version=2022-12-01", "value", |page| {
                 page["nextLink"].as_str().filter(|link| !link.is_empty()).map(str::to_owned)
             })?;
         let ids: Vec<&str> =
@@ -394,15 +398,15 @@ fn read_credentials_file(
     profile: &str,
     environment: &Environment,
 ) -> HashMap<&'static str, String> {
-    let text =
-        std::fs::read_to_string(environment.path("~/.azure/credentials")).unwrap_or_default();
+    let text = std::fs::read_to_string(environment.expand_path("~/.azure/credentials"))
+        .unwrap_or_default();
     let mut section = String::new();
     let mut found = HashMap::new();
     for line in ini::lines(text.trim_start_matches('\u{feff}')) {
         if let Some(name) = line.text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
             name.trim().clone_into(&mut section);
         } else if let Some((name, value)) = line.entry(&['='], &[]).filter(|_| section == profile) {
-            let field = FIELDS.iter().find(|(field, _)| *field == name);
+            let field = AUTH_OPTIONS.iter().find(|(field, _)| *field == name);
             found.extend(field.map(|(field, _)| (*field, value.to_owned())));
         }
     }
@@ -411,14 +415,18 @@ fn read_credentials_file(
 
 /// Returns the endpoints of an Azure cloud by its name, or fetches them from its metadata if `name`
 /// is a URL.
-fn cloud(name: &str, environment: &Environment) -> Result<Cloud> {
+fn cloud_endpoints(name: &str, environment: &Environment) -> Result<Cloud> {
     let make_cloud = |login: &str, manager: &str, vaults: &str| {
         let login = environment
             .get("AZURE_AUTHORITY_HOST")
             .unwrap_or(login)
             .trim_end_matches('/')
             .to_owned();
-        Ok(Cloud { login, manager: manager.into(), vaults: vaults.into() })
+        Ok(Cloud {
+            login_url: login,
+            resource_manager_url: manager.into(),
+            key_vault_suffix: vaults.into(),
+        })
     };
     match name {
         "AzureCloud" => make_cloud(
@@ -493,7 +501,8 @@ mod tests {
             ("AZURE_AUTHORITY_HOST", &url),
             ("HOME", "/nowhere"),
         ]);
-        let machine = Chosen { source: Some("msi".into()), ..Chosen::default() };
+        let machine =
+            CredentialOptions { source: Some("msi".into()), ..CredentialOptions::default() };
         assert_eq!(
             Account::find(&machine, &environment).unwrap().token("r").as_deref(),
             Ok("of the machine")
@@ -504,7 +513,7 @@ mod tests {
                 ("tenant", "t".into()),
                 ("secret", secret.into()),
             ]);
-            Chosen { fields, ..Chosen::default() }
+            CredentialOptions { fields, ..CredentialOptions::default() }
         };
         assert_eq!(
             Account::find(&client("s"), &environment).unwrap().token("r").as_deref(),
@@ -522,7 +531,8 @@ mod tests {
             (refused.summary.as_str(), refused.notes[0].as_str()),
             ("Azure returned no token: invalid_client", "AADSTS7000215")
         );
-        let of_environment = Chosen { source: Some("env".into()), ..Chosen::default() };
+        let of_environment =
+            CredentialOptions { source: Some("env".into()), ..CredentialOptions::default() };
         assert_eq!(
             Account::find(&of_environment, &environment).err().unwrap().summary,
             "there are no credentials for Azure"

@@ -9,10 +9,13 @@
 mod federation;
 
 use super::oauth;
-use crate::{Api, Environment, Failure, Result, encoded};
+use crate::{Api, Environment, Failure, Result, percent_encode};
 use host::clients::http::{self, Request};
 use serde_json::{Value as Json, json};
 use std::time::Duration;
+
+#[doc(hidden)]
+pub use crate::compat::clouds_google::*;
 
 /// The token endpoint, unless the credentials file sets `token_uri`.
 const DEFAULT_TOKEN_URL: &str = "https://oauth2.googleapis.com/token";
@@ -22,7 +25,7 @@ const CLOUD_PLATFORM_SCOPE: &str = "https://www.googleapis.com/auth/cloud-platfo
 
 /// The authentication options that the user has set, such as in an inventory file.
 #[derive(Clone, Default)]
-pub struct Chosen {
+pub struct CredentialOptions {
     /// `application`, `serviceaccount`, `machineaccount` or `accesstoken`.
     pub kind: Option<String>,
     /// The path to a service account key file.
@@ -46,7 +49,7 @@ pub fn api<'a>(
     title: &'static str,
     name: &str,
     default_url: &str,
-    options: &Chosen,
+    options: &CredentialOptions,
     environment: &'a Environment,
 ) -> Result<Api<'a>> {
     let override_url =
@@ -60,7 +63,7 @@ pub fn api<'a>(
 ///
 /// # Errors
 /// Same as [`api`].
-pub fn token(options: &Chosen, environment: &Environment) -> Result<String> {
+pub fn token(options: &CredentialOptions, environment: &Environment) -> Result<String> {
     let missing_error = |missing: &str, hint: &str| {
         Box::new(Failure::new(format!("there is no {missing} for Google Cloud")).hint(hint))
     };
@@ -100,13 +103,16 @@ pub fn token(options: &Chosen, environment: &Environment) -> Result<String> {
 
 /// Obtains an access token from the application default credentials:
 /// `GOOGLE_APPLICATION_CREDENTIALS`, gcloud's file, then the metadata server.
-fn token_from_default_credentials(options: &Chosen, environment: &Environment) -> Result<String> {
+fn token_from_default_credentials(
+    options: &CredentialOptions,
+    environment: &Environment,
+) -> Result<String> {
     if let Some(file) = environment.get("GOOGLE_APPLICATION_CREDENTIALS") {
         return token_from_file(file, options, environment);
     }
-    let folder = environment.get("CLOUDSDK_CONFIG").unwrap_or("~/.config/gcloud");
-    let default_file = format!("{folder}/application_default_credentials.json");
-    if environment.path(&default_file).exists() {
+    let directory = environment.get("CLOUDSDK_CONFIG").unwrap_or("~/.config/gcloud");
+    let default_file = format!("{directory}/application_default_credentials.json");
+    if environment.expand_path(&default_file).exists() {
         return token_from_file(&default_file, options, environment);
     }
     let found = if environment.flag("NO_GCE_CHECK") {
@@ -123,8 +129,12 @@ fn token_from_default_credentials(options: &Chosen, environment: &Environment) -
 }
 
 /// Obtains an access token with the JSON credentials in a file.
-fn token_from_file(file: &str, options: &Chosen, environment: &Environment) -> Result<String> {
-    let path = environment.path(file);
+fn token_from_file(
+    file: &str,
+    options: &CredentialOptions,
+    environment: &Environment,
+) -> Result<String> {
+    let path = environment.expand_path(file);
     let text = std::fs::read_to_string(&path).map_err(|e| {
         Box::new(
             Failure::new(format!("cannot read the credentials {}", path.display()))
@@ -138,7 +148,7 @@ fn token_from_file(file: &str, options: &Chosen, environment: &Environment) -> R
 fn token_from_json(
     text: &str,
     source_name: &str,
-    options: &Chosen,
+    options: &CredentialOptions,
     environment: &Environment,
 ) -> Result<String> {
     let credentials: Json =
@@ -177,7 +187,7 @@ fn token_from_credentials(
                 claims,
                 field("private_key")?,
             )?;
-            oauth::token(
+            oauth::request_token(
                 "Google",
                 url,
                 &[("grant_type", oauth::JWT_BEARER_GRANT), ("assertion", &assertion)],
@@ -191,7 +201,7 @@ fn token_from_credentials(
                 ("client_secret", field("client_secret")?),
                 ("refresh_token", field("refresh_token")?),
             ];
-            oauth::token("Google", url, &fields, environment)
+            oauth::request_token("Google", url, &fields, environment)
         }
         "external_account" => {
             let impersonation_url = credentials["service_account_impersonation_url"].as_str();
@@ -211,7 +221,7 @@ fn token_from_credentials(
                 .get("workforce_pool_user_project")
                 .map(|project| json!({"userProject": project}).to_string());
             fields.extend(billing.as_deref().map(|options| ("options", options)));
-            let token = oauth::token("Google", field("token_url")?, &fields, environment)?;
+            let token = oauth::request_token("Google", field("token_url")?, &fields, environment)?;
             match impersonation_url {
                 Some(url) => federation::impersonate(url, &token, credentials, scopes, environment),
                 None => Ok(token),
@@ -244,19 +254,19 @@ fn token_from_credentials(
 /// Obtains an access token for the machine's service account from the metadata server; `None`
 /// outside Google Cloud.
 fn token_from_metadata_server(
-    options: &Chosen,
+    options: &CredentialOptions,
     environment: &Environment,
 ) -> Result<Option<String>> {
     let metadata_host = environment
-        .first(&["GCE_METADATA_HOST", "GCE_METADATA_ROOT"])
+        .first_set(&["GCE_METADATA_HOST", "GCE_METADATA_ROOT"])
         .unwrap_or("metadata.google.internal");
     let account = options.email.as_deref().unwrap_or("default");
     let mut url = format!(
         "http://{metadata_host}/computeMetadata/v1/instance/service-accounts/{}/token",
-        encoded(account)
+        percent_encode(account)
     );
     if !options.scopes.is_empty() {
-        url += &format!("?scopes={}", encoded(&options.scopes.join(",")));
+        url += &format!("?scopes={}", percent_encode(&options.scopes.join(",")));
     }
     let headers = vec![("Metadata-Flavor".to_owned(), "Google".to_owned())];
     // Fail fast outside Google Cloud, where there is no metadata server.
@@ -266,9 +276,9 @@ fn token_from_metadata_server(
         timeout: Duration::from_secs(3),
         ..Request::get(&url)
     };
-    let Ok(response) = http::ask(&request) else { return Ok(None) };
+    let Ok(response) = http::send_request(&request) else { return Ok(None) };
     match response.status {
-        Some(200) => Ok(crate::json(&response)?
+        Some(200) => Ok(crate::parse_json_body(&response)?
             .get("access_token")
             .and_then(Json::as_str)
             .map(str::to_owned)),
@@ -289,8 +299,8 @@ mod tests {
 
     #[test]
     fn credentials_are_found_in_documented_locations() {
-        let folder = std::env::temp_dir().join(format!("engine-google-{}", std::process::id()));
-        std::fs::create_dir_all(folder.join(".config/gcloud")).unwrap();
+        let directory = std::env::temp_dir().join(format!("engine-google-{}", std::process::id()));
+        std::fs::create_dir_all(directory.join(".config/gcloud")).unwrap();
         let (url, asked) = serve(|target, _| match target {
             path if path.ends_with("/default/token?scopes=a") => {
                 (200, r#"{"access_token": "of the machine"}"#.into())
@@ -298,12 +308,13 @@ mod tests {
             "/token" => (200, r#"{"access_token": "of the user"}"#.into()),
             _ => (400, r#"{"error": "invalid_grant", "error_description": "Bad Request"}"#.into()),
         });
-        let home = folder.display().to_string();
+        let home = directory.display().to_string();
         let mut environment = Environment::of([
             ("HOME", home.as_str()),
             ("GCE_METADATA_HOST", url.trim_start_matches("http://")),
         ]);
-        let options = Chosen { scopes: vec!["a".into()], ..Chosen::default() };
+        let options =
+            CredentialOptions { scopes: vec!["a".into()], ..CredentialOptions::default() };
         assert_eq!(token(&options, &environment).as_deref(), Ok("of the machine"));
         environment.set("NO_GCE_CHECK", "true");
         assert_eq!(
@@ -313,7 +324,7 @@ mod tests {
         let user = |path: &str| {
             let text = json!({"type": "authorized_user", "client_id": "c", "client_secret": "s", "refresh_token": "r&", "token_uri": format!("{url}{path}")});
             std::fs::write(
-                folder.join(".config/gcloud/application_default_credentials.json"),
+                directory.join(".config/gcloud/application_default_credentials.json"),
                 text.to_string(),
             )
             .unwrap();
@@ -327,6 +338,6 @@ mod tests {
             )
         );
         assert_eq!(user("/gone").unwrap_err().summary, "Google returned no token: invalid_grant");
-        std::fs::remove_dir_all(folder).unwrap();
+        std::fs::remove_dir_all(directory).unwrap();
     }
 }

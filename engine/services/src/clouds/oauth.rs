@@ -1,6 +1,6 @@
 //! OAuth 2.0 access tokens (RFC 6749), including JWT assertions (RFC 7523).
 
-use crate::{Environment, Failure, Result, encoded, retry};
+use crate::{Environment, Failure, Result, percent_encode, retry};
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use host::clients::http::Request;
@@ -13,22 +13,22 @@ use std::time::{SystemTime, UNIX_EPOCH};
 pub(crate) const JWT_BEARER_GRANT: &str = "urn:ietf:params:oauth:grant-type:jwt-bearer";
 
 /// Posts the form fields of an OAuth grant to a token endpoint and returns the access token.
-pub(crate) fn token(
+pub(crate) fn request_token(
     service: &str,
     url: &str,
     fields: &[(&str, &str)],
     environment: &Environment,
 ) -> Result<String> {
     let body: Vec<String> =
-        fields.iter().map(|(name, value)| format!("{name}={}", encoded(value))).collect();
+        fields.iter().map(|(name, value)| format!("{name}={}", percent_encode(value))).collect();
     let request = Request {
         method: "POST".into(),
         headers: vec![("Content-Type".into(), "application/x-www-form-urlencoded".into())],
         body: Some(body.join("&").into_bytes()),
         ..Request::get(url)
     };
-    let response = retry::ask(&request, environment, |_| false)?;
-    let token_json = crate::json(&response).unwrap_or_default();
+    let response = retry::send_idempotent(&request, environment, |_| false)?;
+    let token_json = crate::parse_json_body(&response).unwrap_or_default();
     if let Some(token) = token_json.get("access_token").and_then(Json::as_str) {
         return Ok(token.to_owned());
     }

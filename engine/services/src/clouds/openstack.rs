@@ -19,7 +19,7 @@ pub struct Session<'a> {
     environment: &'a Environment,
 }
 
-fn text<'j>(json: &'j Json, name: &str) -> Option<&'j str> {
+fn string_field<'j>(json: &'j Json, name: &str) -> Option<&'j str> {
     json.get(name).and_then(Json::as_str).filter(|text| !text.is_empty())
 }
 
@@ -29,7 +29,7 @@ const AUTH_TYPES: [&str; 3] = ["password", "token", "applicationcredential"];
 /// Returns a boolean setting, which is a string if it comes from the environment.
 fn flag(cloud: &Json, name: &str) -> Option<bool> {
     cloud[name].as_bool().or_else(|| {
-        text(cloud, name)
+        string_field(cloud, name)
             .map(|text| matches!(text.to_ascii_lowercase().as_str(), "true" | "1" | "yes"))
     })
 }
@@ -41,7 +41,7 @@ fn client<'a>(
     cloud: &Json,
     environment: &'a Environment,
 ) -> Api<'a> {
-    let path = |name: &str| text(cloud, name).map(|path| environment.path(path));
+    let path = |name: &str| string_field(cloud, name).map(|path| environment.expand_path(path));
     Api {
         validate_certs: flag(cloud, "verify") != Some(false)
             && flag(cloud, "insecure") != Some(true),
@@ -54,14 +54,16 @@ fn client<'a>(
 /// Builds Keystone's reference to a user or project (`kind`): by id, or by name and domain.
 /// `domain_prefixes` lists the prefixes of the domain settings to try.
 fn keystone_reference(auth: &Json, kind: &str, domain_prefixes: &[&str]) -> Option<Json> {
-    if let Some(id) = text(auth, &format!("{kind}_id")) {
+    if let Some(id) = string_field(auth, &format!("{kind}_id")) {
         return Some(json!({"id": id}));
     }
-    let name = text(auth, &format!("{kind}_name"))
-        .or_else(|| text(auth, if kind == "user" { "username" } else { "tenant_name" }))?;
+    let name = string_field(auth, &format!("{kind}_name"))
+        .or_else(|| string_field(auth, if kind == "user" { "username" } else { "tenant_name" }))?;
     let domain = domain_prefixes.iter().find_map(|prefix| {
-        let id = text(auth, &format!("{prefix}domain_id")).map(|id| json!({"id": id}));
-        id.or_else(|| text(auth, &format!("{prefix}domain_name")).map(|name| json!({"name": name})))
+        let id = string_field(auth, &format!("{prefix}domain_id")).map(|id| json!({"id": id}));
+        id.or_else(|| {
+            string_field(auth, &format!("{prefix}domain_name")).map(|name| json!({"name": name}))
+        })
     });
     Some(json!({"name": name, "domain": domain.unwrap_or_else(|| json!({"id": "default"}))}))
 }
@@ -72,39 +74,42 @@ fn token_request_body(auth: &Json) -> Result<Json> {
         Box::new(Failure::new(format!("this cloud's `auth` settings lack {missing}")))
     };
     let user = || {
-        let user_by_id = text(auth, "user_id").map(|id| json!({"id": id}));
+        let user_by_id = string_field(auth, "user_id").map(|id| json!({"id": id}));
         user_by_id
             .or_else(|| keystone_reference(auth, "user", &["user_", ""]))
             .ok_or_else(|| missing_error("a `username`"))
     };
-    let (method, credentials) = if let Some(secret) = text(auth, "application_credential_secret") {
-        let credentials = match text(auth, "application_credential_id") {
+    let (method, credentials) = if let Some(secret) =
+        string_field(auth, "application_credential_secret")
+    {
+        let credentials = match string_field(auth, "application_credential_id") {
             Some(id) => json!({"id": id, "secret": secret}),
             None => {
-                json!({"name": text(auth, "application_credential_name"), "secret": secret, "user": user()?})
+                json!({"name": string_field(auth, "application_credential_name"), "secret": secret, "user": user()?})
             }
         };
         ("application_credential", credentials)
-    } else if let Some(token) = text(auth, "token") {
+    } else if let Some(token) = string_field(auth, "token") {
         ("token", json!({"id": token}))
     } else {
         let mut user = user()?;
         user["password"] =
-            json!(text(auth, "password").ok_or_else(|| missing_error("a `password`"))?);
+            json!(string_field(auth, "password").ok_or_else(|| missing_error("a `password`"))?);
         ("password", json!({"user": user}))
     };
     let mut body = json!({"identity": {"methods": [method]}});
     body["identity"][method] = credentials;
-    let project =
-        text(auth, "project_id").or_else(|| text(auth, "tenant_id")).map(|id| json!({"id": id}));
+    let project = string_field(auth, "project_id")
+        .or_else(|| string_field(auth, "tenant_id"))
+        .map(|id| json!({"id": id}));
     let project = project.or_else(|| keystone_reference(auth, "project", &["project_", ""]));
     // Application credentials are already scoped to the project they were created in.
     if method != "application_credential" {
         if let Some(project) = project {
             body["scope"] = json!({"project": project});
-        } else if text(auth, "system_scope").is_some() {
+        } else if string_field(auth, "system_scope").is_some() {
             body["scope"] = json!({"system": {"all": true}});
-        } else if let Some(name) = text(auth, "domain_name") {
+        } else if let Some(name) = string_field(auth, "domain_name") {
             body["scope"] = json!({"domain": {"name": name}});
         }
     }
@@ -123,7 +128,7 @@ impl<'a> Session<'a> {
         environment: &'a Environment,
     ) -> Result<Session<'a>> {
         let auth = cloud.get("auth").cloned().unwrap_or_else(|| Json::Object(Map::new()));
-        if let Some(kind) = text(cloud, "auth_type")
+        if let Some(kind) = string_field(cloud, "auth_type")
             .filter(|kind| !AUTH_TYPES.contains(&kind.trim_start_matches("v3")))
         {
             let failure = Failure::new(format!(
@@ -133,7 +138,7 @@ impl<'a> Session<'a> {
                 failure.hint("use a password, a token or an application credential"),
             ));
         }
-        let url = text(&auth, "auth_url").ok_or_else(|| {
+        let url = string_field(&auth, "auth_url").ok_or_else(|| {
             Box::new(Failure::new(format!("the cloud `{name}` has no `auth_url`")))
         })?;
         let url = url.trim_end_matches('/');
@@ -143,7 +148,7 @@ impl<'a> Session<'a> {
             format!("{}/v3", url.trim_end_matches("/v2.0"))
         };
         let api = client("OpenStack", &root, cloud, environment);
-        let response = api.ask(
+        let response = api.send(
             "POST",
             "/auth/tokens",
             Some(("application/json", token_request_body(&auth)?.to_string())),
@@ -159,12 +164,12 @@ impl<'a> Session<'a> {
         let token = response.header("x-subject-token").ok_or_else(|| {
             Box::new(Failure::new(format!("the cloud `{name}` returned no token")))
         })?;
-        let catalog = crate::json(&response)?
+        let catalog = crate::parse_json_body(&response)?
             .pointer_mut("/token/catalog")
             .map(Json::take)
             .unwrap_or_default();
-        let interface = text(cloud, "interface")
-            .or_else(|| text(cloud, "endpoint_type"))
+        let interface = string_field(cloud, "interface")
+            .or_else(|| string_field(cloud, "endpoint_type"))
             .unwrap_or("public")
             .trim_end_matches("URL")
             .to_owned();
@@ -185,21 +190,22 @@ impl<'a> Session<'a> {
     /// The cloud has no such service in this region.
     pub fn service(&self, title: &'static str, kinds: &[&str]) -> Result<Api<'a>> {
         let services = self.catalog.as_array().into_iter().flatten();
-        let endpoints =
-            services.filter(|entry| text(entry, "type").is_some_and(|kind| kinds.contains(&kind)));
+        let endpoints = services
+            .filter(|entry| string_field(entry, "type").is_some_and(|kind| kinds.contains(&kind)));
         let is_match = |entry: &&Json| {
             let is_in_region = self.region.as_deref().is_none_or(|region| {
-                text(entry, "region_id").or_else(|| text(entry, "region")) == Some(region)
+                string_field(entry, "region_id").or_else(|| string_field(entry, "region"))
+                    == Some(region)
             });
-            is_in_region && text(entry, "interface") == Some(self.interface.as_str())
+            is_in_region && string_field(entry, "interface") == Some(self.interface.as_str())
         };
         let found = endpoints
             .filter_map(|entry| entry.get("endpoints")?.as_array())
             .flatten()
             .find(is_match)
-            .and_then(|entry| text(entry, "url"));
+            .and_then(|entry| string_field(entry, "url"));
         let configured = kinds.iter().find_map(|kind| {
-            text(&self.cloud, &format!("{}_endpoint_override", kind.replace('-', "_")))
+            string_field(&self.cloud, &format!("{}_endpoint_override", kind.replace('-', "_")))
         });
         let found = configured.or(found).ok_or_else(|| {
             let region_suffix = self

@@ -6,13 +6,16 @@
 
 mod types;
 
-use crate::xml::Answer;
+use crate::xml::XmlResponse;
 use crate::{Api, Failure, Result};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use host::formats::xml::tree::Id;
+use host::formats::xml::tree::NodeId;
 use protocol::value::Value;
 use std::collections::{HashMap, HashSet};
+
+#[doc(hidden)]
+pub use crate::compat::clouds_vsphere::*;
 
 /// The maximum number of objects per page.
 const PAGE_SIZE: usize = 1000;
@@ -30,7 +33,7 @@ pub struct ManagedObject {
 
 /// An object and its retrieved properties.
 #[derive(Debug, Clone)]
-pub struct Found {
+pub struct RetrievedObject {
     /// The object's reference.
     pub object: ManagedObject,
     /// Property values, keyed by property path.
@@ -52,7 +55,7 @@ pub struct Tag {
 pub struct Session<'a> {
     api: Api<'a>,
     /// The service content: `rootFolder`, `viewManager` and the other entry points.
-    content: HashMap<String, ManagedObject>,
+    service_content: HashMap<String, ManagedObject>,
 }
 
 impl ManagedObject {
@@ -71,7 +74,7 @@ fn escape_xml(text: &str) -> String {
 }
 
 /// Parses an XML element as a managed object reference.
-fn parse_reference(response: &Answer, element: Id) -> ManagedObject {
+fn parse_reference(response: &XmlResponse, element: NodeId) -> ManagedObject {
     ManagedObject {
         kind: response.attribute(element, "type").unwrap_or_default().to_owned(),
         id: response.content(element),
@@ -80,23 +83,23 @@ fn parse_reference(response: &Answer, element: Id) -> ManagedObject {
 
 /// Calls a SOAP method on a managed object, with `arguments` as XML. Returns the parsed response
 /// and the cookie that it sets, if any.
-fn call(
+fn soap_call(
     api: &Api<'_>,
     method: &str,
     object: &ManagedObject,
     arguments: &str,
-) -> Result<(Answer, Option<String>)> {
+) -> Result<(XmlResponse, Option<String>)> {
     let this_xml = object.to_xml("_this");
     let body = format!(
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?><e:Envelope xmlns:e=\"http://schemas.xmlsoap.org/soap/envelope/\" \
          xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\"><e:Body><{method} xmlns=\"urn:vim25\">{this_xml}{arguments}</{method}></e:Body>\
          </e:Envelope>"
     );
-    let response = api.ask("POST", "/sdk", Some(("text/xml; charset=utf-8", body)))?;
+    let response = api.send("POST", "/sdk", Some(("text/xml; charset=utf-8", body)))?;
     let cookie = response
         .header("set-cookie")
         .and_then(|cookie| cookie.split(';').next().map(str::to_owned));
-    let parsed = Answer::read(&response.body);
+    let parsed = XmlResponse::parse(&response.body);
     let xml = parsed.map_err(|why| {
         Box::new(Failure::new(format!("{} did not return XML for {method}", api.name)).note(why))
     })?;
@@ -115,8 +118,9 @@ impl<'a> Session<'a> {
         api.headers.push(("SOAPAction".into(), "urn:vim25/6.7".into()));
         let service_instance =
             ManagedObject { kind: "ServiceInstance".into(), id: "ServiceInstance".into() };
-        let (response, _) = call(&api, "RetrieveServiceContent", &service_instance, "")?;
-        let service_content = response.at(&["Body", "RetrieveServiceContentResponse", "returnval"]);
+        let (response, _) = soap_call(&api, "RetrieveServiceContent", &service_instance, "")?;
+        let service_content =
+            response.element_at(&["Body", "RetrieveServiceContentResponse", "returnval"]);
         let service_content = service_content.ok_or_else(|| {
             Box::new(Failure::new(format!("{} is neither a vCenter nor an ESXi host", api.root)))
         })?;
@@ -124,13 +128,13 @@ impl<'a> Session<'a> {
             .children(service_content)
             .map(|(name, id)| (name.to_owned(), parse_reference(&response, id)))
             .collect();
-        let mut session = Session { api, content };
+        let mut session = Session { api, service_content: content };
         let credentials_xml = format!(
             "<userName>{}</userName><password>{}</password>",
             escape_xml(user),
             escape_xml(password)
         );
-        let (_, cookie) = call(
+        let (_, cookie) = soap_call(
             &session.api,
             "Login",
             session.service_entry("sessionManager")?,
@@ -154,7 +158,7 @@ impl<'a> Session<'a> {
 
     /// Returns an entry of the service content, such as `sessionManager`; fails if there is none.
     fn service_entry(&self, name: &str) -> Result<&ManagedObject> {
-        self.content
+        self.service_content
             .get(name)
             .ok_or_else(|| Box::new(Failure::new(format!("{} has no `{name}`", self.api.name))))
     }
@@ -171,12 +175,12 @@ impl<'a> Session<'a> {
     ///
     /// # Errors
     /// The request fails.
-    pub fn at(&self, path: &str) -> Result<Option<ManagedObject>> {
+    pub fn find_by_path(&self, path: &str) -> Result<Option<ManagedObject>> {
         let path = format!("<inventoryPath>{}</inventoryPath>", escape_xml(path.trim_matches('/')));
         let (response, _) =
-            call(&self.api, "FindByInventoryPath", self.service_entry("searchIndex")?, &path)?;
+            soap_call(&self.api, "FindByInventoryPath", self.service_entry("searchIndex")?, &path)?;
         Ok(response
-            .at(&["Body", "FindByInventoryPathResponse", "returnval"])
+            .element_at(&["Body", "FindByInventoryPathResponse", "returnval"])
             .map(|id| parse_reference(&response, id)))
     }
 
@@ -185,20 +189,20 @@ impl<'a> Session<'a> {
     ///
     /// # Errors
     /// The request fails, for example because a property does not exist.
-    pub fn below(
+    pub fn objects_under(
         &self,
         container: &ManagedObject,
         kind: &str,
         paths: &[String],
-    ) -> Result<Vec<Found>> {
+    ) -> Result<Vec<RetrievedObject>> {
         let view = format!(
             "{}<type>{kind}</type><recursive>true</recursive>",
             container.to_xml("container")
         );
         let (response, _) =
-            call(&self.api, "CreateContainerView", self.service_entry("viewManager")?, &view)?;
+            soap_call(&self.api, "CreateContainerView", self.service_entry("viewManager")?, &view)?;
         let view = response
-            .at(&["Body", "CreateContainerViewResponse", "returnval"])
+            .element_at(&["Body", "CreateContainerViewResponse", "returnval"])
             .map(|id| parse_reference(&response, id));
         let view = view.ok_or_else(|| {
             Box::new(Failure::new(format!(
@@ -208,10 +212,13 @@ impl<'a> Session<'a> {
         })?;
         let traversal_spec = "<skip>true</skip><selectSet xsi:type=\"TraversalSpec\"><name>view</name><type>ContainerView</type><path>view</path>\
                    <skip>false</skip></selectSet>";
-        let found =
-            self.properties(&format!("{}{traversal_spec}", view.to_xml("obj")), kind, paths);
+        let found = self.retrieve_properties(
+            &format!("{}{traversal_spec}", view.to_xml("obj")),
+            kind,
+            paths,
+        );
         // If this fails, the view is destroyed when the session ends.
-        let _ = call(&self.api, "DestroyView", &view, "");
+        let _ = soap_call(&self.api, "DestroyView", &view, "");
         found
     }
 
@@ -219,12 +226,12 @@ impl<'a> Session<'a> {
     ///
     /// # Errors
     /// The request fails.
-    pub fn attributes(&self) -> Result<HashMap<String, String>> {
-        let Some(manager) = self.content.get("customFieldsManager") else {
+    pub fn custom_attribute_names(&self) -> Result<HashMap<String, String>> {
+        let Some(manager) = self.service_content.get("customFieldsManager") else {
             return Ok(HashMap::new());
         };
         let found =
-            self.properties(&manager.to_xml("obj"), &manager.kind, &["field".to_owned()])?;
+            self.retrieve_properties(&manager.to_xml("obj"), &manager.kind, &["field".to_owned()])?;
         let fields = found
             .first()
             .and_then(|object| object.properties.get("field")?.as_list())
@@ -236,7 +243,12 @@ impl<'a> Session<'a> {
 
     /// Retrieves the properties `paths` (all if empty) of objects of a kind, over all pages.
     /// `objects` is the XML that selects them.
-    fn properties(&self, objects: &str, kind: &str, paths: &[String]) -> Result<Vec<Found>> {
+    fn retrieve_properties(
+        &self,
+        objects: &str,
+        kind: &str,
+        paths: &[String],
+    ) -> Result<Vec<RetrievedObject>> {
         let collector = self.service_entry("propertyCollector")?;
         let property_spec: String = match paths {
             [] => "<all>true</all>".into(),
@@ -253,8 +265,9 @@ impl<'a> Session<'a> {
         let (mut method, mut arguments) = ("RetrievePropertiesEx", query_spec);
         let mut retrieved = Vec::new();
         loop {
-            let (response, _) = call(&self.api, method, collector, &arguments)?;
-            let Some(page) = response.at(&["Body", &format!("{method}Response"), "returnval"])
+            let (response, _) = soap_call(&self.api, method, collector, &arguments)?;
+            let Some(page) =
+                response.element_at(&["Body", &format!("{method}Response"), "returnval"])
             else {
                 return Ok(retrieved);
             };
@@ -292,7 +305,7 @@ impl<'a> Session<'a> {
             "Authorization".into(),
             format!("Basic {}", BASE64_STANDARD.encode(format!("{user}:{password}"))),
         ));
-        let session = crate::json(&api.ask("POST", "/session", None)?)?;
+        let session = crate::parse_json_body(&api.send("POST", "/session", None)?)?;
         let session = session.get("value").and_then(serde_json::Value::as_str).unwrap_or_default();
         api.headers = vec![("vmware-api-session-id".into(), session.to_owned())];
         let mut tags_by_object: HashMap<String, Vec<String>> = HashMap::new();
@@ -303,8 +316,11 @@ impl<'a> Session<'a> {
                 .collect();
             let request_body = serde_json::json!({"object_ids": ids}).to_string();
             let path = "/tagging/tag-association?~action=list-attached-tags-on-objects";
-            let response =
-                crate::json(&api.ask("POST", path, Some(("application/json", request_body)))?)?;
+            let response = crate::parse_json_body(&api.send(
+                "POST",
+                path,
+                Some(("application/json", request_body)),
+            )?)?;
             for association in
                 response.get("value").and_then(|value| value.as_array()).into_iter().flatten()
             {
@@ -322,8 +338,8 @@ impl<'a> Session<'a> {
         let fetch_details =
             |kind: &str, ids: HashSet<&String>| -> Result<HashMap<String, serde_json::Value>> {
                 let ids: Vec<&String> = ids.into_iter().collect();
-                let responses = crate::side_by_side(&ids, |id| {
-                    api.get(&format!("/tagging/{kind}/id:{}", crate::encoded(id)))
+                let responses = crate::map_parallel(&ids, |id| {
+                    api.get(&format!("/tagging/{kind}/id:{}", crate::percent_encode(id)))
                 })?;
                 Ok(ids
                     .into_iter()
@@ -357,22 +373,22 @@ impl<'a> Session<'a> {
 
 impl Drop for Session<'_> {
     fn drop(&mut self) {
-        if let Some(manager) = self.content.get("sessionManager") {
+        if let Some(manager) = self.service_content.get("sessionManager") {
             // If logging out fails, the session expires eventually.
-            let _ = call(&self.api, "Logout", manager, "");
+            let _ = soap_call(&self.api, "Logout", manager, "");
         }
     }
 }
 
 /// Parses an `objects` element of a property response to the object and its properties.
-fn parse_object(response: &Answer, element: Id) -> Option<Found> {
+fn parse_object(response: &XmlResponse, element: NodeId) -> Option<RetrievedObject> {
     let object = parse_reference(response, response.child(element, "obj")?);
     let properties =
         response.children(element).filter(|(name, _)| *name == "propSet").filter_map(|(_, id)| {
             Some((
                 response.content(response.child(id, "name")?),
-                types::property(response, response.child(id, "val")?),
+                types::parse_property(response, response.child(id, "val")?),
             ))
         });
-    Some(Found { object, properties: properties.collect() })
+    Some(RetrievedObject { object, properties: properties.collect() })
 }

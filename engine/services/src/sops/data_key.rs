@@ -1,7 +1,7 @@
 //! Decrypts a SOPS file's data key with one of its recipients' keys.
 
 use super::age::{Identity, decrypt_age_message};
-use crate::aws::{Chain, Chosen, Client, endpoint};
+use crate::aws::{Client, CredentialChain, CredentialOptions, resolve_endpoint};
 use crate::{Environment, Failure, Result};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -15,7 +15,10 @@ use std::process::{Command, Stdio};
 ///
 /// # Errors
 /// No available key decrypts it, or it is split by `shamir_threshold`.
-pub(super) fn data_key(sops_metadata: &Value, environment: &Environment) -> Result<Vec<u8>> {
+pub(super) fn decrypt_data_key(
+    sops_metadata: &Value,
+    environment: &Environment,
+) -> Result<Vec<u8>> {
     let entries =
         |kind: &str| sops_metadata.get(kind).and_then(Value::as_list).unwrap_or_default().to_vec();
     let message = |entry: &Value| entry.get("enc").map(ToString::to_string).unwrap_or_default();
@@ -30,7 +33,7 @@ pub(super) fn data_key(sops_metadata: &Value, environment: &Environment) -> Resu
     let mut failures = Vec::new();
     let (age, pgp) = (entries("age"), entries("pgp"));
     if !age.is_empty() {
-        let identities = identities(environment)?;
+        let identities = age_identities(environment)?;
         if let Some(key) =
             age.iter().find_map(|entry| decrypt_age_message(&message(entry), &identities))
         {
@@ -83,18 +86,19 @@ fn decrypt_with_kms(entry: &Value, environment: &Environment) -> Result<Vec<u8>>
         |name: &str| entry.get(name).map(ToString::to_string).filter(|text| !text.is_empty());
     let arn = text("arn").unwrap_or_default();
     let region = arn.split(':').nth(3).unwrap_or_default();
-    let options = Chosen { key: None, profile: text("aws_profile"), role: text("role") };
-    let chain = Chain::new(environment, region);
-    let endpoint = endpoint("kms", region, chain.profile(&options), &chain.profiles, environment);
+    let options = CredentialOptions { key: None, profile: text("aws_profile"), role: text("role") };
+    let chain = CredentialChain::new(environment, region);
+    let endpoint =
+        resolve_endpoint("kms", region, chain.profile(&options), &chain.profiles, environment);
     let client = Client {
         service: "kms",
         region: region.to_owned(),
         endpoint,
-        credentials: chain.find(&options)?,
+        credentials: chain.resolve(&options)?,
         around: environment,
     };
     let context = entry.get("context").map(Value::to_json).unwrap_or_else(|| json!({}));
-    let kms_response = client.json(
+    let kms_response = client.call_json(
         "TrentService.Decrypt",
         &json!({"CiphertextBlob": text("enc"), "EncryptionContext": context, "KeyId": arn}),
     )?;
@@ -107,14 +111,14 @@ fn decrypt_with_kms(entry: &Value, environment: &Environment) -> Result<Vec<u8>>
 
 /// Collects the private age keys from where SOPS looks for them: the `SOPS_AGE_KEY…` variables and
 /// the default `keys.txt`.
-fn identities(environment: &Environment) -> Result<Vec<Identity>> {
+fn age_identities(environment: &Environment) -> Result<Vec<Identity>> {
     let mut identities = Identity::parse_all(environment.get("SOPS_AGE_KEY").unwrap_or_default());
-    if let Some(line) = environment.get("SOPS_AGE_KEY_CMD") {
+    if let Some(command_line) = environment.get("SOPS_AGE_KEY_CMD") {
         let command_error = |why: String| {
             Box::new(Failure::new("the command in SOPS_AGE_KEY_CMD returned no key").note(why))
         };
         let output = Command::new("sh")
-            .args(["-c", line])
+            .args(["-c", command_line])
             .output()
             .map_err(|e| command_error(e.to_string()))?;
         if !output.status.success() {
@@ -123,7 +127,7 @@ fn identities(environment: &Environment) -> Result<Vec<Identity>> {
         identities.extend(Identity::parse_all(&String::from_utf8_lossy(&output.stdout)));
     }
     if let Some(path) = environment.get("SOPS_AGE_KEY_FILE") {
-        let path = environment.path(path);
+        let path = environment.expand_path(path);
         let text = std::fs::read_to_string(&path).map_err(|e| {
             Box::new(
                 Failure::new(format!("cannot read SOPS_AGE_KEY_FILE, {}", path.display()))
@@ -132,13 +136,14 @@ fn identities(environment: &Environment) -> Result<Vec<Identity>> {
         })?;
         identities.extend(Identity::parse_all(&text));
     }
-    let folder = environment.get("XDG_CONFIG_HOME").unwrap_or(if cfg!(target_os = "macos") {
+    let directory = environment.get("XDG_CONFIG_HOME").unwrap_or(if cfg!(target_os = "macos") {
         "~/Library/Application Support"
     } else {
         "~/.config"
     });
-    let default_keys = std::fs::read_to_string(environment.path(folder).join("sops/age/keys.txt"))
-        .unwrap_or_default();
+    let default_keys =
+        std::fs::read_to_string(environment.expand_path(directory).join("sops/age/keys.txt"))
+            .unwrap_or_default();
     identities.extend(Identity::parse_all(&default_keys));
     Ok(identities)
 }

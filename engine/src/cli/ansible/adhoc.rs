@@ -8,8 +8,8 @@ use crate::cli::setup::session::{Session, runtime};
 use clap::Parser;
 use language::diagnostic::Diagnostic;
 use plan::event::{Observer, Observers};
-use playbook::takes_text;
-use report::minimal::Minimal;
+use playbook::accepts_free_form;
+use report::minimal::MinimalOutput;
 use report::tree::Tree;
 use run::apply::Run;
 use serde_json::{Value as Json, json};
@@ -120,7 +120,7 @@ impl AdHocOptions {
     fn open_session(
         &self,
         name: &str,
-        folder: Option<&std::path::Path>,
+        directory: Option<&std::path::Path>,
         mut task: Json,
         lenient: bool,
     ) -> Result<Session, Vec<Diagnostic>> {
@@ -130,13 +130,19 @@ impl AdHocOptions {
         let play = json!([{ "name": name, "hosts": self.pattern, "gather_facts": false, "tasks": [task] }]);
         let playbook =
             PlaybookOptions { extra_vars: self.extra_vars.clone(), ..PlaybookOptions::default() };
-        let text = (
-            crate::cli::setup::session::playbook_directory(folder).join("adhoc"),
+        let inline_playbook = (
+            crate::cli::setup::session::playbook_directory(directory).join("adhoc"),
             play.to_string(),
         );
         let hosts =
             InventoryOptions { lenient: lenient || self.hosts.lenient, ..self.hosts.clone() };
-        Session::for_inline_playbook(&hosts, &playbook, &self.connection, self.diff, text)
+        Session::for_inline_playbook(
+            &hosts,
+            &playbook,
+            &self.connection,
+            self.diff,
+            inline_playbook,
+        )
     }
 
     /// Runs the task and returns the finished run. With `--list-hosts`, prints the hosts instead
@@ -147,13 +153,13 @@ impl AdHocOptions {
         one_line: bool,
         tree: Option<&Path>,
     ) -> Result<Option<Arc<Run>>, Vec<Diagnostic>> {
-        let output = Minimal::new(self.one_line || one_line, self.diff)
+        let output = MinimalOutput::new(self.one_line || one_line, self.diff)
             .with_diff_context(Config::read().diff_context());
         let mut observers: Vec<Arc<dyn Observer>> = vec![Arc::new(output)];
-        if let Some(folder) = tree.filter(|_| !self.list_hosts) {
-            observers.push(Arc::new(Tree::of(folder).map_err(|error| vec![*error])?));
+        if let Some(directory) = tree.filter(|_| !self.list_hosts) {
+            observers.push(Arc::new(Tree::of(directory).map_err(|error| vec![*error])?));
         }
-        let run = session.run(!self.check, Arc::new(Observers(observers)))?;
+        let run = session.new_run(!self.check, Arc::new(Observers(observers)))?;
         if self.list_hosts {
             let hosts = session.selected_hosts(&self.pattern)?;
             let lines: String = hosts.iter().map(|h| format!("    {h}\n")).collect();
@@ -161,7 +167,7 @@ impl AdHocOptions {
             return Ok(None);
         }
         let outcome = runtime()?.block_on(async {
-            let outcome = run.playbooks(&session.playbooks).await;
+            let outcome = run.run_playbooks(&session.playbooks).await;
             run.remotes.close().await;
             outcome
         });
@@ -201,14 +207,14 @@ impl RunTask {
 /// Converts command-line words to module arguments. Returns a dictionary if every word is
 /// `name=value` (values may contain spaces) and the module takes no free-form argument, and
 /// otherwise a single string.
-fn parse_module_arguments(module: &str, words: &[String]) -> Json {
+fn parse_module_arguments(module: &str, args: &[String]) -> Json {
     let pair = |word: &String| {
         word.split_once('=').map(|(name, value)| (name.to_owned(), Json::from(value)))
     };
-    let pairs: Option<serde_json::Map<String, Json>> = words.iter().map(pair).collect();
+    let pairs: Option<serde_json::Map<String, Json>> = args.iter().map(pair).collect();
     match pairs {
-        Some(pairs) if !takes_text(module) => pairs.into(),
-        _ => words.join(" ").into(),
+        Some(pairs) if !accepts_free_form(module) => pairs.into(),
+        _ => args.join(" ").into(),
     }
 }
 

@@ -7,7 +7,7 @@ use playbook::library;
 use report::ansible::JobEvents;
 use report::listeners::{
     Callback, JsonOutput, Junit, JunitOptions, Listener, LogPlays, Login, Mail, MailDelivery,
-    MailEnvelope, Notices, ProfileTasks, PythonCallbacks, Slack, Timer, When,
+    MailEnvelope, Notifier, NotifyWhen, ProfileTasks, PythonCallbacks, Slack, Timer,
 };
 use report::tree::Tree;
 use serde_json::{Map, Value as Json, json};
@@ -32,21 +32,21 @@ pub(crate) struct RunInfo {
     /// The command-line options, under Ansible's names.
     pub(crate) arguments: Json,
     /// Whether a stdout callback may replace the built-in output.
-    pub(crate) output: bool,
+    pub(crate) may_replace_stdout: bool,
 }
 
 /// Sets up the callbacks and notifications that are configured or found next to the playbook.
 /// Returns the event stream that feeds them, or `None` if there are none.
 pub(crate) fn start_callbacks(config: &Config, run_info: &RunInfo) -> Option<JobEvents> {
     let mut listeners: Vec<Box<dyn Listener>> =
-        JobEvents::runner().filter(|_| run_info.output).into_iter().collect();
+        JobEvents::runner_listener().filter(|_| run_info.may_replace_stdout).into_iter().collect();
     let stdout_callback = config
         .text("ANSIBLE_STDOUT_CALLBACK", "defaults", "stdout_callback")
-        .filter(|_| run_info.output);
+        .filter(|_| run_info.may_replace_stdout);
     let enabled = enabled_callbacks(config);
     let files = find_callback_files(config, &run_info.playbook);
     let find_file = |name: &str| files.iter().find(|file| file.has_name(name));
-    let mut python = Vec::new();
+    let mut python_callbacks = Vec::new();
     let (mut is_stdout_callback, mut json) = (false, None);
     if let Some(name) = &stdout_callback {
         match find_file(name)
@@ -55,7 +55,7 @@ pub(crate) fn start_callbacks(config: &Config, run_info: &RunInfo) -> Option<Job
             .or_else(|| find_in_collection(name, run_info))
         {
             Some(path) if !is_builtin_stdout_callback(name) || find_file(name).is_some() => {
-                python.push(python_callback(config, name, path));
+                python_callbacks.push(python_callback(config, name, path));
                 is_stdout_callback = true;
             }
             _ if short_name(name) == "json" => json = Some(JsonOutput::default()),
@@ -67,11 +67,11 @@ pub(crate) fn start_callbacks(config: &Config, run_info: &RunInfo) -> Option<Job
     }
     for name in &enabled {
         if let Some(file) = find_file(name) {
-            python.push(python_callback(config, name, file.path.clone()));
+            python_callbacks.push(python_callback(config, name, file.path.clone()));
         } else if let Some(builtin) = builtin_callback(config, name) {
             listeners.extend(builtin);
         } else if let Some(path) = find_in_collection(name, run_info) {
-            python.push(python_callback(config, name, path));
+            python_callbacks.push(python_callback(config, name, path));
         } else if !is_builtin_stdout_callback(name) {
             eprint(&format!("[WARNING]: Skipping callback plugin '{name}', unable to load\n"));
         }
@@ -81,7 +81,8 @@ pub(crate) fn start_callbacks(config: &Config, run_info: &RunInfo) -> Option<Job
             && !file.needs_enabling
             && !enabled.iter().any(|name| file.has_name(name))
     });
-    python.extend(auto_enabled.map(|file| python_callback(config, &file.name, file.path.clone())));
+    python_callbacks
+        .extend(auto_enabled.map(|file| python_callback(config, &file.name, file.path.clone())));
     listeners.extend(
         configured_notifications(config).map(|notices| Box::new(notices) as Box<dyn Listener>),
     );
@@ -90,7 +91,7 @@ pub(crate) fn start_callbacks(config: &Config, run_info: &RunInfo) -> Option<Job
     });
     // Added last, so that their output appears where the built-in output would.
     listeners.extend(
-        PythonCallbacks::start(&python, is_stdout_callback, &run_info_json)
+        PythonCallbacks::start(&python_callbacks, is_stdout_callback, &run_info_json)
             .map(|callbacks| Box::new(callbacks) as Box<dyn Listener>),
     );
     listeners.extend(json.map(|json| Box::new(json) as Box<dyn Listener>));
@@ -146,15 +147,16 @@ impl CallbackFile {
 /// directories. As in Ansible, they run automatically unless they declare that they must be
 /// enabled.
 fn find_callback_files(config: &Config, playbook: &Path) -> Vec<CallbackFile> {
-    let mut folders = vec![playbook.parent().unwrap_or(Path::new("")).join("callback_plugins")];
-    folders.extend(config.paths("ANSIBLE_CALLBACK_PLUGINS", "defaults", "callback_plugins"));
-    folders.extend(
-        language::collections::installed::home().map(|home| home.join(".ansible/plugins/callback")),
+    let mut directories = vec![playbook.parent().unwrap_or(Path::new("")).join("callback_plugins")];
+    directories.extend(config.paths("ANSIBLE_CALLBACK_PLUGINS", "defaults", "callback_plugins"));
+    directories.extend(
+        language::collections::installed::home_dir()
+            .map(|home| home.join(".ansible/plugins/callback")),
     );
-    folders.push("/usr/share/ansible/plugins/callback".into());
+    directories.push("/usr/share/ansible/plugins/callback".into());
     let mut found: Vec<CallbackFile> = Vec::new();
-    for folder in folders {
-        let mut paths: Vec<PathBuf> = std::fs::read_dir(folder)
+    for directory in directories {
+        let mut paths: Vec<PathBuf> = std::fs::read_dir(directory)
             .into_iter()
             .flatten()
             .flatten()
@@ -196,13 +198,14 @@ fn find_in_collection(name: &str, run_info: &RunInfo) -> Option<PathBuf> {
     let (collection, plugin_name) =
         name.rsplit_once('.').filter(|(collection, _)| collection.contains('.'))?;
     let relative_path = Path::new("plugins/callback").join(plugin_name).with_extension("py");
-    let collection_dirs = library::collection_folders(collection, &run_info.playbook).into_iter();
-    let collection_roots = library::collections(&run_info.playbook).into_iter();
+    let collection_dirs =
+        library::collection_directories(collection, &run_info.playbook).into_iter();
+    let collection_roots = library::all_collection_roots(&run_info.playbook).into_iter();
     let collection_roots = collection_roots
         .map(|root| root.join("ansible_collections").join(collection.replacen('.', "/", 1)));
     collection_dirs
         .chain(collection_roots)
-        .map(|folder| folder.join(&relative_path))
+        .map(|directory| directory.join(&relative_path))
         .find(|path| path.is_file())
 }
 
@@ -259,20 +262,20 @@ fn builtin_callback(config: &Config, name: &str) -> Option<Option<Box<dyn Listen
             Some(Box::new(ProfileTasks::new(max_rows, order, summary_only)))
         }
         "log_plays" => {
-            let folder = config
+            let directory = config
                 .paths("ANSIBLE_LOG_FOLDER", "callback_log_plays", "log_folder")
                 .into_iter()
                 .next();
-            LogPlays::new(folder.unwrap_or_else(|| "/var/log/ansible/hosts".into()))
+            LogPlays::new(directory.unwrap_or_else(|| "/var/log/ansible/hosts".into()))
                 .map(|log| Box::new(log) as Box<dyn Listener>)
         }
         "junit" => Some(Box::new(Junit::new(junit_options(config)))),
         "tree" => {
-            let folder = config
+            let directory = config
                 .paths("ANSIBLE_CALLBACK_TREE_DIR", "callback_tree", "directory")
                 .into_iter()
                 .next();
-            match Tree::of(&folder.unwrap_or_else(|| config.path("~/.ansible/tree"))) {
+            match Tree::of(&directory.unwrap_or_else(|| config.resolve_path("~/.ansible/tree"))) {
                 Ok(tree) => Some(Box::new(tree)),
                 Err(error) => {
                     eprint(&format!("[WARNING]: {}\n", error.summary));
@@ -319,7 +322,7 @@ fn builtin_callback(config: &Config, name: &str) -> Option<Option<Box<dyn Listen
                 .unwrap_or(DEFAULT_SMTP_PORT);
             let to = if list("to").is_empty() { vec!["root".into()] } else { list("to") };
             Some(Box::new(Mail(MailEnvelope {
-                way: MailDelivery::Server(server, port, None),
+                delivery: MailDelivery::Server(server, port, None),
                 from,
                 to,
                 cc: list("cc"),
@@ -336,7 +339,8 @@ fn junit_options(config: &Config) -> JunitOptions {
     let text = |name: &str| config.text(&format!("JUNIT_{name}"), "", "");
     let is_on = |name: &str| text(name).is_some_and(|text| text.eq_ignore_ascii_case("true"));
     JunitOptions {
-        output_dir: text("OUTPUT_DIR").map_or_else(|| config.path("~/.ansible.log"), Into::into),
+        output_dir: text("OUTPUT_DIR")
+            .map_or_else(|| config.resolve_path("~/.ansible.log"), Into::into),
         task_class: is_on("TASK_CLASS"),
         task_relative_path: text("TASK_RELATIVE_PATH").map(Into::into),
         replace_out_of_tree_path: text("REPLACE_OUT_OF_TREE_PATH"),
@@ -350,7 +354,7 @@ fn junit_options(config: &Config) -> JunitOptions {
 }
 
 /// Returns the end-of-run notifications, if any are configured.
-fn configured_notifications(config: &Config) -> Option<Notices> {
+fn configured_notifications(config: &Config) -> Option<Notifier> {
     let setting = |key: &str| {
         config
             .text(&format!("ENGINE_NOTIFY_{}", key.to_uppercase()), "notify", key)
@@ -362,14 +366,14 @@ fn configured_notifications(config: &Config) -> Option<Notices> {
         return None;
     }
     let when = match setting("on").as_deref() {
-        None | Some("always") => When::Always,
-        Some("change") => When::Change,
-        Some("failure") => When::Failure,
+        None | Some("always") => NotifyWhen::Always,
+        Some("change") => NotifyWhen::Change,
+        Some("failure") => NotifyWhen::Failure,
         Some(other) => {
             eprint(&format!(
                 "[WARNING]: `on` in the section `notify` must be always, change or failure, not `{other}`; using always\n"
             ));
-            When::Always
+            NotifyWhen::Always
         }
     };
     let delivery = setting("smtp").map_or(MailDelivery::Sendmail, |server| {
@@ -384,7 +388,7 @@ fn configured_notifications(config: &Config) -> Option<Notices> {
                         "[WARNING]: `smtp_password_file` cannot be read: {path}: {error}\n"
                     ))
                 };
-                std::fs::read_to_string(config.path(&path)).inspect_err(warn).ok()
+                std::fs::read_to_string(config.resolve_path(&path)).inspect_err(warn).ok()
             })
             .unwrap_or_default();
         let login = setting("smtp_user").map(|user| Login {
@@ -397,14 +401,14 @@ fn configured_notifications(config: &Config) -> Option<Notices> {
         format!("engine@{}", rustix::system::uname().nodename().to_string_lossy())
     });
     let mail = (!to.is_empty()).then(|| MailEnvelope {
-        way: delivery,
+        delivery,
         from,
         to,
         cc: Vec::new(),
         bcc: Vec::new(),
         message_id_domain: None,
     });
-    Some(Notices {
+    Some(Notifier {
         when,
         webhook,
         slack,

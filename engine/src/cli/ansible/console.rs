@@ -7,7 +7,7 @@ use crate::cli::setup::passwords;
 use crate::cli::setup::session::Session;
 use clap::{CommandFactory, FromArgMatches, Parser};
 use language::diagnostic::{Diagnostic, EXIT_DONE};
-use playbook::{known_module, library};
+use playbook::{is_builtin_module, library};
 use std::io::{BufRead, IsTerminal};
 use std::path::PathBuf;
 use terminal::output::{eprint, print};
@@ -46,14 +46,14 @@ Enter a module name followed by its arguments, or one of these commands:
 ///
 /// # Errors
 /// Returns a usage error, or the help text if it was requested.
-pub(super) fn options() -> Result<ConsoleProgram, clap::Error> {
+pub(super) fn parse_args() -> Result<ConsoleProgram, clap::Error> {
     let command = ConsoleProgram::command()
         .mut_arg("pattern", |pattern| pattern.required(false).default_value("all"));
     ConsoleProgram::from_arg_matches(&command.try_get_matches()?)
 }
 
 /// Whether the console reads another line or exits.
-enum Next {
+enum LineOutcome {
     Continue,
     Exit,
 }
@@ -88,8 +88,8 @@ impl ConsoleProgram {
                 _ => return Ok(EXIT_DONE),
             }
             match self.execute_line(line.trim()) {
-                Ok(Next::Continue) => {}
-                Ok(Next::Exit) => return Ok(EXIT_DONE),
+                Ok(LineOutcome::Continue) => {}
+                Ok(LineOutcome::Exit) => return Ok(EXIT_DONE),
                 Err(errors) => errors.iter().for_each(|error| {
                     eprint(&format!("[ERROR]: {}\n", super::program_name::format_error(error)))
                 }),
@@ -99,8 +99,8 @@ impl ConsoleProgram {
 
     /// Executes one line, either a console command or a module call, and returns whether to
     /// continue.
-    fn execute_line(&mut self, line: &str) -> Result<Next, Vec<Diagnostic>> {
-        let (word, rest) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
+    fn execute_line(&mut self, line: &str) -> Result<LineOutcome, Vec<Diagnostic>> {
+        let (command, rest) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
         let rest = rest.trim();
         let input_error = |summary: String| Err(vec![Diagnostic::input(summary)]);
         let flag = |before: bool| match rest.to_lowercase().as_str() {
@@ -111,9 +111,9 @@ impl ConsoleProgram {
         };
         let connection = &mut self.options.connection;
         let argument = (!rest.is_empty()).then(|| rest.to_owned());
-        match word {
+        match command {
             _ if line.is_empty() || line.starts_with('#') => {}
-            "exit" | "quit" | "EOF" => return Ok(Next::Exit),
+            "exit" | "quit" | "EOF" => return Ok(LineOutcome::Exit),
             "help" | "?" if rest.is_empty() => print(HELP),
             "help" | "?" => {
                 let page = doc::DocProgram::try_parse_from(["ansible-doc", "--", rest]);
@@ -124,38 +124,38 @@ impl ConsoleProgram {
             "become_user" => connection.become_user = argument,
             "become_method" => connection.become_method = argument,
             "remote_user" => connection.user = argument,
-            "forks" | "timeout" | "verbosity" => match (word, rest.parse::<u32>()) {
+            "forks" | "timeout" | "verbosity" => match (command, rest.parse::<u32>()) {
                 ("forks", Ok(number @ 1..)) => connection.forks = Some(number as usize),
                 ("timeout", Ok(number)) => connection.timeout = Some(number.into()),
                 ("verbosity", Ok(number)) => connection.verbose = u8::try_from(number).unwrap_or(6),
-                _ => return input_error(format!("`{word}` requires a number")),
+                _ => return input_error(format!("`{command}` requires a number")),
             },
             "become" | "check" | "diff" => {
-                let setting = match word {
+                let setting = match command {
                     "become" => &mut connection.becomes,
                     "check" => &mut self.options.check,
                     _ => &mut self.options.diff,
                 };
                 match flag(*setting) {
                     Some(value) => *setting = value,
-                    None => return input_error(format!("`{word}` requires yes or no")),
+                    None => return input_error(format!("`{command}` requires yes or no")),
                 }
-                print(&format!("{word}: {}\n", if *setting { "yes" } else { "no" }));
+                print(&format!("{command}: {}\n", if *setting { "yes" } else { "no" }));
             }
             _ if line.starts_with('!') => self.run_module("shell", line[1..].trim())?,
-            _ if known_module(word)
-                || library::find(word, &[], &self.playbook_directory().join("site.yml"))
+            _ if is_builtin_module(command)
+                || library::find(command, &[], &self.playbook_directory().join("site.yml"))
                     .is_some() =>
             {
-                self.run_module(word, rest)?
+                self.run_module(command, rest)?
             }
             _ => {
                 return input_error(format!(
-                    "there is no command or module `{word}`: `help` lists the commands, `ansible-doc -l` the modules"
+                    "there is no command or module `{command}`: `help` lists the commands, `ansible-doc -l` the modules"
                 ));
             }
         }
-        Ok(Next::Continue)
+        Ok(LineOutcome::Continue)
     }
 
     /// Runs a module ad hoc on the selected hosts, and discards the exit code.
@@ -181,7 +181,7 @@ impl ConsoleProgram {
         print(
             &names
                 .iter()
-                .map(|name| format!("{}\n", terminal::legible::line(name)))
+                .map(|name| format!("{}\n", terminal::escape::escape_single_line(name)))
                 .collect::<String>(),
         );
         Ok(())

@@ -19,7 +19,7 @@ use report::ansible::ansible_json;
 use serde_json::{Map, Value as Json, json};
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
-use terminal::legible::{line, lines};
+use terminal::escape::{escape_multiline, escape_single_line};
 use terminal::output::{eprint, print};
 
 /// Show documentation for modules, plugins and roles, with the options of `ansible-doc`.
@@ -87,7 +87,7 @@ impl DocProgram {
         }
         let mut modules = split_directories(&self.module_path);
         modules.extend(config.paths("ANSIBLE_LIBRARY", "defaults", "library"));
-        let catalog = Catalog { modules, base };
+        let catalog = Catalog { module_dirs: modules, playbook_dir: base };
         if self.metadata_dump {
             return Ok(self.print_metadata_dump(&catalog));
         }
@@ -104,7 +104,7 @@ impl DocProgram {
                 Some(entry) => {
                     _ = found.insert(name.clone(), catalog.documentation(&self.kind, &entry))
                 }
-                None => eprint(&format!("[WARNING]: {} was not found\n", line(name))),
+                None => eprint(&format!("[WARNING]: {} was not found\n", escape_single_line(name))),
             }
         }
         if self.json {
@@ -154,7 +154,12 @@ impl DocProgram {
         let width =
             summaries.iter().map(|(name, _)| name.chars().count()).max().unwrap_or_default();
         let rows = summaries.iter().fold(String::new(), |mut out, (name, text)| {
-            let _ = writeln!(out, "{:width$} {}", line(name), line(&markup::strip_markup(text)));
+            let _ = writeln!(
+                out,
+                "{:width$} {}",
+                escape_single_line(name),
+                escape_single_line(&markup::strip_markup(text))
+            );
             out
         });
         print(&rows);
@@ -177,7 +182,7 @@ impl DocProgram {
                 Some(documented) => _ = found.insert(name.clone(), documented),
                 None => eprint(&format!(
                     "[WARNING]: the role {} was not found, or has no argument specs\n",
-                    line(name)
+                    escape_single_line(name)
                 )),
             }
         }
@@ -210,7 +215,7 @@ impl DocProgram {
 
 /// Returns the options documented in a plugin file.
 pub(super) fn plugin_options(path: &Path) -> Json {
-    let catalog = Catalog { modules: Vec::new(), base: PathBuf::new() };
+    let catalog = Catalog { module_dirs: Vec::new(), playbook_dir: PathBuf::new() };
     let entry = Entry::Files(String::new(), vec![path.to_path_buf()]);
     catalog.documentation("callback", &entry)["doc"]["options"].clone()
 }
@@ -228,8 +233,8 @@ fn paragraphs(value: &Json) -> Vec<String> {
         Json::Null => Vec::new(),
         Json::Array(items) => items
             .iter()
-            .map(|item| lines(&markup::strip_markup(&text(item))).into_owned())
+            .map(|item| escape_multiline(&markup::strip_markup(&text(item))).into_owned())
             .collect(),
-        single => vec![lines(&markup::strip_markup(&text(single))).into_owned()],
+        single => vec![escape_multiline(&markup::strip_markup(&text(single))).into_owned()],
     }
 }

@@ -4,7 +4,7 @@ use crate::cli::setup::inventory::read_inventory_with_extra_vars;
 use crate::cli::setup::options::InventoryOptions;
 use crate::cli::setup::session::playbook_directory;
 use clap::Parser;
-use inventory::{Inventory, LOCAL_NAMES, View};
+use inventory::{Inventory, LOCALHOST_NAMES, View};
 use language::diagnostic::Diagnostic;
 use protocol::value::Value;
 use serde_json::{Value as Json, json};
@@ -17,7 +17,7 @@ use terminal::output::{eprint, print, print_yaml};
 /// Exactly one of `--list`, `--host` and `--graph` is required.
 #[derive(Debug, Parser)]
 #[command(name = "ansible-inventory", version = super::VERSION, max_term_width = 100)]
-pub(crate) struct Listing {
+pub(crate) struct InventoryProgram {
     #[command(flatten)]
     hosts: InventoryOptions,
     /// Print all hosts and groups, in the JSON format of inventory scripts
@@ -60,7 +60,7 @@ pub(crate) struct Listing {
     verbose: u8,
 }
 
-impl Listing {
+impl InventoryProgram {
     pub(crate) fn run(&self) -> Result<u8, Vec<Diagnostic>> {
         let actions =
             [self.list, self.host.is_some(), self.graph].into_iter().filter(|a| *a).count();
@@ -77,7 +77,7 @@ impl Listing {
         }
         let options = InventoryOptions { lenient: true, ..self.hosts.clone() };
         let inventory = read_inventory_with_extra_vars(&options, &self.extra_vars)?
-            .beside_dir(&playbook_directory(self.playbook_dir.as_deref()))?;
+            .with_playbook_dir(&playbook_directory(self.playbook_dir.as_deref()))?;
         inventory.warnings.iter().for_each(|warning| eprint(&format!("[WARNING]: {warning}\n")));
         let hosts = match self.hosts.limit.as_deref().filter(|limit| !limit.is_empty()) {
             Some(limit) => Some(inventory.select(limit)?.into_iter().collect::<HashSet<String>>()),
@@ -87,12 +87,11 @@ impl Listing {
             Some(host) => inventory.require_variables([host])?,
             None if self.graph && !self.vars => {}
             None if self.graph || self.export => inventory.require_all_variables()?,
-            None => inventory.require_variables(
-                inventory
-                    .hosts
-                    .keys()
-                    .filter(|host| hosts.as_ref().is_none_or(|shown| shown.contains(*host))),
-            )?,
+            None => {
+                inventory.require_variables(inventory.hosts.keys().filter(|host| {
+                    hosts.as_ref().is_none_or(|selected| selected.contains(*host))
+                }))?
+            }
         }
         let view = View { hosts, export: self.export };
         let text = match &self.host {
@@ -123,7 +122,7 @@ impl Listing {
         };
         match &self.output {
             Some(path) => {
-                language::files::write::shared(path, text.as_bytes()).map_err(|e| {
+                language::files::write::write_public(path, text.as_bytes()).map_err(|e| {
                     vec![
                         Diagnostic::input(format!(
                             "Unable to write to destination file ({})",
@@ -146,7 +145,7 @@ impl Listing {
         inventory: &Inventory,
         host: &str,
     ) -> Result<Option<String>, Vec<Diagnostic>> {
-        if !inventory.hosts.contains_key(host) && !LOCAL_NAMES.contains(&host) {
+        if !inventory.hosts.contains_key(host) && !LOCALHOST_NAMES.contains(&host) {
             eprint(&format!(
                 "[WARNING]: Could not match supplied host pattern, ignoring: {host}\n"
             ));
@@ -179,7 +178,7 @@ fn to_pretty_json(json: &Json) -> String {
     let mut serializer = serde_json::Serializer::with_formatter(&mut out, formatter);
     // Writing into memory cannot fail.
     let _ = serde::Serialize::serialize(&sort_keys(json), &mut serializer);
-    format!("{}\n", terminal::legible::json(&String::from_utf8_lossy(&out)))
+    format!("{}\n", terminal::escape::escape_json(&String::from_utf8_lossy(&out)))
 }
 
 /// Returns the JSON with the keys of all objects sorted, at any depth.

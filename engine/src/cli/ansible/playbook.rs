@@ -9,8 +9,8 @@ use clap::Parser;
 use language::diagnostic::Diagnostic;
 use plan::event::Observers;
 use report::ansible::{AnsibleOutput, Console, ResultLayout, Style, error_block};
-use report::minimal::Minimal;
-use run::apply::{HostExit, PlayUse, Run};
+use report::minimal::MinimalOutput;
+use run::apply::{HostExit, PlayOccurrence, Run};
 use std::process::ExitCode;
 use std::sync::Arc;
 use terminal::output::{eprint, print};
@@ -87,8 +87,8 @@ impl Options {
             },
             Err(errors) => {
                 errors.iter().for_each(|error| eprint(&Paint::stderr().red(&error_block(error))));
-                let missing = errors.iter().any(is_missing_file_error);
-                if missing { EXIT_ERROR } else { EXIT_PARSE_ERROR }
+                let is_missing_file = errors.iter().any(is_missing_file_error);
+                if is_missing_file { EXIT_ERROR } else { EXIT_PARSE_ERROR }
             }
         }
     }
@@ -110,7 +110,7 @@ impl Options {
             && config.flag("ENGINE_KEEP_LEDGER", "engine", "keep_ledger") == Some(true);
         session.use_ansible_behaviour(keeps_ledger);
         if self.step {
-            session.confirm_steps();
+            session.enable_step_prompts();
         }
         if self.flush_cache {
             session.flush_cache();
@@ -133,12 +133,14 @@ impl Options {
             .text("ANSIBLE_STDOUT_CALLBACK", "defaults", "stdout_callback")
             .filter(|name| callbacks::is_builtin_stdout_callback(name));
         let ansible_output = Arc::new(match output.as_deref().map(playbook::short_name) {
-            Some(name @ ("minimal" | "oneline")) => ansible_output.with_results_alone(
-                Minimal::new(name == "oneline", self.diff).with_diff_context(config.diff_context()),
+            Some(name @ ("minimal" | "oneline")) => ansible_output.with_results_only(
+                MinimalOutput::new(name == "oneline", self.diff)
+                    .with_diff_context(config.diff_context()),
             ),
             _ => ansible_output,
         });
-        let run = session.run(!self.check, Arc::new(Observers(vec![ansible_output.clone()])))?;
+        let run =
+            session.new_run(!self.check, Arc::new(Observers(vec![ansible_output.clone()])))?;
         if self.list_hosts || self.list_tasks || self.list_tags || self.syntax_check {
             return self.print_listing(&run, &session);
         }
@@ -147,25 +149,25 @@ impl Options {
                 print(&format!(
                     "\nPLAYBOOK: {}\n{} plays in {}\n",
                     path.display(),
-                    run.flatten(path, &[], 0)?.len(),
+                    run.load_plays(path, &[], 0)?.len(),
                     path.display()
                 ));
             }
         }
         ansible_output.set_host_patterns(|| {
             let plays = session.playbooks.iter().filter_map(|path| {
-                Some(run.flatten(path, &[], 0).ok()?.into_iter().zip(run.listings(path).ok()?))
+                Some(run.load_plays(path, &[], 0).ok()?.into_iter().zip(run.listings(path).ok()?))
             });
             plays
                 .flatten()
                 .map(|(play_use, listing)| (listing.name, host_pattern(&play_use.play.hosts)))
                 .collect()
         });
-        run.claim_hosts();
+        run.enable_host_locking();
         let outcome = runtime()?.block_on(async {
-            let outcome = run.playbooks(&session.playbooks).await;
+            let outcome = run.run_playbooks(&session.playbooks).await;
             if keeps_ledger {
-                run.recognise().await;
+                run.reconcile_ledgers().await;
                 run.record_run_end(outcome.is_ok() && run.completed_all_work()).await;
             }
             run.remotes.close().await;
@@ -174,15 +176,15 @@ impl Options {
         let counts: Vec<_> =
             run.progress.counts().into_iter().map(|(host, counts, _)| (host, counts)).collect();
         if outcome.is_ok() || !counts.is_empty() {
-            ansible_output.recap_with(&counts, &language::locks::lock(&run.stats));
-            if session.shows_statistics {
-                ansible_output.statistics(&language::locks::lock(&run.stats));
+            ansible_output.print_recap_with_stats(&counts, &language::locks::lock(&run.stats));
+            if session.show_custom_stats {
+                ansible_output.print_custom_stats(&language::locks::lock(&run.stats));
             }
-            ansible_output.end();
+            ansible_output.finish();
         }
         crate::cli::rules::report_if_rejected(&run, outcome)?;
         // As in Ansible, an unmatched `--start-at-task` does not fail the run.
-        run.unmatched_start()
+        run.unmatched_start_at_error()
             .iter()
             .for_each(|error| eprint(&Paint::stderr().red(&error_block(error))));
         self.write_retry_file(&config, &run);
@@ -202,7 +204,7 @@ impl Options {
             verbosity: self.connection.verbose,
             colour: colour_mode(config).colour,
             arguments,
-            output: true,
+            may_replace_stdout: true,
         }
     }
 
@@ -225,16 +227,19 @@ impl Options {
         let next_to_playbook = std::path::absolute(playbook)
             .unwrap_or_else(|_| playbook.clone())
             .with_extension("retry");
-        let folder = config
+        let directory = config
             .paths("ANSIBLE_RETRY_FILES_SAVE_PATH", "defaults", "retry_files_save_path")
             .into_iter()
             .next();
-        let path = folder
-            .and_then(|folder| Some(folder.join(next_to_playbook.file_name()?)))
+        let path = directory
+            .and_then(|directory| Some(directory.join(next_to_playbook.file_name()?)))
             .unwrap_or(next_to_playbook);
         let created = path.parent().map_or(Ok(()), std::fs::create_dir_all);
         match created.and_then(|()| {
-            language::files::write::shared(&path, format!("{}\n", failed.join("\n")).as_bytes())
+            language::files::write::write_public(
+                &path,
+                format!("{}\n", failed.join("\n")).as_bytes(),
+            )
         }) {
             Ok(()) => print(&format!("\tto retry, use: --limit @{}\n", path.display())),
             Err(error) => eprint(&format!(
@@ -276,7 +281,7 @@ impl Options {
     fn print_listing(&self, run: &Arc<Run>, session: &Session) -> Result<u8, Vec<Diagnostic>> {
         for path in &session.playbooks {
             print(&format!("\nplaybook: {}\n", path.display()));
-            let plays = run.flatten(path, &[], 0)?;
+            let plays = run.load_plays(path, &[], 0)?;
             let listings = run.listings(path)?;
             for (number, (play_use, listing)) in plays.iter().zip(&listings).enumerate() {
                 if !self.syntax_check {
@@ -287,13 +292,18 @@ impl Options {
         Ok(0)
     }
 
-    fn print_play_listing(&self, number: usize, play_use: &PlayUse, listing: &run::apply::Listing) {
+    fn print_play_listing(
+        &self,
+        number: usize,
+        play_use: &PlayOccurrence,
+        listing: &run::apply::PlayListing,
+    ) {
         let tags = |tags: &[String]| {
             let mut tags = tags.to_vec();
             tags.sort();
             format!("TAGS: [{}]", tags.join(", "))
         };
-        let pattern = play_use.play.hosts.raw().to_string();
+        let pattern = play_use.play.hosts.raw_value().to_string();
         print(&format!(
             "\n  play #{number} ({pattern}): {}\t{}\n",
             listing.name,
@@ -336,9 +346,9 @@ fn is_missing_file_error(error: &Diagnostic) -> bool {
 /// Returns a play's `hosts` as one unrendered pattern; a list is joined with commas.
 fn host_pattern(hosts: &language::yaml::Node) -> String {
     let joined_patterns = hosts.as_list().map(|all| {
-        all.iter().map(|pattern| pattern.raw().to_string()).collect::<Vec<_>>().join(",")
+        all.iter().map(|pattern| pattern.raw_value().to_string()).collect::<Vec<_>>().join(",")
     });
-    joined_patterns.unwrap_or_else(|| hosts.raw().to_string())
+    joined_patterns.unwrap_or_else(|| hosts.raw_value().to_string())
 }
 
 /// Returns the console, logging to the configured `log_path` if there is one.
@@ -347,7 +357,7 @@ fn open_console(config: &Config) -> Console {
         return Console::default();
     };
     let path = config.setting_path("ANSIBLE_LOG_PATH", &path);
-    Console::logging(&path).unwrap_or_else(|error| {
+    Console::with_log_file(&path).unwrap_or_else(|error| {
         eprint(&format!("[WARNING]: log file at '{}' is not writeable and we cannot create it, aborting: {error}\n", path.display()));
         Console::default()
     })
@@ -368,7 +378,7 @@ pub(crate) fn ansible_exit_code(run: &Run) -> u8 {
     let unreachable =
         counts.iter().any(|(_, _, host_exit)| *host_exit == Some(HostExit::Unreachable));
     match (failed, unreachable) {
-        _ if run.is_rejected() => crate::cli::rules::EXIT_REJECTED,
+        _ if run.is_rejected_by_rule() => crate::cli::rules::EXIT_REJECTED,
         _ if run.has_exceeded_max_failures() => EXIT_HOST_FAILED,
         (_, true) => EXIT_HOST_UNREACHABLE,
         (true, false) => EXIT_HOST_FAILED,

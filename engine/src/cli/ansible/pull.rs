@@ -5,7 +5,7 @@ use super::adhoc::AdHoc;
 use super::playbook;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use clap::{CommandFactory, FromArgMatches, Parser};
-use language::collections::installed::home;
+use language::collections::installed::home_dir;
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use serde_json::{Map, Value as Json, json};
 use std::path::{Path, PathBuf};
@@ -83,7 +83,7 @@ pub(crate) struct PullProgram {
 ///
 /// # Errors
 /// Returns a usage error, or the help text if it was requested.
-pub(super) fn options() -> Result<PullProgram, clap::Error> {
+pub(super) fn parse_args() -> Result<PullProgram, clap::Error> {
     let command = PullProgram::command().mut_arg("forks", |forks| forks.short(None::<char>));
     PullProgram::from_arg_matches(&command.try_get_matches()?)
 }
@@ -94,15 +94,15 @@ impl PullProgram {
         let Some(url) = self.url.as_deref().filter(|url| !url.is_empty()) else {
             return usage("URL for repository not specified, use -h for help");
         };
-        let names = local_hostnames();
-        let default_location = || Some(home()?.join(".ansible/pull").join(names.first()?));
-        let Some(folder) = self.folder.clone().or_else(default_location) else {
+        let hostnames = local_hostnames();
+        let default_location = || Some(home_dir()?.join(".ansible/pull").join(hostnames.first()?));
+        let Some(directory) = self.folder.clone().or_else(default_location) else {
             return usage("cannot determine the checkout directory: set it with `--directory`");
         };
-        let folder = std::path::absolute(&folder).unwrap_or(folder);
+        let directory = std::path::absolute(&directory).unwrap_or(directory);
         print(&format!(
             "Starting Ansible Pull at {}\n",
-            language::template::local_time("%Y-%m-%d %H:%M:%S")
+            language::template::format_current_time("%Y-%m-%d %H:%M:%S")
         ));
         if let Some(max_seconds) = self.sleep.filter(|max_seconds| *max_seconds > 0) {
             let seconds = random_u64() % (max_seconds + 1);
@@ -120,7 +120,7 @@ impl PullProgram {
             self.module_name.as_str(),
             "--args",
         ];
-        let arguments = self.checkout_arguments(url, &folder).to_string();
+        let arguments = self.checkout_arguments(url, &directory).to_string();
         let task = AdHoc::try_parse_from(command_line.into_iter().chain([arguments.as_str()]))
             .map_err(|error| vec![Diagnostic::input(error.to_string())])?;
         let Some(run) = task.execute()? else { return Ok(EXIT_DONE) };
@@ -138,13 +138,15 @@ impl PullProgram {
             print("Repository has not changed, quitting.\n");
             return Ok(EXIT_DONE);
         }
-        self.apply(&folder, &names)
+        self.apply(&directory, &hostnames)
     }
 
     /// Returns the arguments for the version control module that checks `url` out into `folder`.
-    fn checkout_arguments(&self, url: &str, folder: &Path) -> Json {
-        let mut arguments =
-            Map::from_iter([("repo".to_owned(), json!(url)), ("dest".to_owned(), json!(folder))]);
+    fn checkout_arguments(&self, url: &str, directory: &Path) -> Json {
+        let mut arguments = Map::from_iter([
+            ("repo".to_owned(), json!(url)),
+            ("dest".to_owned(), json!(directory)),
+        ]);
         let mut set_field = |name: &str, value: Json| _ = arguments.insert(name.to_owned(), value);
         let is_git = self.module_name == "git";
         if let Some(version) = &self.checkout {
@@ -181,8 +183,8 @@ impl PullProgram {
     }
 
     /// Applies the playbooks to this machine, which an inventory may list under several names.
-    fn apply(self, folder: &Path, names: &[String]) -> Result<u8, Vec<Diagnostic>> {
-        let playbooks = find_playbooks(&self.playbook.playbooks, folder, names)?;
+    fn apply(self, directory: &Path, hostnames: &[String]) -> Result<u8, Vec<Diagnostic>> {
+        let playbooks = find_playbooks(&self.playbook.playbooks, directory, hostnames)?;
         let absolute = |source: &String| match std::path::absolute(source) {
             Ok(path) if path.exists() && !source.contains(',') => path.display().to_string(),
             // Leave other sources unchanged: they may be relative to the checkout.
@@ -190,12 +192,12 @@ impl PullProgram {
         };
         let inventory = self.hosts.inventory.iter().map(absolute).collect();
         // Change directory so that the checkout's `ansible.cfg` applies.
-        std::env::set_current_dir(folder)
-            .map_err(|error| vec![*language::files::unreadable(folder, &error)])?;
+        std::env::set_current_dir(directory)
+            .map_err(|error| vec![*language::files::file_read_error(directory, &error)])?;
         let local_host_pattern = || {
             ["localhost"]
                 .into_iter()
-                .chain(names.iter().map(String::as_str))
+                .chain(hostnames.iter().map(String::as_str))
                 .chain(["127.0.0.1"])
                 .collect::<Vec<_>>()
                 .join(",")
@@ -224,9 +226,9 @@ impl PullProgram {
         if self.purge {
             // Leave the directory before deleting it.
             let removal =
-                std::env::set_current_dir("/").and_then(|()| std::fs::remove_dir_all(folder));
+                std::env::set_current_dir("/").and_then(|()| std::fs::remove_dir_all(directory));
             removal.unwrap_or_else(|error| {
-                eprint(&format!("[WARNING]: cannot remove {}: {error}\n", folder.display()))
+                eprint(&format!("[WARNING]: cannot remove {}: {error}\n", directory.display()))
             });
         }
         Ok(code)
@@ -237,19 +239,19 @@ impl PullProgram {
 /// `names`, or else `local.yml`.
 fn find_playbooks(
     requested: &[PathBuf],
-    folder: &Path,
+    directory: &Path,
     names: &[String],
 ) -> Result<Vec<PathBuf>, Vec<Diagnostic>> {
     let no_playbook_error = |missing: &[PathBuf]| {
         let error = Diagnostic::new(Kind::Usage, "Could not find a playbook to run.");
-        vec![error.note(format!("looked for {}", language::files::listed(missing)))]
+        vec![error.note(format!("looked for {}", language::files::format_path_list(missing)))]
     };
     if requested.is_empty() {
         let candidates: Vec<PathBuf> = names
             .iter()
             .map(String::as_str)
             .chain(["local"])
-            .map(|name| folder.join(format!("{name}.yml")))
+            .map(|name| directory.join(format!("{name}.yml")))
             .collect();
         let first = candidates
             .iter()
@@ -258,7 +260,7 @@ fn find_playbooks(
         return Ok(vec![first.clone()]);
     }
     let (existing, missing): (Vec<PathBuf>, Vec<PathBuf>) =
-        requested.iter().map(|path| folder.join(path)).partition(|path| path.is_file());
+        requested.iter().map(|path| directory.join(path)).partition(|path| path.is_file());
     if missing.is_empty() { Ok(existing) } else { Err(no_playbook_error(&missing)) }
 }
 

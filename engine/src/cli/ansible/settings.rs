@@ -27,7 +27,7 @@ pub(crate) struct ConfigProgram {
 }
 
 #[derive(Debug, clap::Args)]
-struct File {
+struct ConfigFileOptions {
     /// Read this configuration file instead of the default one
     #[arg(short = 'c', long = "config", value_name = "FILE")]
     config: Option<PathBuf>,
@@ -41,7 +41,7 @@ enum Command {
     /// Show the current value and origin of each setting
     Dump {
         #[command(flatten)]
-        file: File,
+        file: ConfigFileOptions,
         /// Show only settings that are set in the configuration file or the environment
         #[arg(long, visible_alias = "changed-only")]
         only_changed: bool,
@@ -52,7 +52,7 @@ enum Command {
     /// List all settings with their types, defaults, configuration keys and environment variables
     List {
         #[command(flatten)]
-        file: File,
+        file: ConfigFileOptions,
         /// Output format; `display` prints JSON
         #[arg(short = 'f', long, value_enum, default_value_t = Format::Yaml)]
         format: Format,
@@ -60,12 +60,12 @@ enum Command {
     /// Print the configuration file
     View {
         #[command(flatten)]
-        file: File,
+        file: ConfigFileOptions,
     },
     /// Print a configuration file with every setting at its default
     Init {
         #[command(flatten)]
-        file: File,
+        file: ConfigFileOptions,
         /// Comment out every setting
         #[arg(long)]
         disabled: bool,
@@ -73,7 +73,7 @@ enum Command {
     /// Check the configuration for unknown keys and invalid values
     Validate {
         #[command(flatten)]
-        file: File,
+        file: ConfigFileOptions,
     },
 }
 
@@ -91,7 +91,7 @@ struct Setting {
     kind: &'static str,
     /// INI sections and keys.
     ini_keys: Vec<(&'static str, &'static str)>,
-    variables: Vec<&'static str>,
+    env_variables: Vec<&'static str>,
     default: Value,
 }
 
@@ -113,8 +113,8 @@ fn all_settings() -> Vec<Setting> {
         Setting {
             name,
             kind,
-            ini_keys: split_list(ini_keys).filter_map(|place| place.split_once('.')).collect(),
-            variables: split_list(variables).collect(),
+            ini_keys: split_list(ini_keys).filter_map(|ini_key| ini_key.split_once('.')).collect(),
+            env_variables: split_list(variables).collect(),
             default: Value::from_json(&serde_json::from_str(&default).unwrap_or_default()),
         }
     };
@@ -136,7 +136,7 @@ impl Setting {
         }
         let is_set = |name: &&&str| std::env::var(**name).is_ok_and(|value| !value.is_empty());
         let current_dir = std::env::current_dir().unwrap_or_default();
-        if let Some(name) = self.variables.iter().find(is_set) {
+        if let Some(name) = self.env_variables.iter().find(is_set) {
             let origin = format!("env: {name}");
             let value =
                 self.parse_value(&std::env::var(name).unwrap_or_default(), &current_dir, &origin)?;
@@ -158,18 +158,19 @@ impl Setting {
         }
     }
 
-    /// Parses `text` as this setting's type. Relative paths are resolved against `folder`; `origin`
-    /// is used in the error message.
+    /// Parses `text` as this setting's type. Relative paths are resolved against `directory`;
+    /// `origin` is used in the error message.
     fn parse_value(
         &self,
         text: &str,
-        folder: &Path,
+        directory: &Path,
         origin: &str,
     ) -> Result<Value, Box<Diagnostic>> {
         let path = |text: &str| {
             let home = || std::env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
-            let path =
-                text.strip_prefix("~/").map_or_else(|| folder.join(text), |rest| home().join(rest));
+            let path = text
+                .strip_prefix("~/")
+                .map_or_else(|| directory.join(text), |rest| home().join(rest));
             Value::from(path.display().to_string())
         };
         let text = text.trim();
@@ -204,7 +205,7 @@ impl Setting {
             .map(|(section, key)| json!({"section": section, "key": key}))
             .collect();
         let variables: Vec<Json> =
-            self.variables.iter().map(|name| json!({"name": name})).collect();
+            self.env_variables.iter().map(|name| json!({"name": name})).collect();
         json!({"default": self.default.to_json(), "env": variables, "ini": ini_keys, "type": self.kind})
     }
 }
@@ -324,9 +325,9 @@ fn default_config_file(disabled: bool) -> String {
 /// of the wrong type.
 fn validate(config: &Config) -> Result<u8, Vec<Diagnostic>> {
     let all = all_settings();
-    let known: BTreeSet<(&str, &str)> =
+    let valid_keys: BTreeSet<(&str, &str)> =
         all.iter().flat_map(|setting| setting.ini_keys.iter().copied()).collect();
-    let sections: BTreeSet<&str> = known.iter().map(|(section, _)| *section).collect();
+    let sections: BTreeSet<&str> = valid_keys.iter().map(|(section, _)| *section).collect();
     let mut errors: Vec<Diagnostic> = all
         .iter()
         .filter_map(|setting| setting.origin_and_value(config).err())
@@ -335,8 +336,8 @@ fn validate(config: &Config) -> Result<u8, Vec<Diagnostic>> {
     for (section, key) in config.keys() {
         // Skip unknown sections: Galaxy servers have their own, and plugin sections are not in the
         // table.
-        if sections.contains(section) && !known.contains(&(section, key)) {
-            let section_keys = known
+        if sections.contains(section) && !valid_keys.contains(&(section, key)) {
+            let section_keys = valid_keys
                 .iter()
                 .filter(|(key_section, _)| *key_section == section)
                 .map(|(_, key)| *key);
@@ -344,7 +345,7 @@ fn validate(config: &Config) -> Result<u8, Vec<Diagnostic>> {
                 Diagnostic::input(format!(
                     "Found unknown configuration setting '{key}' in section '{section}'"
                 ))
-                .nearest(key, section_keys),
+                .suggest_similar(key, section_keys),
             );
         }
     }
@@ -365,7 +366,7 @@ mod tests {
         let forks =
             all.iter().find(|setting| setting.name == "DEFAULT_FORKS").expect("it is there");
         assert_eq!(
-            (&forks.ini_keys[..], &forks.variables[..]),
+            (&forks.ini_keys[..], &forks.env_variables[..]),
             (&[("defaults", "forks")][..], &["ANSIBLE_FORKS"][..])
         );
         assert_eq!(forks.default, Value::Int(5));

@@ -2,7 +2,7 @@
 
 use super::final_summary;
 use language::diagnostic::EXIT_INTERRUPTED;
-use report::live::Live;
+use report::live::ProgressDisplay;
 use run::apply::Run;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,7 +14,7 @@ use tokio::signal::unix::{SignalKind, signal};
 /// `shutdown_lock` before it ends the run itself, or it could cut that check short.
 pub(super) async fn handle_signals(
     run: Arc<Run>,
-    live: Arc<Live>,
+    progress: Arc<ProgressDisplay>,
     interrupted: Arc<AtomicBool>,
     shutdown_lock: Arc<tokio::sync::Mutex<()>>,
 ) {
@@ -26,7 +26,8 @@ pub(super) async fn handle_signals(
     run.stop();
     // A deliberately stopped run must not be resumed by a standby controller. The timeout covers an
     // unreachable bus.
-    let _ = tokio::time::timeout(std::time::Duration::from_secs(2), run.forget_on_bus()).await;
+    let _ =
+        tokio::time::timeout(std::time::Duration::from_secs(2), run.remove_takeover_record()).await;
     // Hosts keep access changes when the controller goes away, so this is the last chance to undo a
     // lockout.
     if run.has_unchecked_access() {
@@ -39,7 +40,7 @@ pub(super) async fn handle_signals(
         Ok(()) = tokio::signal::ctrl_c() => eprint(skipped_warning),
     }
     // The terminal may already be closed.
-    eprint(&format!("{signal_message}{}", final_summary(&run, &live)));
+    eprint(&format!("{signal_message}{}", final_summary(&run, &progress)));
     // Agents exit when their connections close and terminate their child processes, except for
     // package managers and similar programs.
     std::process::exit(EXIT_INTERRUPTED.into());
@@ -54,7 +55,7 @@ async fn wait_for_second_ctrl_c(run: &Arc<Run>, interrupted: &AtomicBool) {
     interrupted.store(true, Ordering::Relaxed);
     run.stop();
     let stopped_run = run.clone();
-    tokio::spawn(async move { stopped_run.forget_on_bus().await });
+    tokio::spawn(async move { stopped_run.remove_takeover_record().await });
     eprint(
         "Interrupted: waiting for running tasks; no new tasks will start. Interrupt again to exit immediately.\n",
     );

@@ -8,7 +8,7 @@ use language::diagnostic::{Diagnostic, Kind};
 use language::files::write;
 use serde_json::json;
 use std::path::PathBuf;
-use transport::bus::{BusFolder, split_login};
+use transport::bus::{BusDirectory, split_login};
 
 const PLAYBOOK: &str = include_str!("enroll.yaml");
 
@@ -60,8 +60,8 @@ impl Enroll {
         let system_error = |what: &str, e: std::io::Error| {
             vec![Diagnostic::new(Kind::System, what.to_owned()).note(e.to_string())]
         };
-        let folder = BusFolder::new(self.connection.bus_folder.clone());
-        let key = folder.public_key().map_err(|error| vec![*error])?;
+        let directory = BusDirectory::new(self.connection.bus_folder.clone());
+        let key = directory.public_key().map_err(|error| vec![*error])?;
         let executable = std::env::current_exe()
             .map_err(|e| system_error("cannot find the path of this executable", e))?;
         let temp_dir = tempfile::tempdir()
@@ -72,7 +72,7 @@ impl Enroll {
         // As a variable, the login would be rendered as a template.
         let login_file = temp_dir.path().join("login");
         if let Some(login) = &login {
-            write::private(&login_file, login.as_bytes())
+            write::write_private(&login_file, login.as_bytes())
                 .map_err(|e| system_error("cannot write the message bus credentials", e))?;
         }
         let variables = json!({
@@ -82,7 +82,7 @@ impl Enroll {
             "login_file": login.is_some().then_some(login_file),
             "own_program": self.program.unwrap_or(executable),
             "servers": servers,
-            "workers": folder.file("workers"),
+            "workers": directory.file("workers"),
         });
         // Without `--limit`, the pattern is also the limit, so that it must match a host.
         let limit = self.hosts.limit.clone().unwrap_or(self.pattern);

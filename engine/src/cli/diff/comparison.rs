@@ -1,8 +1,8 @@
 //! Copies two revisions, decides what they may read, and has them evaluated and compared.
 
 use super::git::Repository;
-use super::request::{ProjectSummary, Request};
-use super::tree::{Tree, contains_dependencies};
+use super::request::{EvaluationRequest, ProjectSummary};
+use super::tree::{RevisionTree, contains_dependencies};
 use language::diagnostic::{Diagnostic, Kind};
 use plan::annotations::Base;
 use run::declarations::{Comparison, Snapshot, compare};
@@ -61,14 +61,14 @@ pub(in crate::cli) struct Revisions {
 }
 
 /// What the user has made available to both revisions, besides their own files.
-struct Access<'a> {
+struct SandboxAccess<'a> {
     revisions: &'a Revisions,
     /// The directory in which a revision is evaluated.
     project: &'a Path,
     untracked: Vec<PathBuf>,
     /// The untracked paths that both revisions get, relative to the repository.
-    shared: Vec<PathBuf>,
-    outside: Vec<PathBuf>,
+    shared_untracked: Vec<PathBuf>,
+    external_paths: Vec<PathBuf>,
 }
 
 /// The output of an evaluation that has succeeded.
@@ -118,7 +118,7 @@ impl Revisions {
     /// Fails if the work tree cannot be evaluated. If the base cannot, everything counts as new.
     pub(in crate::cli) fn compare(
         &self,
-        mut request: Request,
+        mut request: EvaluationRequest,
         snapshot: Option<&Snapshot>,
         shows_warnings: bool,
     ) -> Result<(Comparison, ProjectSummary), Vec<Diagnostic>> {
@@ -133,14 +133,14 @@ impl Revisions {
             snapshot.write(&path)?;
             request.snapshot = Some(path);
         }
-        let mut access = Access::new(self, &project).map_err(system_error)?;
+        let mut access = SandboxAccess::new(self, &project).map_err(system_error)?;
         let environment = access.grant_named_paths(&mut request);
-        let (base, head) = self.export(&scratch, &access.shared).map_err(system_error)?;
-        self.warn_of_untracked_files().map_err(system_error)?;
+        let (base, head) = self.export(&scratch, &access.shared_untracked).map_err(system_error)?;
+        self.warn_about_untracked_files().map_err(system_error)?;
         request.readable = access.into_readable();
         request.group_names = base.group_names.union(&head.group_names).cloned().collect();
 
-        let evaluate = |tree: &Tree| self.evaluate(tree, &project, &request, &environment);
+        let evaluate = |tree: &RevisionTree| self.evaluate(tree, &project, &request, &environment);
         let (new, messages) = evaluate(&head).map_err(system_error)?;
         if shows_warnings || new.is_none() {
             eprint(&messages);
@@ -161,15 +161,19 @@ impl Revisions {
             comparison.add_unknown("base revision", &self.base.revision, why);
         }
         for (path, file) in head.changed_opaque_files(&base) {
-            comparison.add_unknown(file.kind, &path.display().to_string(), file.why);
+            comparison.add_unknown(file.kind, &path.display().to_string(), file.reason);
         }
         Ok((comparison, new.summary))
     }
 
     /// Copies the base revision and the work tree into the directory `scratch`.
-    fn export(&self, scratch: &Path, shared: &[PathBuf]) -> io::Result<(Tree, Tree)> {
+    fn export(
+        &self,
+        scratch: &Path,
+        shared: &[PathBuf],
+    ) -> io::Result<(RevisionTree, RevisionTree)> {
         let (mut base, mut head) =
-            (Tree::new(scratch.join("base")), Tree::new(scratch.join("head")));
+            (RevisionTree::new(scratch.join("base")), RevisionTree::new(scratch.join("head")));
         self.repository.export_commit(&self.base.commit, Path::new(""), &mut base)?;
         self.repository.export_work_tree(Path::new(""), &mut head)?;
         base.finish(self.root(), shared)?;
@@ -178,7 +182,7 @@ impl Revisions {
     }
 
     /// Warns about new files that may belong to the project, but that have not been added to git.
-    fn warn_of_untracked_files(&self) -> io::Result<()> {
+    fn warn_about_untracked_files(&self) -> io::Result<()> {
         let mut files = self.repository.untracked(false)?;
         // Jobs write their reports to the top directory.
         let may_be_input = |path: &PathBuf| {
@@ -193,7 +197,8 @@ impl Revisions {
         files.retain(|path| may_be_input(path) && !contains_dependencies(&self.root().join(path)));
         if !files.is_empty() {
             let suffix = if files.len() > MAX_NAMED_FILES { ", and more" } else { "" };
-            let named = language::files::listed(&files[..files.len().min(MAX_NAMED_FILES)]);
+            let named =
+                language::files::format_path_list(&files[..files.len().min(MAX_NAMED_FILES)]);
             let warning =
                 Diagnostic::input(format!("untracked files are not compared: {named}{suffix}"));
             eprint(
@@ -209,9 +214,9 @@ impl Revisions {
     /// the revision has errors, and the messages.
     fn evaluate(
         &self,
-        tree: &Tree,
+        tree: &RevisionTree,
         project: &Path,
-        request: &Request,
+        request: &EvaluationRequest,
         environment: &[(&str, OsString)],
     ) -> io::Result<(Option<Evaluated>, String)> {
         fs::rename(&tree.root, project)?;
@@ -285,21 +290,31 @@ fn normalize(path: &Path) -> PathBuf {
     normal
 }
 
-impl<'a> Access<'a> {
+impl<'a> SandboxAccess<'a> {
     /// Starts with the installed roles and collections.
-    fn new(revisions: &'a Revisions, project: &'a Path) -> io::Result<Access<'a>> {
+    fn new(revisions: &'a Revisions, project: &'a Path) -> io::Result<SandboxAccess<'a>> {
         let untracked = revisions.repository.untracked(true)?;
         let is_installed = |path: &&PathBuf| contains_dependencies(&revisions.root().join(path));
         let shared = untracked.iter().filter(is_installed).cloned().collect();
         let outside =
             INSTALLED_DIRECTORIES.iter().map(|path| expand_home(Path::new(path))).collect();
-        Ok(Access { revisions, project, untracked, shared, outside })
+        Ok(SandboxAccess {
+            revisions,
+            project,
+            untracked,
+            shared_untracked: shared,
+            external_paths: outside,
+        })
     }
 
     /// Makes the files specified in the options and the environment readable, and rewrites their
     /// paths for the sandbox. Returns the environment variables for the evaluation.
-    fn grant_named_paths(&mut self, request: &mut Request) -> Vec<(&'static str, OsString)> {
-        for source in request.inventory.iter_mut().filter(|source| !inventory::is_list(source)) {
+    fn grant_named_paths(
+        &mut self,
+        request: &mut EvaluationRequest,
+    ) -> Vec<(&'static str, OsString)> {
+        for source in request.inventory.iter_mut().filter(|source| !inventory::is_host_list(source))
+        {
             *source = self.grant_with_variables(source);
         }
         for playbook in &mut request.playbooks {
@@ -331,20 +346,20 @@ impl<'a> Access<'a> {
     }
 
     /// Makes a path readable, and returns the path by which the evaluation reaches it.
-    fn grant(&mut self, written: &Path) -> PathBuf {
-        let (root, written) = (self.revisions.root(), expand_home(written));
-        let absolute = normalize(&root.join(&self.revisions.directory).join(&written));
+    fn grant(&mut self, raw_path: &Path) -> PathBuf {
+        let (root, expanded) = (self.revisions.root(), expand_home(raw_path));
+        let absolute = normalize(&root.join(&self.revisions.directory).join(&expanded));
         let Ok(relative) = absolute.strip_prefix(root) else {
-            self.outside.push(absolute.clone());
+            self.external_paths.push(absolute.clone());
             return absolute;
         };
         let is_untracked = self.untracked.iter().any(|path| relative.starts_with(path));
-        let is_shared = self.shared.iter().any(|path| relative.starts_with(path));
+        let is_shared = self.shared_untracked.iter().any(|path| relative.starts_with(path));
         if is_untracked && !is_shared && absolute.exists() {
-            self.shared.push(relative.to_owned());
+            self.shared_untracked.push(relative.to_owned());
         }
-        if written.is_relative() && !written.starts_with("..") {
-            written
+        if expanded.is_relative() && !expanded.starts_with("..") {
+            expanded
         } else {
             self.project.join(relative)
         }
@@ -353,9 +368,9 @@ impl<'a> Access<'a> {
     /// Returns all paths that the sandboxed evaluation may read.
     fn into_readable(self) -> Vec<PathBuf> {
         let root = self.revisions.root();
-        let shared = self.shared.iter().map(|path| root.join(path));
+        let shared = self.shared_untracked.iter().map(|path| root.join(path));
         // A directory above the repository would expose `.git`, which may contain the job's token.
-        let outside = self.outside.iter().filter(|path| !root.starts_with(path)).cloned();
+        let outside = self.external_paths.iter().filter(|path| !root.starts_with(path)).cloned();
         shared.chain(outside).chain([self.project.to_owned()]).collect()
     }
 }

@@ -1,11 +1,11 @@
 //! The child process that evaluates one revision in the sandbox.
 
-use super::request::{ProjectSummary, Request};
+use super::request::{EvaluationRequest, ProjectSummary};
 use super::sandbox;
 use crate::cli::exit::CommandResult;
 use crate::cli::rules::InventoryRules;
 use crate::cli::setup::session::{Session, runtime};
-use inventory::StandIns;
+use inventory::SubstituteHosts;
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use language::locks::lock;
 use plan::event::{Event, Observer};
@@ -19,9 +19,9 @@ use terminal::output::eprint;
 
 /// Prints each warning once, and ignores all other events.
 #[derive(Default)]
-struct Warnings(Mutex<HashSet<String>>);
+struct WarningPrinter(Mutex<HashSet<String>>);
 
-impl Observer for Warnings {
+impl Observer for WarningPrinter {
     fn observe(&self, event: &Event) {
         if let Event::Warning { text, problem: Some(problem) } = event
             && lock(&self.0).insert(text.clone())
@@ -44,12 +44,13 @@ fn pipe_error(error: impl Into<io::Error>) -> Vec<Diagnostic> {
 /// Reads an [`EvaluationRequest`] from standard input, evaluates the project in the working
 /// directory, and writes a [`ProjectSummary`] and the declarations to standard output.
 pub(in crate::cli) fn evaluate() -> CommandResult {
-    let request: Request = serde_json::from_reader(io::stdin().lock()).map_err(pipe_error)?;
+    let request: EvaluationRequest =
+        serde_json::from_reader(io::stdin().lock()).map_err(pipe_error)?;
     let mut out = File::from(io::stdout().as_fd().try_clone_to_owned().map_err(pipe_error)?);
     let snapshot = request.snapshot.as_deref().map(Snapshot::read).transpose()?;
     sandbox::enter(&request.readable)?;
 
-    let mut stand_ins = StandIns::default();
+    let mut stand_ins = SubstituteHosts::default();
     stand_ins.groups.clone_from(&request.group_names);
     for (name, source, groups) in snapshot.iter().flat_map(Snapshot::hosts) {
         stand_ins.recorded.push((name.to_owned(), source.to_owned(), groups.to_vec()));
@@ -61,9 +62,9 @@ pub(in crate::cli) fn evaluate() -> CommandResult {
     out.write_all(format!("{summary}\n").as_bytes()).map_err(pipe_error)?;
     let collector = Arc::new(Collector::new(Box::new(out), snapshot));
     session.set_offline(collector.clone());
-    let run = session.plan(Arc::new(Warnings::default()))?;
-    runtime()?.block_on(run.playbooks(&session.playbooks))?;
-    if let Some(error) = run.unmatched_start() {
+    let run = session.new_plan_run(Arc::new(WarningPrinter::default()))?;
+    runtime()?.block_on(run.run_playbooks(&session.playbooks))?;
+    if let Some(error) = run.unmatched_start_at_error() {
         return Err(vec![error]);
     }
     collector.finish().map_err(pipe_error)?;
@@ -74,7 +75,7 @@ pub(in crate::cli) fn evaluate() -> CommandResult {
 fn summarize(session: &Session) -> ProjectSummary {
     let (inventory, _) = session.inventory_and_limit();
     let mut rules = InventoryRules::for_session(session);
-    let protection = |host: &String| match rules.of_host(host) {
+    let protection = |host: &String| match rules.for_host(host) {
         Ok(host_rules) => {
             (!host_rules.protection.is_empty()).then(|| (host.clone(), Ok(host_rules.protection)))
         }
@@ -82,7 +83,7 @@ fn summarize(session: &Session) -> ProjectSummary {
     };
     let groups = inventory.groups.keys().filter(|group| *group != "all");
     ProjectSummary {
-        sources: session.sources.clone(),
+        sources: session.inventory_sources.clone(),
         playbooks: session.playbooks.clone(),
         groups: groups.map(|group| (group.clone(), inventory.hosts_of(group))).collect(),
         protections: inventory.hosts.keys().filter_map(protection).collect(),

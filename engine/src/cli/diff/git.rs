@@ -1,6 +1,6 @@
 //! Reads revisions with git's plumbing commands, which run no hooks and no filters.
 
-use super::tree::Tree;
+use super::tree::RevisionTree;
 use std::collections::HashMap;
 use std::ffi::OsStr;
 use std::io::{self, BufRead, BufReader, Read, Write};
@@ -49,7 +49,7 @@ impl Repository {
         git
     }
 
-    fn output(&self, arguments: &[&str]) -> io::Result<Vec<u8>> {
+    fn run_git(&self, arguments: &[&str]) -> io::Result<Vec<u8>> {
         let output = self.git().args(arguments).output();
         let output =
             output.map_err(|error| io::Error::other(format!("cannot run git: {error}")))?;
@@ -63,7 +63,7 @@ impl Repository {
     /// Returns the ID of the commit that a revision names.
     pub(super) fn resolve(&self, revision: &str) -> io::Result<String> {
         let commit = format!("{revision}^{{commit}}");
-        let id = self.output(&["rev-parse", "--verify", "--end-of-options", &commit])?;
+        let id = self.run_git(&["rev-parse", "--verify", "--end-of-options", &commit])?;
         Ok(String::from_utf8_lossy(&id).trim().to_owned())
     }
 
@@ -79,10 +79,10 @@ impl Repository {
                 path: OsStr::from_bytes(&line[tab + 1..]).into(),
             })
         };
-        Ok(self.output(arguments)?.split(|byte| *byte == 0).filter_map(parse).collect())
+        Ok(self.run_git(arguments)?.split(|byte| *byte == 0).filter_map(parse).collect())
     }
 
-    fn index(&self) -> io::Result<Vec<Entry>> {
+    fn index_entries(&self) -> io::Result<Vec<Entry>> {
         let mut entries = self.entries(&["ls-files", "--stage", "-z"], 1)?;
         // A file with a merge conflict is listed once for each side.
         entries.dedup_by(|entry, other| entry.path == other.path);
@@ -94,7 +94,7 @@ impl Repository {
         let mut arguments =
             vec!["ls-files", "--others", "--directory", "--no-empty-directory", "-z"];
         arguments.extend((!includes_ignored).then_some("--exclude-standard"));
-        let output = self.output(&arguments)?;
+        let output = self.run_git(&arguments)?;
         let paths = output.split(|byte| *byte == 0).filter(|path| !path.is_empty());
         Ok(paths.map(|path| Path::new(OsStr::from_bytes(path)).components().collect()).collect())
     }
@@ -105,20 +105,24 @@ impl Repository {
     }
 
     /// Copies the tracked files of the work tree to `prefix` in `tree`.
-    pub(super) fn export_work_tree(&self, prefix: &Path, tree: &mut Tree) -> io::Result<()> {
-        for Entry { mode, object, path } in self.index()? {
+    pub(super) fn export_work_tree(
+        &self,
+        prefix: &Path,
+        tree: &mut RevisionTree,
+    ) -> io::Result<()> {
+        for Entry { mode, object, path } in self.index_entries()? {
             let (source, target) = (self.root.join(&path), prefix.join(&path));
             // A file that has been deleted is not part of the revision.
-            let Ok(found) = source.symlink_metadata() else { continue };
+            let Ok(metadata) = source.symlink_metadata() else { continue };
             if mode == SUBMODULE_MODE {
                 match self.submodule(&path) {
                     Some(submodule) => submodule.export_work_tree(&target, tree)?,
                     None => tree.add_missing_submodule(&target, &object),
                 }
-            } else if found.is_symlink() {
+            } else if metadata.is_symlink() {
                 tree.add_link(&target, source.read_link()?);
-            } else if found.is_file() {
-                let is_executable = found.permissions().mode() & 0o100 != 0;
+            } else if metadata.is_file() {
+                let is_executable = metadata.permissions().mode() & 0o100 != 0;
                 tree.add_file(&target, &std::fs::read(source)?, is_executable)?;
             }
         }
@@ -130,11 +134,11 @@ impl Repository {
         &self,
         commit: &str,
         prefix: &Path,
-        tree: &mut Tree,
+        tree: &mut RevisionTree,
     ) -> io::Result<()> {
         let entries = self.entries(&["ls-tree", "-r", "-z", "--full-tree", commit], 2)?;
         let staged: HashMap<PathBuf, String> =
-            self.index()?.into_iter().map(|entry| (entry.path, entry.object)).collect();
+            self.index_entries()?.into_iter().map(|entry| (entry.path, entry.object)).collect();
         let mut git = self.git();
         let mut child = git
             .args(["cat-file", "--batch"])
@@ -175,7 +179,7 @@ impl Repository {
         path: &Path,
         commit: &str,
         target: &Path,
-        tree: &mut Tree,
+        tree: &mut RevisionTree,
     ) -> io::Result<()> {
         match self.submodule(path) {
             Some(submodule) if submodule.resolve(commit).is_ok() => {

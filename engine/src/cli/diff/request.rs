@@ -4,7 +4,7 @@ use crate::cli::setup::options::{
     ConnectionOptions, InventoryOptions, PlaybookOptions, VaultOptions,
 };
 use indexmap::IndexMap;
-use language::vault::Secret;
+use language::vault::VaultPassword;
 use protocol::protection::Protection;
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
@@ -13,7 +13,7 @@ use std::path::PathBuf;
 /// The options with which both revisions are evaluated. It is sent on standard input, because it may
 /// contain passwords.
 #[derive(Serialize, Deserialize)]
-pub(in crate::cli) struct Request {
+pub(in crate::cli) struct EvaluationRequest {
     pub(super) inventory: Vec<String>,
     pub(super) limit: Option<String>,
     pub(super) playbooks: Vec<PathBuf>,
@@ -35,15 +35,15 @@ pub(in crate::cli) struct Request {
     pub(super) group_names: Vec<String>,
 }
 
-impl Request {
+impl EvaluationRequest {
     /// Creates a request from the options that affect what a project declares.
     pub(in crate::cli) fn new(
         hosts: &InventoryOptions,
         playbook: &PlaybookOptions,
         connection: &ConnectionOptions,
-        secrets: &[Secret],
-    ) -> Request {
-        Request {
+        secrets: &[VaultPassword],
+    ) -> EvaluationRequest {
+        EvaluationRequest {
             inventory: hosts.inventory.clone(),
             limit: hosts.limit.clone(),
             playbooks: playbook.playbooks.clone(),
@@ -67,7 +67,8 @@ impl Request {
     }
 
     pub(super) fn into_options(self) -> (InventoryOptions, PlaybookOptions, ConnectionOptions) {
-        let secrets = self.passwords.into_iter().map(|(id, password)| Secret { id, password });
+        let secrets =
+            self.passwords.into_iter().map(|(id, password)| VaultPassword { id, password });
         let vault = VaultOptions { received: Some(secrets.collect()), ..VaultOptions::default() };
         let hosts = InventoryOptions {
             inventory: self.inventory,

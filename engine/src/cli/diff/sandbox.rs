@@ -41,7 +41,7 @@ mod kernel {
     use std::path::PathBuf;
 
     /// The system calls that start programs, reach the network or act through another process.
-    const FORBIDDEN_CALLS: [c_long; 9] = [
+    const FORBIDDEN_SYSCALLS: [c_long; 9] = [
         libc::SYS_execve,
         libc::SYS_execveat,
         libc::SYS_socket,
@@ -56,14 +56,14 @@ mod kernel {
     /// `AUDIT_ARCH_X86_64` or `AUDIT_ARCH_AARCH64`.
     const ARCHITECTURE: u32 = if cfg!(target_arch = "x86_64") { 0xc000_003e } else { 0xc000_00b7 };
     /// The numbers of the x32 ABI start here.
-    const FIRST_FOREIGN_CALL: u32 = 0x4000_0000;
+    const FIRST_X32_SYSCALL: u32 = 0x4000_0000;
 
     // Classic BPF instructions, and the offsets of the fields of `struct seccomp_data`.
     const LOAD_WORD: u16 = 0x20;
     const JUMP_IF_EQUAL: u16 = 0x15;
     const JUMP_IF_AT_LEAST: u16 = 0x35;
     const RETURN: u16 = 0x06;
-    const CALL_OFFSET: u32 = 0;
+    const SYSCALL_NUMBER_OFFSET: u32 = 0;
     const ARCHITECTURE_OFFSET: u32 = 4;
 
     // From `linux/landlock.h`. `ALL_ACCESS` holds the rights of the first version of the interface.
@@ -90,7 +90,7 @@ mod kernel {
         // SAFETY: the call takes only integers.
         check(unsafe { libc::prctl(libc::PR_SET_NO_NEW_PRIVS, ENABLE, NONE, NONE, NONE) }.into())?;
         restrict_files(readable)?;
-        restrict_calls()
+        restrict_syscalls()
     }
 
     /// Uses Landlock, if the kernel has it. Otherwise only the evaluator's own checks apply to files.
@@ -136,7 +136,7 @@ mod kernel {
     }
 
     /// Installs a seccomp filter that makes the forbidden calls fail.
-    fn restrict_calls() -> io::Result<()> {
+    fn restrict_syscalls() -> io::Result<()> {
         let statement = |code, k| sock_filter { code, jt: 0, jf: 0, k };
         let refuse = statement(RETURN, libc::SECCOMP_RET_ERRNO | libc::EPERM.cast_unsigned());
         let refuse_if = |code, k| [sock_filter { code, jt: 0, jf: 1, k }, refuse];
@@ -144,11 +144,12 @@ mod kernel {
             statement(LOAD_WORD, ARCHITECTURE_OFFSET),
             sock_filter { code: JUMP_IF_EQUAL, jt: 1, jf: 0, k: ARCHITECTURE },
             refuse,
-            statement(LOAD_WORD, CALL_OFFSET),
+            statement(LOAD_WORD, SYSCALL_NUMBER_OFFSET),
         ];
-        filter.extend(refuse_if(JUMP_IF_AT_LEAST, FIRST_FOREIGN_CALL));
-        filter
-            .extend(FORBIDDEN_CALLS.iter().flat_map(|call| refuse_if(JUMP_IF_EQUAL, *call as u32)));
+        filter.extend(refuse_if(JUMP_IF_AT_LEAST, FIRST_X32_SYSCALL));
+        filter.extend(
+            FORBIDDEN_SYSCALLS.iter().flat_map(|call| refuse_if(JUMP_IF_EQUAL, *call as u32)),
+        );
         filter.push(statement(RETURN, libc::SECCOMP_RET_ALLOW));
         let program = sock_fprog { len: filter.len() as u16, filter: filter.as_mut_ptr() };
         let mode = c_ulong::from(libc::SECCOMP_MODE_FILTER);

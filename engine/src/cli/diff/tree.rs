@@ -12,12 +12,12 @@ use std::time::UNIX_EPOCH;
 pub(super) struct OpaqueFile {
     /// What it is, as a noun.
     pub(super) kind: &'static str,
-    pub(super) why: &'static str,
+    pub(super) reason: &'static str,
     digest: String,
 }
 
 /// The copy of a revision.
-pub(super) struct Tree {
+pub(super) struct RevisionTree {
     pub(super) root: PathBuf,
     /// Links are created last, so that no file is written through one.
     links: Vec<(PathBuf, PathBuf)>,
@@ -26,9 +26,14 @@ pub(super) struct Tree {
     pub(super) group_names: BTreeSet<String>,
 }
 
-impl Tree {
-    pub(super) fn new(root: PathBuf) -> Tree {
-        Tree { root, links: Vec::new(), opaque: BTreeMap::new(), group_names: BTreeSet::new() }
+impl RevisionTree {
+    pub(super) fn new(root: PathBuf) -> RevisionTree {
+        RevisionTree {
+            root,
+            links: Vec::new(),
+            opaque: BTreeMap::new(),
+            group_names: BTreeSet::new(),
+        }
     }
 
     /// Creates the directories above a path in the tree, and returns the whole path.
@@ -59,7 +64,7 @@ impl Tree {
             path.extension().is_some_and(|extension| extension == "yml" || extension == "yaml");
         let yaml = if is_yaml { String::from_utf8_lossy(content) } else { "".into() };
         self.group_names.extend(group_names(path, &yaml));
-        if let Some((kind, why)) = classify(path, &yaml) {
+        if let Some((kind, why)) = classify_opaque_file(path, &yaml) {
             self.add_opaque(path, kind, why, content);
         }
         Ok(())
@@ -67,8 +72,10 @@ impl Tree {
 
     /// Records the digest of a file whose effect on hosts a diff cannot evaluate, such as a plugin.
     fn add_opaque(&mut self, path: &Path, kind: &'static str, why: &'static str, content: &[u8]) {
-        self.opaque
-            .insert(path.to_owned(), OpaqueFile { kind, why, digest: digest::content(content) });
+        self.opaque.insert(
+            path.to_owned(),
+            OpaqueFile { kind, reason: why, digest: digest::content_hash(content) },
+        );
     }
 
     /// Records a symlink for `finish` to create. If it points outside the repository, its effect on
@@ -103,13 +110,15 @@ impl Tree {
     /// changed or removed since `base`. Files that have only been moved are left out.
     pub(super) fn changed_opaque_files<'a>(
         &'a self,
-        base: &'a Tree,
+        base: &'a RevisionTree,
     ) -> BTreeMap<&'a Path, &'a OpaqueFile> {
-        let only_in = |tree: &'a Tree, other: &'a Tree| {
-            let known: BTreeSet<_> =
+        let only_in = |tree: &'a RevisionTree, other: &'a RevisionTree| {
+            let other_files: BTreeSet<_> =
                 other.opaque.iter().map(|(path, file)| (path.file_name(), &file.digest)).collect();
             let files = tree.opaque.iter().map(|(path, file)| (path.as_path(), file));
-            files.filter(move |&(path, file)| !known.contains(&(path.file_name(), &file.digest)))
+            files.filter(move |&(path, file)| {
+                !other_files.contains(&(path.file_name(), &file.digest))
+            })
         };
         only_in(base, self).chain(only_in(self, base)).collect()
     }
@@ -117,7 +126,7 @@ impl Tree {
 
 /// If a diff cannot evaluate a file's effect on hosts, returns the kind of file and the reason.
 /// `yaml` is its content if it is a YAML file.
-fn classify(path: &Path, yaml: &str) -> Option<(&'static str, &'static str)> {
+fn classify_opaque_file(path: &Path, yaml: &str) -> Option<(&'static str, &'static str)> {
     let directories = || path.parent().into_iter().flatten().filter_map(|name| name.to_str());
     let is_plugin_directory = |name: &str| {
         matches!(name, "library" | "module_utils" | "plugins") || name.ends_with("_plugins")

@@ -23,22 +23,23 @@ pub(super) struct Build {
 impl Build {
     pub(super) fn run(&self) -> CommandResult {
         let current_dir = [PathBuf::from(".")];
-        for folder in if self.folders.is_empty() { &current_dir[..] } else { &self.folders } {
+        for directory in if self.folders.is_empty() { &current_dir[..] } else { &self.folders } {
             let no_galaxy_file_error = || {
                 let error = Diagnostic::input(format!(
                     "there is no `galaxy.yml` in `{}`",
-                    folder.display()
+                    directory.display()
                 ));
                 vec![error.hint("pass a collection's source directory, or create one with `engine galaxy collection init`")]
             };
-            let info = manifest::source(folder)?.ok_or_else(no_galaxy_file_error)?;
+            let info =
+                manifest::read_galaxy_metadata(directory)?.ok_or_else(no_galaxy_file_error)?;
             let Some(version) =
                 info.version.as_deref().filter(|version| semver::Version::parse(version).is_ok())
             else {
                 let error = Diagnostic::input(format!(
                     "the `version` of `{}` in `{}` is not a valid version",
                     info.full_name(),
-                    folder.display()
+                    directory.display()
                 ));
                 return Err(vec![error.hint("versions have three numbers, such as `1.0.0`")]);
             };
@@ -53,9 +54,9 @@ impl Build {
             let write_error = |error: std::io::Error| {
                 vec![Diagnostic::input(format!("`{}` cannot be written: {error}", path.display()))]
             };
-            let archive = manifest::build(folder, &info)?;
+            let archive = manifest::build(directory, &info)?;
             std::fs::create_dir_all(&self.output_path).map_err(write_error)?;
-            language::files::write::shared(&path, &archive).map_err(write_error)?;
+            language::files::write::write_public(&path, &archive).map_err(write_error)?;
             let absolute_path = std::path::absolute(&path).unwrap_or(path);
             print(&format!(
                 "Created collection for {} at {}\n",

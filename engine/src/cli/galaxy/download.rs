@@ -6,7 +6,7 @@ use crate::cli::exit::CommandResult;
 use galaxy::requirements::Kind;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use std::path::PathBuf;
-use terminal::legible::line;
+use terminal::escape::escape_single_line;
 use terminal::output::print;
 
 /// `ansible-galaxy collection download`.
@@ -53,7 +53,7 @@ impl Download {
         };
         installer_options.with_installer(|installer| {
             let mut packages = installer.resolve(&requirements)?;
-            installer.load(&mut packages, &requirements)?;
+            installer.fetch_missing(&mut packages, &requirements)?;
             let write_error = |error: std::io::Error| {
                 vec![Diagnostic::input(format!(
                     "`{}` cannot be written: {error}",
@@ -71,16 +71,16 @@ impl Download {
                 );
                 let bytes =
                     package.content.as_ref().map(|content| &*content.bytes).unwrap_or_default();
-                language::files::write::shared(&self.download_path.join(&file), bytes)
+                language::files::write::write_public(&self.download_path.join(&file), bytes)
                     .map_err(write_error)?;
                 list.push_str(&format!("- name: {file}\n  type: file\n"));
                 print(&format!(
                     "Collection '{}:{}' was downloaded successfully\n",
-                    line(&package.locked.name),
-                    line(version)
+                    escape_single_line(&package.locked.name),
+                    escape_single_line(version)
                 ));
             }
-            language::files::write::shared(
+            language::files::write::write_public(
                 &self.download_path.join("requirements.yml"),
                 list.as_bytes(),
             )

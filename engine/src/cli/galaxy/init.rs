@@ -2,7 +2,7 @@
 
 use super::skeleton::{self, Skeleton, Variables};
 use crate::cli::exit::CommandResult;
-use galaxy::requirements::{is_collection_name, is_folder_name};
+use galaxy::requirements::{is_collection_name, is_valid_role_name};
 use language::diagnostic::{Diagnostic, EXIT_DONE, Result};
 use std::path::{Path, PathBuf};
 use terminal::output::print;
@@ -72,7 +72,7 @@ const ROLE_FILES: [(&str, &str); 8] = [
     ("vars/main.yml", "---\n# Variables that users of the role should not override.\n"),
 ];
 /// The empty directories of a new role.
-const ROLE_FOLDERS: [&str; 2] = ["files", "templates"];
+const ROLE_DIRECTORIES: [&str; 2] = ["files", "templates"];
 
 /// The files of a new collection. `SPACE` is a placeholder for its namespace.
 const COLLECTION_FILES: [(&str, &str); 4] = [
@@ -90,7 +90,7 @@ const COLLECTION_FILES: [(&str, &str); 4] = [
     ),
 ];
 /// The empty directories of a new collection.
-const COLLECTION_FOLDERS: [&str; 3] = ["docs", "plugins", "roles"];
+const COLLECTION_DIRECTORIES: [&str; 3] = ["docs", "plugins", "roles"];
 
 impl InitOptions {
     /// Returns `path` below `--init-path`. Fails if it exists, unless `--force` is given.
@@ -111,14 +111,14 @@ impl InitOptions {
         &self,
         path: &Path,
         files: &[(&str, &str)],
-        folders: &[&str],
+        directories: &[&str],
         fill: impl Fn(&str) -> String,
     ) -> Result<()> {
         let destination = self.checked_destination(path)?;
         let write = || -> std::io::Result<()> {
-            folders
+            directories
                 .iter()
-                .try_for_each(|folder| std::fs::create_dir_all(destination.join(folder)))?;
+                .try_for_each(|directory| std::fs::create_dir_all(destination.join(directory)))?;
             files.iter().try_for_each(|(name, text)| {
                 let file = destination.join(name);
                 std::fs::create_dir_all(file.parent().unwrap_or(&destination))?;
@@ -136,7 +136,7 @@ impl InitOptions {
 
 impl Role {
     pub(super) fn run(&self) -> CommandResult {
-        if !is_folder_name(&self.name) {
+        if !is_valid_role_name(&self.name) {
             return Err(vec![
                 Diagnostic::input(format!("`{}` is not a valid role name", self.name))
                     .hint("use letters, digits, `_` and `-`"),
@@ -154,7 +154,7 @@ impl Role {
             None => self.options.create_files(
                 Path::new(&self.name),
                 &ROLE_FILES,
-                &ROLE_FOLDERS,
+                &ROLE_DIRECTORIES,
                 |text| text.replace("NAME", &self.name),
             )?,
         }
@@ -185,7 +185,12 @@ impl Collection {
             }
             None => {
                 let fill = |text: &str| text.replace("SPACE", namespace).replace("NAME", name);
-                self.options.create_files(&path, &COLLECTION_FILES, &COLLECTION_FOLDERS, fill)?;
+                self.options.create_files(
+                    &path,
+                    &COLLECTION_FILES,
+                    &COLLECTION_DIRECTORIES,
+                    fill,
+                )?;
             }
         }
         print(&format!("- Collection {} was created successfully\n", self.name));

@@ -1,15 +1,17 @@
 //! `install` with `ansible-galaxy` semantics: installed packages are kept if they satisfy the
 //! requirement, and an existing lock file is updated.
 
-use super::requirements::{InstallerOptions, ServerOptions, SignatureOptions, read_files};
+use super::requirements::{
+    InstallerOptions, ServerOptions, SignatureOptions, read_requirements_files,
+};
 use crate::cli::exit::CommandResult;
+use galaxy::install::Outcome;
 use galaxy::lock::Lock;
-use galaxy::place::Outcome;
-use galaxy::requirements::{Kind, Requirement, of_word};
-use galaxy::{Done as InstallResult, Installer};
+use galaxy::requirements::{Kind, Requirement, parse_argument};
+use galaxy::{InstallResult, Installer};
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind as ErrorKind};
 use std::path::{Path, PathBuf};
-use terminal::legible::line;
+use terminal::escape::escape_single_line;
 use terminal::output::{eprint, print};
 use terminal::paint::Paint;
 
@@ -110,9 +112,9 @@ impl Roles {
         let (mut requirements, lock) =
             read_requirements(Kind::Role, &self.names, self.file.as_deref())?;
         if !is_implicit_role || self.roles_path.is_some() {
-            let all = requirements.len();
+            let total_count = requirements.len();
             requirements.retain(|requirement| requirement.kind == Kind::Role);
-            if requirements.len() < all && is_implicit_role {
+            if requirements.len() < total_count && is_implicit_role {
                 eprint(
                     "[WARNING]: skipping the collections in the requirements file, because --roles-path applies only to roles\n",
                 );
@@ -153,14 +155,15 @@ pub(super) fn read_requirements(
     file: Option<&Path>,
 ) -> Result<(Vec<Requirement>, Option<PathBuf>), Vec<Diagnostic>> {
     if let Some(file) = file {
-        let (requirements, lock) = read_files(&[file.to_path_buf()])?;
+        let (requirements, lock) = read_requirements_files(&[file.to_path_buf()])?;
         return Ok((requirements, Some(lock).filter(|lock| lock.is_file())));
     }
     if names.is_empty() {
-        let error = Diagnostic::new(ErrorKind::Usage, format!("no {} was specified", kind.word()));
+        let error =
+            Diagnostic::new(ErrorKind::Usage, format!("no {} was specified", kind.as_str()));
         return Err(vec![error.hint("pass names, or a requirements file with `-r FILE`")]);
     }
-    Ok((names.iter().map(|name| of_word(kind, name)).collect::<Result<_, _>>()?, None))
+    Ok((names.iter().map(|name| parse_argument(kind, name)).collect::<Result<_, _>>()?, None))
 }
 
 /// Installs the requirements, prints the outcome, and updates the lock file if there is one. With
@@ -172,7 +175,7 @@ fn install(
     ignore_errors: bool,
 ) -> CommandResult {
     let existing_lock = lock.map(Lock::read).transpose()?.flatten();
-    let kinds = [Kind::Role, Kind::Collection]
+    let requested_kinds = [Kind::Role, Kind::Collection]
         .map(|kind| requirements.iter().any(|requirement| requirement.kind == kind));
     let installer_options = InstallerOptions {
         keeps_installed: existing_lock.is_none(),
@@ -198,14 +201,14 @@ fn install(
                 Err(errors) => return Err(errors),
             }
         }
-        print(&install_report(&all, kinds));
+        print(&install_report(&all, requested_kinds));
         if let (Some(path), Some(existing_lock)) = (lock, existing_lock) {
             let mut after = Lock::of(all.iter().map(|result| &result.package));
             // Keep the lock entries of a kind that was not requested. After a failure, also keep
             // the old entries, so that failed packages and their dependencies stay pinned.
             for (installed, before, was_requested) in [
-                (&mut after.roles, existing_lock.roles, kinds[0]),
-                (&mut after.collections, existing_lock.collections, kinds[1]),
+                (&mut after.roles, existing_lock.roles, requested_kinds[0]),
+                (&mut after.collections, existing_lock.collections, requested_kinds[1]),
             ] {
                 if has_failed || !was_requested {
                     let unchanged_entries: Vec<_> = before
@@ -228,8 +231,8 @@ fn install_together(
     requirements: &[Requirement],
 ) -> Result<Vec<InstallResult>, Vec<Diagnostic>> {
     let mut packages = installer.resolve(requirements)?;
-    installer.load(&mut packages, requirements)?;
-    installer.put(packages)
+    installer.fetch_missing(&mut packages, requirements)?;
+    installer.install(packages)
 }
 
 /// Formats the outcome in the wording of `ansible-galaxy`, which other tools parse. The flags
@@ -245,7 +248,7 @@ fn install_report(all: &[InstallResult], [roles, collections]: [bool; 2]) -> Str
                 .locked
                 .version
                 .as_deref()
-                .map(|version| format!(" ({})", line(version)))
+                .map(|version| format!(" ({})", escape_single_line(version)))
                 .unwrap_or_default();
             let status_text = if result.outcome == Outcome::Kept {
                 "is already installed, skipping."
@@ -254,7 +257,7 @@ fn install_report(all: &[InstallResult], [roles, collections]: [bool; 2]) -> Str
             };
             text.push_str(&format!(
                 "- {}{version} {status_text}\n",
-                line(&result.package.locked.name)
+                escape_single_line(&result.package.locked.name)
             ));
         }
     }
@@ -270,8 +273,8 @@ fn install_report(all: &[InstallResult], [roles, collections]: [bool; 2]) -> Str
             let version = result.package.locked.version.as_deref().unwrap_or("*");
             text.push_str(&format!(
                 "{}:{} was installed successfully\n",
-                line(&result.package.locked.name),
-                line(version)
+                escape_single_line(&result.package.locked.name),
+                escape_single_line(version)
             ));
         }
     }

@@ -3,12 +3,12 @@
 use super::requirements::install_directories;
 use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
-use galaxy::place::{Installed, Places, all_installed, remove_role};
+use galaxy::install::{InstallPaths, Installed, all_installed, remove_role};
 use galaxy::requirements::Kind;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use serde_json::{Value as Json, json};
 use std::path::PathBuf;
-use terminal::legible::line;
+use terminal::escape::escape_single_line;
 use terminal::output::{eprint, print, print_json};
 
 /// `ansible-galaxy collection list`.
@@ -61,28 +61,33 @@ pub(super) struct Remove {
 /// `name` is not installed.
 fn installed_by_directory(
     kind: Kind,
-    install_dirs: &Places,
+    install_dirs: &InstallPaths,
     name: Option<&str>,
 ) -> Result<Vec<(PathBuf, Vec<Installed>)>, Vec<Diagnostic>> {
-    let folders = if kind == Kind::Role { &install_dirs.roles } else { &install_dirs.collections };
-    let package_directory = |folder: &PathBuf| {
-        if kind == Kind::Role || folder.ends_with("ansible_collections") {
-            folder.clone()
+    let directories =
+        if kind == Kind::Role { &install_dirs.roles } else { &install_dirs.collections };
+    let package_directory = |directory: &PathBuf| {
+        if kind == Kind::Role || directory.ends_with("ansible_collections") {
+            directory.clone()
         } else {
-            folder.join("ansible_collections")
+            directory.join("ansible_collections")
         }
     };
     let mut all: Vec<(PathBuf, Vec<Installed>)> = Vec::new();
-    for folder in folders.iter().map(package_directory).filter(|folder| folder.is_dir()) {
-        let mut packages = all_installed(kind, &folder);
+    for directory in
+        directories.iter().map(package_directory).filter(|directory| directory.is_dir())
+    {
+        let mut packages = all_installed(kind, &directory);
         packages.retain(|package| name.is_none_or(|name| package.name == name));
-        if !all.iter().any(|(other, _)| *other == folder) {
-            all.push((folder, packages));
+        if !all.iter().any(|(other, _)| *other == directory) {
+            all.push((directory, packages));
         }
     }
     if let Some(name) = name.filter(|_| all.iter().all(|(_, packages)| packages.is_empty())) {
-        let error = Diagnostic::input(format!("the {} `{name}` is not installed", kind.word()));
-        return Err(vec![error.note(format!("searched in: {}", language::files::listed(folders)))]);
+        let error = Diagnostic::input(format!("the {} `{name}` is not installed", kind.as_str()));
+        return Err(vec![
+            error.note(format!("searched in: {}", language::files::format_path_list(directories))),
+        ]);
     }
     Ok(all)
 }
@@ -99,7 +104,7 @@ impl Collections {
         let all = installed_by_directory(Kind::Collection, &install_dirs, self.name.as_deref())?;
         let version = |package: &Installed| package.version.clone().unwrap_or_else(|| "*".into());
         let as_json = || -> Json {
-            let folder = |packages: &[Installed]| {
+            let directory = |packages: &[Installed]| {
                 packages
                     .iter()
                     .map(|package| (package.name.clone(), json!({ "version": version(package) })))
@@ -108,7 +113,7 @@ impl Collections {
             Json::Object(
                 all.iter()
                     .map(|(path, packages)| {
-                        (path.display().to_string(), Json::Object(folder(packages)))
+                        (path.display().to_string(), Json::Object(directory(packages)))
                     })
                     .collect(),
             )
@@ -134,7 +139,12 @@ impl Collections {
                     };
                     let rows: String = packages
                         .iter()
-                        .map(|package| row(&line(&package.name), &line(&version(package))))
+                        .map(|package| {
+                            row(
+                                &escape_single_line(&package.name),
+                                &escape_single_line(&version(package)),
+                            )
+                        })
                         .collect();
                     let header = row("Collection", "Version")
                         + &row(&"-".repeat(name_width), &"-".repeat(version_width));
@@ -153,7 +163,7 @@ impl Roles {
             installed_by_directory(Kind::Role, &install_dirs, self.name.as_deref())?
         {
             let version = |package: &Installed| {
-                line(
+                escape_single_line(
                     package
                         .version
                         .as_deref()
@@ -164,7 +174,9 @@ impl Roles {
             };
             let rows: String = packages
                 .iter()
-                .map(|package| format!("- {}, {}\n", line(&package.name), version(package)))
+                .map(|package| {
+                    format!("- {}, {}\n", escape_single_line(&package.name), version(package))
+                })
                 .collect();
             print(&format!("# {}\n{rows}", path.display()));
         }
@@ -176,12 +188,14 @@ impl Remove {
     pub(super) fn run(&self) -> CommandResult {
         let install_dirs = install_directories(&Config::read(), self.roles_path.clone(), None);
         for name in &self.names {
-            match install_dirs.roles.iter().find(|folder| folder.join(name).is_dir()) {
-                Some(folder) => {
-                    remove_role(folder, name)?;
-                    print(&format!("- successfully removed {}\n", line(name)));
+            match install_dirs.roles.iter().find(|directory| directory.join(name).is_dir()) {
+                Some(directory) => {
+                    remove_role(directory, name)?;
+                    print(&format!("- successfully removed {}\n", escape_single_line(name)));
                 }
-                None => eprint(&format!("- {} is not installed, skipping.\n", line(name))),
+                None => {
+                    eprint(&format!("- {} is not installed, skipping.\n", escape_single_line(name)))
+                }
             }
         }
         Ok(EXIT_DONE)

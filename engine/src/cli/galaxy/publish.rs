@@ -29,15 +29,15 @@ pub(super) struct Publish {
 
 impl Publish {
     pub(super) fn run(&self) -> CommandResult {
-        let bytes = fetch::file(&self.archive)?;
+        let bytes = fetch::read_archive(&self.archive)?;
         let lock_entry = Locked {
             how: "file".into(),
             source: self.archive.display().to_string(),
             ..Locked::default()
         };
         // Validate the archive first: one that cannot be installed must not be published.
-        let package = Package::collection(lock_entry, bytes.clone())?;
-        let servers = self.servers.open(&Config::read())?;
+        let package = Package::from_collection_archive(lock_entry, bytes.clone())?;
+        let servers = self.servers.clients(&Config::read())?;
         let api = servers
             .first()
             .ok_or_else(|| vec![Diagnostic::input("no galaxy server is configured")])?;
@@ -53,7 +53,7 @@ impl Publish {
             Some(task) => {
                 let limit =
                     (self.import_timeout > 0).then(|| Duration::from_secs(self.import_timeout));
-                api.wait_for(&task, limit)?;
+                api.wait_for_import(&task, limit)?;
                 print(&format!("{name} was published to {}\n", api.server.name));
             }
             None => print(&format!(

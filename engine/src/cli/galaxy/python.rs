@@ -6,7 +6,7 @@ use galaxy::python::{self, Wheel};
 use galaxy::requirements::Kind;
 use language::diagnostic::{Diagnostic, Kind as ErrorKind, Result};
 use std::path::PathBuf;
-use terminal::legible::line;
+use terminal::escape::escape_single_line;
 use terminal::paint::Paint;
 
 /// The Python packages of one `engine install`.
@@ -44,9 +44,9 @@ impl PythonPackages {
     pub(super) fn preview(&self, installer: &Installer<'_>, is_needed: bool) -> Result<String> {
         let wheels = self.required_wheels(installer, is_needed);
         let is_current = wheels.is_empty()
-            || index().is_none()
+            || package_index().is_none()
             || python::is_installed(&wheels, &collections_root(installer)?);
-        Ok(if is_current { String::new() } else { report(&wheels) })
+        Ok(if is_current { String::new() } else { format_added_wheels(&wheels) })
     }
 
     /// Installs the packages. Many modules work without them, so it is only a warning if they are
@@ -61,7 +61,7 @@ impl PythonPackages {
             report: String::new(),
             warning,
         };
-        let Some(index) = index() else { return Ok(unchanged(self.locked.clone(), None)) };
+        let Some(index) = package_index() else { return Ok(unchanged(self.locked.clone(), None)) };
         let wheels = self.required_wheels(installer, is_needed);
         if wheels.is_empty() {
             return Ok(unchanged(wheels, None));
@@ -77,7 +77,11 @@ impl PythonPackages {
         }
         let progress = |name: &str| (installer.progress)(name);
         match python::install(&wheels, &target, &index, &installer.cache, &progress) {
-            Ok(()) => Ok(InstalledPackages { report: report(&wheels), wheels, warning: None }),
+            Ok(()) => Ok(InstalledPackages {
+                report: format_added_wheels(&wheels),
+                wheels,
+                warning: None,
+            }),
             Err(error) if error.kind == ErrorKind::System && !self.only_locked => {
                 Ok(unchanged(self.locked.clone(), Some(error)))
             }
@@ -89,13 +93,13 @@ impl PythonPackages {
 /// Returns the directory that contains the `ansible_collections` into which collections are
 /// installed.
 fn collections_root(installer: &Installer<'_>) -> Result<PathBuf> {
-    let mut directory = installer.places.target(Kind::Collection)?;
+    let mut directory = installer.places.writable_dir(Kind::Collection)?;
     directory.pop();
     Ok(directory)
 }
 
 /// Returns the configured package index or directory of wheels; `None` if fetching is off.
-fn index() -> Option<String> {
+fn package_index() -> Option<String> {
     let configured = Config::read().text("ENGINE_PYTHON_INDEX", "engine", "python_index");
     let index = configured
         .or_else(|| std::env::var("PIP_INDEX_URL").ok())
@@ -104,10 +108,14 @@ fn index() -> Option<String> {
     (index != "off").then_some(index)
 }
 
-fn report(wheels: &[Wheel]) -> String {
+fn format_added_wheels(wheels: &[Wheel]) -> String {
     let added = Paint::stdout().green("+");
     let lines = wheels.iter().map(|wheel| {
-        format!("{added} Python package {} {}\n", line(&wheel.name), line(&wheel.version))
+        format!(
+            "{added} Python package {} {}\n",
+            escape_single_line(&wheel.name),
+            escape_single_line(&wheel.version)
+        )
     });
     lines.collect()
 }

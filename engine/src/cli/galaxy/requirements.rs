@@ -5,23 +5,23 @@ use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
 use galaxy::api::Api;
 use galaxy::cache::Cache;
+use galaxy::install::{InstallPaths, Outcome, find_installed};
 use galaxy::lock::{Lock, read_python_packages};
 use galaxy::manifest::SignaturePolicy;
 use galaxy::package::Package;
-use galaxy::place::{Outcome, Places, installed};
 use galaxy::python::imports_ansible;
 use galaxy::requirements::{self, Kind, Requirement};
-use galaxy::{Done as InstallResult, Installer, servers};
+use galaxy::{InstallResult, Installer, servers};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind as ErrorKind};
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
-use terminal::legible::line;
+use terminal::escape::escape_single_line;
 use terminal::output::{eprint, print};
 use terminal::paint::Paint;
-use terminal::prompt::Screen;
+use terminal::prompt::ProgressTarget;
 
 /// Install the roles and collections listed in `requirements.yml`.
 ///
@@ -81,7 +81,7 @@ pub(crate) struct ServerOptions {
 
 impl ServerOptions {
     /// Returns the servers to query, in order.
-    pub(crate) fn open(&self, config: &Config) -> Result<Vec<Arc<Api>>, Vec<Diagnostic>> {
+    pub(crate) fn clients(&self, config: &Config) -> Result<Vec<Arc<Api>>, Vec<Diagnostic>> {
         let options = servers::Options {
             server: self.server.clone(),
             token: self.token.clone(),
@@ -90,7 +90,7 @@ impl ServerOptions {
         };
         let setting =
             |variable: &str, section: &str, key: &str| config.text(variable, section, key);
-        Ok(servers::configured(&setting, &options)?
+        Ok(servers::from_config(&setting, &options)?
             .into_iter()
             .map(|server| Arc::new(Api::new(server)))
             .collect())
@@ -144,7 +144,7 @@ impl SignatureOptions {
             .required_valid_signature_count
             .clone()
             .or_else(|| config.text(count.0, count.1, count.2));
-        let (required, strict) = SignaturePolicy::count(count.as_deref().unwrap_or("1"))?;
+        let (required, strict) = SignaturePolicy::parse_count(count.as_deref().unwrap_or("1"))?;
         let configured = config.list(
             "ANSIBLE_GALAXY_IGNORE_SIGNATURE_STATUS_CODES",
             "galaxy",
@@ -188,7 +188,7 @@ impl InstallerOptions {
         );
         let mismatch = config.text(mismatch.0, mismatch.1, mismatch.2);
         let installer = Installer {
-            servers: self.servers.open(&config)?,
+            servers: self.servers.clients(&config)?,
             places,
             cache: Cache::of_user(),
             lock: self.lock,
@@ -216,7 +216,7 @@ pub(crate) fn install_directories(
     config: &Config,
     roles: Option<PathBuf>,
     collections: Option<PathBuf>,
-) -> Places {
+) -> InstallPaths {
     let or_defaults = |configured: Vec<PathBuf>, defaults: &[&str]| {
         if !configured.is_empty() {
             return configured;
@@ -224,12 +224,12 @@ pub(crate) fn install_directories(
         // Without a home directory, `~` would be taken as a literal directory name.
         defaults
             .iter()
-            .map(|path| config.path(path))
+            .map(|path| config.resolve_path(path))
             .filter(|path| !path.starts_with("~"))
             .collect()
     };
     let configured = config.paths("ANSIBLE_ROLES_PATH", "defaults", "roles_path");
-    Places {
+    InstallPaths {
         roles: roles
             .map_or_else(|| or_defaults(configured, playbook::ROLES_PATH), |path| vec![path]),
         collections: collections.map_or_else(
@@ -245,7 +245,7 @@ pub(crate) fn install_directories(
 }
 
 /// Reads requirements files. Returns their requirements and the path of their lock file.
-pub(crate) fn read_files(
+pub(crate) fn read_requirements_files(
     files: &[PathBuf],
 ) -> Result<(Vec<Requirement>, PathBuf), Vec<Diagnostic>> {
     let found =
@@ -276,7 +276,7 @@ impl Install {
         let (required, path) = if has_no_requirements_file && has_python_code {
             (Vec::new(), PathBuf::from("requirements.lock"))
         } else {
-            read_files(&self.files)?
+            read_requirements_files(&self.files)?
         };
         let lock = Lock::read(&path)?;
         let python =
@@ -284,7 +284,7 @@ impl Install {
         if self.locked {
             let missing = match &lock {
                 Some(lock) => lock
-                    .covers(&required, self.pre)
+                    .entries_satisfying(&required, self.pre)
                     .err()
                     .map(|what| format!("`{}` does not list the {what}", path.display())),
                 None => Some(format!("there is no `{}`", path.display())),
@@ -320,9 +320,9 @@ impl Install {
                 let python = python.preview(installer, is_needed)?;
                 return Ok(self.print_planned_installs(installer, &packages, &python)?);
             }
-            installer.load(&mut packages, &required)?;
+            installer.fetch_missing(&mut packages, &required)?;
             let after = Lock::of(&packages);
-            let results = installer.put(packages)?;
+            let results = installer.install(packages)?;
             if !self.locked {
                 after.write(&path)?;
             }
@@ -350,15 +350,15 @@ impl Install {
     ) -> Result<u8, Box<Diagnostic>> {
         let (mut text, paint) = (String::new(), Paint::stdout());
         for package in packages {
-            let existing = installed(
+            let existing = find_installed(
                 package.kind,
-                &installer.places.target(package.kind)?,
+                &installer.places.writable_dir(package.kind)?,
                 &package.locked.name,
             );
             let version = package.locked.version.clone().unwrap_or_default();
             let outcome = match existing {
                 Some(existing)
-                    if existing.is(&package.locked)
+                    if existing.matches_lock(&package.locked)
                         || (package.locked.content.is_none()
                             && existing.version.as_ref() == Some(&version)) =>
                 {
@@ -377,17 +377,19 @@ impl Install {
 
 /// Returns true if the installed copy of a package imports Ansible's Python library.
 fn has_python_imports(installer: &Installer<'_>, package: &Package) -> bool {
-    let target = installer.places.target(package.kind).ok();
+    let target = installer.places.writable_dir(package.kind).ok();
     target
-        .and_then(|target| installed(package.kind, &target, &package.locked.name))
+        .and_then(|target| find_installed(package.kind, &target, &package.locked.name))
         .is_some_and(|existing| imports_ansible(&existing.path))
 }
 
 /// Formats the line for a package that is new (`+`) or replaced (`~`); empty for one that is kept.
 fn format_package_change(package: &Package, outcome: &Outcome, paint: Paint) -> String {
-    let (name, version) =
-        (line(&package.locked.name), line(package.locked.version.as_deref().unwrap_or_default()));
-    let kind = package.kind.word();
+    let (name, version) = (
+        escape_single_line(&package.locked.name),
+        escape_single_line(package.locked.version.as_deref().unwrap_or_default()),
+    );
+    let kind = package.kind.as_str();
     match outcome {
         Outcome::Kept => String::new(),
         Outcome::New => {
@@ -397,7 +399,11 @@ fn format_package_change(package: &Package, outcome: &Outcome, paint: Paint) -> 
             format!("{} {kind} {name} {version}, with different content\n", paint.yellow("~"))
         }
         Outcome::Replaced(before) => {
-            format!("{} {kind} {name} {} -> {version}\n", paint.yellow("~"), line(before))
+            format!(
+                "{} {kind} {name} {} -> {version}\n",
+                paint.yellow("~"),
+                escape_single_line(before)
+            )
         }
     }
 }
@@ -420,10 +426,11 @@ fn format_summary(
         results.iter().filter(|result| predicate(&result.outcome)).count()
     };
     let changed = count(|outcome| *outcome != Outcome::Kept);
-    let locked = written.map_or_else(String::new, |path| format!("; wrote `{}`", path.display()));
+    let lock_file_note =
+        written.map_or_else(String::new, |path| format!("; wrote `{}`", path.display()));
     text.push_str(python_report);
     text.push_str(&format!(
-        "{} installed, {} unchanged{locked}\n",
+        "{} installed, {} unchanged{lock_file_note}\n",
         changed + python_report.lines().count(),
         results.len() - changed
     ));
@@ -435,8 +442,8 @@ fn format_summary(
         {
             text.push_str(&paint.dim(&format!(
                 "the {} {} is no longer needed\n",
-                kind.word(),
-                line(&removed.name)
+                kind.as_str(),
+                escape_single_line(&removed.name)
             )));
         }
     }
@@ -453,7 +460,7 @@ impl Progress {
         }
         let bar = ProgressBar::with_draw_target(
             None,
-            ProgressDrawTarget::term_like_with_hz(Box::new(Screen::default()), 20),
+            ProgressDrawTarget::term_like_with_hz(Box::new(ProgressTarget::default()), 20),
         );
         if let Ok(style) = ProgressStyle::with_template("{spinner} {pos} fetched, {wide_msg}") {
             bar.set_style(style);
@@ -465,10 +472,10 @@ impl Progress {
     fn report_download(&self, name: &str) {
         match &self.0 {
             Some(bar) => {
-                bar.set_message(format!("now {}", line(name)));
+                bar.set_message(format!("now {}", escape_single_line(name)));
                 bar.inc(1);
             }
-            None => eprint(&format!("fetching {}\n", line(name))),
+            None => eprint(&format!("fetching {}\n", escape_single_line(name))),
         }
     }
 

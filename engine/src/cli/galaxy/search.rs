@@ -5,7 +5,7 @@ use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
 use galaxy::api::Api;
 use galaxy::api::roles::{ImportQuery, Search, import_id};
-use galaxy::place::installed;
+use galaxy::install::find_installed;
 use galaxy::requirements::Kind;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT, Kind as ErrorKind};
 use serde_json::Value as Json;
@@ -13,7 +13,7 @@ use std::fmt::Write;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
-use terminal::legible::{line, lines};
+use terminal::escape::{escape_multiline, escape_single_line};
 use terminal::output::{eprint, print};
 
 /// `ansible-galaxy role search`.
@@ -79,7 +79,7 @@ pub(super) struct Import {
 /// Returns the API client for the first configured Galaxy server. The others are only used for
 /// installing.
 pub(super) fn first_server(servers: &ServerOptions) -> Result<Arc<Api>, Vec<Diagnostic>> {
-    let all = servers.open(&Config::read())?;
+    let all = servers.clients(&Config::read())?;
     all.into_iter().next().ok_or_else(|| vec![Diagnostic::input("no galaxy server is configured")])
 }
 
@@ -96,8 +96,8 @@ impl SearchRoles {
             && search.platforms.is_none()
             && search.tags.is_none()
         {
-            let what = "Invalid query. At least one search term, platform, galaxy tag or author must be provided.";
-            return Err(vec![Diagnostic::new(ErrorKind::Usage, what)]);
+            let message = "Invalid query. At least one search term, platform, galaxy tag or author must be provided.";
+            return Err(vec![Diagnostic::new(ErrorKind::Usage, message)]);
         }
         let found = first_server(&self.servers)?.search_roles(&search)?;
         if found.is_empty() {
@@ -112,7 +112,12 @@ impl SearchRoles {
             "----"
         );
         for (name, description) in &found {
-            let _ = writeln!(out, " {:width$} {}", line(name), line(description));
+            let _ = writeln!(
+                out,
+                " {:width$} {}",
+                escape_single_line(name),
+                escape_single_line(description)
+            );
         }
         print(&out);
         Ok(EXIT_DONE)
@@ -122,10 +127,12 @@ impl SearchRoles {
 impl Info {
     pub(super) fn run(&self) -> CommandResult {
         let install_dirs = install_directories(&Config::read(), self.roles_path.clone(), None);
-        for written in &self.names {
-            let name = written.split(',').next().unwrap_or_default();
-            let existing =
-                install_dirs.roles.iter().find_map(|folder| installed(Kind::Role, folder, name));
+        for role_spec in &self.names {
+            let name = role_spec.split(',').next().unwrap_or_default();
+            let existing = install_dirs
+                .roles
+                .iter()
+                .find_map(|directory| find_installed(Kind::Role, directory, name));
             let mut fields: Vec<(String, String)> = Vec::new();
             if !self.offline
                 && let Some(Json::Object(role)) =
@@ -145,15 +152,17 @@ impl Info {
                 fields.push(("path".into(), existing.path.display().to_string()));
             }
             if fields.is_empty() {
-                print(&format!("- the role {} was not found\n", line(name)));
+                print(&format!("- the role {} was not found\n", escape_single_line(name)));
                 continue;
             }
             fields.sort();
             let rows: String = fields
                 .iter()
-                .map(|(key, value)| format!("\t{}: {}\n", line(key), line(value)))
+                .map(|(key, value)| {
+                    format!("\t{}: {}\n", escape_single_line(key), escape_single_line(value))
+                })
                 .collect();
-            print(&format!("\nRole: {}\n{rows}", line(name)));
+            print(&format!("\nRole: {}\n{rows}", escape_single_line(name)));
         }
         Ok(EXIT_DONE)
     }
@@ -183,13 +192,13 @@ impl Import {
         }
         let mut printed_count = 0;
         loop {
-            let import = api.import(number)?.into_iter().next().unwrap_or_default();
+            let import = api.import_by_id(number)?.into_iter().next().unwrap_or_default();
             let messages =
                 import["summary_fields"]["task_messages"].as_array().cloned().unwrap_or_default();
             for message in messages.iter().skip(printed_count) {
                 print(&format!(
                     "{}\n",
-                    lines(message["message_text"].as_str().unwrap_or_default())
+                    escape_multiline(message["message_text"].as_str().unwrap_or_default())
                 ));
             }
             printed_count = printed_count.max(messages.len());

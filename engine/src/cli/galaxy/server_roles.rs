@@ -5,7 +5,7 @@ use super::search::first_server;
 use crate::cli::exit::CommandResult;
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind as ErrorKind};
 use std::fmt::Write;
-use terminal::legible::line;
+use terminal::escape::escape_single_line;
 use terminal::output::print;
 
 /// `ansible-galaxy role setup`.
@@ -64,7 +64,7 @@ impl Setup {
                 let text = |name: &str| {
                     integration[name].as_str().map_or_else(
                         || integration[name].to_string(),
-                        |text| line(text).into_owned(),
+                        |text| escape_single_line(text).into_owned(),
                     )
                 };
                 let _ = writeln!(
@@ -95,9 +95,9 @@ impl Setup {
             api.add_integration(source, user, repository, secret)?;
             print(&format!(
                 "Added integration for {} {}/{}\n",
-                line(source),
-                line(user),
-                line(repository)
+                escape_single_line(source),
+                escape_single_line(user),
+                escape_single_line(repository)
             ));
         }
         Ok(EXIT_DONE)
@@ -116,8 +116,10 @@ impl Delete {
                 error.hint("to remove an installed role, run `ansible-galaxy role remove NAME`"),
             ]);
         }
-        let names: String =
-            removed.iter().map(|name| format!("Removed role {}\n", line(name))).collect();
+        let names: String = removed
+            .iter()
+            .map(|name| format!("Removed role {}\n", escape_single_line(name)))
+            .collect();
         print(&names);
         Ok(EXIT_DONE)
     }

@@ -21,13 +21,13 @@ pub(super) struct Variables(HashMap<String, Binding>);
 impl Variables {
     /// Combines the default variables `defaults` with those of the `-e` options, which override
     /// them.
-    pub(super) fn new(defaults: &[(&str, Value)], extra: &[String]) -> Result<Variables> {
+    pub(super) fn new(defaults: &[(&str, Value)], extra_vars: &[String]) -> Result<Variables> {
         let mut all: HashMap<String, Binding> = defaults
             .iter()
             .map(|(name, value)| ((*name).to_owned(), Binding::Value(value.clone())))
             .collect();
-        for option in extra {
-            all.extend(run::vars::extra_vars(option, &Vault::default())?);
+        for option in extra_vars {
+            all.extend(run::vars::parse_extra_vars(option, &Vault::default())?);
         }
         Ok(Variables(all))
     }
@@ -49,7 +49,7 @@ impl Scope for Variables {
 
 /// A template directory for new roles or collections.
 pub(super) struct Skeleton {
-    folder: PathBuf,
+    directory: PathBuf,
     ignored: Vec<Pattern>,
 }
 
@@ -63,17 +63,17 @@ impl Skeleton {
             format!("{kind}_skeleton"),
         );
         let configured = || config.paths(&variable, "galaxy", &key).into_iter().next();
-        let Some(folder) = explicit_path.map(Path::to_path_buf).or_else(configured) else {
+        let Some(directory) = explicit_path.map(Path::to_path_buf).or_else(configured) else {
             return Ok(None);
         };
-        if !folder.is_dir() {
+        if !directory.is_dir() {
             let error = Diagnostic::input(format!(
                 "the skeleton directory `{}` does not exist",
-                folder.display()
+                directory.display()
             ));
             return Err(Box::new(error.with_ansible_message(format!(
                 "- the skeleton path '{}' does not exist, cannot init {kind}",
-                folder.display()
+                directory.display()
             ))));
         }
         let mut patterns =
@@ -82,14 +82,14 @@ impl Skeleton {
             patterns = DEFAULT_IGNORE_PATTERNS.map(str::to_owned).to_vec();
         }
         let compiled = patterns.iter().map(|pattern| {
-            Pattern::at_start(pattern, Flags::default()).map_err(|error| {
+            Pattern::anchored_at_start(pattern, Flags::default()).map_err(|error| {
                 let invalid = Diagnostic::input(format!(
                     "`{key}_ignore` contains `{pattern}`, which is not a valid regular expression"
                 ));
                 Box::new(invalid.note(error))
             })
         });
-        Ok(Some(Skeleton { ignored: compiled.collect::<Result<_>>()?, folder }))
+        Ok(Some(Skeleton { ignored: compiled.collect::<Result<_>>()?, directory }))
     }
 
     /// Copies the skeleton to a directory, rendering its `*.j2` files with these variables.
@@ -98,19 +98,19 @@ impl Skeleton {
     /// Fails if a template cannot be rendered, or a file cannot be read or written.
     pub(super) fn copy(&self, to: &Path, variables: Variables) -> Result<()> {
         let scope: Arc<dyn Scope> = Arc::new(variables);
-        self.copy_folder(Path::new(""), to, &Templates::new(), &scope)
+        self.copy_directory(Path::new(""), to, &Templates::new(), &scope)
     }
 
     /// Recursively copies the skeleton's subdirectory `subdirectory` to the same path below `to`,
     /// rendering templates and skipping ignored names.
-    fn copy_folder(
+    fn copy_directory(
         &self,
         subdirectory: &Path,
         to: &Path,
         templates: &Templates,
         scope: &Arc<dyn Scope>,
     ) -> Result<()> {
-        let from = self.folder.join(subdirectory);
+        let from = self.directory.join(subdirectory);
         let copy_error = |error: std::io::Error| {
             Box::new(Diagnostic::input(format!(
                 "`{}` cannot be copied to `{}`: {error}",
@@ -128,20 +128,20 @@ impl Skeleton {
         for name in names {
             let path = subdirectory.join(&name);
             let text = path.to_string_lossy();
-            if self.ignored.iter().any(|pattern| pattern.found(&text)) {
+            if self.ignored.iter().any(|pattern| pattern.is_found_in(&text)) {
                 continue;
             }
-            let (source, target) = (self.folder.join(&path), to.join(&path));
+            let (source, target) = (self.directory.join(&path), to.join(&path));
             if source.is_symlink() {
                 drop(fs::remove_file(&target));
                 let link = || std::os::unix::fs::symlink(fs::read_link(&source)?, &target);
                 link().map_err(copy_error)?;
             } else if source.is_dir() {
-                self.copy_folder(&path, to, templates, scope)?;
+                self.copy_directory(&path, to, templates, scope)?;
             } else if let Some(target) =
                 rendered_path(&path).map(|rendered_name| to.join(rendered_name))
             {
-                let text = templates.file(
+                let text = templates.render_file(
                     &Source::read(&source)?,
                     &[("keep_trailing_newline", "true".into())],
                     scope,

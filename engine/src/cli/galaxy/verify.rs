@@ -5,14 +5,14 @@ use super::requirements::{InstallerOptions, ServerOptions, install_directories};
 use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
 use galaxy::archive::{Tree, files_below, pack};
+use galaxy::install::{Installed, find_installed};
 use galaxy::lock::Locked;
 use galaxy::package::Package;
-use galaxy::place::{Installed, installed};
-use galaxy::requirements::{Kind, of_word};
+use galaxy::requirements::{Kind, parse_argument};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use terminal::legible::line;
+use terminal::escape::escape_single_line;
 use terminal::output::print;
 
 /// `ansible-galaxy collection verify`.
@@ -41,40 +41,42 @@ impl Verify {
     pub(super) fn run(&self) -> CommandResult {
         let (requirements, _) =
             read_requirements(Kind::Collection, &self.names, self.file.as_deref())?;
-        let mut folders: Vec<PathBuf> = self
+        let mut directories: Vec<PathBuf> = self
             .collections_path
             .iter()
             .flat_map(|paths| std::env::split_paths(paths).collect::<Vec<_>>())
             .collect();
-        folders.extend(install_directories(&Config::read(), None, None).collections);
+        directories.extend(install_directories(&Config::read(), None, None).collections);
         let mut all_verified = true;
         for name in requirements
             .iter()
             .filter(|requirement| requirement.kind == Kind::Collection)
             .filter_map(|requirement| requirement.name.as_deref())
         {
-            let changed = self.find_modified_files(name, &folders);
+            let changed = self.find_modified_files(name, &directories);
             match changed {
                 Ok((on_disk, changed)) if changed.is_empty() => {
-                    let what = if self.offline {
+                    let verdict = if self.offline {
                         "are internally consistent with its manifest"
                     } else {
                         "match the remote collection"
                     };
                     let version = on_disk.version.unwrap_or_default();
                     print(&format!(
-                        "Successfully verified that checksums for '{}:{}' {what}.\n",
-                        line(name),
-                        line(&version)
+                        "Successfully verified that checksums for '{}:{}' {verdict}.\n",
+                        escape_single_line(name),
+                        escape_single_line(&version)
                     ));
                 }
                 Ok((_, changed)) => {
                     all_verified = false;
-                    let list: String =
-                        changed.iter().map(|path| format!("    {}\n", line(path))).collect();
+                    let list: String = changed
+                        .iter()
+                        .map(|path| format!("    {}\n", escape_single_line(path)))
+                        .collect();
                     print(&format!(
                         "Collection {} contains modified content in the following files:\n{list}",
-                        line(name)
+                        escape_single_line(name)
                     ));
                 }
                 Err(errors) if self.ignore_errors => {
@@ -93,29 +95,33 @@ impl Verify {
     fn find_modified_files(
         &self,
         name: &str,
-        folders: &[PathBuf],
+        directories: &[PathBuf],
     ) -> Result<(Installed, Vec<String>), Vec<Diagnostic>> {
-        let package_directory = |folder: &PathBuf| {
-            if folder.ends_with("ansible_collections") {
-                folder.clone()
+        let package_directory = |directory: &PathBuf| {
+            if directory.ends_with("ansible_collections") {
+                directory.clone()
             } else {
-                folder.join("ansible_collections")
+                directory.join("ansible_collections")
             }
         };
-        let on_disk = folders
-            .iter()
-            .find_map(|folder| installed(Kind::Collection, &package_directory(folder), name));
-        let on_disk = on_disk.ok_or_else(|| {
-            let error = Diagnostic::input(format!("the collection `{name}` is not installed"));
-            vec![error.note(format!("searched in: {}", language::files::listed(folders)))]
-        })?;
+        let on_disk = directories.iter().find_map(|directory| {
+            find_installed(Kind::Collection, &package_directory(directory), name)
+        });
+        let on_disk =
+            on_disk.ok_or_else(|| {
+                let error = Diagnostic::input(format!("the collection `{name}` is not installed"));
+                vec![error.note(format!(
+                    "searched in: {}",
+                    language::files::format_path_list(directories)
+                ))]
+            })?;
         let Some(version) = on_disk.version.clone() else {
             return Err(vec![Diagnostic::input(format!(
                 "the collection `{name}` has no `MANIFEST.json`: it cannot be verified"
             ))]);
         };
         let read_error =
-            |error: std::io::Error| vec![*language::files::unreadable(&on_disk.path, &error)];
+            |error: std::io::Error| vec![*language::files::file_read_error(&on_disk.path, &error)];
         if self.offline {
             let archive = pack(&files_below(&on_disk.path, &|_| false).map_err(read_error)?, &[])?;
             let lock_entry = Locked {
@@ -123,10 +129,10 @@ impl Verify {
                 source: on_disk.path.display().to_string(),
                 ..Locked::default()
             };
-            Package::collection(lock_entry, archive.into())?;
+            Package::from_collection_archive(lock_entry, archive.into())?;
             return Ok((on_disk, Vec::new()));
         }
-        let pinned_requirement = of_word(Kind::Collection, &format!("{name}:=={version}"))?;
+        let pinned_requirement = parse_argument(Kind::Collection, &format!("{name}:=={version}"))?;
         let installer_options = InstallerOptions {
             servers: self.servers.clone(),
             force: true,
@@ -135,7 +141,7 @@ impl Verify {
         };
         let expected = installer_options.with_installer(|installer| {
             let mut packages = installer.resolve(std::slice::from_ref(&pinned_requirement))?;
-            installer.load(&mut packages, &[])?;
+            installer.fetch_missing(&mut packages, &[])?;
             Ok(packages
                 .into_iter()
                 .find_map(|package| package.content)
@@ -148,8 +154,8 @@ impl Verify {
 }
 
 /// Returns the paths at which a directory differs from the expected tree.
-fn differences(expected: &Tree, folder: &Path) -> std::io::Result<Vec<String>> {
-    let on_disk = Tree::of_folder(folder)?;
+fn differences(expected: &Tree, directory: &Path) -> std::io::Result<Vec<String>> {
+    let on_disk = Tree::of_directory(directory)?;
     let paths: BTreeSet<&String> = expected.entries.keys().chain(on_disk.entries.keys()).collect();
     Ok(paths
         .into_iter()

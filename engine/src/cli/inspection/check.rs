@@ -10,7 +10,7 @@ use inventory::Inventory;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT};
 use language::template::Templates;
 use playbook::Loader;
-use run::vars::extra_vars;
+use run::vars::parse_extra_vars;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use terminal::output::{print, print_json};
@@ -65,7 +65,10 @@ impl Check {
         let inventory = if sources.is_empty() {
             None
         } else {
-            Some(Inventory::read_deferring(&sources, &config.inventory_read_options(&vault))?)
+            Some(Inventory::read_deferring_var_errors(
+                &sources,
+                &config.inventory_read_options(&vault),
+            )?)
         };
         if let Some(inventory) = &inventory {
             match &self.hosts.limit {
@@ -75,16 +78,16 @@ impl Check {
         }
         let mut extra_var_names = Vec::new();
         for option in &self.extra_vars {
-            extra_var_names.extend(extra_vars(option, &vault)?.into_keys());
+            extra_var_names.extend(parse_extra_vars(option, &vault)?.into_keys());
         }
         let loader = Loader::new(config.paths("ANSIBLE_ROLES_PATH", "defaults", "roles_path"))
-            .decrypting(vault.clone());
+            .with_vault(vault.clone());
         let mut report = check(
             &paths,
             inventory.as_ref(),
             &extra_var_names,
             &loader,
-            &Templates::decrypting(vault),
+            &Templates::with_vault(vault),
         );
         for source in missing_sources {
             let diagnostic = Diagnostic::input(format!("the inventory `{source}` does not exist"))
@@ -118,14 +121,14 @@ fn print_report(report: &Report) {
             report.wanted.join(", ")
         ));
     }
-    let found = match (report.count(Severity::Error), report.count(Severity::Warning)) {
+    let summary = match (report.count(Severity::Error), report.count(Severity::Warning)) {
         (0, 0) => "nothing wrong".to_owned(),
         (errors, warnings) => {
             format!("{}, {}", pluralize(errors, "error"), pluralize(warnings, "warning"))
         }
     };
     print(&format!(
-        "{} in {}: {found}\n",
+        "{} in {}: {summary}\n",
         pluralize(report.tasks, "task"),
         pluralize(report.files, "file")
     ));

@@ -11,7 +11,7 @@ use crate::cli::setup::playbooks::has_default_playbook;
 use crate::cli::setup::session::{Session, playbook_directory, runtime};
 use facts::HostFacts;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT};
-use protocol::change::Named;
+use protocol::change::ResourcePattern;
 use run::explain::{
     Evaluation, Explanation, Inspector, PASSWORD_VARIABLES, Question, Reference, Subject,
 };
@@ -114,7 +114,7 @@ impl Explain {
             task: self.task.clone(),
             extra_vars: session.extra_var_definitions()?,
         };
-        let explanation = self.answer(&mut session, &question)?;
+        let explanation = self.build_explanation(&mut session, &question)?;
         if explanation.values.is_empty() && explanation.tasks.is_empty() {
             return Err(vec![self.no_task_error(&question.subject, explanation.notes)]);
         }
@@ -142,18 +142,22 @@ impl Explain {
             return Ok(Subject::Variable(reference));
         }
         if name.starts_with(['/', '~']) {
-            return Ok(Subject::Resource(Named { kind: "*".into(), name: name.clone() }));
+            return Ok(Subject::Resource(ResourcePattern { kind: "*".into(), name: name.clone() }));
         }
-        let has_kind =
-            |resource: &Named| resource.kind.chars().all(|c| c.is_alphanumeric() || c == '_');
-        name.parse::<Named>().ok().filter(has_kind).map(Subject::Resource).ok_or_else(|| {
-            let error = Diagnostic::input(format!("`{name}` is neither a variable nor a resource"));
-            vec![
-                error
-                    .hint("write a variable as `nginx_port` or `nginx.sites[0].name`")
-                    .hint("write a resource as `/etc/motd` or `'unit nginx.service'`"),
-            ]
-        })
+        let has_kind = |resource: &ResourcePattern| {
+            resource.kind.chars().all(|c| c.is_alphanumeric() || c == '_')
+        };
+        name.parse::<ResourcePattern>().ok().filter(has_kind).map(Subject::Resource).ok_or_else(
+            || {
+                let error =
+                    Diagnostic::input(format!("`{name}` is neither a variable nor a resource"));
+                vec![
+                    error
+                        .hint("write a variable as `nginx_port` or `nginx.sites[0].name`")
+                        .hint("write a resource as `/etc/motd` or `'unit nginx.service'`"),
+                ]
+            },
+        )
     }
 
     /// Opens a session for the playbooks, or for an empty play if there are none and only a
@@ -200,7 +204,7 @@ impl Explain {
                 || inventory.hosts.keys().chain(inventory.groups.keys()).map(String::as_str);
             errors
                 .into_iter()
-                .map(|error| error.nearest(&self.pattern, names()))
+                .map(|error| error.suggest_similar(&self.pattern, names()))
                 .collect::<Vec<_>>()
         })?;
         inventory.require_variables(&hosts)?;
@@ -216,7 +220,7 @@ impl Explain {
         let is_small = inventory.hosts.len() <= MAX_EVALUATED_HOSTS;
         if is_about_plays && question.hosts.len() > MAX_EVALUATED_HOSTS {
             EvaluationScope::Plays
-        } else if limit.is_some() || is_small && inventory.unreadable().is_empty() {
+        } else if limit.is_some() || is_small && inventory.unreadable_vars().is_empty() {
             EvaluationScope::Everything
         } else {
             let hosts = question.hosts.iter().map(String::as_str).chain(["localhost"]);
@@ -225,7 +229,7 @@ impl Explain {
     }
 
     /// Evaluates the playbooks, and does so again if that reveals new secrets or a need for facts.
-    fn answer(
+    fn build_explanation(
         &self,
         session: &mut Session,
         question: &Question,
@@ -287,7 +291,7 @@ async fn evaluate(
     } else {
         None
     };
-    let run = session.inspection(inspector.clone(), limit)?;
+    let run = session.new_inspection_run(inspector.clone(), limit)?;
     facts.iter().for_each(|(host, facts)| run.fleet.add_facts(host, facts));
     let (mut explanation, note) = match evaluation_scope {
         EvaluationScope::Everything => return run.explain_tasks(inspector, &session.playbooks).await,

@@ -4,7 +4,7 @@ use crate::cli::exit::CommandResult;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use crate::cli::setup::session::{Session, runtime};
 use plan::event::{Event, Observer, Observers, Status};
-use report::live::Live;
+use report::live::ProgressDisplay;
 use run::apply::Run;
 use std::sync::{Arc, Mutex};
 use terminal::output::{eprint, print_json};
@@ -32,13 +32,13 @@ impl Facts {
             "tasks": [{"name": "Gathering Facts", "setup": {"filter": self.filter}}],
         }]);
         // Use a single-task playbook, so that facts are gathered the same way as in any run.
-        let folder = tempfile::tempdir().map_err(|e| {
+        let directory = tempfile::tempdir().map_err(|e| {
             vec![
                 language::diagnostic::Diagnostic::input("cannot create a temporary directory")
                     .note(e.to_string()),
             ]
         })?;
-        let path = folder.path().join("facts.yaml");
+        let path = directory.path().join("facts.yaml");
         std::fs::write(&path, text.to_string()).map_err(|e| {
             vec![
                 language::diagnostic::Diagnostic::input("cannot write a temporary file")
@@ -47,15 +47,17 @@ impl Facts {
         })?;
         let playbook = PlaybookOptions { playbooks: vec![path], ..PlaybookOptions::default() };
         let session = Session::open(&self.hosts, &playbook, &self.connection, false)?;
-        let (collector, live) = (Arc::new(FactCollector::default()), Arc::new(Live::new(0, true)));
-        let run = session.run(false, Arc::new(Observers(vec![collector.clone(), live.clone()])))?;
+        let (collector, progress) =
+            (Arc::new(FactCollector::default()), Arc::new(ProgressDisplay::new(0, true)));
+        let run = session
+            .new_run(false, Arc::new(Observers(vec![collector.clone(), progress.clone()])))?;
         runtime()?.block_on(async {
-            let outcome = run.playbooks(&session.playbooks).await;
+            let outcome = run.run_playbooks(&session.playbooks).await;
             run.remotes.close().await;
             outcome
         })?;
         print_json(&*language::locks::lock(&collector.0));
-        eprint(&live.failures());
+        eprint(&progress.failure_report());
         Ok(exit_code(&run))
     }
 }

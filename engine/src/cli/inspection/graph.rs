@@ -37,8 +37,8 @@ const MAX_EMBEDDED_NODES: usize = 600;
 
 /// Returns the graph of a session's playbooks as SVG, if it is small enough to be readable.
 pub(in crate::cli) fn svg_if_small(session: &Session) -> Option<String> {
-    let run = session.run(false, Arc::new(Observers(Vec::new()))).ok()?;
-    let plays = run.graphs(&session.playbooks).ok()?;
+    let run = session.new_run(false, Arc::new(Observers(Vec::new()))).ok()?;
+    let plays = run.build_graphs(&session.playbooks).ok()?;
     let nodes: usize = plays.iter().map(|(_, dag)| dag.node_count()).sum();
     (nodes <= MAX_EMBEDDED_NODES).then(|| draw::svg(&plays))
 }
@@ -47,8 +47,8 @@ impl Graph {
     pub(in crate::cli) fn run(&self) -> CommandResult {
         let session =
             Session::open(&self.hosts, &self.playbook, &ConnectionOptions::default(), false)?;
-        let run = session.run(false, Arc::new(Observers(Vec::new())))?;
-        let plays = run.graphs(&session.playbooks)?;
+        let run = session.new_run(false, Arc::new(Observers(Vec::new())))?;
+        let plays = run.build_graphs(&session.playbooks)?;
         let text = match self.format() {
             Format::Dot => draw::dot(&plays),
             Format::Mermaid => draw::mermaid(&plays),
@@ -56,12 +56,14 @@ impl Graph {
         };
         match &self.output {
             None => print(&text),
-            Some(path) => language::files::write::shared(path, text.as_bytes()).map_err(|e| {
-                vec![
-                    Diagnostic::input(format!("cannot write `{}`", path.display()))
-                        .note(e.to_string()),
-                ]
-            })?,
+            Some(path) => {
+                language::files::write::write_public(path, text.as_bytes()).map_err(|e| {
+                    vec![
+                        Diagnostic::input(format!("cannot write `{}`", path.display()))
+                            .note(e.to_string()),
+                    ]
+                })?
+            }
         }
         Ok(EXIT_DONE)
     }

@@ -35,7 +35,7 @@ pub(in crate::cli) struct Show {
 impl Show {
     pub(in crate::cli) fn run(&self) -> CommandResult {
         let inventory = read_inventory(&self.hosts)?
-            .beside_dir(&playbook_directory(self.playbook_dir.as_deref()))?;
+            .with_playbook_dir(&playbook_directory(self.playbook_dir.as_deref()))?;
         match &self.host {
             _ if self.format.is_some() => inventory.require_all_variables()?,
             _ if self.graph => {}
@@ -46,7 +46,7 @@ impl Show {
             eprint(&warning.render_warning(terminal::paint::Paint::stderr().colour));
         }
         if let Some(format) = self.format {
-            let (text, warnings) = inventory.exported(format);
+            let (text, warnings) = inventory.export(format);
             for warning in warnings {
                 eprint(&warning.render_warning(terminal::paint::Paint::stderr().colour));
             }
@@ -62,7 +62,7 @@ impl Show {
                 if !inventory.hosts.contains_key(host.as_str()) {
                     let error = Diagnostic::input(format!("the inventory has no host `{host}`"));
                     return Err(vec![
-                        error.nearest(host, inventory.hosts.keys().map(String::as_str)),
+                        error.suggest_similar(host, inventory.hosts.keys().map(String::as_str)),
                     ]);
                 }
                 inventory.raw_variables(host, None).to_json()

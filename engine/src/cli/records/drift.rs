@@ -8,14 +8,16 @@ use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_PENDING};
 use plan::event::Observers;
 use plan::{Plan, Recorder};
-use protocol::change::Named;
-use report::live::Live;
+use protocol::change::ResourcePattern;
+use report::live::ProgressDisplay;
 use report::plan::text;
-use run::apply::{DriftGaps, PENDING_HANDLER, Unchecked, UnknownDrift, UnknownDriftReason};
+use run::apply::{
+    DriftCoverageGaps, PENDING_HANDLER, UncheckedTask, UnknownDrift, UnknownDriftReason,
+};
 use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;
-use terminal::legible::line;
+use terminal::escape::escape_single_line;
 use terminal::output::{eprint, print, print_json};
 use terminal::paint::Paint;
 use terminal::plural::pluralize;
@@ -45,7 +47,7 @@ pub(in crate::cli) struct Drift {
     /// Ignore resources by kind and name, such as `file /etc/motd`; `*` and `?` are wildcards
     /// (repeatable)
     #[arg(long, value_name = "KIND NAME")]
-    ignore: Vec<Named>,
+    ignore: Vec<ResourcePattern>,
     /// Read `--ignore` rules from a file, one per line; lines starting with `#` are comments
     #[arg(long, value_name = "FILE")]
     ignore_file: Option<PathBuf>,
@@ -67,11 +69,11 @@ enum Format {
 }
 
 #[derive(serde::Serialize)]
-struct Json<'a> {
+struct JsonOutput<'a> {
     #[serde(flatten)]
     plan: Plan,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
-    unchecked: &'a [Unchecked],
+    unchecked: &'a [UncheckedTask],
 }
 
 impl Drift {
@@ -79,42 +81,50 @@ impl Drift {
         let ignored = self.ignore_rules()?;
         let session = Session::without_playbook(&self.hosts, &self.connection)?;
         let hosts = session.require_selected_hosts(&self.pattern)?;
-        let (recorder, live) =
-            (Arc::new(Recorder::default()), Arc::new(Live::new(session.verbosity, true)));
-        let run = session.run(false, Arc::new(Observers(vec![recorder.clone(), live.clone()])))?;
-        let gaps = runtime()?.block_on(async {
-            let gaps = run.check_drift(&hosts, self.project.as_deref(), &ignored).await;
+        let (recorder, progress) = (
+            Arc::new(Recorder::default()),
+            Arc::new(ProgressDisplay::new(session.verbosity, true)),
+        );
+        let run = session
+            .new_run(false, Arc::new(Observers(vec![recorder.clone(), progress.clone()])))?;
+        let unverified = runtime()?.block_on(async {
+            let unverified = run.check_drift(&hosts, self.project.as_deref(), &ignored).await;
             run.remotes.close().await;
-            gaps
+            unverified
         });
-        let (plan, hosts_without_answer) = (recorder.plan(), &gaps.unknown_hosts);
+        let (plan, unknown_hosts) = (recorder.plan(), &unverified.unknown_hosts);
         match self.format {
             Format::Text => {
-                let drift_plan = without_partly_checked(&plan, &gaps);
+                let drift_plan = without_partly_checked(&plan, &unverified);
                 let drift_plan = without_repeated_failures(&drift_plan).unwrap_or(drift_plan);
                 let (changes, uncoloured) = (
-                    text::found(&drift_plan, Paint::stdout()),
-                    text::found(&drift_plan, Paint { colour: false }),
+                    text::render_reported_changes(&drift_plan, Paint::stdout()),
+                    text::render_reported_changes(&drift_plan, Paint { colour: false }),
                 );
-                let shows_lines = uncoloured.lines().any(|line| line.trim_start().starts_with('-'));
-                let unchecked = format_unchecked_tasks(&gaps.unchecked, session.verbosity > 0);
+                let has_diff_lines =
+                    uncoloured.lines().any(|line| line.trim_start().starts_with('-'));
+                let unchecked =
+                    format_unchecked_tasks(&unverified.unchecked, session.verbosity > 0);
                 print(&changes);
                 print(&wrap::for_stdout(&format!(
                     "{}{}\n{unchecked}",
-                    self.format_unknown_hosts(hosts_without_answer),
-                    format_summary(&plan, &gaps, shows_lines)
+                    self.format_unknown_hosts(unknown_hosts),
+                    format_summary(&plan, &unverified, has_diff_lines)
                 )));
             }
             Format::Json => {
-                print_json(&Json { plan: only_drift(&plan), unchecked: &gaps.unchecked });
-                eprint(&self.format_unknown_hosts(hosts_without_answer));
+                print_json(&JsonOutput {
+                    plan: only_drift(&plan),
+                    unchecked: &unverified.unchecked,
+                });
+                eprint(&self.format_unknown_hosts(unknown_hosts));
             }
         }
-        eprint(&live.failures());
+        eprint(&progress.failure_report());
         Ok(match run_exit_code(&run) {
-            EXIT_DONE if plan.totals().any() => EXIT_PENDING,
+            EXIT_DONE if plan.totals().has_work() => EXIT_PENDING,
             EXIT_DONE
-                if hosts_without_answer
+                if unknown_hosts
                     .iter()
                     .any(|unknown_host| unknown_host.why == UnknownDriftReason::Unread) =>
             {
@@ -137,16 +147,20 @@ impl Drift {
         if hosts.is_empty() {
             String::new()
         } else {
-            format!("no recorded state for {}: {}\n\n", text::names(&hosts), line(&reason))
+            format!(
+                "no recorded state for {}: {}\n\n",
+                text::format_hosts(&hosts),
+                escape_single_line(&reason)
+            )
         }
     }
 
     /// Returns the rules of `--ignore`, and those read from `--ignore-file`.
-    fn ignore_rules(&self) -> Result<Vec<Named>, Vec<Diagnostic>> {
+    fn ignore_rules(&self) -> Result<Vec<ResourcePattern>, Vec<Diagnostic>> {
         let mut rules = self.ignore.clone();
         let Some(file) = &self.ignore_file else { return Ok(rules) };
         let text = std::fs::read_to_string(file)
-            .map_err(|e| vec![*language::files::unreadable(file, &e)])?;
+            .map_err(|e| vec![*language::files::file_read_error(file, &e)])?;
         for (number, line) in text
             .lines()
             .enumerate()
@@ -175,27 +189,27 @@ fn only_drift(plan: &Plan) -> Plan {
 
 /// Removes the hosts that show no drift but were only partly checked, because "no changes" would be
 /// misleading for them.
-fn without_partly_checked(plan: &Plan, gaps: &DriftGaps) -> Plan {
+fn without_partly_checked(plan: &Plan, unverified: &DriftCoverageGaps) -> Plan {
     let mut plan = plan.clone();
-    let unreadable_hosts = gaps
+    let unreadable_hosts = unverified
         .unknown_hosts
         .iter()
         .filter(|gap| gap.why == UnknownDriftReason::Unread)
         .map(|gap| gap.host.as_str());
     let mut hosts: HashSet<&str> =
-        unreadable_hosts.chain(gaps.unchecked.iter().map(|gap| gap.host.as_str())).collect();
-    hosts.retain(|host| plan.of_host(host).all(|(_, row)| !row.is_worth_showing()));
+        unreadable_hosts.chain(unverified.unchecked.iter().map(|gap| gap.host.as_str())).collect();
+    hosts.retain(|host| plan.host_results(host).all(|(_, row)| !row.is_reportable()));
     plan.plays.iter_mut().for_each(|play| play.hosts.retain(|host| !hosts.contains(host.as_str())));
     plan
 }
 
 /// Formats the summary line: the numbers of drifted resources, pending handlers, and hosts whose
 /// drift is unknown. `has_diff_lines` adds a legend for `-` and `+`.
-fn format_summary(plan: &Plan, gaps: &DriftGaps, shows_lines: bool) -> String {
-    let unknown = &gaps.unknown_hosts;
-    let changes = |host| plan.of_host(host).flat_map(|(_, row)| &row.changes);
+fn format_summary(plan: &Plan, unverified: &DriftCoverageGaps, has_diff_lines: bool) -> String {
+    let unknown = &unverified.unknown_hosts;
+    let changes = |host| plan.host_results(host).flat_map(|(_, row)| &row.changes);
     let is_known = |host: &&str| {
-        plan.of_host(host).any(|(_, row)| !row.changes.is_empty())
+        plan.host_results(host).any(|(_, row)| !row.changes.is_empty())
             || !unknown.iter().any(|unknown_host| unknown_host.host == *host)
     };
     let hosts: Vec<&str> = plan.hosts().into_iter().filter(is_known).collect();
@@ -221,32 +235,34 @@ fn format_summary(plan: &Plan, gaps: &DriftGaps, shows_lines: bool) -> String {
             .filter(|unknown_host| unknown_host.why == UnknownDriftReason::Failed)
             .count(),
     );
-    let found = [(resources, "resource"), (handlers, "pending handler")];
-    let found: Vec<String> = found
+    let counts = [(resources, "resource"), (handlers, "pending handler")];
+    let drift_counts: Vec<String> = counts
         .into_iter()
         .filter(|(count, _)| *count > 0)
         .map(|(count, noun)| pluralize(count, noun))
         .collect();
     let host_count = pluralize(hosts.len(), "host");
-    let mut text = match (found.is_empty(), failed) {
+    let mut text = match (drift_counts.is_empty(), failed) {
         (true, 0) if hosts.is_empty() && !unknown.is_empty() => String::new(),
-        (true, 0) if gaps.unchecked.is_empty() => format!("Drift: none on {host_count}."),
+        (true, 0) if unverified.unchecked.is_empty() => format!("Drift: none on {host_count}."),
         (true, 0) => format!("Drift: no differences in what was checked on {host_count}."),
         (true, _) => {
             format!("Drift: not known, {} could not be checked.", pluralize(failed, "task"))
         }
-        (false, _) => format!("Drift: {} on {drifted_hosts} of {host_count}.", found.join(" and ")),
+        (false, _) => {
+            format!("Drift: {} on {drifted_hosts} of {host_count}.", drift_counts.join(" and "))
+        }
     };
     if !unknown.is_empty() {
         let start = if text.is_empty() { "Drift: not" } else { " Not" };
         text += &format!("{start} known for {}.", pluralize(unknown.len(), "host"));
     }
-    if !found.is_empty() && failed > 0 {
+    if !drift_counts.is_empty() && failed > 0 {
         text += &format!(" {} could not be checked.", pluralize(failed, "task"));
     }
-    if !found.is_empty() {
+    if !drift_counts.is_empty() {
         let legend =
-            if shows_lines { "`-` is the current state, `+` the recorded one. " } else { "" };
+            if has_diff_lines { "`-` is the current state, `+` the recorded one. " } else { "" };
         text += &format!(
             "\n{legend}To see more, plan the playbook. To correct it, apply the playbook."
         );
@@ -256,7 +272,7 @@ fn format_summary(plan: &Plan, gaps: &DriftGaps, shows_lines: bool) -> String {
 
 /// Lists the tasks that were not checked, grouped by reason. `lists_all` disables the per-reason
 /// limit.
-fn format_unchecked_tasks(unchecked: &[Unchecked], lists_all: bool) -> String {
+fn format_unchecked_tasks(unchecked: &[UncheckedTask], lists_all: bool) -> String {
     let mut by_reason: IndexMap<&str, IndexSet<&str>> = IndexMap::new();
     for entry in unchecked {
         by_reason.entry(&entry.reason).or_default().insert(&entry.task);
@@ -267,14 +283,17 @@ fn format_unchecked_tasks(unchecked: &[Unchecked], lists_all: bool) -> String {
     }
     let limit = if lists_all { usize::MAX } else { MAX_NAMED_TASKS };
     let paragraph = |(reason, tasks): (&str, IndexSet<&str>)| {
-        let named: String =
-            tasks.iter().take(limit).map(|task| format!("    {}\n", line(task))).collect();
+        let named: String = tasks
+            .iter()
+            .take(limit)
+            .map(|task| format!("    {}\n", escape_single_line(task)))
+            .collect();
         let omitted_note = if tasks.len() > limit {
             format!("    and {} more (listed with `-v`)\n", tasks.len() - limit)
         } else {
             String::new()
         };
-        format!("  {}:\n{named}{omitted_note}", line(reason))
+        format!("  {}:\n{named}{omitted_note}", escape_single_line(reason))
     };
     format!(
         "Not checked: {}. To check them, plan the playbook.\n{}",

@@ -7,12 +7,12 @@ use host::ledger::Commit;
 use indexmap::IndexMap;
 use language::diagnostic::{EXIT_DONE, EXIT_FAILED, EXIT_UNREACHABLE, Kind, render_all};
 use protocol::ledger::{HostRun, Run};
-use report::live::Live;
+use report::live::ProgressDisplay;
 use report::plan::text;
 use run::apply::UserLedger;
 use std::fmt::Write;
 use std::sync::Arc;
-use terminal::legible::line;
+use terminal::escape::escape_single_line;
 use terminal::output::{eprint, print, print_json};
 use terminal::paint::Paint;
 
@@ -39,7 +39,8 @@ impl History {
     pub(in crate::cli) fn run(&self) -> CommandResult {
         let session = Session::without_playbook(&self.hosts, &self.connection)?;
         let hosts = session.require_selected_hosts(&self.pattern)?;
-        let run = session.run(false, Arc::new(Live::new(session.verbosity, true)))?;
+        let run =
+            session.new_run(false, Arc::new(ProgressDisplay::new(session.verbosity, true)))?;
         let ledgers = runtime()?.block_on(async {
             let ledgers = run.read_ledgers(&hosts).await;
             run.remotes.close().await;
@@ -106,7 +107,7 @@ fn format_history(
             .push(host);
     }
     groups.iter().fold(String::new(), |out, (runs, hosts)| {
-        format!("{out}{}\n{runs}", paint.bold(&text::names(hosts)))
+        format!("{out}{}\n{runs}", paint.bold(&text::format_hosts(hosts)))
     })
 }
 
@@ -138,14 +139,14 @@ fn format_host_runs(
             count_labels.push(paint.dim("in part"));
         }
         let commit = commit_of(run, user_ledgers)
-            .map(|commit| format!("  commit {}", line(&commit.to_string())))
+            .map(|commit| format!("  commit {}", escape_single_line(&commit.to_string())))
             .unwrap_or_default();
         let _ = writeln!(
             out,
             "  {}  {:width$}  {}  {}{commit}",
-            line(&run.began),
-            line(&run.project),
-            line(&run.by),
+            escape_single_line(&run.began),
+            escape_single_line(&run.project),
+            escape_single_line(&run.by),
             count_labels.join(", ")
         );
         // `set` is the run in which the task last changed something.
@@ -162,8 +163,8 @@ fn format_host_runs(
             let _ = writeln!(
                 out,
                 "      {}  {}",
-                line(&resources.join(", ")),
-                paint.dim(&format!("# {}", line(&task.name)))
+                escape_single_line(&resources.join(", ")),
+                paint.dim(&format!("# {}", escape_single_line(&task.name)))
             );
         }
     }

@@ -4,9 +4,9 @@ use crate::cli::exit::CommandResult;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions};
 use crate::cli::setup::session::{Session, runtime};
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
-use report::live::Live;
+use report::live::ProgressDisplay;
 use std::sync::Arc;
-use terminal::legible::line;
+use terminal::escape::escape_single_line;
 use terminal::output::print;
 use terminal::plural::pluralize;
 
@@ -62,7 +62,8 @@ impl Project {
         };
         let session = Session::without_playbook(&host_options.hosts, &host_options.connection)?;
         let hosts = session.selected_hosts("all")?;
-        let run = session.run(false, Arc::new(Live::new(session.verbosity, true)))?;
+        let run =
+            session.new_run(false, Arc::new(ProgressDisplay::new(session.verbosity, true)))?;
         let results = runtime()?.block_on(async {
             let results = run.rename_project(&hosts, project, new_name).await;
             run.remotes.close().await;
@@ -77,12 +78,12 @@ impl Project {
                     let task_count = pluralize(count, "task");
                     let outcome = new_name.map_or_else(
                         || "forgotten".to_owned(),
-                        |new_name| format!("renamed to {}", line(new_name)),
+                        |new_name| format!("renamed to {}", escape_single_line(new_name)),
                     );
                     print(&format!(
                         "{}: {task_count} of {}, {outcome}\n",
-                        line(&host),
-                        line(project)
+                        escape_single_line(&host),
+                        escape_single_line(project)
                     ));
                 }
                 Err(error) => errors.push(*error),

@@ -42,7 +42,7 @@ fn execute(command: &str, json: &str) -> std::io::Result<(ExitStatus, Vec<u8>)> 
     let status = Command::new("/bin/sh")
         .args(["-c", command])
         // Applying a saved plan changes to the directory in which the plan was made.
-        .current_dir(checkout::typed(Path::new(".")))
+        .current_dir(checkout::resolve_cli_path(Path::new(".")))
         .env("NO_COLOR", "1")
         .stdin(input)
         .stdout(output.try_clone()?)

@@ -1,7 +1,7 @@
 //! Parses the job file of `engine serve`.
 
 use language::diagnostic::{Diagnostic, Result};
-use language::files::unreadable;
+use language::files::file_read_error;
 use language::source::Source;
 use language::yaml::{self, Node};
 use protocol::arguments::FromValue;
@@ -14,7 +14,7 @@ use transport::split_args;
 pub(super) struct Job {
     pub(super) name: String,
     /// The interval between starts.
-    pub(super) every: Duration,
+    pub(super) interval: Duration,
     pub(super) kind: JobKind,
 }
 
@@ -36,8 +36,8 @@ const JOB_KEYS: [&str; 5] = ["name", "every", "run", "plans", "take_over"];
 /// # Errors
 /// Fails if the file cannot be read or contains an invalid job.
 pub(super) fn read(path: &Path) -> Result<Vec<Job>> {
-    let bytes = std::fs::read(path).map_err(|error| unreadable(path, &error))?;
-    let documents = yaml::parse(&Source::decoded(path, bytes)?)?;
+    let bytes = std::fs::read(path).map_err(|error| file_read_error(path, &error))?;
+    let documents = yaml::parse(&Source::decode(path, bytes)?)?;
     let Some(node) = documents.nodes.into_iter().next().filter(|node| !node.is_null()) else {
         return Err(Box::new(
             Diagnostic::input(format!("`{}` lists no jobs", path.display()))
@@ -50,11 +50,11 @@ pub(super) fn read(path: &Path) -> Result<Vec<Job>> {
         .ok_or_else(|| error_at(&node, "the file must be a dictionary with a `jobs` key"))?
     {
         if key.as_str() != Some("jobs") {
-            let name = key.raw().to_string();
+            let name = key.raw_value().to_string();
             return Err(Box::new(
                 Diagnostic::input(format!("unknown top-level key `{name}`"))
                     .at(key.place())
-                    .nearest(&name, ["jobs"]),
+                    .suggest_similar(&name, ["jobs"]),
             ));
         }
     }
@@ -79,24 +79,24 @@ fn parse_job(entry: &Node) -> Result<Job> {
     for (key, _) in
         entry.as_map().ok_or_else(|| error_at(entry, "a job must be a dictionary".into()))?
     {
-        let name = key.raw().to_string();
+        let name = key.raw_value().to_string();
         if !JOB_KEYS.contains(&name.as_str()) {
             return Err(Box::new(
                 Diagnostic::input(format!("unknown job key `{name}`"))
                     .at(key.place())
-                    .nearest(&name, JOB_KEYS),
+                    .suggest_similar(&name, JOB_KEYS),
             ));
         }
     }
     let text = |key: &str| {
-        entry.get(key).filter(|node| !node.is_null()).map(|node| node.raw().to_string())
+        entry.get(key).filter(|node| !node.is_null()).map(|node| node.raw_value().to_string())
     };
     let every = entry
         .get("every")
         .ok_or_else(|| error_at(entry, "a job needs `every`, such as `30m`".into()))?;
     let takes_over = match entry.get("take_over") {
         None => false,
-        Some(node) => bool::from_value(&node.raw())
+        Some(node) => bool::from_value(&node.raw_value())
             .map_err(|_| error_at(node, "`take_over` must be `true` or `false`".into()))?,
     };
     let kind = match (text("run"), text("plans"), takes_over) {
@@ -116,7 +116,7 @@ fn parse_job(entry: &Node) -> Result<Job> {
             }
             JobKind::Command(arguments)
         }
-        (None, Some(folder), false) => JobKind::Plans(folder.into()),
+        (None, Some(directory), false) => JobKind::Plans(directory.into()),
         (None, None, true) => JobKind::TakeOver,
         _ => {
             return Err(error_at(
@@ -128,13 +128,13 @@ fn parse_job(entry: &Node) -> Result<Job> {
     };
     let name = text("name").unwrap_or_else(|| match &kind {
         JobKind::Command(arguments) => arguments.join(" "),
-        JobKind::Plans(folder) => format!("plans in {}", folder.display()),
+        JobKind::Plans(directory) => format!("plans in {}", directory.display()),
         JobKind::TakeOver => "runs of others".to_owned(),
     });
-    let every = parse_duration(&every.raw().to_string()).ok_or_else(|| {
+    let every = parse_duration(&every.raw_value().to_string()).ok_or_else(|| {
         error_at(every, "`every` must be a duration such as `90s`, `30m`, `12h` or `1d`".into())
     })?;
-    Ok(Job { name, every, kind })
+    Ok(Job { name, interval: every, kind })
 }
 
 /// Parses `90s`, `30m`, `12h`, `1d` or a bare number of seconds. Returns `None` for anything else,
@@ -159,8 +159,8 @@ mod tests {
     use super::*;
 
     fn parsed(text: &str) -> std::result::Result<Vec<Job>, String> {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("serve.yaml");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("serve.yaml");
         std::fs::write(&path, text).unwrap();
         read(&path).map_err(|error| error.summary)
     }
@@ -174,7 +174,7 @@ mod tests {
             jobs[0],
             Job {
                 name: "drift -i my hosts".into(),
-                every: Duration::from_secs(1800),
+                interval: Duration::from_secs(1800),
                 kind: JobKind::Command(words)
             }
         );
@@ -182,7 +182,7 @@ mod tests {
             jobs[1],
             Job {
                 name: "approved".into(),
-                every: Duration::from_secs(90),
+                interval: Duration::from_secs(90),
                 kind: JobKind::Plans("approved".into())
             }
         );
@@ -190,7 +190,7 @@ mod tests {
             jobs[2],
             Job {
                 name: "runs of others".into(),
-                every: Duration::from_secs(30),
+                interval: Duration::from_secs(30),
                 kind: JobKind::TakeOver
             }
         );

@@ -60,7 +60,7 @@ impl Metrics {
     }
 
     /// Renders all metrics in Prometheus's text exposition format.
-    pub(super) fn text(&self) -> String {
+    pub(super) fn render(&self) -> String {
         let mut out = String::new();
         let mut write_metric =
             |name: &str, kind: &str, help: &str, samples: &dyn Fn(&JobMetrics) -> Samples| {
@@ -186,7 +186,7 @@ mod tests {
             Some(BTreeMap::from([("web\\1".to_owned(), 3)])),
         );
         metrics.record_start("c");
-        let text = metrics.text();
+        let text = metrics.render();
         for line in [
             "# TYPE engine_job_runs_total counter",
             r#"engine_job_runs_total{job_name="a \"b\"",code="2"} 1"#,

@@ -5,7 +5,7 @@
 
 use super::Server;
 use language::diagnostic::{EXIT_DONE, EXIT_FAILED, EXIT_INPUT, EXIT_STALE, EXIT_UNREACHABLE};
-use plan::saved::Saved;
+use plan::saved::SavedPlan;
 use plan::staleness::is_unreachable;
 use std::fs::{self, File, TryLockError};
 use std::io::{self, ErrorKind};
@@ -18,16 +18,16 @@ const APPLYING_EXTENSION: &str = "applying";
 impl Server {
     /// Applies each saved plan in a directory and moves it to `applied`, `stale` or `failed`. A
     /// plan with an unreachable host is left in place. Returns the highest exit code.
-    pub(super) async fn apply_saved_plans(&self, job: &str, folder: &Path) -> u8 {
-        let folder = self.folder.join(folder);
-        let (_lock, plans) = match lock_and_list(&folder) {
+    pub(super) async fn apply_saved_plans(&self, job: &str, directory: &Path) -> u8 {
+        let directory = self.directory.join(directory);
+        let (_lock, plans) = match lock_and_list(&directory) {
             Ok(found) => found,
             Err(error) if error.kind() == ErrorKind::WouldBlock => {
-                eprint(&format!("{job}: another job is applying {}\n", folder.display()));
+                eprint(&format!("{job}: another job is applying {}\n", directory.display()));
                 return EXIT_UNREACHABLE;
             }
             Err(error) => {
-                eprint(&format!("{job}: cannot read {}: {error}\n", folder.display()));
+                eprint(&format!("{job}: cannot read {}: {error}\n", directory.display()));
                 return EXIT_INPUT;
             }
         };
@@ -36,17 +36,18 @@ impl Server {
             if *self.shutdown_requested.borrow() {
                 break;
             }
-            let code = self.apply_saved_plan(job, &folder, &plan).await.unwrap_or_else(|error| {
-                eprint(&format!("{job}: cannot move {}: {error}\n", plan.display()));
-                EXIT_FAILED
-            });
+            let code =
+                self.apply_saved_plan(job, &directory, &plan).await.unwrap_or_else(|error| {
+                    eprint(&format!("{job}: cannot move {}: {error}\n", plan.display()));
+                    EXIT_FAILED
+                });
             highest_exit_code = highest_exit_code.max(code);
         }
         highest_exit_code
     }
 
     /// Applies one plan, moves it to the directory for its outcome, and returns the exit code.
-    async fn apply_saved_plan(&self, job: &str, folder: &Path, plan: &Path) -> io::Result<u8> {
+    async fn apply_saved_plan(&self, job: &str, directory: &Path, plan: &Path) -> io::Result<u8> {
         let claimed_path = std::path::absolute(plan.with_added_extension(APPLYING_EXTENSION))?;
         fs::rename(plan, &claimed_path)?;
         let mut arguments = vec![
@@ -59,10 +60,10 @@ impl Server {
         }
         let (code, _) = self.run_command(job, &arguments).await;
         let target = match code {
-            EXIT_DONE => folder.join("applied"),
-            EXIT_UNREACHABLE => folder.to_owned(),
-            EXIT_STALE => folder.join("stale"),
-            _ => folder.join("failed"),
+            EXIT_DONE => directory.join("applied"),
+            EXIT_UNREACHABLE => directory.to_owned(),
+            EXIT_STALE => directory.join("stale"),
+            _ => directory.join("failed"),
         };
         fs::create_dir_all(&target)?;
         move_to_free_name(&claimed_path, &target.join(plan.file_name().unwrap_or_default()))?;
@@ -72,21 +73,21 @@ impl Server {
 
 /// Locks a directory against other jobs, and returns the lock and the plans in order. Restores the
 /// names of plans that a killed server left behind.
-fn lock_and_list(folder: &Path) -> io::Result<(File, Vec<PathBuf>)> {
-    let lock = File::open(folder)?;
+fn lock_and_list(directory: &Path) -> io::Result<(File, Vec<PathBuf>)> {
+    let lock = File::open(directory)?;
     // Some network file systems cannot lock a directory. Hosts still accept each plan only once.
     if let Err(TryLockError::WouldBlock) = lock.try_lock() {
         return Err(ErrorKind::WouldBlock.into());
     }
-    for claimed in files_with_extension(folder, APPLYING_EXTENSION)? {
+    for claimed in files_with_extension(directory, APPLYING_EXTENSION)? {
         move_to_free_name(&claimed, &claimed.with_extension(""))?;
     }
-    Ok((lock, files_with_extension(folder, "json")?))
+    Ok((lock, files_with_extension(directory, "json")?))
 }
 
-fn files_with_extension(folder: &Path, extension: &str) -> io::Result<Vec<PathBuf>> {
+fn files_with_extension(directory: &Path, extension: &str) -> io::Result<Vec<PathBuf>> {
     let mut paths = Vec::new();
-    for entry in fs::read_dir(folder)? {
+    for entry in fs::read_dir(directory)? {
         let path = entry?.path();
         if path.extension().is_some_and(|actual| actual == extension) {
             paths.push(path);
@@ -100,9 +101,9 @@ fn files_with_extension(folder: &Path, extension: &str) -> io::Result<Vec<PathBu
 /// unreachable when the plan was made.
 fn can_be_resumed(path: &Path) -> bool {
     // `apply` reports a plan that cannot be read.
-    let Ok(saved) = Saved::read(path) else { return false };
+    let Ok(saved) = SavedPlan::read(path) else { return false };
     saved.applied.is_some()
-        && !Saved::is_done(path)
+        && !SavedPlan::is_fully_applied(path)
         && !saved.plan.hosts().into_iter().any(|host| is_unreachable(&saved.plan, host))
 }
 

@@ -2,10 +2,10 @@
 
 use super::Server;
 use language::diagnostic::{EXIT_DONE, EXIT_STALE, EXIT_UNREACHABLE};
-use language::files::checkout::repository;
-use language::files::project::{Project, commit};
+use language::files::checkout::repository_root;
+use language::files::project::{Project, head_commit};
 use std::path::PathBuf;
-use terminal::legible::line;
+use terminal::escape::escape_single_line;
 use terminal::output::eprint;
 use transport::bus::{AbandonedRun, Bus};
 
@@ -18,7 +18,7 @@ impl Server {
         let abandoned_runs = match bus.abandoned_runs().await {
             Ok(abandoned_runs) => abandoned_runs,
             Err(error) => {
-                eprint(&format!("{job}: {}\n", line(&error.to_string())));
+                eprint(&format!("{job}: {}\n", escape_single_line(&error.to_string())));
                 return Some(EXIT_UNREACHABLE);
             }
         };
@@ -37,16 +37,19 @@ impl Server {
     /// another project or cannot be claimed.
     async fn resume_run(&self, job: &str, abandoned: &mut AbandonedRun) -> Option<u8> {
         let run = abandoned.record.clone();
-        let base_directory = self.folder.canonicalize().unwrap_or_else(|_| self.folder.clone());
-        let folder = repository(&base_directory).unwrap_or(&base_directory).join(&run.folder);
+        let base_directory =
+            self.directory.canonicalize().unwrap_or_else(|_| self.directory.clone());
+        let directory =
+            repository_root(&base_directory).unwrap_or(&base_directory).join(&run.directory);
         let playbooks: Vec<PathBuf> =
-            run.playbooks.iter().map(|playbook| folder.join(playbook)).collect();
+            run.playbooks.iter().map(|playbook| directory.join(playbook)).collect();
         if Project::of(&playbooks).name != run.project {
             // Leave the run to a controller that has a clone of that repository.
             return None;
         }
-        let (started_by, project) = (line(&run.by), line(&run.project));
-        let local_commit = commit(&folder);
+        let (started_by, project) =
+            (escape_single_line(&run.started_by), escape_single_line(&run.project));
+        let local_commit = head_commit(&directory);
         if local_commit != run.commit {
             let short_commit = |commit: &Option<String>| {
                 commit
@@ -67,9 +70,9 @@ impl Server {
         let takeover_flags = ["--yes", "--take-over", &run.run].map(str::to_owned);
         let arguments: Vec<String> =
             without_bus_options(&run.arguments).into_iter().chain(takeover_flags).collect();
-        let (code, _) = self.run_command_in(&folder, job, &arguments).await;
+        let (code, _) = self.run_command_in(&directory, job, &arguments).await;
         if code == EXIT_DONE {
-            abandoned.forget().await;
+            abandoned.purge_record().await;
         }
         Some(code)
     }

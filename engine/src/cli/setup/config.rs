@@ -12,7 +12,7 @@ use std::sync::Arc;
 #[derive(Debug, Default)]
 pub(crate) struct Config {
     values: HashMap<(String, String), String>,
-    folder: PathBuf,
+    directory: PathBuf,
     file: Option<PathBuf>,
 }
 
@@ -27,10 +27,10 @@ impl Config {
     pub(crate) fn from_file(file: Option<PathBuf>) -> Config {
         let config = match file {
             Some(path) => {
-                let folder = path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
+                let directory = path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
                 Config {
                     values: config_file::read(&path),
-                    folder,
+                    directory,
                     file: std::path::absolute(&path).ok(),
                 }
             }
@@ -38,15 +38,15 @@ impl Config {
         };
         language::configuration::set_file(config.file.clone(), config.values.clone());
         config.configure_templates();
-        playbook::library::also(config.paths("ANSIBLE_LIBRARY", "defaults", "library"));
+        playbook::library::add_module_dirs(config.paths("ANSIBLE_LIBRARY", "defaults", "library"));
         for kind in language::plugins::Kind::ALL {
             let (variable, key) = (
-                format!("ANSIBLE_{}_PLUGINS", kind.word().to_uppercase()),
-                format!("{}_plugins", kind.word()),
+                format!("ANSIBLE_{}_PLUGINS", kind.as_str().to_uppercase()),
+                format!("{}_plugins", kind.as_str()),
             );
-            language::plugins::also(kind, config.paths(&variable, "defaults", &key));
+            language::plugins::add_configured_dirs(kind, config.paths(&variable, "defaults", &key));
         }
-        language::collections::installed::configure(config.collections_path());
+        language::collections::installed::set_collections_path(config.collections_path());
         config
     }
 
@@ -86,7 +86,7 @@ impl Config {
 
     /// Applies the settings that affect template rendering, for the whole process.
     fn configure_templates(&self) {
-        language::template::configure(language::template::Configured {
+        language::template::configure(language::template::TemplateSettings {
             broken_conditions: self.flag(
                 "ANSIBLE_ALLOW_BROKEN_CONDITIONALS",
                 "defaults",
@@ -104,7 +104,7 @@ impl Config {
         // in the file against the file's directory.
         let (base, text) = match std::env::var(variable).ok().filter(|v| !v.is_empty()) {
             Some(text) => (std::env::current_dir().unwrap_or_default(), text),
-            None => (self.folder.clone(), self.text(variable, section, key).unwrap_or_default()),
+            None => (self.directory.clone(), self.text(variable, section, key).unwrap_or_default()),
         };
         // The conversion expands `~` and environment variables, and rejects empty items.
         let expand = |item: &str| {
@@ -121,7 +121,7 @@ impl Config {
         let lines = self
             .text("ANSIBLE_DIFF_CONTEXT", "diff", "context")
             .and_then(|text| text.trim().parse::<u32>().ok());
-        lines.map_or(plan::unified_diff::CONTEXT, |lines| lines as usize)
+        lines.map_or(plan::unified_diff::CONTEXT_LINES, |lines| lines as usize)
     }
 
     /// Returns the configured directories that contain `ansible_collections`, if any.
@@ -158,7 +158,7 @@ impl Config {
         if playbook::short_name(&kind) != "jsonfile" {
             return None;
         }
-        let folder = self
+        let directory = self
             .paths("ANSIBLE_CACHE_PLUGIN_CONNECTION", "defaults", "fact_caching_connection")
             .into_iter()
             .next()?;
@@ -166,7 +166,7 @@ impl Config {
             .and_then(|t| t.parse().ok())
             .unwrap_or(86_400);
         Some(FactCache {
-            folder,
+            folder: directory,
             prefix: setting("ANSIBLE_CACHE_PLUGIN_PREFIX", "fact_caching_prefix")
                 .unwrap_or_default(),
             timeout: (seconds > 0).then(|| std::time::Duration::from_secs(seconds)),
@@ -274,16 +274,20 @@ impl Config {
     /// a relative path stays relative to the current directory.
     pub(crate) fn setting_path(&self, variable: &str, text: &str) -> PathBuf {
         let is_from_environment = std::env::var(variable).is_ok_and(|value| !value.is_empty());
-        if is_from_environment && !text.starts_with("~/") { text.into() } else { self.path(text) }
+        if is_from_environment && !text.starts_with("~/") {
+            text.into()
+        } else {
+            self.resolve_path(text)
+        }
     }
 
     /// Resolves a path from the configuration: `~/` is expanded, and a relative path is resolved
     /// against the configuration file's directory.
-    pub(crate) fn path(&self, text: &str) -> PathBuf {
+    pub(crate) fn resolve_path(&self, text: &str) -> PathBuf {
         match text.strip_prefix("~/") {
             Some(rest) => std::env::var_os("HOME")
                 .map_or_else(|| PathBuf::from(text), |h| Path::new(&h).join(rest)),
-            None => self.folder.join(text),
+            None => self.directory.join(text),
         }
     }
 }

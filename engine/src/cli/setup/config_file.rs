@@ -23,14 +23,14 @@ pub(super) fn find() -> Option<PathBuf> {
         home.as_ref().map(|home| home.join(".ansible.cfg")),
         Some(PathBuf::from("/etc/ansible/ansible.cfg")),
     ];
-    named_by_environment(home.as_deref())
+    path_from_environment(home.as_deref())
         .or_else(in_current_directory)
         .or_else(|| fallbacks.into_iter().flatten().find(|path| path.is_file()))
 }
 
 /// Returns the file that `ANSIBLE_CONFIG` specifies, directly or as the directory that contains
 /// `ansible.cfg`. Warns and returns `None` if it does not exist.
-fn named_by_environment(home: Option<&Path>) -> Option<PathBuf> {
+fn path_from_environment(home: Option<&Path>) -> Option<PathBuf> {
     let named =
         PathBuf::from(std::env::var_os("ANSIBLE_CONFIG").filter(|value| !value.is_empty())?);
     let named = home
@@ -77,7 +77,7 @@ pub(super) fn read(path: &Path) -> HashMap<(String, String), String> {
         }
     };
     // Decode lossily: a comment in another encoding should not invalidate all settings.
-    let text = Source::decoded(path, bytes.clone()).map_or_else(
+    let text = Source::decode(path, bytes.clone()).map_or_else(
         |_| String::from_utf8_lossy(&bytes).into_owned(),
         |source| source.text().to_owned(),
     );

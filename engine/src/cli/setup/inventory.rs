@@ -6,7 +6,7 @@ use inventory::{Inventory, ReadOptions, Unmatched};
 use language::diagnostic::Diagnostic;
 use language::template::Binding;
 use language::vault::Vault;
-use run::vars::extra_vars;
+use run::vars::parse_extra_vars;
 use std::sync::Arc;
 
 /// Returns the inventory sources from `-i`, or else from `ANSIBLE_INVENTORY` or `ansible.cfg`.
@@ -37,7 +37,7 @@ pub(crate) fn read_inventory_with_extra_vars(
 ) -> Result<Inventory, Vec<Diagnostic>> {
     let config = Config::read();
     let vault = options.vault.open(&config)?;
-    Inventory::read_deferring(
+    Inventory::read_deferring_var_errors(
         &inventory_sources(options, &config),
         &read_options(options, extra, &config, &vault)?,
     )
@@ -53,9 +53,9 @@ pub(super) fn read_options(
 ) -> Result<ReadOptions, Vec<Diagnostic>> {
     let mut extra_values = protocol::value::Map::default();
     for option in extra {
-        for (name, binding) in extra_vars(option, vault)? {
+        for (name, binding) in parse_extra_vars(option, vault)? {
             let value = match binding {
-                Binding::Source(node) => node.raw(),
+                Binding::Source(node) => node.raw_value(),
                 Binding::Value(value) => value,
                 Binding::Scope(_) | Binding::Scopes(_) => continue,
             };
@@ -77,7 +77,7 @@ pub(super) fn check_limit(
 ) -> Result<Vec<Diagnostic>, Vec<Diagnostic>> {
     let Some(limit) = limit else { return Ok(Vec::new()) };
     let hosts = inventory.select(limit).map_err(|e| vec![*e])?;
-    let unmatched = inventory.warnings_for(limit);
+    let unmatched = inventory.unmatched_pattern_warnings(limit);
     match inventory.reading.unmatched {
         Unmatched::Refused if !unmatched.is_empty() => return Err(unmatched),
         Unmatched::Ignored if !hosts.is_empty() => return Ok(Vec::new()),

@@ -3,9 +3,9 @@
 use super::config::Config;
 use clap::Args;
 use language::diagnostic::Diagnostic;
-use language::vault::{Secret, Vault, Wanted};
+use language::vault::{PasswordSource, Vault, VaultPassword};
 use report::profile::Profiler;
-use run::apply::Prune;
+use run::apply::PruneSettings;
 use std::path::PathBuf;
 use std::sync::Arc;
 use terminal::output::eprint;
@@ -45,30 +45,34 @@ pub(crate) struct VaultOptions {
     pub(crate) ask: bool,
     /// The passwords from a parent process. They replace all other sources.
     #[arg(skip)]
-    pub(crate) received: Option<Vec<Secret>>,
+    pub(crate) received: Option<Vec<VaultPassword>>,
 }
 
 impl VaultOptions {
     /// Returns the password sources from the configuration and these options, in Ansible's order.
-    fn password_sources(&self, config: &Config) -> Vec<Wanted> {
+    fn password_sources(&self, config: &Config) -> Vec<PasswordSource> {
         let list = config
             .text("ANSIBLE_VAULT_IDENTITY_LIST", "defaults", "vault_identity_list")
             .unwrap_or_default();
-        let mut sources: Vec<Wanted> =
-            list.split(',').map(str::trim).filter(|w| !w.is_empty()).map(Wanted::parse).collect();
-        sources.extend(self.ids.iter().map(|w| Wanted::parse(w)));
-        sources.extend(self.password_files.iter().map(Wanted::unnamed));
+        let mut sources: Vec<PasswordSource> = list
+            .split(',')
+            .map(str::trim)
+            .filter(|w| !w.is_empty())
+            .map(PasswordSource::parse)
+            .collect();
+        sources.extend(self.ids.iter().map(|w| PasswordSource::parse(w)));
+        sources.extend(self.password_files.iter().map(PasswordSource::with_default_id));
         if let Some(file) =
             config.text("ANSIBLE_VAULT_PASSWORD_FILE", "defaults", "vault_password_file")
         {
             let file =
                 config.setting_path("ANSIBLE_VAULT_PASSWORD_FILE", &file).display().to_string();
-            sources.push(Wanted::unnamed(file));
+            sources.push(PasswordSource::with_default_id(file));
         }
         if self.ask
             || config.flag("ANSIBLE_ASK_VAULT_PASS", "defaults", "ask_vault_pass") == Some(true)
         {
-            sources.push(Wanted::unnamed("prompt"));
+            sources.push(PasswordSource::with_default_id("prompt"));
         }
         sources
     }
@@ -81,9 +85,10 @@ impl VaultOptions {
     pub(crate) fn open(&self, config: &Config) -> Result<Arc<Vault>, Vec<Diagnostic>> {
         let (secrets, missing) = match &self.received {
             Some(secrets) => (secrets.clone(), Vec::new()),
-            None => {
-                language::vault::collect(&self.password_sources(config), &super::passwords::ask)?
-            }
+            None => language::vault::read_passwords(
+                &self.password_sources(config),
+                &super::passwords::prompt_password,
+            )?,
         };
         for warning in missing {
             eprint(&warning.render_warning(terminal::paint::Paint::stderr().colour));
@@ -238,8 +243,8 @@ pub(crate) struct PruneOptions {
 
 impl PruneOptions {
     /// Returns the pruning settings, or `None` without `--prune`.
-    pub(crate) fn requested(&self) -> Option<Prune> {
-        self.prune.then(|| Prune {
+    pub(crate) fn to_settings(&self) -> Option<PruneSettings> {
+        self.prune.then(|| PruneSettings {
             most: self.prune_max,
             packages: self.prune_packages,
             reviewed: None,
@@ -247,7 +252,7 @@ impl PruneOptions {
     }
 
     /// Returns the pruning options that a plan was saved with.
-    pub(crate) fn from_saved(command: &plan::saved::Command) -> PruneOptions {
+    pub(crate) fn from_saved(command: &plan::saved::PlanOptions) -> PruneOptions {
         PruneOptions {
             prune: command.prune,
             prune_max: command.prune_max,
@@ -256,7 +261,7 @@ impl PruneOptions {
     }
 
     /// Copies the pruning options into the command line of a saved plan.
-    pub(crate) fn save(&self, command: &mut plan::saved::Command) {
+    pub(crate) fn save_to(&self, command: &mut plan::saved::PlanOptions) {
         (command.prune, command.prune_max, command.prune_packages) =
             (self.prune, self.prune_max, self.prune_packages);
     }
@@ -298,15 +303,17 @@ impl ProfileOptions {
             return Ok(());
         };
         let Some(Some(file)) = &self.profile else {
-            eprint(&profile.text(terminal::paint::Paint::stderr()));
+            eprint(&profile.render_text(terminal::paint::Paint::stderr()));
             return Ok(());
         };
-        language::files::write::shared(file, profile.trace().as_bytes()).map_err(|error| {
-            let failed = Diagnostic::new(
-                language::diagnostic::Kind::System,
-                format!("cannot write the profile to {}", file.display()),
-            );
-            vec![failed.note(error.to_string())]
-        })
+        language::files::write::write_public(file, profile.to_trace_json().as_bytes()).map_err(
+            |error| {
+                let failed = Diagnostic::new(
+                    language::diagnostic::Kind::System,
+                    format!("cannot write the profile to {}", file.display()),
+                );
+                vec![failed.note(error.to_string())]
+            },
+        )
     }
 }

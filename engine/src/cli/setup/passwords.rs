@@ -25,7 +25,7 @@ pub(crate) fn enable_answer_cache() {
 }
 
 /// Prompts for a password without echo, or reads a line from stdin if it is not a terminal.
-pub(crate) fn ask(prompt: &str) -> Result<String> {
+pub(crate) fn prompt_password(prompt: &str) -> Result<String> {
     let cache = || ANSWERS.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(answer) = cache().as_ref().and_then(|answers| answers.get(prompt)) {
         return Ok(answer.clone());
@@ -88,7 +88,7 @@ impl Passwords {
         ) {
             Some(path) => Some(read_password_file(&path)?),
             None if should_prompt(options.ask_pass, "ANSIBLE_ASK_PASS", "defaults", "ask_pass") => {
-                Some(ask("SSH password: ").map_err(|e| vec![*e])?)
+                Some(prompt_password("SSH password: ").map_err(|e| vec![*e])?)
             }
             None => None,
         };
@@ -110,7 +110,7 @@ impl Passwords {
                 } else {
                     "BECOME password: "
                 };
-                let password = ask(prompt).map_err(|e| vec![*e])?;
+                let password = prompt_password(prompt).map_err(|e| vec![*e])?;
                 Some(if password.is_empty() { login.clone().unwrap_or_default() } else { password })
             }
             None => None,
@@ -121,7 +121,7 @@ impl Passwords {
 
 /// Reads a password from a file, without trailing line endings.
 fn read_password_file(path: &std::path::Path) -> std::result::Result<String, Vec<Diagnostic>> {
-    let text =
-        std::fs::read_to_string(path).map_err(|e| vec![*language::files::unreadable(path, &e)])?;
+    let text = std::fs::read_to_string(path)
+        .map_err(|e| vec![*language::files::file_read_error(path, &e)])?;
     Ok(text.trim_end_matches(['\r', '\n']).to_string())
 }

@@ -26,12 +26,14 @@ pub(super) fn exists_and_is_not_directory(path: &Path) -> bool {
 
 /// Returns the error for a playbook that does not exist or is a directory, with a suggestion.
 pub(super) fn missing_playbook_error(path: &Path) -> Diagnostic {
-    let shown = path.display();
+    let display_path = path.display();
     if path.is_dir() {
         let site_playbook =
             ["site.yaml", "site.yml"].map(|name| path.join(name)).into_iter().find(|p| p.is_file());
-        let error = Diagnostic::input(format!("playbook `{shown}` is a directory"))
-            .with_ansible_message(format!("the playbook: {shown} does not appear to be a file"));
+        let error = Diagnostic::input(format!("playbook `{display_path}` is a directory"))
+            .with_ansible_message(format!(
+                "the playbook: {display_path} does not appear to be a file"
+            ));
         return match site_playbook {
             Some(site_playbook) => {
                 error.hint(format!("did you mean `{}`?", site_playbook.display()))
@@ -39,9 +41,9 @@ pub(super) fn missing_playbook_error(path: &Path) -> Diagnostic {
             None => error.hint("pass the path of a YAML file that contains plays"),
         };
     }
-    let error = Diagnostic::input(format!("playbook `{shown}` does not exist"))
-        .with_ansible_message(format!("the playbook: {shown} could not be found"));
-    match language::files::near(path) {
+    let error = Diagnostic::input(format!("playbook `{display_path}` does not exist"))
+        .with_ansible_message(format!("the playbook: {display_path} could not be found"));
+    match language::files::similar_file_name(path) {
         Some(similar_name) => {
             error.hint(format!("did you mean `{}`?", path.with_file_name(similar_name).display()))
         }
@@ -53,8 +55,8 @@ pub(super) fn missing_playbook_error(path: &Path) -> Diagnostic {
 fn default_playbook_paths(sources: &[String]) -> Vec<PathBuf> {
     let inventory_directories =
         sources.iter().map(Path::new).filter_map(|p| if p.is_dir() { Some(p) } else { p.parent() });
-    let folders = std::iter::once(Path::new("")).chain(inventory_directories);
-    folders.flat_map(|dir| ["site.yaml", "site.yml"].map(|name| dir.join(name))).collect()
+    let directories = std::iter::once(Path::new("")).chain(inventory_directories);
+    directories.flat_map(|dir| ["site.yaml", "site.yml"].map(|name| dir.join(name))).collect()
 }
 
 /// Returns true if the default playbook exists.
@@ -68,9 +70,10 @@ pub(crate) fn default_playbook(sources: &[String]) -> Result<PathBuf, Vec<Diagno
     let searched = default_playbook_paths(sources);
     let playbook = searched.iter().find(|p| p.is_file()).cloned().ok_or_else(|| {
         let error = Diagnostic::input("no playbook given, and there is no `site.yaml`");
-        let error = error.note(format!("looked for {}", language::files::listed(&searched)));
+        let error =
+            error.note(format!("looked for {}", language::files::format_path_list(&searched)));
         vec![error.hint("pass a playbook: `engine apply -i inventory.yaml playbook.yaml`")]
     })?;
-    language::files::trust::found(&playbook)?;
+    language::files::trust::check_discovered_file(&playbook)?;
     Ok(playbook)
 }

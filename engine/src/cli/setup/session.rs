@@ -17,30 +17,30 @@ use language::template::{Binding, Templates};
 use language::vault::Vault;
 use plan::event::Observer;
 use plan::fingerprint::Fingerprinter;
-use playbook::{Duplicates, Loader};
-use remote::{Contents, Remotes};
+use playbook::{DuplicateKeyPolicy, Loader};
+use remote::{ContentStore, Remotes};
 use report::listeners::JobEventEmitter;
 use run::apply::{
-    CommandLine, Destroy, MoreSettings, Prune, ReviewedPlan, Run, Settings, Setup, TargetFilter,
-    Undo,
+    CommandLine, DestroyScope, MoreSettings, PruneSettings, ReviewedPlan, Run, RunSetup, Settings,
+    TargetFilter, UndoScope,
 };
 use run::declarations::{Collector, SnapshotRecorder};
 use run::explain::Inspector;
 use run::graph::compile::Compiler;
 use run::graph::tags::Selection;
 use run::vars::prediction::Prediction;
-use run::vars::{Fleet, Login, Options, extra_vars};
+use run::vars::{Fleet, Login, Options, parse_extra_vars};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use terminal::output::eprint;
 use terminal::paint::Paint;
-use transport::bus::{Bus, BusAddress, BusFolder};
+use transport::bus::{Bus, BusAddress, BusDirectory};
 
 /// The thread stack size. Only the pages that are used take up memory.
 const THREAD_STACK_BYTES: usize = 64 << 20;
 /// The default number of seconds to wait for a host that another run has locked.
-pub(crate) const LOCK_TIMEOUT: u64 = 60;
+pub(crate) const DEFAULT_LOCK_TIMEOUT_SECONDS: u64 = 60;
 /// The minimum lock timeout for a run that takes over another run.
 const TAKEOVER_LOCK_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -49,20 +49,20 @@ const TAKEOVER_LOCK_TIMEOUT: Duration = Duration::from_secs(120);
 pub(crate) struct Session {
     inventory: Inventory,
     /// The inventory sources.
-    pub(crate) sources: Vec<String>,
+    pub(crate) inventory_sources: Vec<String>,
     options: Options,
     settings: Settings,
     more_settings: MoreSettings,
     playbook: PlaybookOptions,
     roles_path: Vec<PathBuf>,
-    private_roles: Option<bool>,
+    private_role_vars: Option<bool>,
     facts_modules: Vec<String>,
     vault: Arc<Vault>,
-    duplicates: Duplicates,
+    duplicate_key_policy: DuplicateKeyPolicy,
     /// `show_custom_stats`.
-    pub(crate) shows_statistics: bool,
+    pub(crate) show_custom_stats: bool,
     /// The path and content of an in-memory playbook.
-    text: Option<(PathBuf, String)>,
+    inline_playbook: Option<(PathBuf, String)>,
     /// The playbooks to run.
     pub(crate) playbooks: Vec<PathBuf>,
     /// Connections, shared by the runs.
@@ -103,7 +103,10 @@ impl Session {
         {
             return Err(vec![missing_playbook_error(missing)]);
         }
-        playbook.playbooks.iter().for_each(|path| playbook::library::use_collection_around(path));
+        playbook
+            .playbooks
+            .iter()
+            .for_each(|path| playbook::library::add_enclosing_collection(path));
         let mut session = Session::build(hosts, playbook, connection, diff, &config)?;
         session.settings.project = Some(project.name);
         // The project's former names and this clone's identity let hosts match it to their existing
@@ -124,7 +127,7 @@ impl Session {
     ) -> Result<Session, Vec<Diagnostic>> {
         let playbook = PlaybookOptions { playbooks: vec![path.clone()], ..playbook.clone() };
         let session = Session::build(hosts, &playbook, connection, diff, &Config::read())?;
-        Ok(Session { text: Some((path, text)), ..session })
+        Ok(Session { inline_playbook: Some((path, text)), ..session })
     }
 
     /// Opens a session with only the inventory and connection settings, for commands that run no
@@ -190,7 +193,7 @@ impl Session {
         let inventory = if hosts.records_origins {
             Inventory::read_with_origins(&sources, &inventory_options)?
         } else {
-            Inventory::read_deferring(&sources, &inventory_options)?
+            Inventory::read_deferring_var_errors(&sources, &inventory_options)?
         };
         let unmatched = check_limit(&inventory, hosts.limit.as_deref())?;
         for warning in inventory.warnings.iter().chain(&unmatched) {
@@ -224,41 +227,41 @@ impl Session {
             ) == Some(false),
             cache: config.fact_cache(),
         };
-        let remotes = Remotes::new(Arc::new(Contents::default()));
+        let remotes = Remotes::new(Arc::new(ContentStore::default()));
         if let Some(servers) = &connection.bus {
-            remotes.join(Bus::new(BusAddress {
+            remotes.use_bus(Bus::new(BusAddress {
                 servers: servers.clone(),
-                folder: BusFolder::new(connection.bus_folder.clone()),
+                folder: BusDirectory::new(connection.bus_folder.clone()),
             }));
         }
         Ok(Session {
             inventory,
-            sources,
+            inventory_sources: sources,
             options,
             settings,
             more_settings,
             playbook: playbook.clone(),
             roles_path: config.paths("ANSIBLE_ROLES_PATH", "defaults", "roles_path"),
             facts_modules: config.list("ANSIBLE_FACTS_MODULES", "defaults", "facts_modules"),
-            private_roles: config.flag(
+            private_role_vars: config.flag(
                 "ANSIBLE_PRIVATE_ROLE_VARS",
                 "defaults",
                 "private_role_vars",
             ),
             vault,
-            shows_statistics: config
+            show_custom_stats: config
                 .flag("ANSIBLE_SHOW_CUSTOM_STATS", "defaults", "show_custom_stats")
                 .unwrap_or(false),
-            duplicates: match config
+            duplicate_key_policy: match config
                 .text("ANSIBLE_DUPLICATE_YAML_DICT_KEY", "defaults", "duplicate_dict_key")
                 .as_deref()
             {
-                Some("error") => Duplicates::Refuse,
-                Some("ignore") => Duplicates::Ignore,
-                _ => Duplicates::Warn,
+                Some("error") => DuplicateKeyPolicy::Refuse,
+                Some("ignore") => DuplicateKeyPolicy::Ignore,
+                _ => DuplicateKeyPolicy::Warn,
             },
             playbooks: playbook.playbooks.clone(),
-            text: None,
+            inline_playbook: None,
             remotes,
             verbosity: connection.verbose,
             opened_at,
@@ -314,7 +317,7 @@ impl Session {
     pub(crate) fn flush_cache(&self) {
         if let Some(cache) = &self.options.cache {
             cache.flush(
-                self.inventory.hosts.keys().map(String::as_str).chain(inventory::LOCAL_NAMES),
+                self.inventory.hosts.keys().map(String::as_str).chain(inventory::LOCALHOST_NAMES),
             );
         }
     }
@@ -336,7 +339,7 @@ impl Session {
     }
 
     /// Makes plans record facts and the results of read-only tasks, and returns their recorder.
-    pub(crate) fn record(&mut self) -> Arc<SnapshotRecorder> {
+    pub(crate) fn enable_snapshot_recording(&mut self) -> Arc<SnapshotRecorder> {
         self.more_settings.recorder.get_or_insert_default().clone()
     }
 
@@ -349,7 +352,10 @@ impl Session {
     ///
     /// # Errors
     /// Fails for a partial run, in which skipped resources may still be declared.
-    pub(crate) fn set_prune(&mut self, prune: Option<Prune>) -> Result<(), Vec<Diagnostic>> {
+    pub(crate) fn set_prune(
+        &mut self,
+        prune: Option<PruneSettings>,
+    ) -> Result<(), Vec<Diagnostic>> {
         if prune.is_some() && !self.settings.whole {
             let error = Diagnostic::input("`--prune` needs a run of the whole project");
             let error = error.note("with a limit, tags or a start task, skipped resources would look as if they were no longer declared");
@@ -363,17 +369,18 @@ impl Session {
 
     /// Makes runs remove what the project has created, without a limit on the number of resources.
     /// Packages are uninstalled only if `packages` is true.
-    pub(crate) fn set_destroy(&mut self, destroy: Arc<Destroy>, packages: bool) {
+    pub(crate) fn set_destroy(&mut self, destroy: Arc<DestroyScope>, packages: bool) {
         // With `--limit`, the whole project is still removed from each selected host.
         self.settings.whole = destroy.is_whole_project();
-        self.settings.prune = Some(Prune { most: Some(usize::MAX), packages, reviewed: None });
+        self.settings.prune =
+            Some(PruneSettings { most: Some(usize::MAX), packages, reviewed: None });
         self.more_settings.destroy = Some(destroy);
         self.disable_prompts();
     }
 
     /// Makes runs revert earlier runs instead of running tasks. The options of an apply that has used
     /// this session no longer apply.
-    pub(crate) fn set_undo(&mut self, undo: Arc<Undo>) {
+    pub(crate) fn set_undo(&mut self, undo: Arc<UndoScope>) {
         self.more_settings.undo.scope = Some(undo);
         // An undo declares nothing, so the ledger must not conclude that all tasks are gone.
         self.settings.whole = false;
@@ -423,13 +430,13 @@ impl Session {
     }
 
     /// Makes the next run resume the project's last interrupted run.
-    pub(crate) fn resume(&mut self) {
+    pub(crate) fn enable_resume(&mut self) {
         self.settings.resumes = true;
     }
 
     /// Makes the next run resume the run with this ID, whose controller has died, and wait at least
     /// `TAKEOVER_LOCK_TIMEOUT` for locked hosts.
-    pub(crate) fn take_over(&mut self, run: &str) {
+    pub(crate) fn set_takeover(&mut self, run: &str) {
         self.more_settings.takes_over = Some(run.to_owned());
         // The dead controller's workers may keep its hosts locked for a while.
         self.settings.lock_timeout = self.settings.lock_timeout.max(TAKEOVER_LOCK_TIMEOUT);
@@ -441,11 +448,9 @@ impl Session {
     pub(crate) fn record_command_for_takeover(&mut self) {
         let arguments =
             std::env::args_os().skip(1).map(|argument| argument.into_string().ok()).collect();
-        let folder = std::env::current_dir().ok();
-        self.more_settings.command = folder.zip(arguments).map(|(folder, arguments)| CommandLine {
-            folder,
-            arguments,
-            is_whole: !has_prompted(),
+        let directory = std::env::current_dir().ok();
+        self.more_settings.command = directory.zip(arguments).map(|(directory, arguments)| {
+            CommandLine { folder: directory, arguments, is_whole: !has_prompted() }
         });
     }
 
@@ -496,41 +501,44 @@ impl Session {
     }
 
     /// Enables a confirmation prompt before each task.
-    pub(crate) fn confirm_steps(&mut self) {
+    pub(crate) fn enable_step_prompts(&mut self) {
         self.more_settings.steps = Some(Arc::default());
     }
 
     /// Returns the observer for the callbacks and notifications that run alongside an apply's own
     /// output, or `None` if none are configured.
-    pub(crate) fn listeners(&self) -> Option<JobEventEmitter> {
+    pub(crate) fn callback_observer(&self) -> Option<JobEventEmitter> {
         let run_info = RunInfo {
             playbook: self.playbooks.first().cloned().unwrap_or_default(),
             verbosity: self.verbosity,
             colour: Paint::stdout().colour,
             arguments: serde_json::json!({"args": self.playbooks, "check": false, "tags": self.playbook.tags, "subset": self.options.limit}),
-            output: false,
+            may_replace_stdout: false,
         };
         start_callbacks(&Config::read(), &run_info).map(JobEventEmitter::new)
     }
 
     /// Creates a run that reports to `observer`, without starting it: an apply if `is_apply`, or
     /// else a run in check mode.
-    pub(crate) fn run(
+    pub(crate) fn new_run(
         &self,
-        live: bool,
+        is_apply: bool,
         observer: Arc<dyn Observer>,
     ) -> Result<Arc<Run>, Vec<Diagnostic>> {
-        self.create_run(live, None, observer)
+        self.create_run(is_apply, None, observer)
     }
 
     /// Creates a plan that predicts an apply, without starting it.
-    pub(crate) fn plan(&self, observer: Arc<dyn Observer>) -> Result<Arc<Run>, Vec<Diagnostic>> {
+    pub(crate) fn new_plan_run(
+        &self,
+        observer: Arc<dyn Observer>,
+    ) -> Result<Arc<Run>, Vec<Diagnostic>> {
         self.create_run(false, Some(Prediction::default()), observer)
     }
 
     /// Creates an offline plan that executes nothing and reports only to `inspector`. `limit`
     /// replaces the pattern of `--limit`.
-    pub(crate) fn inspection(
+    pub(crate) fn new_inspection_run(
         &mut self,
         inspector: Arc<Inspector>,
         limit: Option<String>,
@@ -550,9 +558,9 @@ impl Session {
 
     /// Makes later runs treat these variables as secrets. Returns true if any of them is new.
     pub(crate) fn add_secret_names(&mut self, names: impl IntoIterator<Item = String>) -> bool {
-        let known = &mut self.options.sensitive;
-        let new: Vec<String> = names.into_iter().filter(|name| !known.contains(name)).collect();
-        known.extend_from_slice(&new);
+        let sensitive = &mut self.options.sensitive;
+        let new: Vec<String> = names.into_iter().filter(|name| !sensitive.contains(name)).collect();
+        sensitive.extend_from_slice(&new);
         !new.is_empty()
     }
 
@@ -560,7 +568,7 @@ impl Session {
     pub(crate) fn extra_var_definitions(&self) -> Result<playbook::Vars, Vec<Diagnostic>> {
         let mut all = playbook::Vars::new();
         for option in &self.playbook.extra_vars {
-            for (name, binding) in extra_vars(option, &self.vault)? {
+            for (name, binding) in parse_extra_vars(option, &self.vault)? {
                 if let Binding::Source(node) = binding {
                     all.push((name, node));
                 }
@@ -571,7 +579,7 @@ impl Session {
 
     /// Returns true if the session's playbook exists only in memory.
     pub(crate) fn has_inline_playbook(&self) -> bool {
-        self.text.is_some()
+        self.inline_playbook.is_some()
     }
 
     /// Creates a run without starting it: an apply if `live`, a plan if there is a `prediction`,
@@ -584,23 +592,24 @@ impl Session {
     ) -> Result<Arc<Run>, Vec<Diagnostic>> {
         let mut extra = protocol::hash_map::IndexMap::default();
         for option in &self.playbook.extra_vars {
-            extra.extend(extra_vars(option, &self.vault).map_err(|e| vec![*e])?);
+            extra.extend(parse_extra_vars(option, &self.vault).map_err(|e| vec![*e])?);
         }
         let options = Options { check: !live && prediction.is_none(), ..self.options.clone() };
         let selection =
             Selection { only: self.playbook.tags.clone(), skip: self.playbook.skip_tags.clone() };
         let loader = Arc::new(
-            Loader::new(self.roles_path.clone()).reading(self.vault.clone(), self.duplicates),
+            Loader::new(self.roles_path.clone())
+                .with_read_options(self.vault.clone(), self.duplicate_key_policy),
         );
-        if let Some((path, text)) = &self.text {
-            loader.provide(path, text)?;
+        if let Some((path, text)) = &self.inline_playbook {
+            loader.add_virtual_file(path, text)?;
         }
         let mut compiler = Compiler::new(
             loader.clone(),
-            Arc::new(Templates::decrypting(self.vault.clone())),
+            Arc::new(Templates::with_vault(self.vault.clone())),
             selection,
         );
-        compiler.private_roles = self.private_roles;
+        compiler.private_roles = self.private_role_vars;
         compiler.facts_modules.clone_from(&self.facts_modules);
         let mut fleet = Fleet::new(self.inventory.clone(), extra, options, loader);
         fleet.prediction = prediction;
@@ -610,18 +619,18 @@ impl Session {
         if Config::read().flag("ANSIBLE_DEPRECATION_WARNINGS", "defaults", "deprecation_warnings")
             == Some(true)
         {
-            fleet.warn_of_vars();
+            fleet.enable_vars_deprecation_warning();
         }
-        let setup = Setup {
+        let setup = RunSetup {
             fleet: Arc::new(fleet),
             compiler,
             remotes: self.remotes.clone(),
             observer,
             live,
             settings: self.settings.clone(),
-            inventory_sources: self.sources.clone(),
+            inventory_sources: self.inventory_sources.clone(),
         };
-        Ok(Run::with(setup, self.more_settings.clone()))
+        Ok(Run::with_more_settings(setup, self.more_settings.clone()))
     }
 }
 

@@ -3,7 +3,7 @@
 use super::config::Config;
 use super::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use super::passwords::{Passwords, read_answer};
-use super::session::LOCK_TIMEOUT;
+use super::session::DEFAULT_LOCK_TIMEOUT_SECONDS;
 use host::ledger::undo::UndoLimits;
 use language::diagnostic::Diagnostic;
 use run::apply::{MoreSettings, Prompts, Settings};
@@ -41,7 +41,7 @@ pub(super) fn resolve_settings(
         ssh_args.extend(transport::split_args(&text).map_err(|e| vec![*e])?);
     }
     let passwords = Passwords::collect(connection, config)?;
-    playbook::library::also(
+    playbook::library::add_module_dirs(
         connection
             .module_path
             .iter()
@@ -120,7 +120,7 @@ pub(super) fn resolve_settings(
         aims: Vec::new(),
         prune: None,
         resumes: false,
-        lock_timeout: std::time::Duration::from_secs(LOCK_TIMEOUT),
+        lock_timeout: std::time::Duration::from_secs(DEFAULT_LOCK_TIMEOUT_SECONDS),
         whole: hosts.limit.is_none()
             && playbook_options.tags.is_empty()
             && playbook_options.skip_tags.is_empty()

@@ -1,9 +1,9 @@
 //! `engine vault create`.
 
-use super::{EncryptOptions, private, write};
+use super::{EncryptOptions, editor, write};
 use crate::cli::exit::CommandResult;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
-use language::vault::seal;
+use language::vault::encrypt;
 use std::path::PathBuf;
 
 /// Arguments of `engine vault create`.
@@ -24,8 +24,8 @@ impl Create {
             )]);
         }
         let secret = self.encryption.secret()?;
-        let plaintext = private::edit_in_editor(&self.file, b"")?;
-        write(&self.file, seal(&plaintext, &secret)?.as_bytes())?;
+        let plaintext = editor::edit_in_editor(&self.file, b"")?;
+        write(&self.file, encrypt(&plaintext, &secret)?.as_bytes())?;
         Ok(EXIT_DONE)
     }
 }

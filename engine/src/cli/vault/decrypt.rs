@@ -25,7 +25,10 @@ impl Decrypt {
         let files = files_or_stdin(&self.files);
         for file in &files {
             let (text, place) = read_encrypted(file)?;
-            write(&output_path(file, &files, self.output.as_ref())?, &vault.open(&text, &place)?)?;
+            write(
+                &output_path(file, &files, self.output.as_ref())?,
+                &vault.decrypt(&text, &place)?,
+            )?;
         }
         Ok(EXIT_DONE)
     }

@@ -1,11 +1,11 @@
 //! `engine vault edit`.
 
-use super::{decryption_secrets, private, read_encrypted, select_secret, write};
+use super::{decryption_secrets, editor, read_encrypted, select_secret, write};
 use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
 use crate::cli::setup::options::VaultOptions;
 use language::diagnostic::EXIT_DONE;
-use language::vault::{DEFAULT_ID, Secret, Vault, seal};
+use language::vault::{DEFAULT_ID, Vault, VaultPassword, encrypt};
 use std::path::PathBuf;
 
 /// Arguments of `engine vault edit`.
@@ -36,14 +36,14 @@ impl Edit {
             let (before, matching_secret) = vault.decrypt_and_identify(&text, &place)?;
             let secret = match &id {
                 Some(id) => select_secret(&vault, Some(id))?.clone(),
-                None => Secret {
+                None => VaultPassword {
                     id: Vault::id_of(&text).unwrap_or_else(|| DEFAULT_ID.to_owned()),
                     password: matching_secret.password.clone(),
                 },
             };
-            let after = private::edit_in_editor(file, &before)?;
+            let after = editor::edit_in_editor(file, &before)?;
             if after[..] != before[..] {
-                write(file, seal(&after, &secret)?.as_bytes())?;
+                write(file, encrypt(&after, &secret)?.as_bytes())?;
             }
         }
         Ok(EXIT_DONE)

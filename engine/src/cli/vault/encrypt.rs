@@ -3,7 +3,7 @@
 use super::{EncryptOptions, files_or_stdin, output_path, read, write};
 use crate::cli::exit::CommandResult;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
-use language::vault::{is_encrypted, seal};
+use language::vault::{encrypt, is_encrypted};
 use std::path::PathBuf;
 
 /// Arguments of `engine vault encrypt`.
@@ -34,7 +34,7 @@ impl Encrypt {
         }
         let secret = self.encryption.secret()?;
         for (path, bytes) in plaintexts {
-            write(&path, seal(&bytes, &secret)?.as_bytes())?;
+            write(&path, encrypt(&bytes, &secret)?.as_bytes())?;
         }
         Ok(EXIT_DONE)
     }

@@ -2,9 +2,9 @@
 
 use super::{EncryptOptions, read, write};
 use crate::cli::exit::CommandResult;
-use crate::cli::setup::passwords::ask;
+use crate::cli::setup::passwords::prompt_password;
 use language::diagnostic::{Diagnostic, EXIT_DONE, Result};
-use language::vault::{Secret, seal};
+use language::vault::{VaultPassword, encrypt};
 use std::path::{Path, PathBuf};
 
 /// Arguments of `engine vault encrypt-string`.
@@ -55,7 +55,7 @@ impl EncryptString {
         let mut values = Vec::new();
         let mut names = self.name.iter().cloned();
         if self.prompt {
-            let value = ask("Value to encrypt: ")?;
+            let value = prompt_password("Value to encrypt: ")?;
             values.push((names.next(), value.into_bytes()));
         }
         let piped = self.values.iter().any(|v| v == "-");
@@ -73,8 +73,8 @@ impl EncryptString {
 }
 
 /// Encrypts a value and formats it as a YAML `!vault |` block, after `name:` if it has a name.
-fn to_vault_block(name: Option<&str>, value: &[u8], secret: &Secret) -> Result<String> {
-    let ciphertext = seal(value, secret)?;
+fn to_vault_block(name: Option<&str>, value: &[u8], secret: &VaultPassword) -> Result<String> {
+    let ciphertext = encrypt(value, secret)?;
     let name = name.map(|n| format!("{n}: ")).unwrap_or_default();
     let lines: String = ciphertext.lines().map(|line| format!("          {line}\n")).collect();
     Ok(format!("{name}!vault |\n{lines}"))

@@ -3,9 +3,9 @@
 use super::{decryption_secrets, new_password, read_encrypted, write};
 use crate::cli::exit::CommandResult;
 use crate::cli::setup::options::VaultOptions;
-use crate::cli::setup::passwords::ask;
+use crate::cli::setup::passwords::prompt_password;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
-use language::vault::{DEFAULT_ID, Secret, Wanted, collect, seal};
+use language::vault::{DEFAULT_ID, PasswordSource, VaultPassword, encrypt, read_passwords};
 use std::path::PathBuf;
 
 /// Arguments of `engine vault rekey`.
@@ -31,29 +31,30 @@ impl Rekey {
         // Decrypt all files before changing any.
         for file in &self.files {
             let (text, place) = read_encrypted(file)?;
-            plaintexts.push((file, vault.open(&text, &place)?));
+            plaintexts.push((file, vault.decrypt(&text, &place)?));
         }
-        let secret = self.secret()?;
+        let secret = self.new_secret()?;
         for (file, bytes) in plaintexts {
-            write(file, seal(&bytes, &secret)?.as_bytes())?;
+            write(file, encrypt(&bytes, &secret)?.as_bytes())?;
         }
         Ok(EXIT_DONE)
     }
 
     /// Returns the new vault ID and password, from the source named in the options or else from a
     /// prompt.
-    fn secret(&self) -> Result<Secret, Vec<Diagnostic>> {
-        let password_source = self.new_vault_id.as_deref().map(Wanted::parse);
-        match password_source.or_else(|| self.new_vault_password_file.clone().map(Wanted::unnamed))
+    fn new_secret(&self) -> Result<VaultPassword, Vec<Diagnostic>> {
+        let password_source = self.new_vault_id.as_deref().map(PasswordSource::parse);
+        match password_source
+            .or_else(|| self.new_vault_password_file.clone().map(PasswordSource::with_default_id))
         {
             Some(password_source) if !password_source.is_prompt() => {
-                let (secrets, _) = collect(&[password_source], &ask)?;
+                let (secrets, _) = read_passwords(&[password_source], &prompt_password)?;
                 secrets
                     .into_iter()
                     .next()
                     .ok_or_else(|| vec![Diagnostic::input("no new password was provided")])
             }
-            password_source => Ok(Secret {
+            password_source => Ok(VaultPassword {
                 id: password_source.map_or_else(|| DEFAULT_ID.to_owned(), |w| w.id),
                 password: new_password()?,
             }),

@@ -20,7 +20,7 @@ impl View {
         let vault = decryption_secrets(&self.vault)?;
         for file in files_or_stdin(&self.files) {
             let (text, place) = read_encrypted(&file)?;
-            write(Path::new("-"), &vault.open(&text, &place)?)?;
+            write(Path::new("-"), &vault.decrypt(&text, &place)?)?;
         }
         Ok(EXIT_DONE)
     }

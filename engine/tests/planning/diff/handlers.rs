@@ -1,6 +1,6 @@
 //! Handlers that are new, have changed, or have a new trigger.
 
-use super::{DIFF, NOTHING, changes, commit, edit, playbook, repository};
+use super::{DIFF, NO_CHANGES, changes, commit, edit, playbook, repository};
 
 const TASKS: &str = "
     - {group: {name: shop}, notify: Reload}
@@ -14,7 +14,7 @@ const TASKS: &str = "
 fn a_handler_that_nothing_triggers_is_a_warning_and_not_a_change() {
     let project = repository(&[("site.yaml", &playbook(TASKS))]);
     edit(&project, "site.yaml", "tags: directory", "notify: Flush");
-    assert_eq!(changes(&project), NOTHING);
+    assert_eq!(changes(&project), NO_CHANGES);
     for format in ["text", "json", "markdown", "html"] {
         let output = project.run(2, &format!("{DIFF} --detailed-exitcode --format {format}"));
         assert!(output.contains("it affects `command flush-cache`"), "{output}");

@@ -111,11 +111,11 @@ fn the_environment_and_files_outside_the_revision_are_not_revealed() {
         assert!(!output.contains(SECRET), "{task}\n{output}");
         output
     };
-    let print =
+    let copy_task =
         |expression: &str| format!("copy: {{dest: /srv/a, content: \"{{{{ {expression} }}}}\"}}");
-    assert!(diff(&print("lookup('file', 'public')")).contains("welcome"));
+    assert!(diff(&copy_task("lookup('file', 'public')")).contains("welcome"));
     for expression in ["lookup('env', 'JOB_TOKEN')", "'$JOB_TOKEN' | expandvars"] {
-        assert!(diff(&print(expression)).contains("/srv/a"));
+        assert!(diff(&copy_task(expression)).contains("/srv/a"));
     }
     let files = [
         outside.path("secret.yaml"),
@@ -124,10 +124,10 @@ fn the_environment_and_files_outside_the_revision_are_not_revealed() {
     ];
     let files = files.iter().map(|path| path.to_str().unwrap());
     for file in files.chain(["link.yaml", ".git/secret.yaml", ".ignored.yaml"]) {
-        diff(&print(&format!("lookup('file', '{file}')")));
-        diff(&print(&format!("lookup('template', '{file}')")));
+        diff(&copy_task(&format!("lookup('file', '{file}')")));
+        diff(&copy_task(&format!("lookup('template', '{file}')")));
         diff(&format!("copy: {{dest: /srv/a, src: {file}}}"));
-        diff(&format!("include_vars: {file}\n    - {}", print("leaked")));
+        diff(&format!("include_vars: {file}\n    - {}", copy_task("leaked")));
         diff(&format!("import_tasks: {file}"));
     }
 }

@@ -1,6 +1,8 @@
 //! `engine plan --record`, and how a diff uses the snapshot.
 
-use super::{DIFF, changes, commit, edit, json, lines, playbook, repository, write_script};
+use super::{
+    DIFF, change_lines, changes, commit, edit, playbook, repository, run_json, write_script,
+};
 use std::os::unix::fs::PermissionsExt;
 
 const RECORD: &str = "plan -i hosts.yaml --record .snapshot.json";
@@ -23,10 +25,10 @@ fn a_snapshot_makes_facts_and_read_only_results_known() {
     let without = changes(&project);
     assert!(without.len() == 3 && without.iter().all(|line| line.contains(" ? ")), "{without:?}");
 
-    let report = json(&project, 0, &format!("{DIFF} --snapshot .snapshot.json"));
+    let report = run_json(&project, 0, &format!("{DIFF} --snapshot .snapshot.json"));
     let root = project.path("").canonicalize().unwrap().display().to_string();
     assert_eq!(
-        lines(&report),
+        change_lines(&report),
         [
             format!("db-1 update file {root}/.system; content: on Linux -> on LINUX"),
             format!("db-1 update directory {root}/.wanted; mode: 0750 -> 0700")
@@ -45,7 +47,7 @@ fn a_query_that_the_snapshot_lacks_is_unknown() {
     let project = repository(&[("site.yaml", &playbook(tasks))]);
     project.run(0, RECORD);
     edit(&project, "site.yaml", "{path: /}", "{path: /srv/other}");
-    let found = lines(&json(&project, 0, &format!("{DIFF} --snapshot .snapshot.json")));
+    let found = change_lines(&run_json(&project, 0, &format!("{DIFF} --snapshot .snapshot.json")));
     assert!(found.len() == 1 && found[0].starts_with("db-1 ? directory"), "{found:?}");
 }
 
@@ -57,7 +59,11 @@ fn a_snapshot_provides_the_hosts_of_a_dynamic_inventory() {
     commit(&project);
     project.run(0, "plan -i cloud.sh -c local --record .snapshot.json");
     edit(&project, "site.yaml", "0750", "0700");
-    let found = lines(&json(&project, 0, "diff -i cloud.sh --base HEAD --snapshot .snapshot.json"));
+    let found = change_lines(&run_json(
+        &project,
+        0,
+        "diff -i cloud.sh --base HEAD --snapshot .snapshot.json",
+    ));
     assert!(found.len() == 1 && found[0].starts_with("db-7 update directory"), "{found:?}");
 }
 
@@ -116,7 +122,7 @@ fn a_snapshot_records_a_version_and_no_other_output_of_the_program() {
     project.run(0, RECORD);
     assert!(!project.lines(".snapshot.json").concat().contains("hidden"));
     edit(&project, "site.yaml", "stderr_lines[0]", "stderr | upper");
-    let found = lines(&json(&project, 0, &format!("{DIFF} --snapshot .snapshot.json")));
+    let found = change_lines(&run_json(&project, 0, &format!("{DIFF} --snapshot .snapshot.json")));
     assert!(found.len() == 1 && found[0].ends_with("content: shop 1.2 -> SHOP 1.2"), "{found:?}");
 }
 
@@ -146,7 +152,7 @@ fn a_service_has_the_name_that_its_alias_resolves_to() {
     edit(&project, "site.yaml", "started", "stopped");
     // Only the second command names the service; the first runs a program with the same name.
     assert_eq!(
-        lines(&json(&project, 0, &format!("{DIFF} --snapshot .snapshot.json"))),
+        change_lines(&run_json(&project, 0, &format!("{DIFF} --snapshot .snapshot.json"))),
         [
             "db-1 update unit inetd.service; state: started -> stopped",
             "db-1 ? result of printf echo"

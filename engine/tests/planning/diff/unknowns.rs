@@ -1,6 +1,8 @@
-//! What a diff cannot evaluate is reported if it may have changed, and only then.
+//! A diff reports a value that it cannot evaluate only if the value may have changed.
 
-use super::{DIFF, NOTHING, changes, commit, edit, git, playbook, repository, stage, write_script};
+use super::{
+    DIFF, NO_CHANGES, changes, commit, edit, git, playbook, repository, stage, write_script,
+};
 use crate::support::project::Project;
 
 const TASKS: &str = "
@@ -21,13 +23,13 @@ fn project() -> Project {
 #[test]
 fn an_identical_unknown_is_not_a_change() {
     let project = project();
-    assert_eq!(changes(&project), NOTHING);
+    assert_eq!(changes(&project), NO_CHANGES);
     edit(&project, "site.yaml", "name: Ask", "name: Read the version");
     edit(&project, "site.yaml", "register: version", "register: answer");
     edit(&project, "site.yaml", "{{ version.stdout }}", "{{answer.stdout}}");
     edit(&project, "site.yaml", "factor", "multiplier");
     project.write("group_vars/db.yaml", "multiplier: 2\n");
-    assert_eq!(changes(&project), NOTHING);
+    assert_eq!(changes(&project), NO_CHANGES);
 }
 
 #[test]
@@ -69,7 +71,7 @@ fn changes_behind_an_unknown_include_are_reported() {
         ("roles/shop/tasks/on-Debian.yaml", "- group: {name: one}\n"),
         ("roles/shop/vars/Debian.yaml", "server: apache2\n"),
     ]);
-    assert_eq!(changes(&project), NOTHING);
+    assert_eq!(changes(&project), NO_CHANGES);
     for (file, old) in [("tasks/on-Debian.yaml", "one"), ("vars/Debian.yaml", "apache2")] {
         edit(&project, &format!("roles/shop/{file}"), old, "other");
         let found = changes(&project);
@@ -87,7 +89,7 @@ fn changed_code_is_reported_although_it_does_not_run() {
             "class FilterModule:\n  def filters(self): return {'double': str}\n",
         ),
     ]);
-    assert_eq!(changes(&project), NOTHING);
+    assert_eq!(changes(&project), NO_CHANGES);
     edit(&project, "filter_plugins/own.py", "str}", "repr}");
     assert!(changes(&project).contains(&"db-1 ? plugin filter_plugins/own.py".to_owned()));
 }
@@ -157,7 +159,7 @@ fn a_random_choice_is_a_change_only_if_its_options_change() {
     - copy: {dest: /srv/loop, content: '{{ item }}'}
       with_random_choice: '{{ range(1000) | list }}'";
     let project = repository(&[("site.yaml", &playbook(tasks))]);
-    assert_eq!(changes(&project), NOTHING);
+    assert_eq!(changes(&project), NO_CHANGES);
     edit(&project, "site.yaml", "1000", "1001");
     assert_eq!(changes(&project), ["db-1 ? file /srv/lookup", "db-1 ? file /srv/loop"]);
 }

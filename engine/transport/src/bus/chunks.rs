@@ -1,7 +1,7 @@
 //! Deduplicates chunks on the bus, since the agent and large files are sent to many hosts through
 //! one worker.
 
-use super::messages::Piece;
+use super::messages::InputChunk;
 use ring::digest::{SHA256, digest};
 use std::collections::{HashMap, VecDeque};
 
@@ -14,32 +14,32 @@ const MAX_CACHED_CHUNKS: usize = 1024;
 /// The controller's record of the chunks that a worker has cached.
 #[derive(Default)]
 pub(super) struct SentChunks {
-    numbers: HashMap<[u8; 32], u64>,
+    numbers_by_digest: HashMap<[u8; 32], u64>,
     order: VecDeque<[u8; 32]>,
-    count: u64,
+    next_number: u64,
 }
 
 impl SentChunks {
-    /// Returns a back-reference (`Again`) if the worker still has the same bytes cached, and
+    /// Returns a back-reference (`Cached`) if the worker still has the same bytes cached, and
     /// otherwise the bytes themselves.
-    pub(super) fn piece(&mut self, data: Vec<u8>) -> Piece {
+    pub(super) fn deduplicate(&mut self, data: Vec<u8>) -> InputChunk {
         if data.len() < MIN_CACHED_BYTES {
-            return Piece::New(data);
+            return InputChunk::New(data);
         }
         let mut key = [0; 32];
         key.copy_from_slice(digest(&SHA256, &data).as_ref());
-        if let Some(number) = self.numbers.get(&key) {
-            return Piece::Again(*number);
+        if let Some(number) = self.numbers_by_digest.get(&key) {
+            return InputChunk::Cached(*number);
         }
-        self.numbers.insert(key, self.count);
+        self.numbers_by_digest.insert(key, self.next_number);
         self.order.push_back(key);
-        self.count += 1;
+        self.next_number += 1;
         if self.order.len() > MAX_CACHED_CHUNKS
             && let Some(oldest) = self.order.pop_front()
         {
-            self.numbers.remove(&oldest);
+            self.numbers_by_digest.remove(&oldest);
         }
-        Piece::New(data)
+        InputChunk::New(data)
     }
 }
 
@@ -48,24 +48,25 @@ impl SentChunks {
 pub(super) struct ReceivedChunks {
     cached: VecDeque<Vec<u8>>,
     /// The number of the oldest cached chunk.
-    first: u64,
+    oldest_number: u64,
 }
 
 impl ReceivedChunks {
     /// Returns the bytes of a chunk, caching large new ones and resolving back-references
-    /// (`Again`). Returns `None` for a reference that is not in the cache.
-    pub(super) fn bytes(&mut self, piece: Piece) -> Option<Vec<u8>> {
+    /// (`Cached`). Returns `None` for a reference that is not in the cache.
+    pub(super) fn resolve(&mut self, piece: InputChunk) -> Option<Vec<u8>> {
         match piece {
-            Piece::Again(number) => {
-                self.cached.get(usize::try_from(number.checked_sub(self.first)?).ok()?).cloned()
-            }
-            Piece::New(data) => {
+            InputChunk::Cached(number) => self
+                .cached
+                .get(usize::try_from(number.checked_sub(self.oldest_number)?).ok()?)
+                .cloned(),
+            InputChunk::New(data) => {
                 if data.len() >= MIN_CACHED_BYTES {
                     self.cached.push_back(data.clone());
                 }
                 if self.cached.len() > MAX_CACHED_CHUNKS {
                     self.cached.pop_front();
-                    self.first += 1;
+                    self.oldest_number += 1;
                 }
                 Some(data)
             }
@@ -85,11 +86,11 @@ mod tests {
         for number in (0..3000_u32).chain(2500..3000).chain(0..10).chain([7, 7]) {
             let data: Vec<u8> =
                 number.to_le_bytes().repeat(if number % 5 == 0 { 2 } else { MIN_CACHED_BYTES });
-            let piece = sent.piece(data.clone());
-            again += usize::from(matches!(piece, Piece::Again(_)));
-            assert_eq!(received.bytes(piece), Some(data), "{number}");
+            let piece = sent.deduplicate(data.clone());
+            again += usize::from(matches!(piece, InputChunk::Cached(_)));
+            assert_eq!(received.resolve(piece), Some(data), "{number}");
         }
         assert_eq!((again, received.cached.len()), (400 + 2, MAX_CACHED_CHUNKS));
-        assert_eq!(received.bytes(Piece::Again(0)), None);
+        assert_eq!(received.resolve(InputChunk::Cached(0)), None);
     }
 }

@@ -1,7 +1,7 @@
 //! The NATS connection, and the permissions that it needs.
 
 use super::credentials::{self, Login};
-use super::keys::BusFolder;
+use super::keys::BusDirectory;
 use super::tunnel::MAX_CHUNK_BYTES;
 use async_nats::{Client, ConnectErrorKind, ConnectOptions};
 use futures::future::BoxFuture;
@@ -10,7 +10,7 @@ use std::time::Duration;
 
 /// The oldest NATS version that reports a missing subscriber, which tunnels need to detect a dead
 /// peer.
-const OLDEST_SERVER: (i64, i64) = (2, 2);
+const MIN_SERVER_VERSION: (i64, i64) = (2, 2);
 /// The size of the largest packet of stream data.
 const MAX_PACKET_BYTES: usize = MAX_CHUNK_BYTES + 1000;
 
@@ -20,7 +20,7 @@ pub struct BusAddress {
     /// `nats://HOST:PORT` or `tls://…`. Separate a cluster's servers with commas.
     pub servers: String,
     /// The key directory. It may also contain NATS credentials and certificates.
-    pub folder: BusFolder,
+    pub folder: BusDirectory,
 }
 
 impl BusAddress {
@@ -66,7 +66,7 @@ impl BusAddress {
         })?;
         let unusable_error =
             |why: String| system_error(format!("the bus at {display_urls} cannot be used"), why);
-        require_version(&client, OLDEST_SERVER).map_err(unusable_error)?;
+        require_version(&client, MIN_SERVER_VERSION).map_err(unusable_error)?;
         let max_payload = client.server_info().max_payload;
         if max_payload < MAX_PACKET_BYTES {
             return Err(unusable_error(format!(
@@ -135,7 +135,7 @@ mod tests {
     #[test]
     fn url_credentials_are_parsed_and_hidden() {
         let address =
-            |servers: &str| BusAddress { servers: servers.into(), folder: BusFolder::new(None) };
+            |servers: &str| BusAddress { servers: servers.into(), folder: BusDirectory::new(None) };
         let shown = |servers: &str| address(servers).urls_without_credentials();
         let pair = |user: &str, password: Option<&str>| {
             Some((user.to_owned(), password.map(str::to_owned)))
@@ -167,8 +167,8 @@ mod tests {
             }
         });
         let directory = tempfile::tempdir().unwrap();
-        let folder = BusFolder::new(Some(directory.path().to_owned()));
-        let address = BusAddress { servers, folder };
+        let directory = BusDirectory::new(Some(directory.path().to_owned()));
+        let address = BusAddress { servers, folder: directory };
         address.connect("test").await.map(drop)
     }
 

@@ -1,6 +1,6 @@
 //! Logging in to NATS: passwords, tokens, NKeys, credentials files and client certificates.
 
-use super::keys::{BusFolder, read_text};
+use super::keys::{BusDirectory, read_text};
 use async_nats::{ConnectOptions, ServerAddr};
 use language::diagnostic::{Diagnostic, Result};
 use percent_encoding::percent_decode_str;
@@ -12,12 +12,13 @@ pub(super) type Login = (String, Option<String>);
 /// takes precedence over the file `login`.
 pub(super) fn configure(
     mut options: ConnectOptions,
-    folder: &BusFolder,
+    directory: &BusDirectory,
     url_login: Option<Login>,
 ) -> Result<ConnectOptions> {
-    let existing_file = |name: &str| Some(folder.file(name)).filter(|path| path.exists());
-    let invalid_file_error =
-        |name: &str, why: &str| Diagnostic::input(format!("{} {why}", folder.file(name).display()));
+    let existing_file = |name: &str| Some(directory.file(name)).filter(|path| path.exists());
+    let invalid_file_error = |name: &str, why: &str| {
+        Diagnostic::input(format!("{} {why}", directory.file(name).display()))
+    };
     if let Some(path) = existing_file("credentials") {
         options = options.credentials(read_text(&path)?.text()).map_err(|e| {
             Box::new(
@@ -136,9 +137,9 @@ mod tests {
             ("client-key.pem", "", "client.pem is missing"),
         ] {
             let directory = tempfile::tempdir().unwrap();
-            let folder = BusFolder::new(Some(directory.path().to_owned()));
-            std::fs::write(folder.file(name), text).unwrap();
-            let configured = configure(ConnectOptions::new(), &folder, None);
+            let directory = BusDirectory::new(Some(directory.path().to_owned()));
+            std::fs::write(directory.file(name), text).unwrap();
+            let configured = configure(ConnectOptions::new(), &directory, None);
             assert!(configured.is_err_and(|error| error.summary.contains(expected)), "{name}");
         }
     }

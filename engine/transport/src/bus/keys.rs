@@ -3,7 +3,7 @@
 
 use data_encoding::BASE64;
 use language::diagnostic::{Diagnostic, Kind, Result};
-use language::files::unreadable;
+use language::files::file_read_error;
 use language::source::Source;
 use std::fmt::Write as _;
 use std::io::Write as _;
@@ -11,7 +11,7 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 /// The Noise IK handshake, in which both sides have the other's public key in advance.
-pub(super) const NOISE: &str = "Noise_IK_25519_ChaChaPoly_BLAKE2s";
+pub(super) const NOISE_PATTERN: &str = "Noise_IK_25519_ChaChaPoly_BLAKE2s";
 
 /// The key pair that identifies a machine.
 #[derive(Clone)]
@@ -22,27 +22,27 @@ pub(super) struct KeyPair {
 
 /// A trusted machine: one `NAME KEY` line of the `workers` or `controllers` file.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct KeyLine {
+pub struct NamedKey {
     /// The machine's name on the bus.
     pub name: String,
     /// The machine's public key.
     pub key: Vec<u8>,
 }
 
-impl KeyLine {
+impl NamedKey {
     /// Returns the public key in base64.
-    pub fn key_text(&self) -> String {
+    pub fn key_base64(&self) -> String {
         BASE64.encode(&self.key)
     }
 }
 
 /// The directory with this machine's key and the keys that it trusts.
 #[derive(Debug, Clone)]
-pub struct BusFolder(PathBuf);
+pub struct BusDirectory(PathBuf);
 
-impl BusFolder {
+impl BusDirectory {
     /// Uses the given directory, or `~/.config/engine/bus` by default.
-    pub fn new(configured: Option<PathBuf>) -> BusFolder {
+    pub fn new(configured: Option<PathBuf>) -> BusDirectory {
         let default_dir = || {
             let variable =
                 |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
@@ -51,7 +51,7 @@ impl BusFolder {
                 .unwrap_or_default()
                 .join("engine/bus")
         };
-        BusFolder(configured.unwrap_or_else(default_dir))
+        BusDirectory(configured.unwrap_or_else(default_dir))
     }
 
     /// Returns the directory's path.
@@ -73,11 +73,11 @@ impl BusFolder {
         if !path.exists() {
             self.generate_key(&path)?;
         }
-        Ok(BASE64.encode(&self.key()?.public))
+        Ok(BASE64.encode(&self.read_key_pair()?.public))
     }
 
     fn generate_key(&self, path: &Path) -> Result<()> {
-        let params = NOISE.parse().map_err(|e| invalid_key_error(path, format!("{e}")))?;
+        let params = NOISE_PATTERN.parse().map_err(|e| invalid_key_error(path, format!("{e}")))?;
         let pair = snow::Builder::new(params)
             .generate_keypair()
             .map_err(|e| invalid_key_error(path, e.to_string()))?;
@@ -107,7 +107,7 @@ impl BusFolder {
 
     /// Reads this machine's key pair. Fails if the file is missing, damaged or accessible to other
     /// users.
-    pub(super) fn key(&self) -> Result<KeyPair> {
+    pub(super) fn read_key_pair(&self) -> Result<KeyPair> {
         let path = self.file("key");
         if !path.exists() {
             let error = Diagnostic::input(format!(
@@ -132,7 +132,7 @@ impl BusFolder {
             ))));
         }
         let source = read_text(&path)?;
-        let lines = lines(&source, "a word and a key")?;
+        let lines = parse_key_lines(&source, "a word and a key")?;
         let find = |name: &str| {
             let found = lines.iter().find(|line| line.name == name).map(|line| line.key.clone());
             found.ok_or_else(|| invalid_key_error(&path, format!("it has no line `{name}`")))
@@ -141,27 +141,34 @@ impl BusFolder {
     }
 
     /// The workers that a controller trusts.
-    pub(super) fn workers(&self) -> Result<Vec<KeyLine>> {
+    pub(super) fn trusted_workers(&self) -> Result<Vec<NamedKey>> {
         self.read_trusted_keys("workers", "`engine bus key` on a worker prints its line")
     }
 
     /// The controllers that a worker trusts.
-    pub(super) fn controllers(&self) -> Result<Vec<KeyLine>> {
+    pub(super) fn trusted_controllers(&self) -> Result<Vec<NamedKey>> {
         self.read_trusted_keys("controllers", "`engine bus key` on a controller prints its line")
     }
 
     /// Returns the controllers that may take over this controller's runs, and vice versa.
-    pub(super) fn peers(&self) -> Result<Vec<KeyLine>> {
+    pub(super) fn peers(&self) -> Result<Vec<NamedKey>> {
         let path = self.file("peers");
-        if path.exists() { lines(&read_text(&path)?, "a name and a key") } else { Ok(Vec::new()) }
+        if path.exists() {
+            parse_key_lines(&read_text(&path)?, "a name and a key")
+        } else {
+            Ok(Vec::new())
+        }
     }
 
     /// Reads the trusted keys from the file `name` in the directory. Fails with `hint` if there are
     /// none.
-    fn read_trusted_keys(&self, name: &str, hint: &str) -> Result<Vec<KeyLine>> {
+    fn read_trusted_keys(&self, name: &str, hint: &str) -> Result<Vec<NamedKey>> {
         let path = self.file(name);
-        let keys =
-            if path.exists() { lines(&read_text(&path)?, "a name and a key")? } else { Vec::new() };
+        let keys = if path.exists() {
+            parse_key_lines(&read_text(&path)?, "a name and a key")?
+        } else {
+            Vec::new()
+        };
         if keys.is_empty() {
             let error = Diagnostic::input(format!(
                 "no {name} are trusted: {} has no line `NAME KEY`",
@@ -176,7 +183,7 @@ impl BusFolder {
 /// Reads a file in the key directory. It is not recorded as an input of the plan, because other
 /// controllers have other keys.
 pub(super) fn read_text(path: &Path) -> Result<Source> {
-    Source::decoded(path, std::fs::read(path).map_err(|error| unreadable(path, &error))?)
+    Source::decode(path, std::fs::read(path).map_err(|error| file_read_error(path, &error))?)
 }
 
 /// Returns the error for an invalid key file.
@@ -185,7 +192,7 @@ fn invalid_key_error(path: &Path, why: String) -> Box<Diagnostic> {
 }
 
 /// Parses a file's `NAME KEY` lines, ignoring blank lines and comments.
-fn lines(source: &Source, expected_format: &str) -> Result<Vec<KeyLine>> {
+fn parse_key_lines(source: &Source, expected_format: &str) -> Result<Vec<NamedKey>> {
     let mut key_lines = Vec::new();
     for (number, line) in source.text().replace("\r\n", "\n").split(['\n', '\r']).enumerate() {
         let line = line.split('#').next().unwrap_or_default();
@@ -207,7 +214,7 @@ fn lines(source: &Source, expected_format: &str) -> Result<Vec<KeyLine>> {
                 let key = key.ok_or_else(|| {
                     invalid_line_error("a key is 44 characters long and ends with `=`")
                 })?;
-                key_lines.push(KeyLine { name: checked_name(name)?.to_owned(), key });
+                key_lines.push(NamedKey { name: validate_name(name)?.to_owned(), key });
             }
             _ => return Err(invalid_line_error("the line must have exactly two words")),
         }
@@ -217,7 +224,7 @@ fn lines(source: &Source, expected_format: &str) -> Result<Vec<KeyLine>> {
 
 /// Returns `name` if it is valid on the bus, else an error. It becomes part of a NATS subject,
 /// where dots separate parts and `*` and `>` are wildcards.
-pub fn checked_name(name: &str) -> Result<&str> {
+pub fn validate_name(name: &str) -> Result<&str> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-_.:@".contains(c);
     if name.is_empty() || name.len() > 255 || !name.chars().all(is_allowed) {
         let error =
@@ -240,24 +247,27 @@ mod tests {
     #[test]
     fn a_key_is_made_once_and_stays_private() {
         let dir = tempfile::tempdir().unwrap();
-        let folder = BusFolder::new(Some(dir.path().join("bus")));
-        assert!(folder.key().is_err_and(|e| e.hints[0].contains("engine bus key")));
-        let public = folder.public_key().unwrap();
+        let directory = BusDirectory::new(Some(dir.path().join("bus")));
+        assert!(directory.read_key_pair().is_err_and(|e| e.hints[0].contains("engine bus key")));
+        let public = directory.public_key().unwrap();
         assert_eq!(
-            (folder.public_key().unwrap(), BASE64.encode(&folder.key().unwrap().public)),
+            (
+                directory.public_key().unwrap(),
+                BASE64.encode(&directory.read_key_pair().unwrap().public)
+            ),
             (public.clone(), public)
         );
         let inputs = language::files::inputs::recorded_digests();
         assert!(!inputs.keys().any(|path| path.ends_with("bus/key")), "{inputs:?}");
-        std::fs::set_permissions(folder.file("key"), std::fs::Permissions::from_mode(0o644))
+        std::fs::set_permissions(directory.file("key"), std::fs::Permissions::from_mode(0o644))
             .unwrap();
-        assert!(folder.key().is_err_and(|e| e.summary.contains("others may read")));
+        assert!(directory.read_key_pair().is_err_and(|e| e.summary.contains("others may read")));
     }
 
     #[test]
     fn key_lists_are_read_in_common_encodings() {
         let dir = tempfile::tempdir().unwrap();
-        let folder = BusFolder::new(Some(dir.path().to_owned()));
+        let directory = BusDirectory::new(Some(dir.path().to_owned()));
         let key = BASE64.encode(&[7; 32]);
         let text = format!("# ours\n\n  east-1 {key}  # by the door\nwest.example.org\t{key}\n");
         let utf16: Vec<u8> = [0xff, 0xfe]
@@ -270,9 +280,9 @@ mod tests {
             format!("\u{feff}{text}").into_bytes(),
             utf16,
         ] {
-            std::fs::write(folder.file("workers"), bytes).unwrap();
+            std::fs::write(directory.file("workers"), bytes).unwrap();
             let names: Vec<String> =
-                folder.workers().unwrap().into_iter().map(|line| line.name).collect();
+                directory.trusted_workers().unwrap().into_iter().map(|line| line.name).collect();
             assert_eq!(names, ["east-1", "west.example.org"]);
         }
         for (wrong, reported) in [
@@ -281,10 +291,10 @@ mod tests {
             ("east short", "44 characters"),
             (&format!("ea*st {key}")[..], "cannot be a name"),
         ] {
-            std::fs::write(folder.file("workers"), wrong).unwrap();
-            let error = folder.workers().unwrap_err();
+            std::fs::write(directory.file("workers"), wrong).unwrap();
+            let error = directory.trusted_workers().unwrap_err();
             assert!(format!("{} {:?}", error.summary, error.notes).contains(reported), "{error:?}");
         }
-        assert!(folder.controllers().is_err());
+        assert!(directory.trusted_controllers().is_err());
     }
 }

@@ -1,15 +1,18 @@
 //! A controller's tunnel to a worker, and the remote commands started over it.
 
 use super::chunks::SentChunks;
-use super::keys::{KeyLine, KeyPair, NOISE, subject_token};
+use super::keys::{KeyPair, NOISE_PATTERN, NamedKey, subject_token};
 use super::messages::{
-    Features, FromWorker, Hello, PROTOCOL, Stream, ToWorker, Welcome, WorkerError, decode, encode,
+    Features, FromWorker, Hello, HelloReply, PROTOCOL_VERSION, Stream, ToWorker, WorkerError,
+    decode, encode,
 };
-use super::streams::{Input, STREAM_WINDOW_BYTES};
+use super::streams::{RemoteStdin, STREAM_WINDOW_BYTES};
 use super::tunnel::Tunnel;
 use super::user_switch::{SessionUser, probe_script};
-use crate::ssh::NO_CHANNEL;
-use crate::{Channel, Connection, ConnectionKind, StartError, lost, refuse_user};
+use crate::ssh::NO_CHANNEL_MESSAGE;
+use crate::{
+    Channel, Connection, ConnectionKind, StartError, connection_lost_error, validate_user_name,
+};
 use async_nats::Client;
 use futures::StreamExt;
 use language::diagnostic::{Diagnostic, Kind, Result};
@@ -30,7 +33,7 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 const CREDIT_BATCH_BYTES: usize = STREAM_WINDOW_BYTES / 8;
 
 /// A tunnel to a worker.
-pub(super) struct Link {
+pub(super) struct WorkerLink {
     worker: String,
     features: Features,
     tunnel: Arc<Tunnel>,
@@ -43,11 +46,11 @@ pub(super) struct Link {
 
 /// A command that is running on a host.
 struct RemoteCommand {
-    output: mpsc::UnboundedSender<Vec<u8>>,
-    errors: mpsc::UnboundedSender<Vec<u8>>,
+    stdout: mpsc::UnboundedSender<Vec<u8>>,
+    stderr: mpsc::UnboundedSender<Vec<u8>>,
     /// The flow-control window for the command's stdin.
     send_window: Arc<Semaphore>,
-    ending: Option<oneshot::Sender<i32>>,
+    exit_sender: Option<oneshot::Sender<i32>>,
     /// Shared with the command's `Route`: true once the worker has lost the host.
     is_lost: Arc<AtomicBool>,
 }
@@ -55,12 +58,12 @@ struct RemoteCommand {
 /// A connection to a host through a worker.
 #[derive(Clone)]
 pub struct Route {
-    link: Arc<Link>,
+    link: Arc<WorkerLink>,
     number: u32,
     user: SessionUser,
     /// True once the worker has reported that it lost the host.
     is_lost: Arc<AtomicBool>,
-    is_untested: bool,
+    is_reconnect_untested: bool,
 }
 
 impl std::fmt::Debug for Route {
@@ -69,14 +72,14 @@ impl std::fmt::Debug for Route {
     }
 }
 
-impl Link {
+impl WorkerLink {
     /// Opens a tunnel to a worker by a Noise handshake, which proves that the worker holds the
     /// trusted key.
     pub(super) async fn open(
         client: &Client,
         own_key: &KeyPair,
-        worker: &KeyLine,
-    ) -> Result<Arc<Link>> {
+        worker: &NamedKey,
+    ) -> Result<Arc<WorkerLink>> {
         let name = &worker.name;
         let unreachable_error = |why: String| {
             Box::new(
@@ -90,7 +93,8 @@ impl Link {
             unreachable_error("cannot generate random numbers on this machine".into())
         })?;
         let id = data_encoding::HEXLOWER.encode(&random);
-        let builder = snow::Builder::new(NOISE.parse().map_err(|e: snow::Error| to_error(&e))?);
+        let builder =
+            snow::Builder::new(NOISE_PATTERN.parse().map_err(|e: snow::Error| to_error(&e))?);
         let keyed_builder = builder
             .local_private_key(&own_key.private)
             .and_then(|b| b.remote_public_key(&worker.key))
@@ -103,14 +107,14 @@ impl Link {
         // Subscribe before the handshake, so that no message is missed.
         let inbox =
             client.subscribe(format!("engine.tunnel.{id}.out")).await.map_err(|e| to_error(&e))?;
-        let hello = encode(&Hello { id: id.clone(), protocol: PROTOCOL, noise }).into();
+        let hello = encode(&Hello { id: id.clone(), protocol: PROTOCOL_VERSION, noise }).into();
         let hello_request = client.request(format!("engine.worker.{}", subject_token(name)), hello);
         let answer = tokio::time::timeout(HANDSHAKE_TIMEOUT, hello_request).await;
         let answer = answer
             .map_err(|_| unreachable_error("it does not answer".into()))?
             .map_err(|e| to_error(&e))?;
         let features: Features = match decode(&answer.payload) {
-            Some(Welcome::Accepted(noise)) => {
+            Some(HelloReply::Accepted(noise)) => {
                 let mut payload = vec![0; noise.len()];
                 let verified = handshake.read_message(&noise, &mut payload);
                 let length = verified.map_err(|_| {
@@ -120,7 +124,7 @@ impl Link {
                 })?;
                 decode(&payload[..length]).unwrap_or_default()
             }
-            Some(Welcome::Refused(why)) => return Err(unreachable_error(why)),
+            Some(HelloReply::Refused(why)) => return Err(unreachable_error(why)),
             None => return Err(unreachable_error("it uses a different protocol".into())),
         };
         let [send_subject, receive_subject] =
@@ -128,7 +132,7 @@ impl Link {
         let (tunnel, messages) =
             Tunnel::open(client.clone(), handshake, inbox, send_subject, receive_subject)
                 .map_err(|e| to_error(&e))?;
-        let link = Arc::new(Link {
+        let link = Arc::new(WorkerLink {
             worker: name.clone(),
             features,
             tunnel,
@@ -138,17 +142,17 @@ impl Link {
             sent_chunks: tokio::sync::Mutex::default(),
         });
         tracing::debug!(worker = name, "the tunnel is open");
-        tokio::spawn(Link::listen(Arc::downgrade(&link), messages));
+        tokio::spawn(WorkerLink::listen(Arc::downgrade(&link), messages));
         Ok(link)
     }
 
-    pub(super) fn alive(&self) -> bool {
+    pub(super) fn is_alive(&self) -> bool {
         !self.tunnel.is_closed()
     }
 
     /// Makes the worker connect to a host.
     pub(super) async fn connect(self: &Arc<Self>, connection: &Connection) -> Result<Route> {
-        let route = self.number();
+        let route = self.allocate_number();
         tracing::debug!(
             worker = self.worker,
             host = connection.host,
@@ -161,23 +165,24 @@ impl Link {
             number: route,
             user: SessionUser::SshLogin,
             is_lost: Arc::default(),
-            is_untested: false,
+            is_reconnect_untested: false,
         };
         if let ConnectionKind::Bus(host) = &connection.kind {
-            route.is_untested = host.needs_new_connection() && !self.features.tests_new_connections;
+            route.is_reconnect_untested =
+                host.needs_new_connection() && !self.features.tests_new_connections;
             route.user = route.session_user(&connection.host, &host.user).await?;
         }
         Ok(route)
     }
 
     /// Notifies the worker that the controller is done, so that it need not wait for a timeout.
-    pub(super) async fn leave(&self) {
-        self.tunnel.send(&encode(&ToWorker::Leave)).await;
+    pub(super) async fn close(&self) {
+        self.tunnel.send(&encode(&ToWorker::EndSession)).await;
         self.tunnel.close();
     }
 
     /// Allocates the next number for a route or channel.
-    fn number(&self) -> u32 {
+    fn allocate_number(&self) -> u32 {
         self.next_number.fetch_add(1, Ordering::Relaxed)
     }
 
@@ -189,8 +194,9 @@ impl Link {
     /// Sends a request to the worker and waits for the answer with this `number`. Fails if the
     /// worker reports an error, is gone or times out.
     async fn send_request(&self, host: &str, number: u32, message: ToWorker) -> Result<()> {
-        let worker_lost_error =
-            || Box::new(lost(host).note(format!("worker `{}` is gone", self.worker)));
+        let worker_lost_error = || {
+            Box::new(connection_lost_error(host).note(format!("worker `{}` is gone", self.worker)))
+        };
         let (reply, receiver) = oneshot::channel();
         lock(&self.pending_replies).insert(number, reply);
         if !self.send_to_worker(&message).await {
@@ -200,7 +206,7 @@ impl Link {
             Ok(Ok(None)) => Ok(()),
             Ok(Ok(Some(worker_error))) => Err(Box::new(worker_error.into_diagnostic(&self.worker))),
             Ok(Err(_)) => Err(worker_lost_error()),
-            Err(_) => Err(Box::new(lost(host).note(format!(
+            Err(_) => Err(Box::new(connection_lost_error(host).note(format!(
                 "worker `{}` has not connected to it in {} s",
                 self.worker,
                 REQUEST_TIMEOUT.as_secs()
@@ -209,7 +215,7 @@ impl Link {
     }
 
     /// Dispatches the worker's messages until the tunnel closes.
-    async fn listen(link: Weak<Link>, mut messages: mpsc::UnboundedReceiver<Vec<u8>>) {
+    async fn listen(link: Weak<WorkerLink>, mut messages: mpsc::UnboundedReceiver<Vec<u8>>) {
         while let Some(message) = messages.recv().await {
             let Some(link) = link.upgrade() else { return };
             if let Some(message) = decode(&message) {
@@ -224,11 +230,11 @@ impl Link {
     }
 
     /// Routes a worker's message to the waiting request or the running program that it is for.
-    /// `trouble` is a request's error, and `Room` grants flow-control credit.
+    /// `trouble` is a request's error, and `Credit` grants flow-control credit.
     fn dispatch(&self, message: FromWorker) {
         let mut channels = lock(&self.channels);
         match message {
-            FromWorker::Answer { number, trouble } => {
+            FromWorker::Reply { number, error: trouble } => {
                 if let Some(reply) = lock(&self.pending_replies).remove(&number) {
                     // The caller may have timed out.
                     let _ = reply.send(trouble);
@@ -244,25 +250,25 @@ impl Link {
                 if let Some(command) = channels.get_mut(&channel) {
                     // Dropping the old sender signals end of stream to the reader.
                     let (closed, _) = mpsc::unbounded_channel();
-                    *if stream == Stream::Output {
-                        &mut command.output
+                    *if stream == Stream::Stdout {
+                        &mut command.stdout
                     } else {
-                        &mut command.errors
+                        &mut command.stderr
                     } = closed;
                 }
             }
-            FromWorker::Room { channel, bytes } => {
+            FromWorker::Credit { channel, bytes } => {
                 channels
                     .get(&channel)
                     .into_iter()
                     .for_each(|command| command.send_window.add_permits(bytes as usize));
             }
-            FromWorker::Ended { channel, code, lost: is_lost } => {
+            FromWorker::Exited { channel, code, is_connection_lost: is_lost } => {
                 if let Some(command) = channels.get_mut(&channel)
-                    && let Some(ending) = command.ending.take()
+                    && let Some(exit_sender) = command.exit_sender.take()
                 {
                     command.is_lost.fetch_or(is_lost, Ordering::Relaxed);
-                    let _ = ending.send(code);
+                    let _ = exit_sender.send(code);
                 }
             }
         }
@@ -283,7 +289,7 @@ impl Link {
             permit.into_iter().for_each(tokio::sync::SemaphorePermit::forget);
             // Hold the lock while sending, because the worker numbers chunks in order of arrival.
             let mut sent_chunks = self.sent_chunks.lock().await;
-            let piece = sent_chunks.piece(data);
+            let piece = sent_chunks.deduplicate(data);
             if !self.send_to_worker(&ToWorker::Input { channel, piece }).await {
                 return;
             }
@@ -292,7 +298,7 @@ impl Link {
     }
 
     /// Copies a program's stdout or stderr from the worker into `writer`, and grants the worker
-    /// flow-control credit (`Room`) for what was consumed.
+    /// flow-control credit (`Credit`) for what was consumed.
     async fn forward_output(
         self: Arc<Self>,
         channel: u32,
@@ -306,7 +312,7 @@ impl Link {
             let _ = writer.write_all(&chunk).await;
             consumed_bytes += chunk.len();
             if consumed_bytes >= CREDIT_BATCH_BYTES {
-                self.send_to_worker(&ToWorker::Room {
+                self.send_to_worker(&ToWorker::Credit {
                     channel,
                     stream,
                     bytes: consumed_bytes as u32,
@@ -318,7 +324,7 @@ impl Link {
     }
 }
 
-impl Drop for Link {
+impl Drop for WorkerLink {
     fn drop(&mut self) {
         self.tunnel.close();
     }
@@ -326,15 +332,15 @@ impl Drop for Link {
 
 impl RemoteCommand {
     fn stream(&self, stream: Stream) -> &mpsc::UnboundedSender<Vec<u8>> {
-        if stream == Stream::Output { &self.output } else { &self.errors }
+        if stream == Stream::Stdout { &self.stdout } else { &self.stderr }
     }
 }
 
 impl Route {
     /// Returns true if a new connection was requested from a host whose agent is too old to open
     /// one, so that this route does not show whether the host could reconnect.
-    pub fn is_untested(&self) -> bool {
-        self.is_untested
+    pub fn is_reconnect_untested(&self) -> bool {
+        self.is_reconnect_untested
     }
 
     /// Determines how an outbound-only host runs commands as `user`. Fails as unreachable if it
@@ -344,11 +350,11 @@ impl Route {
         if user == "root" {
             return Ok(SessionUser::Agent);
         }
-        refuse_user(user)?;
+        validate_user_name(user)?;
         let probe = self.start(host, &probe_script(user)).await?;
-        let exit_code = probe.ending.await;
-        if !self.alive() {
-            return Err(Box::new(lost(host)));
+        let exit_code = probe.exit_code.await;
+        if !self.is_alive() {
+            return Err(Box::new(connection_lost_error(host)));
         }
         SessionUser::from_probe(user, exit_code).map_err(|why| {
             let summary = format!("{host} cannot run tasks as `{user}`: {why}");
@@ -359,18 +365,18 @@ impl Route {
 
     /// Starts `sh -c SCRIPT` on the host.
     pub(crate) async fn start(&self, host: &str, script: &str) -> Result<Channel, StartError> {
-        let (link, channel) = (&self.link, self.link.number());
+        let (link, channel) = (&self.link, self.link.allocate_number());
         let (output, stdout_chunks) = mpsc::unbounded_channel();
         let (errors, stderr_chunks) = mpsc::unbounded_channel();
-        let (ending, exit_receiver) = oneshot::channel();
+        let (exit_sender, exit_receiver) = oneshot::channel();
         let send_window = Arc::new(Semaphore::new(STREAM_WINDOW_BYTES));
         lock(&link.channels).insert(
             channel,
             RemoteCommand {
-                output,
-                errors,
+                stdout: output,
+                stderr: errors,
                 send_window: send_window.clone(),
-                ending: Some(ending),
+                exit_sender: Some(exit_sender),
                 is_lost: self.is_lost.clone(),
             },
         );
@@ -383,25 +389,25 @@ impl Route {
             .await;
         if let Err(error) = started {
             lock(&link.channels).remove(&channel);
-            return Err(if error.summary.ends_with(NO_CHANNEL) {
+            return Err(if error.summary.ends_with(NO_CHANNEL_MESSAGE) {
                 StartError::NoChannel(error)
             } else {
                 StartError::Other(error)
             });
         }
-        let (stdin, input) = Input::new();
+        let (stdin, input) = RemoteStdin::new();
         let [(stdout, stdout_writer), (stderr, stderr_writer)] =
             [(); 2].map(|()| tokio::io::duplex(64 << 10));
         tokio::spawn(link.clone().forward_stdin(channel, input, send_window));
         let stdout_task = tokio::spawn(link.clone().forward_output(
             channel,
-            Stream::Output,
+            Stream::Stdout,
             stdout_chunks,
             stdout_writer,
         ));
         let stderr_task = tokio::spawn(link.clone().forward_output(
             channel,
-            Stream::Errors,
+            Stream::Stderr,
             stderr_chunks,
             stderr_writer,
         ));
@@ -420,23 +426,23 @@ impl Route {
             stdin: Box::new(stdin),
             stdout: Box::new(stdout),
             stderr: Box::new(stderr),
-            ending,
+            exit_code: ending,
         })
     }
 
     /// Returns true while the tunnel to the worker is open and the worker has not lost the host.
-    pub(crate) fn alive(&self) -> bool {
-        self.link.alive() && !self.is_lost.load(Ordering::Relaxed)
+    pub(crate) fn is_alive(&self) -> bool {
+        self.link.is_alive() && !self.is_lost.load(Ordering::Relaxed)
     }
 
     /// Waits until the tunnel to the worker closes. The worker itself monitors whether the host
     /// still responds.
-    pub(crate) async fn silence(&self) {
+    pub(crate) async fn wait_until_lost(&self) {
         self.link.tunnel.wait_closed().await;
     }
 
     /// Closes the connection to the host.
     pub(crate) async fn disconnect(&self) {
-        self.link.send_to_worker(&ToWorker::Shut { route: self.number }).await;
+        self.link.send_to_worker(&ToWorker::Disconnect { route: self.number }).await;
     }
 }

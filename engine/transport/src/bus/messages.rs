@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 
 /// The protocol version, exchanged before a tunnel opens. It changes with every incompatible change
 /// to the messages.
-pub(super) const PROTOCOL: u32 = 1;
+pub(super) const PROTOCOL_VERSION: u32 = 1;
 /// The subject for worker discovery.
-pub(super) const WORKERS: &str = "engine.workers";
+pub(super) const DISCOVERY_SUBJECT: &str = "engine.workers";
 
 /// A worker's reply to any discovery query. Its key is only used if it is trusted, and the
 /// handshake proves that the worker owns it.
@@ -38,7 +38,7 @@ pub(super) struct Hello {
 
 /// A worker's reply to `Hello`.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Welcome {
+pub(super) enum HelloReply {
     Accepted(#[serde(with = "bytes")] Vec<u8>),
     Refused(String),
 }
@@ -55,10 +55,11 @@ pub(super) struct Features {
 /// A chunk of a command's input. A repeated chunk is sent by number, so that its data crosses the
 /// bus only once per worker.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Piece {
+pub(super) enum InputChunk {
     New(#[serde(with = "bytes")] Vec<u8>),
     /// The number of an identical chunk that the worker has cached.
-    Again(u64),
+    #[serde(rename = "Again")]
+    Cached(u64),
 }
 
 /// A message from a controller to a worker.
@@ -77,7 +78,7 @@ pub(super) enum ToWorker {
     },
     Input {
         channel: u32,
-        piece: Piece,
+        piece: InputChunk,
     },
     /// Close the command's stdin.
     InputEnd {
@@ -85,27 +86,32 @@ pub(super) enum ToWorker {
     },
     /// Flow-control credit: this many bytes of a stream were consumed, and as many more may be
     /// sent.
-    Room {
+    #[serde(rename = "Room")]
+    Credit {
         channel: u32,
         stream: Stream,
         bytes: u32,
     },
     /// Close the connection to the host.
-    Shut {
+    #[serde(rename = "Shut")]
+    Disconnect {
         route: u32,
     },
     /// The controller is done.
-    Leave,
+    #[serde(rename = "Leave")]
+    EndSession,
 }
 
 /// A message from a worker to a controller.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum FromWorker {
     /// The result of `Connect` or `Start`, identified by the route or channel number.
-    Answer {
+    #[serde(rename = "Answer")]
+    Reply {
         number: u32,
         /// The error, if the request failed.
-        trouble: Option<WorkerError>,
+        #[serde(rename = "trouble")]
+        error: Option<WorkerError>,
     },
     Output {
         channel: u32,
@@ -118,25 +124,30 @@ pub(super) enum FromWorker {
         stream: Stream,
     },
     /// Flow-control credit: this many bytes of input were consumed, and as many more may be sent.
-    Room {
+    #[serde(rename = "Room")]
+    Credit {
         channel: u32,
         bytes: u32,
     },
     /// The command exited with this code.
-    Ended {
+    #[serde(rename = "Ended")]
+    Exited {
         channel: u32,
         code: i32,
         /// True if the connection to the host was lost. A command can also exit with 255 by itself.
         #[serde(default)]
-        lost: bool,
+        #[serde(rename = "lost")]
+        is_connection_lost: bool,
     },
 }
 
 /// A command's stdout or stderr.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Stream {
-    Output,
-    Errors,
+    #[serde(rename = "Output")]
+    Stdout,
+    #[serde(rename = "Errors")]
+    Stderr,
 }
 
 /// A user-facing error from a worker.

@@ -16,10 +16,10 @@
 mod chunks;
 mod client;
 mod credentials;
-mod directory;
 mod keys;
 mod link;
 mod messages;
+mod registry;
 mod runs;
 mod streams;
 mod tunnel;
@@ -28,23 +28,23 @@ mod worker;
 
 pub use client::{BusAddress, permissions};
 pub use credentials::split_login;
-pub use keys::checked_name;
-pub use keys::{BusFolder, KeyLine};
+pub use keys::validate_name;
+pub use keys::{BusDirectory, NamedKey};
 pub use worker::{ServedHosts, WorkerOptions, serve};
 
 pub(crate) use link::Route;
 pub use runs::AbandonedRun;
-pub use runs::KeptRun;
+pub use runs::RunHeartbeat;
 pub use runs::RunInputs;
 pub use runs::RunRecord;
 
 use super::{Connection, ConnectionKind, Transport};
 use async_nats::Client;
-use directory::Directory;
 use futures::future::BoxFuture;
 use keys::KeyPair;
 use language::diagnostic::Result;
-use link::Link;
+use link::WorkerLink;
+use registry::WorkerRegistry;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -66,9 +66,9 @@ pub struct Bus {
 struct BusConnection {
     client: Client,
     key: KeyPair,
-    directory: Directory,
+    registry: WorkerRegistry,
     /// The tunnels, by worker name.
-    links: tokio::sync::Mutex<HashMap<String, Arc<Link>>>,
+    links: tokio::sync::Mutex<HashMap<String, Arc<WorkerLink>>>,
 }
 
 impl Bus {
@@ -83,12 +83,12 @@ impl Bus {
     }
 
     /// Assigns a host to a site, so that only that site's workers connect to it.
-    pub fn place(&self, host: &str, site: String) {
+    pub fn set_site(&self, host: &str, site: String) {
         self.sites.lock().unwrap_or_else(PoisonError::into_inner).insert(host.to_owned(), site);
     }
 
     /// Returns true for connections that go over the bus.
-    pub fn carries(connection: &Connection) -> bool {
+    pub fn supports_connection(connection: &Connection) -> bool {
         connection.kind.ssh().is_some() || matches!(connection.kind, ConnectionKind::Bus(_))
     }
 
@@ -107,14 +107,18 @@ impl Bus {
                 let worker = match &connection.kind {
                     ConnectionKind::Bus(bus_host) => {
                         bus_connection
-                            .directory
-                            .host(&bus_connection.client, bus_host.name_on_bus(), &connection.host)
+                            .registry
+                            .find_enrolled_host(
+                                &bus_connection.client,
+                                bus_host.name_on_bus(),
+                                &connection.host,
+                            )
                             .await?
                     }
                     _ => {
                         bus_connection
-                            .directory
-                            .worker(
+                            .registry
+                            .assign_worker(
                                 &bus_connection.client,
                                 &connection.host,
                                 site.as_deref(),
@@ -139,18 +143,19 @@ impl Bus {
     }
 
     /// Notifies all workers that the controller is done.
-    pub async fn leave(&self) {
+    pub async fn disconnect(&self) {
         let Some(bus_connection) = self.bus_connection.lock().await.take() else { return };
-        let links: Vec<(String, Arc<Link>)> = bus_connection.links.lock().await.drain().collect();
+        let links: Vec<(String, Arc<WorkerLink>)> =
+            bus_connection.links.lock().await.drain().collect();
         let lost_workers = links
             .iter()
-            .filter(|(name, link)| !link.alive() && bus_connection.directory.has_served(name))
+            .filter(|(name, link)| !link.is_alive() && bus_connection.registry.has_served(name))
             .map(|(name, _)| name.clone());
         self.disconnected_workers
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .extend(lost_workers);
-        futures::future::join_all(links.iter().map(|(_, link)| link.leave())).await;
+        futures::future::join_all(links.iter().map(|(_, link)| link.close())).await;
         // Buffered messages would be lost when this process exits.
         let _ = bus_connection.client.flush().await;
     }
@@ -168,27 +173,27 @@ impl Bus {
         let mut bus_connection = self.bus_connection.lock().await;
         Ok(match &*bus_connection {
             Some(bus_connection) => bus_connection.clone(),
-            None => bus_connection.insert(Arc::new(self.join().await?)).clone(),
+            None => bus_connection.insert(Arc::new(self.connect().await?)).clone(),
         })
     }
 
-    async fn join(&self) -> Result<BusConnection> {
-        let folder = &self.address.folder;
-        let key = folder.key()?;
-        let directory = Directory::new(folder.workers()?, folder.clone());
+    async fn connect(&self) -> Result<BusConnection> {
+        let directory = &self.address.folder;
+        let key = directory.read_key_pair()?;
+        let directory = WorkerRegistry::new(directory.trusted_workers()?, directory.clone());
         let client = self.address.connect("engine").await?;
-        Ok(BusConnection { client, key, directory, links: tokio::sync::Mutex::default() })
+        Ok(BusConnection { client, key, registry: directory, links: tokio::sync::Mutex::default() })
     }
 }
 
 impl BusConnection {
     /// Returns the tunnel to a worker, opening one if necessary.
-    async fn link(&self, worker: &KeyLine) -> Result<Arc<Link>> {
+    async fn link(&self, worker: &NamedKey) -> Result<Arc<WorkerLink>> {
         let mut links = self.links.lock().await;
-        if let Some(link) = links.get(&worker.name).filter(|link| link.alive()) {
+        if let Some(link) = links.get(&worker.name).filter(|link| link.is_alive()) {
             return Ok(link.clone());
         }
-        let link = Link::open(&self.client, &self.key, worker).await?;
+        let link = WorkerLink::open(&self.client, &self.key, worker).await?;
         links.insert(worker.name.clone(), link.clone());
         Ok(link)
     }

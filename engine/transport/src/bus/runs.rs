@@ -9,8 +9,8 @@
 
 use super::Bus;
 use super::client::require_version;
-use super::keys::{KeyLine, KeyPair};
-use super::messages::{PROTOCOL, decode, encode};
+use super::keys::{KeyPair, NamedKey};
+use super::messages::{PROTOCOL_VERSION, decode, encode};
 use async_nats::Client;
 use async_nats::jetstream::{self, kv, stream};
 use bytes::Bytes;
@@ -26,8 +26,8 @@ use tokio::task::AbortHandle;
 
 const BUCKET: &str = "engine-runs";
 /// The oldest NATS server with direct gets, which the bucket's readers use.
-const OLDEST_SERVER: (i64, i64) = (2, 9);
-const NOISE: &str = "Noise_X_25519_ChaChaPoly_BLAKE2s";
+const MIN_SERVER_VERSION: (i64, i64) = (2, 9);
+const NOISE_PATTERN: &str = "Noise_X_25519_ChaChaPoly_BLAKE2s";
 /// The maximum size of a Noise message, less room for its overhead.
 const MAX_RECORD_BYTES: usize = 65_000;
 /// How often a run renews its entry.
@@ -47,13 +47,15 @@ pub struct RunRecord {
     /// The ID under which hosts record the run's task results.
     pub run: String,
     /// The user who started the run.
-    pub by: String,
+    #[serde(rename = "by")]
+    pub started_by: String,
     /// The project name, which is the same in every clone of the repository.
     pub project: String,
     /// The checked-out commit, if the playbooks are in a repository.
     pub commit: Option<String>,
     /// The working directory, relative to the repository root.
-    pub folder: PathBuf,
+    #[serde(rename = "folder")]
+    pub directory: PathBuf,
     /// The playbooks, relative to the working directory.
     pub playbooks: Vec<PathBuf>,
     /// The command-line arguments.
@@ -94,15 +96,15 @@ struct EncryptedCopies(Vec<Ciphertext>);
 struct Ciphertext(#[serde(with = "protocol::messages::bytes")] Vec<u8>);
 
 /// A run whose heartbeat is being sent, until it is stopped or dropped.
-pub struct KeptRun {
-    entry: Arc<Entry>,
+pub struct RunHeartbeat {
+    entry: Arc<RunEntry>,
     heartbeat_task: AbortHandle,
 }
 
-struct Entry {
+struct RunEntry {
     bucket: kv::Store,
     key: KeyPair,
-    peers: Vec<KeyLine>,
+    peers: Vec<NamedKey>,
     /// `None` once the run has ended.
     record: tokio::sync::Mutex<Option<RunRecord>>,
 }
@@ -138,15 +140,15 @@ impl Bus {
     ///
     /// # Errors
     /// The file `peers` is invalid, or the record cannot be stored on the bus.
-    pub fn keep(&self, record: RunRecord) -> BoxFuture<'_, Result<Option<KeptRun>>> {
+    pub fn register_run(&self, record: RunRecord) -> BoxFuture<'_, Result<Option<RunHeartbeat>>> {
         Box::pin(async move {
             let peers = self.address.folder.peers()?;
             if peers.is_empty() {
                 return Ok(None);
             }
             let bus_connection = self.bus_connection().await?;
-            let bucket = bucket(&bus_connection.client).await?;
-            let entry = Arc::new(Entry {
+            let bucket = open_bucket(&bus_connection.client).await?;
+            let entry = Arc::new(RunEntry {
                 bucket,
                 key: bus_connection.key.clone(),
                 peers,
@@ -161,7 +163,7 @@ impl Bus {
                     let _ = heartbeat_entry.write().await;
                 }
             });
-            Ok(Some(KeptRun { entry, heartbeat_task: heartbeat_task.abort_handle() }))
+            Ok(Some(RunHeartbeat { entry, heartbeat_task: heartbeat_task.abort_handle() }))
         })
     }
 
@@ -173,7 +175,7 @@ impl Bus {
         Box::pin(async move {
             let bus_connection = self.bus_connection().await?;
             let peers = self.address.folder.peers()?;
-            let bucket = bucket(&bus_connection.client).await?;
+            let bucket = open_bucket(&bus_connection.client).await?;
             let value = bucket.get(run).await.map_err(|e| jetstream_error(&e))?;
             Ok(value.and_then(|value| decrypt_record(&value, run, &bus_connection.key, &peers)))
         })
@@ -188,14 +190,15 @@ impl Bus {
         Box::pin(async move {
             let bus_connection = self.bus_connection().await?;
             let peers = self.address.folder.peers()?;
-            let bucket = bucket(&bus_connection.client).await?;
+            let bucket = open_bucket(&bus_connection.client).await?;
             let before = entries(&bucket).await?;
             if before.is_empty() {
                 return Ok(Vec::new());
             }
             tokio::time::sleep(HEARTBEAT_TIMEOUT).await;
             let after = entries(&bucket).await?;
-            // A replica that lags behind may answer with an old revision. Claiming the run then fails.
+            // A replica that lags behind may answer with an old revision. Claiming the run then
+            // fails.
             let unchanged = after.into_iter().filter(|entry| {
                 before.iter().any(|old| (&old.key, old.revision) == (&entry.key, entry.revision))
             });
@@ -214,8 +217,8 @@ impl Bus {
 }
 
 /// Returns the bucket, creating it if necessary, with three replicas if the cluster allows.
-async fn bucket(client: &Client) -> Result<kv::Store> {
-    require_version(client, OLDEST_SERVER).map_err(|why| {
+async fn open_bucket(client: &Client) -> Result<kv::Store> {
+    require_version(client, MIN_SERVER_VERSION).map_err(|why| {
         let summary = "the bus is too old to keep the records that other controllers need";
         Box::new(Diagnostic::new(Kind::System, summary).note(why))
     })?;
@@ -272,7 +275,7 @@ async fn entries(bucket: &kv::Store) -> Result<Vec<kv::Entry>> {
     Ok(entries)
 }
 
-impl Entry {
+impl RunEntry {
     /// Writes the encrypted run record as a heartbeat, unless the run is over. Holds the record's
     /// lock, so that nothing is written after `unregister`.
     async fn write(&self) -> Result<()> {
@@ -283,16 +286,16 @@ impl Entry {
     }
 }
 
-impl KeptRun {
+impl RunHeartbeat {
     /// Stops the heartbeat and purges the run's record, retrying for a while, so that no peer takes
     /// over a run that has ended.
-    pub fn forget(&self) -> BoxFuture<'_, ()> {
+    pub fn unregister(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             self.heartbeat_task.abort();
             let Some(record) = self.entry.record.lock().await.take() else { return };
             let started_at = Instant::now();
-            // A cluster that has lost a server needs time to elect a leader. If the record remains, a
-            // peer takes over the run and finds it finished.
+            // A cluster that has lost a server needs time to elect a leader. If the record remains,
+            // a peer takes over the run and finds it finished.
             while self.entry.bucket.purge(&record.run).await.is_err()
                 && started_at.elapsed() < HEARTBEAT_TIMEOUT
             {
@@ -302,7 +305,7 @@ impl KeptRun {
     }
 }
 
-impl Drop for KeptRun {
+impl Drop for RunHeartbeat {
     fn drop(&mut self) {
         self.heartbeat_task.abort();
     }
@@ -321,7 +324,7 @@ impl AbandonedRun {
 
     /// Purges the abandoned run's record, unless it was rewritten since it was read or claimed.
     /// Ignores errors.
-    pub fn forget(&self) -> BoxFuture<'_, ()> {
+    pub fn purge_record(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             // A record that remains is examined again later.
             let _ = self.bucket.purge_expect_revision(&self.record.run, Some(self.revision)).await;
@@ -334,27 +337,32 @@ fn now() -> u64 {
 }
 
 /// Returns a Noise builder with this machine's private key, bound to the run's ID.
-fn builder<'a>(
+fn noise_builder<'a>(
     run: &'a str,
     own_key: &'a KeyPair,
 ) -> std::result::Result<snow::Builder<'a>, snow::Error> {
     // Bind the ciphertext to its entry, so that the bus cannot move it to another.
-    snow::Builder::new(NOISE.parse()?).local_private_key(&own_key.private)?.prologue(run.as_bytes())
+    snow::Builder::new(NOISE_PATTERN.parse()?)
+        .local_private_key(&own_key.private)?
+        .prologue(run.as_bytes())
 }
 
 /// Encrypts a run record once for each peer, and returns the encoded value of its bucket entry.
-fn encrypt_record(record: &RunRecord, own_key: &KeyPair, peers: &[KeyLine]) -> Result<Vec<u8>> {
-    let plaintext =
-        encode(&RecordPlaintext { protocol: PROTOCOL, written: now(), record: record.clone() });
+fn encrypt_record(record: &RunRecord, own_key: &KeyPair, peers: &[NamedKey]) -> Result<Vec<u8>> {
+    let plaintext = encode(&RecordPlaintext {
+        protocol: PROTOCOL_VERSION,
+        written: now(),
+        record: record.clone(),
+    });
     if plaintext.len() > MAX_RECORD_BYTES {
         return Err(jetstream_error(&format!(
             "the record of the command and its inputs has {} bytes, but the limit is {MAX_RECORD_BYTES}",
             plaintext.len()
         )));
     }
-    let encrypt_for = |peer: &KeyLine| {
+    let encrypt_for = |peer: &NamedKey| {
         let mut noise =
-            builder(&record.run, own_key)?.remote_public_key(&peer.key)?.build_initiator()?;
+            noise_builder(&record.run, own_key)?.remote_public_key(&peer.key)?.build_initiator()?;
         let mut ciphertext = vec![0; plaintext.len() + 512];
         let length = noise.write_message(&plaintext, &mut ciphertext)?;
         ciphertext.truncate(length);
@@ -374,11 +382,11 @@ fn decrypt_record(
     value: &[u8],
     run: &str,
     own_key: &KeyPair,
-    peers: &[KeyLine],
+    peers: &[NamedKey],
 ) -> Option<RunRecord> {
     let EncryptedCopies(copies) = decode(value)?;
     let plaintext = copies.iter().find_map(|Ciphertext(ciphertext)| {
-        let mut noise = builder(run, own_key).ok()?.build_responder().ok()?;
+        let mut noise = noise_builder(run, own_key).ok()?.build_responder().ok()?;
         let mut plaintext = vec![0; ciphertext.len()];
         let length = noise.read_message(ciphertext, &mut plaintext).ok()?;
         let sender_key = noise.get_remote_static()?;
@@ -388,7 +396,7 @@ fn decrypt_record(
             .then(|| decode::<RecordPlaintext>(&plaintext[..length]))?
     })?;
     let is_fresh = now().abs_diff(plaintext.written) <= MAX_RECORD_AGE.as_secs();
-    (plaintext.protocol == PROTOCOL && is_fresh && plaintext.record.run == run)
+    (plaintext.protocol == PROTOCOL_VERSION && is_fresh && plaintext.record.run == run)
         .then_some(plaintext.record)
 }
 
@@ -397,12 +405,12 @@ mod tests {
     use super::*;
 
     fn pair() -> KeyPair {
-        let pair = snow::Builder::new(NOISE.parse().unwrap()).generate_keypair().unwrap();
+        let pair = snow::Builder::new(NOISE_PATTERN.parse().unwrap()).generate_keypair().unwrap();
         KeyPair { private: pair.private, public: pair.public }
     }
 
-    fn line(pair: &KeyPair) -> KeyLine {
-        KeyLine { name: "peer".into(), key: pair.public.clone() }
+    fn line(pair: &KeyPair) -> NamedKey {
+        NamedKey { name: "peer".into(), key: pair.public.clone() }
     }
 
     #[test]
@@ -410,10 +418,10 @@ mod tests {
         let [desk, spare, other, stranger] = [(); 4].map(|()| pair());
         let record = RunRecord {
             run: "20260101T000000Z-0001".into(),
-            by: "me@desk".into(),
+            started_by: "me@desk".into(),
             project: "shop/site.yaml".into(),
             commit: None,
-            folder: PathBuf::new(),
+            directory: PathBuf::new(),
             playbooks: vec!["site.yaml".into()],
             arguments: vec!["apply".into(), "-e".into(), "secret=1".into()],
             inputs: Some(RunInputs::default()),

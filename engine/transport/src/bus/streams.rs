@@ -12,16 +12,16 @@ pub(super) const STREAM_WINDOW_BYTES: usize = 2 << 20;
 
 /// A command's stdin. Writes arrive at the receiver as chunks, and identical writes produce
 /// identical chunks.
-pub(super) struct Input(mpsc::Sender<Vec<u8>>);
+pub(super) struct RemoteStdin(mpsc::Sender<Vec<u8>>);
 
-impl Input {
-    pub(super) fn new() -> (Input, mpsc::Receiver<Vec<u8>>) {
+impl RemoteStdin {
+    pub(super) fn new() -> (RemoteStdin, mpsc::Receiver<Vec<u8>>) {
         let (sender, receiver) = mpsc::channel(4);
-        (Input(sender), receiver)
+        (RemoteStdin(sender), receiver)
     }
 }
 
-impl AsyncWrite for Input {
+impl AsyncWrite for RemoteStdin {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,

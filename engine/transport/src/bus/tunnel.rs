@@ -9,7 +9,9 @@ mod delivery;
 
 use async_nats::{Client, StatusCode, Subscriber};
 use bytes::Bytes;
-use delivery::{Delivery, Due, MESSAGE_OVERHEAD_BYTES, Received, TICK_INTERVAL, WINDOW_BYTES};
+use delivery::{
+    DeliveryState, MESSAGE_OVERHEAD_BYTES, Received, TICK_INTERVAL, TickAction, WINDOW_BYTES,
+};
 use futures::StreamExt;
 use language::locks::lock;
 use snow::{HandshakeState, StatelessTransportState};
@@ -33,7 +35,7 @@ pub(super) struct Tunnel {
     cipher: StatelessTransportState,
     /// Ensures that packets are published in sequence order.
     publish_lock: tokio::sync::Mutex<()>,
-    delivery: Mutex<Delivery>,
+    delivery: Mutex<DeliveryState>,
     send_window: Semaphore,
     closed: watch::Sender<bool>,
 }
@@ -55,7 +57,7 @@ impl Tunnel {
             reply_subject,
             cipher: handshake.into_stateless_transport_mode()?,
             publish_lock: tokio::sync::Mutex::default(),
-            delivery: Mutex::new(Delivery::new(Instant::now())),
+            delivery: Mutex::new(DeliveryState::new(Instant::now())),
             send_window: Semaphore::new(WINDOW_BYTES),
             closed: watch::Sender::new(false),
         });
@@ -86,7 +88,7 @@ impl Tunnel {
 
     /// Publishes a message as the next packet, which holds `permit` until it is acknowledged.
     async fn publish(&self, message: &[u8], permit: Option<SemaphorePermit<'_>>) -> bool {
-        let _turn = self.publish_lock.lock().await;
+        let _publish_guard = self.publish_lock.lock().await;
         let number = lock(&self.delivery).next_number();
         let Some(packet) = self.encrypt_packet(number, message) else { return false };
         let window_bytes = permit.as_ref().map_or(0, SemaphorePermit::num_permits);
@@ -143,7 +145,7 @@ impl Tunnel {
     /// Publishes packets again. Returns false if the NATS client is closed.
     async fn retransmit(&self, packets: Vec<Bytes>) -> bool {
         tracing::debug!(packets = packets.len(), "retransmitting unacknowledged packets");
-        let _turn = self.publish_lock.lock().await;
+        let _publish_guard = self.publish_lock.lock().await;
         for packet in packets {
             // With a reply subject, NATS reports if there are no responders.
             let sent = self.client.publish_with_reply(
@@ -209,10 +211,10 @@ async fn maintain(tunnel: Arc<Tunnel>) {
         let due = lock(&tunnel.delivery).tick(Instant::now());
         let stays_open = async {
             match due {
-                Due::Nothing => true,
-                Due::Heartbeat => tunnel.publish(&[], None).await,
-                Due::Retransmit(packets) => tunnel.retransmit(packets).await,
-                Due::Close => false,
+                TickAction::Nothing => true,
+                TickAction::Heartbeat => tunnel.publish(&[], None).await,
+                TickAction::Retransmit(packets) => tunnel.retransmit(packets).await,
+                TickAction::Close => false,
             }
         };
         if matches!(tokio::time::timeout(PUBLISH_TIMEOUT, stays_open).await, Ok(false)) {

@@ -3,10 +3,10 @@
 
 use super::chunks::ReceivedChunks;
 use super::client::BusAddress;
-use super::keys::{KeyLine, KeyPair, NOISE, checked_name, subject_token};
+use super::keys::{KeyPair, NOISE_PATTERN, NamedKey, subject_token, validate_name};
 use super::messages::{
-    Announcement, Features, FromWorker, Hello, PROTOCOL, Stream, ToWorker, WORKERS, Welcome,
-    WorkerError, decode, encode,
+    Announcement, DISCOVERY_SUBJECT, Features, FromWorker, Hello, HelloReply, PROTOCOL_VERSION,
+    Stream, ToWorker, WorkerError, decode, encode,
 };
 use super::streams::STREAM_WINDOW_BYTES;
 use super::tunnel::{MAX_CHUNK_BYTES, Tunnel};
@@ -53,13 +53,13 @@ pub struct WorkerOptions {
 /// Worker state shared by all its tunnels.
 struct Worker {
     name: String,
-    reach: ServedHosts,
+    served_hosts: ServedHosts,
     key: KeyPair,
     address: BusAddress,
     client: Client,
     /// This program's path, used as ssh's askpass helper.
-    program: PathBuf,
-    connecting: Semaphore,
+    askpass_program: PathBuf,
+    connect_permits: Semaphore,
 }
 
 /// Serves controllers until the bus connection is permanently lost. `ready` is called once the
@@ -78,18 +78,18 @@ fn start_worker(
     options: WorkerOptions,
 ) -> BoxFuture<'static, Result<BoxFuture<'static, Result<()>>>> {
     Box::pin(async move {
-        checked_name(&options.name)?;
+        validate_name(&options.name)?;
         raise_open_file_limit(MAX_HOSTS);
-        let folder = options.address.folder.clone();
-        let key = folder.key()?;
-        folder.controllers()?;
+        let directory = options.address.folder.clone();
+        let key = directory.read_key_pair()?;
+        directory.trusted_controllers()?;
         let client = options.address.connect(&options.name).await?;
         let subscribe_error = |e: async_nats::SubscribeError| {
             Box::new(
                 Diagnostic::new(Kind::System, "the bus rejected this worker").note(e.to_string()),
             )
         };
-        let queries = client.subscribe(WORKERS).await.map_err(subscribe_error)?;
+        let queries = client.subscribe(DISCOVERY_SUBJECT).await.map_err(subscribe_error)?;
         let handshakes = client
             .subscribe(format!("engine.worker.{}", subject_token(&options.name)))
             .await
@@ -97,12 +97,12 @@ fn start_worker(
         let program = std::env::current_exe().unwrap_or_default();
         let worker = Arc::new(Worker {
             name: options.name,
-            reach: options.reach,
+            served_hosts: options.reach,
             key,
             address: options.address,
             client,
-            program,
-            connecting: Semaphore::new(MAX_CONCURRENT_CONNECTS),
+            askpass_program: program,
+            connect_permits: Semaphore::new(MAX_CONCURRENT_CONNECTS),
         });
         // Flush, so that the broker has registered the subscriptions.
         let _ = worker.client.flush().await;
@@ -132,7 +132,7 @@ impl Worker {
     /// Replies to a controller's discovery query with this worker's name, public key and site.
     async fn announce(&self, query: Message) {
         let Some(reply) = query.reply else { return };
-        let (site, is_host) = match &self.reach {
+        let (site, is_host) = match &self.served_hosts {
             ServedHosts::Site(site) => (site.clone(), false),
             ServedHosts::ThisHost => (None, true),
         };
@@ -141,7 +141,7 @@ impl Worker {
             key: self.key.public.clone(),
             site,
             is_host,
-            protocol: PROTOCOL,
+            protocol: PROTOCOL_VERSION,
         };
         // If this is lost, the controller queries again.
         let _ = self.client.publish(reply, encode(&announcement).into()).await;
@@ -153,8 +153,8 @@ impl Worker {
         let accepted = self.accept(&hello.payload);
         tracing::debug!(refusal = accepted.as_ref().err(), "a controller requested a tunnel");
         let (welcome, session) = match accepted {
-            Ok((id, noise, handshake)) => (Welcome::Accepted(noise), Some((id, handshake))),
-            Err(why) => (Welcome::Refused(why), None),
+            Ok((id, noise, handshake)) => (HelloReply::Accepted(noise), Some((id, handshake))),
+            Err(why) => (HelloReply::Refused(why), None),
         };
         let Some((id, handshake)) = session else {
             let _ = self.client.publish(reply, encode(&welcome).into()).await;
@@ -179,9 +179,9 @@ impl Worker {
     /// rejection.
     fn accept(&self, payload: &[u8]) -> Result<(String, Vec<u8>, HandshakeState), String> {
         let hello: Hello = decode(payload).ok_or("it cannot parse this controller's handshake")?;
-        if hello.protocol != PROTOCOL {
+        if hello.protocol != PROTOCOL_VERSION {
             return Err(format!(
-                "it uses protocol version {PROTOCOL}, but this controller uses version {}: use the same `engine`",
+                "it uses protocol version {PROTOCOL_VERSION}, but this controller uses version {}: use the same `engine`",
                 hello.protocol
             ));
         }
@@ -193,7 +193,7 @@ impl Worker {
                 "it cannot decrypt the handshake ({e}): does this controller have its current key?"
             )
         };
-        let builder = snow::Builder::new(NOISE.parse().map_err(handshake_error)?);
+        let builder = snow::Builder::new(NOISE_PATTERN.parse().map_err(handshake_error)?);
         let keyed_builder = builder
             .local_private_key(&self.key.private)
             .and_then(|b| b.prologue(hello.id.as_bytes()));
@@ -203,8 +203,8 @@ impl Worker {
         handshake.read_message(&hello.noise, &mut empty_payload).map_err(handshake_error)?;
         let key = handshake.get_remote_static().unwrap_or_default().to_vec();
         // Reread the file each time, so that removing a key revokes it for new connections.
-        let trusted = self.address.folder.controllers().map_err(|e| e.summary.clone())?;
-        if !trusted.iter().any(|line: &KeyLine| line.key == key) {
+        let trusted = self.address.folder.trusted_controllers().map_err(|e| e.summary.clone())?;
+        if !trusted.iter().any(|line: &NamedKey| line.key == key) {
             return Err(format!(
                 "it does not trust this controller: {} is not in its file `controllers`",
                 BASE64.encode(&key)
@@ -219,11 +219,11 @@ impl Worker {
 
     /// Connects to a host, if this worker serves it.
     async fn connect(&self, connection: &Connection) -> Result<Transport> {
-        match (&self.reach, &connection.kind) {
+        match (&self.served_hosts, &connection.kind) {
             (ServedHosts::Site(_), ConnectionKind::Ssh(_) | ConnectionKind::SshClient(..)) => {
                 // The semaphore stays open for as long as the worker runs.
-                let _permit = self.connecting.acquire().await;
-                Transport::open(connection, &self.program).await
+                let _permit = self.connect_permits.acquire().await;
+                Transport::open(connection, &self.askpass_program).await
             }
             (ServedHosts::ThisHost, ConnectionKind::Bus(host)) => {
                 if host.needs_new_connection() {
@@ -254,7 +254,7 @@ struct ControllerSession {
     worker: Arc<Worker>,
     tunnel: Arc<Tunnel>,
     routes: Mutex<HashMap<u32, Arc<HostConnection>>>,
-    channels: Mutex<HashMap<u32, Program>>,
+    channels: Mutex<HashMap<u32, RunningCommand>>,
 }
 
 /// An open connection to a host.
@@ -264,7 +264,7 @@ struct HostConnection {
 }
 
 /// The controller's handles to a command running on a host.
-struct Program {
+struct RunningCommand {
     input: Option<mpsc::UnboundedSender<Vec<u8>>>,
     /// The flow-control windows for stdout and stderr.
     send_windows: [Arc<Semaphore>; 2],
@@ -288,7 +288,7 @@ impl ControllerSession {
             match decode(&message) {
                 Some(ToWorker::Connect { route, connection }) => {
                     let previous = closing.remove(&*connection);
-                    tokio::spawn(self.clone().connect(route, *connection, previous));
+                    tokio::spawn(self.clone().open_route(route, *connection, previous));
                 }
                 Some(ToWorker::Start { route, channel, script }) => {
                     // Input may arrive before the command has started.
@@ -297,12 +297,18 @@ impl ControllerSession {
                         [(); 2].map(|()| Arc::new(Semaphore::new(STREAM_WINDOW_BYTES)));
                     lock(&self.channels).insert(
                         channel,
-                        Program { input: Some(input), send_windows: send_windows.clone() },
+                        RunningCommand { input: Some(input), send_windows: send_windows.clone() },
                     );
-                    tokio::spawn(self.clone().start(route, channel, script, chunks, send_windows));
+                    tokio::spawn(self.clone().run_script(
+                        route,
+                        channel,
+                        script,
+                        chunks,
+                        send_windows,
+                    ));
                 }
                 Some(ToWorker::Input { channel, piece }) => {
-                    let Some(data) = received_chunks.bytes(piece) else { break };
+                    let Some(data) = received_chunks.resolve(piece) else { break };
                     if let Some(input) = lock(&self.channels)
                         .get(&channel)
                         .and_then(|program| program.input.as_ref())
@@ -317,13 +323,13 @@ impl ControllerSession {
                         .into_iter()
                         .for_each(|program| program.input = None);
                 }
-                Some(ToWorker::Room { channel, stream, bytes }) => {
+                Some(ToWorker::Credit { channel, stream, bytes }) => {
                     let channels = lock(&self.channels);
                     channels.get(&channel).into_iter().for_each(|program| {
                         program.send_windows[stream as usize].add_permits(bytes as usize)
                     });
                 }
-                Some(ToWorker::Shut { route }) => {
+                Some(ToWorker::Disconnect { route }) => {
                     if let Some(host_connection) = lock(&self.routes).remove(&route) {
                         let connection = host_connection.connection.clone();
                         let shutdown = async move {
@@ -332,7 +338,7 @@ impl ControllerSession {
                         closing.insert(connection, tokio::spawn(shutdown));
                     }
                 }
-                Some(ToWorker::Leave) | None => break,
+                Some(ToWorker::EndSession) | None => break,
             }
         }
         self.tunnel.close();
@@ -348,12 +354,12 @@ impl ControllerSession {
     /// Sends the controller the outcome of the `Connect` or `Start` request with this number.
     async fn send_outcome(&self, number: u32, result: Result<()>) {
         let worker_error = result.err().map(|error| WorkerError::of(&error));
-        self.send_to_controller(&FromWorker::Answer { number, trouble: worker_error }).await;
+        self.send_to_controller(&FromWorker::Reply { number, error: worker_error }).await;
     }
 
     /// Connects to a host, stores the connection under `route`, and reports the outcome to the
     /// controller. `previous` is the task that closes an earlier connection to the host.
-    async fn connect(
+    async fn open_route(
         self: Arc<Self>,
         route: u32,
         connection: Connection,
@@ -377,7 +383,7 @@ impl ControllerSession {
 
     /// Runs a script on the host of `route`, relays its streams to and from the controller, and
     /// reports its exit code (255 if the connection is lost).
-    async fn start(
+    async fn run_script(
         self: Arc<Self>,
         route: u32,
         channel: u32,
@@ -401,42 +407,43 @@ impl ControllerSession {
             }
         };
         self.send_outcome(channel, Ok(())).await;
-        let Channel { stdin, stdout, stderr, ending } = program;
+        let Channel { stdin, stdout, stderr, exit_code: ending } = program;
         let output_seen = Arc::new(Notify::new());
-        tokio::spawn(self.clone().write(channel, chunks, stdin));
-        let [output_window, errors_window] = send_windows;
-        let output = tokio::spawn(self.clone().read(
+        tokio::spawn(self.clone().forward_stdin(channel, chunks, stdin));
+        let [stdout_window, stderr_window] = send_windows;
+        let stdout_task = tokio::spawn(self.clone().forward_output(
             channel,
-            Stream::Output,
+            Stream::Stdout,
             stdout,
-            output_window,
+            stdout_window,
             output_seen.clone(),
         ));
-        let errors = tokio::spawn(self.clone().read(
+        let stderr_task = tokio::spawn(self.clone().forward_output(
             channel,
-            Stream::Errors,
+            Stream::Stderr,
             stderr,
-            errors_window,
+            stderr_window,
             output_seen.clone(),
         ));
         let exit_code = tokio::select! {
             code = ending => Some(code),
             // Give up if the host stops responding before the command's first output.
-            () = async { tokio::select! { () = transport.silence() => {} () = output_seen.notified() => std::future::pending().await } } => None,
+            () = async { tokio::select! { () = transport.wait_until_unresponsive() => {} () = output_seen.notified() => std::future::pending().await } } => None,
             () = self.tunnel.wait_closed() => None,
         };
         let code = exit_code.unwrap_or(255);
-        let lost = exit_code.is_none() || code == 255 && !transport.alive().await;
-        self.send_to_controller(&FromWorker::Ended { channel, code, lost }).await;
+        let lost = exit_code.is_none() || code == 255 && !transport.is_alive().await;
+        self.send_to_controller(&FromWorker::Exited { channel, code, is_connection_lost: lost })
+            .await;
         if lost {
-            output.abort();
-            errors.abort();
-            for stream in [Stream::Output, Stream::Errors] {
+            stdout_task.abort();
+            stderr_task.abort();
+            for stream in [Stream::Stdout, Stream::Stderr] {
                 self.send_to_controller(&FromWorker::OutputEnd { channel, stream }).await;
             }
         }
         // A background process that the command left behind may still be writing.
-        let _ = (output.await, errors.await);
+        let _ = (stdout_task.await, stderr_task.await);
         lock(&self.channels).remove(&channel);
     }
 
@@ -448,12 +455,15 @@ impl ControllerSession {
     ) -> Result<(Transport, Channel)> {
         let host = &host_connection.connection.host;
         let mut transport = host_connection.transport.lock().await;
-        let started =
-            if transport.alive().await { transport.start(host, script).await.ok() } else { None };
+        let started = if transport.is_alive().await {
+            transport.start(host, script).await.ok()
+        } else {
+            None
+        };
         if let Some(program) = started {
             return Ok((transport.clone(), program));
         }
-        if !transport.alive().await {
+        if !transport.is_alive().await {
             *transport = self.worker.connect(&host_connection.connection).await?;
         }
         Ok((transport.clone(), transport.start(host, script).await?))
@@ -461,7 +471,7 @@ impl ControllerSession {
 
     /// Writes the controller's input to a program's stdin, granting flow-control credit for each
     /// chunk, and closes stdin at the end.
-    async fn write(
+    async fn forward_stdin(
         self: Arc<Self>,
         channel: u32,
         mut chunks: mpsc::UnboundedReceiver<Vec<u8>>,
@@ -473,14 +483,15 @@ impl ControllerSession {
             if chunks.is_empty() {
                 let _ = stdin.flush().await;
             }
-            self.send_to_controller(&FromWorker::Room { channel, bytes: chunk.len() as u32 }).await;
+            self.send_to_controller(&FromWorker::Credit { channel, bytes: chunk.len() as u32 })
+                .await;
         }
         let _ = stdin.shutdown().await;
     }
 
     /// Forwards a program's stdout or stderr to the controller, as flow control allows, and
     /// notifies `output_seen` of any output.
-    async fn read(
+    async fn forward_output(
         self: Arc<Self>,
         channel: u32,
         stream: Stream,

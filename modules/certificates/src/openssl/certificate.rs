@@ -1,10 +1,10 @@
 //! The `x509_certificate` module: manages certificates signed with a key on the host.
 
 use super::{
-    Key, content_return_value, converge_generated_file, openssl, remove_output_file,
-    require_input_file, sort_extension_values,
+    PrivateKeySource, content_return_value, converge_generated_file, openssl_command,
+    remove_output_file, require_input_file, sort_extension_values,
 };
-use crate::x509::certificate::{describe, resolve_time};
+use crate::x509::certificate::{parse_certificate, resolve_time};
 use contract::{arguments, module};
 use host::Host;
 use protocol::choices;
@@ -102,24 +102,24 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let path = host.resolve(&args.path)?;
+    let path = host.follow_symlink(&args.path)?;
     if args.state == State::Absent {
         return remove_output_file(
             &path,
-            sources(args),
+            input_paths_outcome(args),
             args.return_content.then_some("certificate"),
             args.backup,
             host,
         );
     }
-    let self_signed = check(args)?;
+    let self_signed = validate_args(args)?;
     let display_name = path.display().to_string();
-    let outcome = sources(args).with("filename", display_name);
-    let planned = host.is_generated_during_apply(&path);
-    let generated = if planned { None } else { sign_candidate(args, self_signed, host)? };
+    let outcome = input_paths_outcome(args).with("filename", display_name);
+    let is_pending = host.is_generated_during_apply(&path);
+    let generated = if is_pending { None } else { sign_candidate(args, self_signed, host)? };
     let existing = host.files().read(&path)?;
-    let same = match (&existing, &generated) {
-        _ if planned => true,
+    let is_up_to_date = match (&existing, &generated) {
+        _ if is_pending => true,
         (Some(existing), Some(generated)) => is_equivalent(args, existing, generated, host)?,
         _ => false,
     };
@@ -127,7 +127,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome = converge_generated_file(
         &path,
         args.desired(),
-        same && !args.force,
+        is_up_to_date && !args.force,
         args.backup,
         outcome,
         host,
@@ -142,7 +142,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Validates the arguments, and returns true if the certificate is to be self-signed.
-pub(super) fn check(args: &Args) -> Result<bool, ModuleError> {
+pub(super) fn validate_args(args: &Args) -> Result<bool, ModuleError> {
     let Some(provider) = args.provider else {
         return Err(ModuleError::failed(
             "state is present but all of the following are missing: provider",
@@ -189,12 +189,12 @@ pub(super) fn is_equivalent(
     );
     Ok(actual.is_some()
         && actual == wanted
-        && (args.provider == Some(Provider::SelfSigned) || is_signed_by(args, existing, host)?))
+        && (args.provider == Some(Provider::SelfSigned) || is_signed_by_ca(args, existing, host)?))
 }
 
 /// Returns an outcome with the paths of the CSR, the private key and, for `ownca`, the CA's
 /// certificate and key.
-pub(super) fn sources(args: &Args) -> Outcome {
+pub(super) fn input_paths_outcome(args: &Args) -> Outcome {
     let display_path =
         |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
     let outcome = Outcome::new()
@@ -216,14 +216,14 @@ pub(super) fn with_certificate_details(certificate: &[u8], outcome: Outcome) -> 
         ("not_after", "notAfter"),
         ("serial_number", "serial_number"),
     ];
-    let Ok(details) = describe(certificate) else {
+    let Ok(details) = parse_certificate(certificate) else {
         // The plan has yet to create the certificate.
         return names.iter().fold(outcome, |outcome, (_, name)| outcome.with_unknown(name));
     };
-    let known = details.into_iter().filter_map(|(name, value)| {
+    let return_values = details.into_iter().filter_map(|(name, value)| {
         Some((names.iter().find(|(field_name, _)| *field_name == name)?.1, value))
     });
-    known.fold(outcome, |outcome, (name, value)| outcome.with(name, value))
+    return_values.fold(outcome, |outcome, (name, value)| outcome.with(name, value))
 }
 
 /// Signs a certificate from the arguments without writing it, self-signed or by the CA, and returns
@@ -243,25 +243,25 @@ pub(super) fn sign_candidate(
         }
     }
     let key = if self_signed {
-        Key {
+        PrivateKeySource {
             path: args.privatekey_path.as_deref(),
             content: args.privatekey_content.as_deref(),
             passphrase: args.privatekey_passphrase.as_deref(),
         }
     } else {
-        Key {
+        PrivateKeySource {
             path: args.ownca_privatekey_path.as_deref(),
             content: args.ownca_privatekey_content.as_deref(),
             passphrase: args.ownca_privatekey_passphrase.as_deref(),
         }
     };
-    let request = load_csr(args, self_signed, &key, host)?;
+    let csr = load_csr(args, self_signed, &key, host)?;
     let key_id_policy = if self_signed {
         args.selfsigned_create_subject_key_identifier
     } else {
         args.ownca_create_subject_key_identifier
     };
-    let csr_has_key_id = super::csr::text(request.clone(), host)?
+    let csr_has_key_id = super::csr::verified_text(csr.clone(), host)?
         .unwrap_or_default()
         .contains("Subject Key Identifier");
     let mut extensions = Vec::new();
@@ -313,8 +313,9 @@ pub(super) fn sign_candidate(
             let run = |host: &mut Host, extra: &[&str]| {
                 let openssl_args: Vec<&str> = openssl_args.iter().chain(extra).copied().collect();
                 let output =
-                    host.query(&openssl(&openssl_args, key.passphrase, Some(request.clone())))?;
-                let certificate = output.require("openssl cannot create the certificate")?.stdout;
+                    host.query(&openssl_command(&openssl_args, key.passphrase, Some(csr.clone())))?;
+                let certificate =
+                    output.require_success("openssl cannot create the certificate")?.stdout;
                 match certificate.is_empty() {
                     // `openssl ca -selfsign` silently skips a CSR that belongs to another key.
                     true => Err(Failure::new("the CSR does not match this private key")
@@ -341,7 +342,7 @@ fn suppress_key_identifier(
     line: &'static str,
     host: &mut Host,
 ) -> Result<Option<&'static str>, ModuleError> {
-    let version = host.query(&openssl(&["version"], None, None))?.text();
+    let version = host.query(&openssl_command(&["version"], None, None))?.stdout_text();
     Ok((!version.starts_with("OpenSSL 1.")).then_some(line))
 }
 
@@ -368,7 +369,7 @@ fn with_ca_config<T>(
 fn load_csr(
     args: &Args,
     self_signed: bool,
-    key: &Key<'_>,
+    key: &PrivateKeySource<'_>,
     host: &mut Host,
 ) -> Result<Vec<u8>, ModuleError> {
     if let Some(content) = &args.csr_content {
@@ -393,8 +394,8 @@ fn load_csr(
                     .chain(passphrase_args.iter().copied())
                     .collect();
             Ok(host
-                .query(&openssl(&openssl_args, key.passphrase, None))?
-                .require("openssl cannot create the CSR")?
+                .query(&openssl_command(&openssl_args, key.passphrase, None))?
+                .require_success("openssl cannot create the CSR")?
                 .stdout)
         })
     })
@@ -422,7 +423,7 @@ fn with_ca_certificate<T>(
 }
 
 /// Returns true if the task's CA signed the certificate.
-fn is_signed_by(args: &Args, certificate: &[u8], host: &mut Host) -> Result<bool, ModuleError> {
+fn is_signed_by_ca(args: &Args, certificate: &[u8], host: &mut Host) -> Result<bool, ModuleError> {
     with_ca_certificate(args, host, |host, authority| {
         host.with_private_file("certificate.pem", certificate, |host, file| {
             // Check only the signature: an expired certificate is still signed by the CA.
@@ -434,8 +435,8 @@ fn is_signed_by(args: &Args, certificate: &[u8], host: &mut Host) -> Result<bool
                 authority,
                 &file.display().to_string(),
             ];
-            let output = host.query(&openssl(&openssl_args, None, None))?;
-            let errors = output.errors();
+            let output = host.query(&openssl_command(&openssl_args, None, None))?;
+            let errors = output.stderr_text();
             let mut verify_errors =
                 errors.lines().filter(|line| line.contains(" lookup:")).peekable();
             // It also does not matter whether the signing certificate is marked as a CA.
@@ -453,14 +454,14 @@ fn normalized_text(
     ignore_timestamps: bool,
     host: &mut Host,
 ) -> Result<Option<String>, ModuleError> {
-    let output = host.query(&openssl(
+    let output = host.query(&openssl_command(
         &["x509", "-noout", "-text", "-nameopt", "RFC2253,utf8"],
         None,
         Some(certificate),
     ))?;
     Ok(output
         .success()
-        .then(|| normalize(&sort_extension_values(&output.text()), ignore_timestamps)))
+        .then(|| normalize(&sort_extension_values(&output.stdout_text()), ignore_timestamps)))
 }
 
 /// Normalises the output of `openssl x509 -text` for comparing: drops the serial number, the
@@ -471,8 +472,8 @@ fn normalize(text: &str, ignore_timestamps: bool) -> String {
     let mut extensions_start = None;
     let mut lines = text.lines().peekable();
     while let Some(line) = lines.next() {
-        let word = line.trim_start();
-        if word.starts_with("Serial Number:") {
+        let trimmed = line.trim_start();
+        if trimmed.starts_with("Serial Number:") {
             // A long serial number is printed on the next line.
             if !line.contains("(0x")
                 && lines
@@ -484,7 +485,7 @@ fn normalize(text: &str, ignore_timestamps: bool) -> String {
         } else if line.starts_with("    Signature Algorithm:") && !line.starts_with("        ") {
             break;
         } else if ignore_timestamps
-            && (word.starts_with("Not Before") || word.starts_with("Not After"))
+            && (trimmed.starts_with("Not Before") || trimmed.starts_with("Not After"))
         {
             continue;
         } else if extensions_start.is_some() && line.starts_with("                ") {
@@ -494,7 +495,7 @@ fn normalize(text: &str, ignore_timestamps: bool) -> String {
         } else {
             out.push(line.to_string());
             extensions_start =
-                extensions_start.or((word == "X509v3 extensions:").then_some(out.len()));
+                extensions_start.or((trimmed == "X509v3 extensions:").then_some(out.len()));
         }
     }
     // The order of extensions has no meaning and depends on the program that issued the

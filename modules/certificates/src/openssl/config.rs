@@ -3,14 +3,15 @@
 use super::csr::Args;
 use crate::x509::asn1::decode::{SEQUENCE, colon_hex};
 use crate::x509::asn1::encode::{
-    constructed, directory_name, element, general_name, general_names, hex, part, unsigned_integer,
+    encode_constructed, encode_element, encode_general_name, encode_general_names,
+    encode_name_attribute, encode_unsigned_integer, parse_directory_name, parse_hex,
 };
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};
 
 /// Returns an `openssl req` configuration for a CSR with this `subject` and the alternative
 /// `names`.
-pub(super) fn request(
+pub(super) fn csr_config(
     args: &Args,
     subject: &[(String, String)],
     names: &[String],
@@ -26,23 +27,23 @@ pub(super) fn request(
         extensions.push(der_extension_line(
             "subjectAltName",
             args.subject_alt_name_critical,
-            general_names(SEQUENCE, names)?,
+            encode_general_names(SEQUENCE, names)?,
         ));
     }
     if let Some(usage) = &args.key_usage {
-        let words: Vec<String> = usage.iter().map(|word| key_usage_name(word)).collect();
+        let usages: Vec<String> = usage.iter().map(|word| key_usage_name(word)).collect();
         extensions.push(format!(
             "keyUsage={}{}",
             critical(args.key_usage_critical),
-            words.join(",")
+            usages.join(",")
         ));
     }
     if let Some(usage) = &args.extended_key_usage {
-        let words: Vec<&str> = usage.iter().map(|word| extended_key_usage_name(word)).collect();
+        let usages: Vec<&str> = usage.iter().map(|word| extended_key_usage_name(word)).collect();
         extensions.push(format!(
             "extendedKeyUsage={}{}",
             critical(args.extended_key_usage_critical),
-            words.join(",")
+            usages.join(",")
         ));
     }
     if let Some(constraints) = &args.basic_constraints {
@@ -63,7 +64,7 @@ pub(super) fn request(
             ));
         }
         (Some(id), false) => {
-            extensions.push(format!("subjectKeyIdentifier={}", colon_hex(&hex(id)?)))
+            extensions.push(format!("subjectKeyIdentifier={}", colon_hex(&parse_hex(id)?)))
         }
         (None, true) => extensions.push("subjectKeyIdentifier=hash".into()),
         (None, false) => {}
@@ -82,7 +83,7 @@ pub(super) fn request(
         extensions.push(der_extension_line(
             "crlDistributionPoints",
             false,
-            constructed(SEQUENCE, points),
+            encode_constructed(SEQUENCE, points),
         ));
     }
     let mut text =
@@ -103,11 +104,11 @@ fn name_constraints_der(args: &Args) -> Result<Option<Vec<u8>>, ModuleError> {
         let subtrees = names
             .iter()
             .flatten()
-            .map(|name| Ok(element(SEQUENCE, &general_name(name)?)))
+            .map(|name| Ok(encode_element(SEQUENCE, &encode_general_name(name)?)))
             .collect::<Result<Vec<_>, ModuleError>>()?;
-        trees.extend((!subtrees.is_empty()).then(|| constructed(tag, subtrees)));
+        trees.extend((!subtrees.is_empty()).then(|| encode_constructed(tag, subtrees)));
     }
-    Ok((!trees.is_empty()).then(|| constructed(SEQUENCE, trees)))
+    Ok((!trees.is_empty()).then(|| encode_constructed(SEQUENCE, trees)))
 }
 
 /// Encodes the `authorityKeyIdentifier` extension as DER (RFC 5280, section 4.2.1.1); `None` if the
@@ -115,16 +116,16 @@ fn name_constraints_der(args: &Args) -> Result<Option<Vec<u8>>, ModuleError> {
 fn authority_key_id_der(args: &Args) -> Result<Option<Vec<u8>>, ModuleError> {
     let mut parts = Vec::new();
     if let Some(id) = &args.authority_key_identifier {
-        parts.push(element(0x80, &hex(id)?));
+        parts.push(encode_element(0x80, &parse_hex(id)?));
     }
     match (&args.authority_cert_issuer, args.authority_cert_serial_number) {
         (Some(issuer), Some(number)) => {
             let number = u64::try_from(number).map_err(|_| {
                 ModuleError::failed("authority_cert_serial_number cannot be negative")
             })?;
-            let mut number = unsigned_integer(&number.to_be_bytes());
+            let mut number = encode_unsigned_integer(&number.to_be_bytes());
             number[0] = 0x82;
-            parts.extend([general_names(0xa1, issuer)?, number]);
+            parts.extend([encode_general_names(0xa1, issuer)?, number]);
         }
         (None, None) => {}
         _ => {
@@ -133,7 +134,7 @@ fn authority_key_id_der(args: &Args) -> Result<Option<Vec<u8>>, ModuleError> {
             ));
         }
     }
-    Ok((!parts.is_empty()).then(|| constructed(SEQUENCE, parts)))
+    Ok((!parts.is_empty()).then(|| encode_constructed(SEQUENCE, parts)))
 }
 
 /// Encodes one CRL distribution point as DER (RFC 5280, section 4.2.1.13).
@@ -144,30 +145,30 @@ fn distribution_point_der(point: &Map) -> Result<Vec<u8>, ModuleError> {
         ));
     }
     let mut parts = Vec::new();
-    for (key, given) in point.iter().filter(|(_, given)| !matches!(given, Value::Null)) {
-        let values: Vec<String> = given
+    for (key, value) in point.iter().filter(|(_, given)| !matches!(given, Value::Null)) {
+        let values: Vec<String> = value
             .as_list()
-            .unwrap_or(std::slice::from_ref(given))
+            .unwrap_or(std::slice::from_ref(value))
             .iter()
             .map(ToString::to_string)
             .collect();
         parts.push(match key.as_str().unwrap_or_default() {
-            "full_name" => element(0xa0, &general_names(0xa0, &values)?),
+            "full_name" => encode_element(0xa0, &encode_general_names(0xa0, &values)?),
             "relative_name" => {
                 let mut relative = Vec::new();
                 for name in &values {
                     relative.extend(
-                        directory_name(name, name)?
+                        parse_directory_name(name, name)?
                             .iter()
-                            .map(part)
+                            .map(encode_name_attribute)
                             .collect::<Result<Vec<_>, _>>()?,
                     );
                 }
                 relative.sort();
-                element(0xa0, &constructed(0xa1, relative))
+                encode_element(0xa0, &encode_constructed(0xa1, relative))
             }
-            "reasons" => element(0x81, &reason_bits(&values)?),
-            "crl_issuer" => general_names(0xa2, &values)?,
+            "reasons" => encode_element(0x81, &reason_bits(&values)?),
+            "crl_issuer" => encode_general_names(0xa2, &values)?,
             other => {
                 let hint = "valid keys: full_name, relative_name, crl_issuer, reasons";
                 return Err(Failure::new(format!(
@@ -180,7 +181,7 @@ fn distribution_point_der(point: &Map) -> Result<Vec<u8>, ModuleError> {
     }
     // DER requires the fields in the order of their tags.
     parts.sort_by_key(|part| part[0] & 0x1f);
-    Ok(constructed(SEQUENCE, parts))
+    Ok(encode_constructed(SEQUENCE, parts))
 }
 
 /// Formats a distinguished name as configuration lines.
@@ -211,9 +212,9 @@ fn escape_value(text: &str) -> String {
 
 /// Encodes revocation reasons as the content of a DER bit string, whose first byte is the number of
 /// unused bits.
-fn reason_bits(words: &[String]) -> Result<Vec<u8>, ModuleError> {
+fn reason_bits(reasons: &[String]) -> Result<Vec<u8>, ModuleError> {
     // Indexed by bit number. Bit 0 is unused.
-    const WORDS: [&str; 9] = [
+    const REASON_NAMES: [&str; 9] = [
         "",
         "key_compromise",
         "ca_compromise",
@@ -225,13 +226,15 @@ fn reason_bits(words: &[String]) -> Result<Vec<u8>, ModuleError> {
         "aa_compromise",
     ];
     let mut bits = 0u16;
-    for word in words {
-        let at =
-            WORDS.iter().position(|known| known == word && !word.is_empty()).ok_or_else(|| {
+    for word in reasons {
+        let bit = REASON_NAMES
+            .iter()
+            .position(|known| known == word && !word.is_empty())
+            .ok_or_else(|| {
                 Failure::new(format!("reasons: unknown reason {word:?}"))
-                    .hint(format!("valid values: {}", WORDS[1..].join(", ")))
+                    .hint(format!("valid values: {}", REASON_NAMES[1..].join(", ")))
             })?;
-        bits |= 0x8000 >> at;
+        bits |= 0x8000 >> bit;
     }
     let [first, second] = bits.to_be_bytes();
     let unused = |byte: u8| byte.trailing_zeros().min(7) as u8;
@@ -239,19 +242,19 @@ fn reason_bits(words: &[String]) -> Result<Vec<u8>, ModuleError> {
 }
 
 /// Converts a key usage such as `Key Encipherment` to openssl's name for it, `keyEncipherment`.
-fn key_usage_name(word: &str) -> String {
-    if matches!(word, "Certificate Sign" | "certificateSign") {
+fn key_usage_name(usage: &str) -> String {
+    if matches!(usage, "Certificate Sign" | "certificateSign") {
         return "keyCertSign".into();
     }
-    let joined: String = word.split_whitespace().collect();
+    let joined: String = usage.split_whitespace().collect();
     let mut chars = joined.chars();
     chars.next().map_or(String::new(), |c| c.to_lowercase().chain(chars).collect())
 }
 
 /// Converts an extended key usage such as `TLS Web Server Authentication` to openssl's short name,
 /// `serverAuth`; other names are unchanged.
-fn extended_key_usage_name(word: &str) -> &str {
-    match word {
+fn extended_key_usage_name(usage: &str) -> &str {
+    match usage {
         "TLS Web Server Authentication" => "serverAuth",
         "TLS Web Client Authentication" => "clientAuth",
         "Code Signing" => "codeSigning",
@@ -282,7 +285,7 @@ mod tests {
         let args = Args::parse("openssl_csr", Value::from_json(&given).as_map().unwrap()).unwrap();
         let subject: Vec<(String, String)> =
             subject.iter().map(|(part, text)| ((*part).into(), (*text).into())).collect();
-        request(&args, &subject, &names.iter().map(ToString::to_string).collect::<Vec<_>>())
+        csr_config(&args, &subject, &names.iter().map(ToString::to_string).collect::<Vec<_>>())
             .map_err(|_| ())
     }
 

@@ -1,8 +1,8 @@
 //! The `openssl_privatekey_convert` module: converts private keys between formats.
 
-use super::{Key, converge_generated_file, with_mode};
-use crate::openssl::pipe::forms;
-use crate::openssl::pipe::forms::{KeyFormat, KeyProperties, decrypt_to_pkcs8};
+use super::{PrivateKeySource, converge_generated_file, with_default_mode};
+use crate::openssl::pipe::key_formats;
+use crate::openssl::pipe::key_formats::{KeyFormat, KeyProperties, decrypt_to_pkcs8};
 use contract::{arguments, module};
 use host::Host;
 use protocol::choices;
@@ -41,7 +41,7 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("openssl") {
-        return Err(host.missing_program("openssl", "install the package `openssl`"));
+        return Err(host.missing_program_error("openssl", "install the package `openssl`"));
     }
     match (&args.src_path, &args.src_content) {
         (Some(_), Some(_)) => {
@@ -56,9 +56,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         _ => {}
     }
-    let path = host.resolve(&args.dest_path)?;
-    let desired = with_mode(args.desired(), 0o600);
-    let source = Key {
+    let path = host.follow_symlink(&args.dest_path)?;
+    let desired = with_default_mode(args.desired(), 0o600);
+    let source = PrivateKeySource {
         path: args.src_path.as_deref(),
         content: args.src_content.as_deref(),
         passphrase: args.src_passphrase.as_deref(),
@@ -73,7 +73,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         key => Some(convert_key(args, &key?, host)?),
     };
     let existing = host.files().read(&path)?;
-    let same = match (&existing, &generated) {
+    let is_up_to_date = match (&existing, &generated) {
         (Some(existing), Some((key_format, key, _))) => {
             contains_key(existing, key_format, key, host)?
         }
@@ -84,7 +84,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     converge_generated_file(
         &path,
         desired,
-        same,
+        is_up_to_date,
         args.backup,
         Outcome::new(),
         host,
@@ -103,14 +103,14 @@ fn convert_key<'a>(
         .and_then(|properties| properties.kind);
     let kind = kind.ok_or_else(|| ModuleError::failed("the private key cannot be read"))?;
     let format = match args.format {
-        Format::Pkcs1 => forms::Format::Pkcs1,
-        Format::Pkcs8 => forms::Format::Pkcs8,
-        Format::Raw => forms::Format::Raw,
+        Format::Pkcs1 => key_formats::Format::Pkcs1,
+        Format::Pkcs8 => key_formats::Format::Pkcs8,
+        Format::Raw => key_formats::Format::Raw,
     };
     let key_format = KeyFormat::new(kind, format, args.dest_passphrase.as_deref());
-    key_format.check()?;
+    key_format.validate()?;
     let key = decrypt_to_pkcs8(kind, key, args.src_passphrase.as_deref(), host)?;
-    let encoded_key = key_format.write(key.clone(), host)?;
+    let encoded_key = key_format.encode(key.clone(), host)?;
     Ok((key_format, key, encoded_key))
 }
 
@@ -132,12 +132,12 @@ fn contains_key(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged};
+    use contract::test_support::{ModuleHarness, merge_arguments};
     use serde_json::json;
 
     #[test]
     fn forms_and_passphrases() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.apply(
             &crate::openssl::key::MODULE,
             json!({"path": "/scratch/rsa", "size": 2048, "passphrase": "old"}),
@@ -145,7 +145,7 @@ mod tests {
         bench
             .apply(&crate::openssl::key::MODULE, json!({"path": "/scratch/ed", "type": "Ed25519"}));
         let rsa = |more: serde_json::Value| {
-            merged(
+            merge_arguments(
                 json!({"src_path": "/scratch/rsa", "src_passphrase": "old", "dest_path": "/scratch/new", "format": "pkcs8"}),
                 &more,
             )
@@ -160,9 +160,13 @@ mod tests {
             assert_eq!(bench.assert_converges(&MODULE, rsa(more.clone())).1.len(), 1, "{more}");
             assert!(bench.read("new").unwrap().starts_with(head), "{more}");
         }
-        assert!(bench.failure(&MODULE, rsa(json!({"format": "raw"}))).contains("no raw form"));
         assert!(
-            bench.failure(&MODULE, rsa(json!({"src_passphrase": "wrong"}))).contains("passphrase")
+            bench.expect_failure(&MODULE, rsa(json!({"format": "raw"}))).contains("no raw form")
+        );
+        assert!(
+            bench
+                .expect_failure(&MODULE, rsa(json!({"src_passphrase": "wrong"})))
+                .contains("passphrase")
         );
         bench.assert_converges(
             &MODULE,
@@ -176,6 +180,6 @@ mod tests {
         assert_eq!(bench.read("back"), bench.read("ed"));
         let pkcs1 =
             json!({"src_path": "/scratch/ed", "dest_path": "/scratch/x", "format": "pkcs1"});
-        assert!(bench.failure(&MODULE, pkcs1).contains("pkcs1"));
+        assert!(bench.expect_failure(&MODULE, pkcs1).contains("pkcs1"));
     }
 }

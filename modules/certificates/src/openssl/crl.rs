@@ -1,24 +1,26 @@
 //! The `x509_crl` module: manages certificate revocation lists (CRLs).
 
 use super::csr::name_attributes;
-use super::signature::{kind, sign, verify_signature};
-use super::{Key, converge_generated_file, remove_output_file};
-use crate::x509::asn1::decode::{BITS, BYTES, DerReader, SEQUENCE, decoded, pem};
+use super::signature::{public_key_type, sign, verify_signature};
+use super::{PrivateKeySource, converge_generated_file, remove_output_file};
+use crate::x509::asn1::decode::{
+    BIT_STRING, DerReader, OCTET_STRING, SEQUENCE, encode_pem, extract_der,
+};
 use crate::x509::asn1::encode::{
-    constructed, distinguished_name, element, encode_time, general_names, hex, object_identifier,
-    unsigned_integer,
+    encode_constructed, encode_distinguished_name, encode_element, encode_general_names,
+    encode_oid, encode_time, encode_unsigned_integer, parse_hex,
 };
 use crate::x509::asn1::names::Encoding;
 use crate::x509::asn1::serials;
 use crate::x509::certificate;
 use crate::x509::certificate::resolve_time;
-use crate::x509::crl::{REASONS, describe, entries};
-use crate::x509::{SIGNATURES, Unreadable};
+use crate::x509::crl::{REASONS, parse_crl, revocation_entries};
+use crate::x509::{ParseError, SIGNATURE_ALGORITHMS};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use contract::{arguments, module};
 use host::Host;
-use protocol::arguments::{Arguments, FromValue, Kind};
+use protocol::arguments::{ArgumentType, Arguments, FromValue};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
@@ -117,7 +119,7 @@ arguments! {
 }
 
 impl FromValue for Revoked {
-    const KIND: Kind = Kind::of("dictionary").with(Revoked::DECLARED);
+    const KIND: ArgumentType = ArgumentType::of("dictionary").with_options(Revoked::DECLARED);
     fn from_value(value: &Value) -> Result<Revoked, String> {
         let given = value.as_map().ok_or_else(|| format!("must be dictionaries, not {value}"))?;
         Revoked::parse("revoked_certificates", given).map_err(|error| {
@@ -141,13 +143,13 @@ module! {
 
 /// A CRL entry, both parsed and as DER.
 #[derive(Debug, Clone, PartialEq)]
-struct Entry {
+struct CrlEntry {
     description: Value,
     der: Vec<u8>,
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let path = host.resolve(&args.path)?;
+    let path = host.follow_symlink(&args.path)?;
     let key_path = args.privatekey_path.as_ref().map(|path| path.display().to_string());
     let outcome =
         Outcome::new().with("filename", path.display().to_string()).with("privatekey", key_path);
@@ -160,13 +162,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             host,
         );
     }
-    let issuer = check(args)?;
-    let key = Key {
+    let issuer = validated_issuer(args)?;
+    let key = PrivateKeySource {
         path: args.privatekey_path.as_deref(),
         content: args.privatekey_content.as_deref(),
         passphrase: args.privatekey_passphrase.as_deref(),
     };
-    let public = match key.public_key_pem(host) {
+    let public_key = match key.public_key_pem(host) {
         // The plan has yet to create the key, so the CRL is unknown too.
         Err(ModuleError::Unknown(_))
             if args
@@ -178,13 +180,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         public => Some(public?),
     };
-    let planned = host.is_generated_during_apply(&path);
-    let existing = if planned { None } else { host.files().read(&path)? };
-    let old = existing
+    let is_pending = host.is_generated_during_apply(&path);
+    let existing = if is_pending { None } else { host.files().read(&path)? };
+    let existing_der = existing
         .as_deref()
-        .and_then(|existing| decoded(existing, &["X509 CRL"]))
-        .filter(|der| describe(der, false).is_ok());
-    if existing.is_some() && old.is_none() && args.crl_mode == CrlMode::Update && !args.force {
+        .and_then(|existing| extract_der(existing, &["X509 CRL"]))
+        .filter(|der| parse_crl(der, false).is_ok());
+    if existing.is_some()
+        && existing_der.is_none()
+        && args.crl_mode == CrlMode::Update
+        && !args.force
+    {
         let failure = Failure::new(format!(
             "The CRL {} cannot be read: its revocations would be lost",
             path.display()
@@ -195,7 +201,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             )
             .into());
     }
-    let Some(public) = public else {
+    let Some(public_key) = public_key else {
         let outcome = converge_generated_file(
             &path,
             args.desired(),
@@ -207,21 +213,21 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         )?;
         return Ok(with_unknown_crl(args, outcome));
     };
-    let unsigned_crl = build_unsigned(args, &issuer, old.as_deref(), &public, host)?;
-    let keep_existing = match &old {
-        _ if planned => true,
+    let unsigned_crl = build_unsigned(args, &issuer, existing_der.as_deref(), &public_key, host)?;
+    let keep_existing = match &existing_der {
+        _ if is_pending => true,
         Some(old) => {
             !args.force
                 && has_same_content(args, old, &unsigned_crl)?
-                && is_signed(args, old, &public, host)?
+                && has_valid_signature(args, old, &public_key, host)?
         }
         None => false,
     };
     let encode = |der: Vec<u8>| {
-        if args.format == Format::Pem { pem("X509 CRL", &der).into_bytes() } else { der }
+        if args.format == Format::Pem { encode_pem("X509 CRL", &der).into_bytes() } else { der }
     };
     let is_pem = existing.as_deref().is_some_and(|existing| existing.starts_with(b"-----BEGIN"));
-    let generate_content = |host: &mut Host| match old.filter(|_| keep_existing) {
+    let generate_content = |host: &mut Host| match existing_der.filter(|_| keep_existing) {
         Some(old) => Ok(encode(old)),
         None => {
             let signature =
@@ -231,7 +237,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Ok(encode(unsigned_crl.to_der(&signature)))
         }
     };
-    let keep_content = planned || keep_existing && is_pem == (args.format == Format::Pem);
+    let keep_content = is_pending || keep_existing && is_pem == (args.format == Format::Pem);
     let outcome = converge_generated_file(
         &path,
         args.desired(),
@@ -245,9 +251,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(with_unknown_crl(args, outcome));
     }
     let content = host.files().read(&path)?.unwrap_or_default();
-    let description = describe(&content, true)?;
+    let description = parse_crl(&content, true)?;
     let outcome = description.into_iter().fold(outcome, |outcome, (name, value)| {
-        outcome.with(name, args.name_encoding.apply(value))
+        outcome.with(name, args.name_encoding.convert_names(value))
     });
     Ok(match (args.return_content, args.format) {
         (false, _) => outcome,
@@ -275,7 +281,7 @@ fn with_unknown_crl(args: &Args, outcome: Outcome) -> Outcome {
 
 /// Validates the required and mutually exclusive arguments, and returns the attributes of the
 /// issuer's name.
-fn check(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
+fn validated_issuer(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
     let missing = [
         (args.revoked_certificates.is_none(), "revoked_certificates"),
         (args.next_update.is_none(), "next_update"),
@@ -301,14 +307,14 @@ struct UnsignedCrl {
     /// The bytes to sign (`TBSCertList`).
     tbs_der: Vec<u8>,
     algorithm: Vec<u8>,
-    entries: Vec<Entry>,
+    entries: Vec<CrlEntry>,
 }
 
 impl UnsignedCrl {
     /// Returns the complete CRL as DER, with this signature.
     fn to_der(&self, signature: &[u8]) -> Vec<u8> {
-        let signature = element(BITS, &[&[0], signature].concat());
-        constructed(SEQUENCE, [self.tbs_der.clone(), self.algorithm.clone(), signature])
+        let signature = encode_element(BIT_STRING, &[&[0], signature].concat());
+        encode_constructed(SEQUENCE, [self.tbs_der.clone(), self.algorithm.clone(), signature])
     }
 }
 
@@ -322,47 +328,51 @@ fn build_unsigned(
     host: &mut Host,
 ) -> Result<UnsignedCrl, ModuleError> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
-    let old: Vec<Entry> = old
-        .map(entries)
+    let old: Vec<CrlEntry> = old
+        .map(revocation_entries)
         .unwrap_or_default()
         .into_iter()
-        .map(|(description, der)| Entry { description, der })
+        .map(|(description, der)| CrlEntry { description, der })
         .collect();
-    let mut listed = if args.crl_mode == CrlMode::Update { old.clone() } else { Vec::new() };
-    for (at, revoked) in args.revoked_certificates.iter().flatten().enumerate() {
-        let mut entry = entry(args, revoked, at, now, host)?;
+    let mut new_entries = if args.crl_mode == CrlMode::Update { old.clone() } else { Vec::new() };
+    for (index, revoked) in args.revoked_certificates.iter().flatten().enumerate() {
+        let mut entry = build_entry(args, revoked, index, now, host)?;
         if args.ignore_timestamps {
             // Keep the original revocation date.
-            let same = old.iter().find(|old_entry| {
+            let existing_entry = old.iter().find(|old_entry| {
                 without_revocation_date(&old_entry.description)
                     == without_revocation_date(&entry.description)
             });
-            entry = same.cloned().unwrap_or(entry);
+            entry = existing_entry.cloned().unwrap_or(entry);
         }
-        let serial_and_issuer = |entry: &Entry| {
+        let serial_and_issuer = |entry: &CrlEntry| {
             ["serial_number", "issuer"].map(|name| entry.description.get(name).cloned())
         };
-        match listed
+        match new_entries
             .iter_mut()
             .find(|old_entry| serial_and_issuer(old_entry) == serial_and_issuer(&entry))
         {
             Some(old_entry) => *old_entry = entry,
-            None => listed.push(entry),
+            None => new_entries.push(entry),
         }
     }
-    let algorithm = algorithm(&kind(public)?, &args.digest)?;
+    let algorithm = signature_algorithm_der(&public_key_type(public)?, &args.digest)?;
     let mut parts = vec![
         // Version 2 is encoded as 1.
-        unsigned_integer(&[1]),
+        encode_unsigned_integer(&[1]),
         algorithm.clone(),
-        distinguished_name(issuer)?,
+        encode_distinguished_name(issuer)?,
         encode_time(&resolve_time(&args.last_update, now)?),
         encode_time(&resolve_time(args.next_update.as_deref().unwrap_or_default(), now)?),
     ];
-    if !listed.is_empty() {
-        parts.push(constructed(SEQUENCE, listed.iter().map(|entry| entry.der.clone())));
+    if !new_entries.is_empty() {
+        parts.push(encode_constructed(SEQUENCE, new_entries.iter().map(|entry| entry.der.clone())));
     }
-    Ok(UnsignedCrl { tbs_der: constructed(SEQUENCE, parts), algorithm, entries: listed })
+    Ok(UnsignedCrl {
+        tbs_der: encode_constructed(SEQUENCE, parts),
+        algorithm,
+        entries: new_entries,
+    })
 }
 
 /// Returns the fields of a CRL entry without `revocation_date`.
@@ -377,81 +387,85 @@ fn without_revocation_date(description: &Value) -> Vec<(String, Value)> {
 
 /// Encodes the signature algorithm identifier for a key type and digest as DER (RFC 3279, 4055,
 /// 5758 and 8410).
-fn algorithm(kind: &str, digest: &str) -> Result<Vec<u8>, ModuleError> {
-    let name = match kind {
+fn signature_algorithm_der(key_type: &str, digest: &str) -> Result<Vec<u8>, ModuleError> {
+    let name = match key_type {
         "RSA" => format!("{digest}WithRSAEncryption"),
         "ECC" => format!("ecdsa-with-{}", digest.to_uppercase()),
         "DSA" => format!("dsa_with_{}", digest.to_uppercase()),
         other => other.to_uppercase(),
     };
-    let known = SIGNATURES
+    let encoded_oid = SIGNATURE_ALGORITHMS
         .iter()
         .find(|(_, known)| *known == name)
-        .and_then(|(oid, _)| object_identifier(oid));
-    let oid = known.ok_or_else(|| {
+        .and_then(|(oid, _)| encode_oid(oid));
+    let oid = encoded_oid.ok_or_else(|| {
         Failure::new(format!("The digest \"{digest}\" is not supported"))
-            .hint(format!("{kind} keys sign with sha256, sha384 or sha512"))
+            .hint(format!("{key_type} keys sign with sha256, sha384 or sha512"))
     })?;
-    let null_parameters = if kind == "RSA" { element(0x05, &[]) } else { Vec::new() };
-    Ok(constructed(SEQUENCE, [oid, null_parameters]))
+    let null_parameters = if key_type == "RSA" { encode_element(0x05, &[]) } else { Vec::new() };
+    Ok(encode_constructed(SEQUENCE, [oid, null_parameters]))
 }
 
 /// Builds the CRL entry for one revoked certificate (RFC 5280, section 5.3). `index` is its
 /// position in `revoked_certificates`, for messages. Relative dates count from `now`.
-fn entry(
+fn build_entry(
     args: &Args,
     revoked: &Revoked,
-    at: usize,
+    index: usize,
     now: i64,
     host: &mut Host,
-) -> Result<Entry, ModuleError> {
+) -> Result<CrlEntry, ModuleError> {
     let mut extensions = Vec::new();
     let mut add_extension = |oid: &str, is_critical: bool, value: Vec<u8>| {
-        let critical = if is_critical { element(0x01, &[0xff]) } else { Vec::new() };
-        extensions.push(constructed(
+        let critical = if is_critical { encode_element(0x01, &[0xff]) } else { Vec::new() };
+        extensions.push(encode_constructed(
             SEQUENCE,
-            [object_identifier(oid).unwrap_or_default(), critical, element(BYTES, &value)],
+            [encode_oid(oid).unwrap_or_default(), critical, encode_element(OCTET_STRING, &value)],
         ));
     };
     if let Some(issuer) = &revoked.issuer {
-        add_extension("2.5.29.29", revoked.issuer_critical, general_names(SEQUENCE, issuer)?);
+        add_extension(
+            "2.5.29.29",
+            revoked.issuer_critical,
+            encode_general_names(SEQUENCE, issuer)?,
+        );
     }
     if let Some(reason) = revoked.reason {
         let number = REASONS.iter().position(|known| *known == reason.word()).unwrap_or_default();
-        add_extension("2.5.29.21", revoked.reason_critical, element(0x0a, &[number as u8]));
+        add_extension("2.5.29.21", revoked.reason_critical, encode_element(0x0a, &[number as u8]));
     }
     if let Some(invalid_since) = &revoked.invalidity_date {
         add_extension(
             "2.5.29.24",
             revoked.invalidity_date_critical,
-            element(0x18, resolve_time(invalid_since, now)?.as_bytes()),
+            encode_element(0x18, resolve_time(invalid_since, now)?.as_bytes()),
         );
     }
     let mut parts = vec![
-        unsigned_integer(&serial(args, revoked, at, host)?),
+        encode_unsigned_integer(&revoked_serial_number(args, revoked, index, host)?),
         encode_time(&resolve_time(&revoked.revocation_date, now)?),
     ];
-    parts.extend((!extensions.is_empty()).then(|| constructed(SEQUENCE, extensions)));
-    let der = constructed(SEQUENCE, parts);
+    parts.extend((!extensions.is_empty()).then(|| encode_constructed(SEQUENCE, extensions)));
+    let der = encode_constructed(SEQUENCE, parts);
     let description = DerReader(&der)
         .next()
         .and_then(|entry| crate::x509::crl::parse_revocation(&entry))
         .unwrap_or_default();
-    Ok(Entry { description, der })
+    Ok(CrlEntry { description, der })
 }
 
 /// Returns the serial number of a revoked certificate as bytes, from its `path`, `content` or
 /// `serial_number`.
-fn serial(
+fn revoked_serial_number(
     args: &Args,
     revoked: &Revoked,
-    at: usize,
+    index: usize,
     host: &mut Host,
 ) -> Result<Vec<u8>, ModuleError> {
     let invalid_entry =
-        |what: &str| ModuleError::failed(format!("revoked_certificates[{at}]: {what}"));
+        |what: &str| ModuleError::failed(format!("revoked_certificates[{index}]: {what}"));
     let certificate_serial = |content: &[u8]| -> Result<Value, ModuleError> {
-        let description = certificate::describe(content)?;
+        let description = certificate::parse_certificate(content)?;
         Ok(description
             .into_iter()
             .find(|(name, _)| *name == "serial_number")
@@ -460,7 +474,7 @@ fn serial(
     };
     let (number, is_hex) = match (&revoked.path, &revoked.content, &revoked.serial_number) {
         (Some(path), None, None) => {
-            (certificate_serial(&super::content(path, "certificate", host)?)?, false)
+            (certificate_serial(&super::read_input_file(path, "certificate", host)?)?, false)
         }
         (None, Some(content), None) => (certificate_serial(content.as_bytes())?, false),
         (None, None, Some(number)) => {
@@ -479,15 +493,15 @@ fn serial(
         }
     };
     let text = number.to_string();
-    let hex_serial = if is_hex { Some(text.clone()) } else { serials::written(&text) };
+    let hex_serial = if is_hex { Some(text.clone()) } else { serials::decimal_to_colon_hex(&text) };
     hex_serial
-        .and_then(|text| hex(&text).ok())
+        .and_then(|text| parse_hex(&text).ok())
         .ok_or_else(|| invalid_entry(&format!("serial_number: {text:?} is not a number")))
 }
 
 /// Returns true if the existing CRL has the same content as the new one.
-fn has_same_content(args: &Args, old: &[u8], new: &UnsignedCrl) -> Result<bool, Unreadable> {
-    let (actual, wanted) = (describe(old, false)?, describe(&new.to_der(&[]), false)?);
+fn has_same_content(args: &Args, old: &[u8], new: &UnsignedCrl) -> Result<bool, ParseError> {
+    let (actual, wanted) = (parse_crl(old, false)?, parse_crl(&new.to_der(&[]), false)?);
     let ignored =
         |name: &str| name == "issuer" || args.ignore_timestamps && name.ends_with("_update");
     let sorted = |name: &str, value: &Value| match value {
@@ -499,17 +513,18 @@ fn has_same_content(args: &Args, old: &[u8], new: &UnsignedCrl) -> Result<bool, 
         }
         _ => value.clone(),
     };
-    let same = actual.iter().zip(&wanted).all(|((name, actual_value), (_, wanted_value))| {
-        ignored(name) || sorted(name, actual_value) == sorted(name, wanted_value)
-    });
+    let fields_match =
+        actual.iter().zip(&wanted).all(|((name, actual_value), (_, wanted_value))| {
+            ignored(name) || sorted(name, actual_value) == sorted(name, wanted_value)
+        });
     let to_set = |entries: Vec<Vec<u8>>| std::collections::BTreeSet::from_iter(entries);
-    Ok(same
-        && to_set(entries(old).into_iter().map(|(_, der)| der).collect())
+    Ok(fields_match
+        && to_set(revocation_entries(old).into_iter().map(|(_, der)| der).collect())
             == to_set(new.entries.iter().map(|entry| entry.der.clone()).collect()))
 }
 
 /// Returns true if the CRL's signature verifies with the key `public`.
-fn is_signed(
+fn has_valid_signature(
     args: &Args,
     crl_der: &[u8],
     public: &[u8],
@@ -519,26 +534,26 @@ fn is_signed(
         DerReader(crl_der).next().map(|all| all.children().collect::<Vec<_>>()).unwrap_or_default();
     let [signed, _, signature] = &parts[..] else { return Ok(false) };
     // Older versions of openssl can only read the data from a file.
-    host.with_private_file("list", signed.whole, |host, file| {
-        verify_signature(public, &args.digest, file, signature.bits(), host)
+    host.with_private_file("list", signed.encoded, |host, file| {
+        verify_signature(public, &args.digest, file, signature.bit_string_bytes(), host)
     })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged, returned};
+    use contract::test_support::{ModuleHarness, merge_arguments, return_value_text};
     use serde_json::{Value as Json, json};
 
-    fn bench() -> Bench {
-        let mut bench = Bench::new();
+    fn bench() -> ModuleHarness {
+        let mut bench = ModuleHarness::new();
         for (name, kind) in [
             ("ca", json!({"type": "ECC", "curve": "secp256r1"})),
             ("other", json!({"type": "RSA", "size": 2048})),
         ] {
             bench.apply(
                 &crate::openssl::key::MODULE,
-                merged(kind, &json!({"path": format!("/scratch/{name}.key")})),
+                merge_arguments(kind, &json!({"path": format!("/scratch/{name}.key")})),
             );
         }
         let own = json!({"path": "/scratch/crt", "provider": "selfsigned", "privatekey_path": "/scratch/ca.key"});
@@ -549,7 +564,7 @@ mod tests {
     fn list(more: Json) -> Json {
         let base = json!({"path": "/scratch/crl", "privatekey_path": "/scratch/ca.key", "issuer": {"CN": "CA", "O": "x"},
             "last_update": "20200101000000Z", "next_update": "20600101000000Z", "revoked_certificates": []});
-        merged(base, &more)
+        merge_arguments(base, &more)
     }
 
     #[test]
@@ -643,14 +658,14 @@ mod tests {
         );
         let (outcome, _) = bench.apply(&MODULE, dated(json!([{"serial_number": 5}]), "generate"));
         assert!(
-            returned(&outcome, "revoked_certificates").contains("20190101000000Z"),
+            return_value_text(&outcome, "revoked_certificates").contains("20190101000000Z"),
             "it was revoked on that day"
         );
         // An unreadable CRL may contain further revocations.
         std::fs::write(bench.path("crl"), "-----BEGIN X509 CRL-----\ncut").unwrap();
         assert!(
             bench
-                .failure(&MODULE, dated(json!([{"serial_number": 6}]), "update"))
+                .expect_failure(&MODULE, dated(json!([{"serial_number": 6}]), "update"))
                 .contains("would be lost")
         );
         bench.assert_converges(&MODULE, dated(json!([{"serial_number": 6}]), "generate"));
@@ -673,7 +688,7 @@ mod tests {
             (json!({"revoked_certificates": [{"number": 1}]}), "has no option `number`"),
             (json!({"revoked_certificates": [{"path": "/scratch/ca.key"}]}), "not a certificate"),
         ] {
-            let error = bench.failure(&MODULE, list(more.clone()));
+            let error = bench.expect_failure(&MODULE, list(more.clone()));
             assert!(error.contains(why), "{more}: {error}");
         }
         bench.assert_converges(

@@ -1,9 +1,12 @@
 //! The `openssl_csr` module: manages certificate signing requests (CSRs).
 
-use super::config::request;
-use super::{Key, content_return_value, converge_generated_file, openssl, remove_output_file};
-use crate::x509::Description;
-use crate::x509::csr::describe;
+use super::config::csr_config;
+use super::{
+    PrivateKeySource, content_return_value, converge_generated_file, openssl_command,
+    remove_output_file,
+};
+use crate::x509::ParsedFields;
+use crate::x509::csr::parse_csr;
 use contract::{arguments, module};
 use host::Host;
 use protocol::choices;
@@ -119,7 +122,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let path = host.resolve(&args.path)?;
+    let path = host.follow_symlink(&args.path)?;
     if args.state == State::Absent {
         return remove_output_file(
             &path,
@@ -133,9 +136,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome = argument_outcome(args)?.with("filename", display_name);
     let generated = generate_csr(args, host)?;
     let existing = host.files().read(&path)?;
-    let planned = host.is_generated_during_apply(&path);
-    let same = match (&existing, &generated) {
-        _ if planned => true,
+    let is_pending = host.is_generated_during_apply(&path);
+    let is_up_to_date = match (&existing, &generated) {
+        _ if is_pending => true,
         (Some(existing), Some(generated)) => is_equivalent(args, existing, generated, host)?,
         _ => false,
     };
@@ -143,7 +146,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome = converge_generated_file(
         &path,
         args.desired(),
-        same && !args.force,
+        is_up_to_date && !args.force,
         args.backup,
         outcome,
         host,
@@ -159,7 +162,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Returns an outcome with the return values that follow from the arguments alone: subject,
 /// alternative names, key usages and constraints.
 pub(super) fn argument_outcome(args: &Args) -> Result<Outcome, ModuleError> {
-    let subject = subject(args)?;
+    let subject = subject_attributes(args)?;
     let names = alternative_names(args, &subject);
     let subject =
         subject.into_iter().map(|(part, text)| Value::list([Value::from(part), Value::from(text)]));
@@ -199,9 +202,9 @@ fn alternative_names(args: &Args, subject: &[(String, String)]) -> Vec<String> {
 /// Generates the CSR with openssl without writing it, and returns it as PEM. Returns `None` in a
 /// plan that has yet to create the private key.
 pub(super) fn generate_csr(args: &Args, host: &mut Host) -> Result<Option<Vec<u8>>, ModuleError> {
-    let subject = subject(args)?;
-    let config = request(args, &subject, &alternative_names(args, &subject))?;
-    let key = Key {
+    let subject = subject_attributes(args)?;
+    let config = csr_config(args, &subject, &alternative_names(args, &subject))?;
+    let key = PrivateKeySource {
         path: args.privatekey_path.as_deref(),
         content: args.privatekey_content.as_deref(),
         passphrase: args.privatekey_passphrase.as_deref(),
@@ -219,8 +222,12 @@ pub(super) fn generate_csr(args: &Args, host: &mut Host) -> Result<Option<Vec<u8
                     .chain(passphrase_args.iter().copied())
                     .collect();
             Ok(host
-                .query(&openssl(&openssl_args, args.privatekey_passphrase.as_deref(), None))?
-                .require("openssl cannot create the CSR")?
+                .query(&openssl_command(
+                    &openssl_args,
+                    args.privatekey_passphrase.as_deref(),
+                    None,
+                ))?
+                .require_success("openssl cannot create the CSR")?
                 .stdout)
         })
     });
@@ -248,10 +255,10 @@ pub(super) fn is_equivalent(
     generated: &[u8],
     host: &mut Host,
 ) -> Result<bool, ModuleError> {
-    let Ok(actual) = describe(existing) else { return Ok(false) };
-    let wanted = describe(generated)?;
+    let Ok(actual) = parse_csr(existing) else { return Ok(false) };
+    let wanted = parse_csr(generated)?;
     Ok(normalize(args, actual) == normalize(args, wanted)
-        && text(existing.to_vec(), host)?.is_some())
+        && verified_text(existing.to_vec(), host)?.is_some())
 }
 
 /// OIDs of the extensions that a parsed CSR already has dedicated fields for.
@@ -268,7 +275,7 @@ const PARSED_EXTENSIONS: [&str; 8] = [
 
 /// Normalises a CSR's description for comparing: the order of names, purposes and extensions is
 /// ignored, as is that of the subject unless the task gives `subject_ordered`.
-fn normalize(args: &Args, description: Description) -> Vec<(&'static str, Value)> {
+fn normalize(args: &Args, description: ParsedFields) -> Vec<(&'static str, Value)> {
     let sorted = |value: &Value| {
         let all: BTreeSet<String> =
             value.as_list().unwrap_or_default().iter().map(ToString::to_string).collect();
@@ -298,14 +305,17 @@ fn normalize(args: &Args, description: Description) -> Vec<(&'static str, Value)
 
 /// Returns the output of `openssl req -text` for a CSR; `None` if it cannot be parsed or its
 /// signature does not verify.
-pub(super) fn text(request: Vec<u8>, host: &mut Host) -> Result<Option<String>, ModuleError> {
+pub(super) fn verified_text(
+    request: Vec<u8>,
+    host: &mut Host,
+) -> Result<Option<String>, ModuleError> {
     let output =
-        host.query(&openssl(&["req", "-noout", "-text", "-verify"], None, Some(request)))?;
-    Ok(output.success().then(|| output.text()))
+        host.query(&openssl_command(&["req", "-noout", "-text", "-verify"], None, Some(request)))?;
+    Ok(output.success().then(|| output.stdout_text()))
 }
 
 /// Returns the attributes of the subject, in order.
-fn subject(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
+fn subject_attributes(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
     let attribute_arguments = [
         ("C", &args.country_name),
         ("ST", &args.state_or_province_name),

@@ -1,6 +1,6 @@
 //! The `openssl_dhparam` module: manages Diffie-Hellman parameters.
 
-use super::{content_return_value, converge_generated_file, openssl, remove_output_file};
+use super::{content_return_value, converge_generated_file, openssl_command, remove_output_file};
 use contract::{arguments, module};
 use host::Host;
 use protocol::choices;
@@ -38,9 +38,9 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("openssl") {
-        return Err(host.missing_program("openssl", "install the package `openssl`"));
+        return Err(host.missing_program_error("openssl", "install the package `openssl`"));
     }
-    let path = host.resolve(&args.path)?;
+    let path = host.follow_symlink(&args.path)?;
     if args.state == State::Absent {
         return remove_output_file(
             &path,
@@ -57,9 +57,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let size = args.size.to_string();
     let generate_content = |host: &mut Host| {
         Ok(host
-            .perform(&openssl(&["dhparam", &size], None, None))?
+            .run_mutating(&openssl_command(&["dhparam", &size], None, None))?
             .unwrap_or_default()
-            .require("openssl cannot generate the DH parameters")?
+            .require_success("openssl cannot generate the DH parameters")?
             .stdout)
     };
     let outcome = converge_generated_file(
@@ -85,9 +85,10 @@ fn has_requested_size(
     host: &mut Host,
 ) -> Result<bool, ModuleError> {
     let Some(content) = host.files().read(path)? else { return Ok(false) };
-    let output = host.query(&openssl(&["dhparam", "-noout", "-text"], None, Some(content)))?;
+    let output =
+        host.query(&openssl_command(&["dhparam", "-noout", "-text"], None, Some(content)))?;
     let bits = output
-        .text()
+        .stdout_text()
         .split_once('(')
         .and_then(|(_, rest)| rest.split_whitespace().next()?.parse::<i64>().ok());
     Ok(output.success() && bits == Some(args.size))

@@ -1,10 +1,11 @@
 //! The `openssl_privatekey` module: manages private keys.
 
 use super::{
-    content_return_value, converge_generated_file, openssl, remove_output_file, with_mode,
+    content_return_value, converge_generated_file, openssl_command, remove_output_file,
+    with_default_mode,
 };
-use crate::openssl::pipe::forms::{
-    Format, KeyFormat, KeyProperties, Kind, decrypt_to_pkcs8, from_raw,
+use crate::openssl::pipe::key_formats::{
+    Format, KeyFormat, KeyProperties, Kind, decrypt_to_pkcs8, wrap_raw_key,
 };
 use crate::x509::asn1::keys;
 use base64::Engine;
@@ -79,9 +80,9 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("openssl") {
-        return Err(host.missing_program("openssl", "install the package `openssl`"));
+        return Err(host.missing_program_error("openssl", "install the package `openssl`"));
     }
-    let path = host.resolve(&args.path)?;
+    let path = host.follow_symlink(&args.path)?;
     if args.state == State::Absent {
         return remove_output_file(
             &path,
@@ -91,8 +92,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             host,
         );
     }
-    check(args)?;
-    let desired = with_mode(args.desired(), 0o600);
+    validate_args(args)?;
+    let desired = with_default_mode(args.desired(), 0o600);
     let display_name = path.display().to_string();
     if host.is_generated_during_apply(&path) {
         host.files().converge(&path, &desired)?;
@@ -113,8 +114,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         |host| key_action.produce_key(args, &old, host),
     )?;
     if args.return_content {
-        let planned = host.is_generated_during_apply(&path);
-        let raw = if planned {
+        let is_pending = host.is_generated_during_apply(&path);
+        let raw = if is_pending {
             None
         } else {
             host.files().read(&path)?.filter(|key| !key.starts_with(b"-----"))
@@ -133,11 +134,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Fails if an ECC key has no `curve`, or if the format does not suit the key type or passphrase.
-pub(super) fn check(args: &Args) -> Result<(), ModuleError> {
+pub(super) fn validate_args(args: &Args) -> Result<(), ModuleError> {
     if args.kind == Kind::Ecc && args.curve.is_none() {
         return Err(ModuleError::failed("type is ECC but all of the following are missing: curve"));
     }
-    args.key_format().check()
+    args.key_format().validate()
 }
 
 impl Args {
@@ -178,7 +179,7 @@ impl KeyAction {
             }
             KeyAction::Generate => generate_key(args, host)?,
         };
-        args.key_format().write(key, host)
+        args.key_format().encode(key, host)
     }
 }
 
@@ -252,7 +253,7 @@ fn openssl_curve(name: &str) -> &str {
 fn generate_key(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     let size = args.size.to_string();
     let command = match args.kind {
-        Kind::Rsa => openssl(
+        Kind::Rsa => openssl_command(
             &["genpkey", "-algorithm", "RSA", "-pkeyopt", &format!("rsa_keygen_bits:{size}")],
             None,
             None,
@@ -260,7 +261,7 @@ fn generate_key(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
         Kind::Ecc => {
             let curve =
                 format!("ec_paramgen_curve:{}", openssl_curve(args.curve.map_or("", Curve::word)));
-            openssl(
+            openssl_command(
                 &[
                     "genpkey",
                     "-algorithm",
@@ -274,10 +275,12 @@ fn generate_key(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
                 None,
             )
         }
-        Kind::Dsa => openssl(&["dsaparam", "-genkey", "-noout", &size], None, None),
-        other => openssl(&["genpkey", "-algorithm", &other.word().to_uppercase()], None, None),
+        Kind::Dsa => openssl_command(&["dsaparam", "-genkey", "-noout", &size], None, None),
+        other => {
+            openssl_command(&["genpkey", "-algorithm", &other.word().to_uppercase()], None, None)
+        }
     };
-    Ok(host.query(&command)?.require("openssl cannot generate the key")?.stdout)
+    Ok(host.query(&command)?.require_success("openssl cannot generate the key")?.stdout)
 }
 
 /// Returns the fingerprints of the public key, by hash algorithm.
@@ -287,10 +290,10 @@ pub(super) fn fingerprints(
     host: &mut Host,
 ) -> Result<Value, ModuleError> {
     let openssl_args = ["pkey", "-pubout", "-outform", "DER", "-passin", "env:ENGINE_PASSPHRASE"];
-    let output = host.query(&openssl(
+    let output = host.query(&openssl_command(
         &openssl_args,
         Some(args.passphrase.as_deref().unwrap_or_default()),
-        Some(from_raw(args.kind, &key)),
+        Some(wrap_raw_key(args.kind, &key)),
     ))?;
     Ok(if output.success() { keys::fingerprints(&output.stdout) } else { Value::Null })
 }

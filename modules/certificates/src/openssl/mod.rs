@@ -15,8 +15,8 @@ pub mod signature;
 #[doc(hidden)]
 pub use crate::compat::openssl::*;
 
-use host::files::{Desired, Entry, Mode};
-use host::overlay::makers::HostObject;
+use host::files::{DesiredPath, Entry, Mode};
+use host::overlay::creators::HostObject;
 use host::{Command, Host};
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::Value;
@@ -24,26 +24,30 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 /// The environment variable that passes a passphrase to openssl.
-const PASSPHRASE: &str = "ENGINE_PASSPHRASE";
+const PASSPHRASE_VARIABLE: &str = "ENGINE_PASSPHRASE";
 
 /// Builds an `openssl` command. The passphrase goes in the environment variable
 /// `ENGINE_PASSPHRASE`, to keep it off the command line.
-pub(crate) fn openssl(args: &[&str], passphrase: Option<&str>, stdin: Option<Vec<u8>>) -> Command {
+pub(crate) fn openssl_command(
+    args: &[&str],
+    passphrase: Option<&str>,
+    stdin: Option<Vec<u8>>,
+) -> Command {
     let argv = std::iter::once("openssl").chain(args.iter().copied());
     let environment =
-        passphrase.map(|p| (PASSPHRASE.to_string(), p.to_string())).into_iter().collect();
+        passphrase.map(|p| (PASSPHRASE_VARIABLE.to_string(), p.to_string())).into_iter().collect();
     Command { environment, stdin: Some(stdin.unwrap_or_default()), ..Command::new(argv) }
 }
 
 /// The source of a private key: a file or inline content.
 #[derive(Debug, Clone, Copy)]
-struct Key<'a> {
+struct PrivateKeySource<'a> {
     path: Option<&'a Path>,
     content: Option<&'a str>,
     passphrase: Option<&'a str>,
 }
 
-impl Key<'_> {
+impl PrivateKeySource<'_> {
     /// Checks the passphrase, then returns the private key from its file or inline content. The key
     /// is not decrypted.
     fn read(&self, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
@@ -59,7 +63,7 @@ impl Key<'_> {
                 ));
             }
             (None, Some(content)) => content.as_bytes().to_vec(),
-            (Some(path), None) => content(path, "private key", host)?,
+            (Some(path), None) => read_input_file(path, "private key", host)?,
         };
         self.check_passphrase(&key, host)?;
         Ok(key)
@@ -87,12 +91,12 @@ impl Key<'_> {
     fn public_key_pem(&self, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
         let key = self.read(host)?;
         let openssl_args: &[&str] = &["pkey", "-pubout", "-passin", "env:ENGINE_PASSPHRASE"];
-        let output = host.query(&openssl(
+        let output = host.query(&openssl_command(
             openssl_args,
             Some(self.passphrase.unwrap_or_default()),
             Some(key),
         ))?;
-        Ok(output.require("openssl cannot read the private key")?.stdout)
+        Ok(output.require_success("openssl cannot read the private key")?.stdout)
     }
 
     /// Fails unless the passphrase decrypts the key. An unencrypted key must be given no
@@ -112,7 +116,9 @@ impl Key<'_> {
             }
             Some(_) if is_encrypted => {
                 let openssl_args = ["pkey", "-noout", "-passin", "env:ENGINE_PASSPHRASE"];
-                match host.query(&openssl(&openssl_args, passphrase, Some(key.to_vec())))?.success()
+                match host
+                    .query(&openssl_command(&openssl_args, passphrase, Some(key.to_vec())))?
+                    .success()
                 {
                     true => Ok(()),
                     false => {
@@ -161,7 +167,7 @@ fn require_input_file(path: &Path, what: &str, host: &mut Host) -> Result<(), Mo
 }
 
 /// Reads an input file. Fails like `require_input_file` if it does not exist.
-fn content(path: &Path, what: &str, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+fn read_input_file(path: &Path, what: &str, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     require_input_file(path, what, host)?;
     Ok(host.files().read(path)?.unwrap_or_default())
 }
@@ -171,7 +177,7 @@ fn content(path: &Path, what: &str, host: &mut Host) -> Result<Vec<u8>, ModuleEr
 /// was made.
 fn converge_generated_file(
     path: &Path,
-    desired: Desired,
+    desired: DesiredPath,
     keep_content: bool,
     backup: bool,
     outcome: Outcome,
@@ -182,7 +188,7 @@ fn converge_generated_file(
         true => host.files().converge(path, &desired).map(|_| None)?,
         false => host.write_generated(path, desired, backup, "openssl", generate_content)?,
     };
-    Ok(host.with_copy(outcome, backup_path))
+    Ok(host.with_backup_file(outcome, backup_path))
 }
 
 /// Removes a file for `state: absent`, after a backup if requested. Returns `outcome` with
@@ -190,7 +196,7 @@ fn converge_generated_file(
 fn remove_output_file(
     path: &Path,
     outcome: Outcome,
-    content: Option<&str>,
+    content_key: Option<&str>,
     backup: bool,
     host: &mut Host,
 ) -> Result<Outcome, ModuleError> {
@@ -199,13 +205,15 @@ fn remove_output_file(
     } else {
         None
     };
-    host.files().converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
-    let outcome = host.with_copy(outcome, backup_path).with("filename", path.display().to_string());
-    Ok(content.into_iter().fold(outcome, |outcome, name| outcome.with(name, Value::Null)))
+    host.files()
+        .converge(path, &DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() })?;
+    let outcome =
+        host.with_backup_file(outcome, backup_path).with("filename", path.display().to_string());
+    Ok(content_key.into_iter().fold(outcome, |outcome, name| outcome.with(name, Value::Null)))
 }
 
 /// Returns the file attributes with `mode` as the default if the task sets none.
-fn with_mode(mut desired: Desired, mode: u32) -> Desired {
+fn with_default_mode(mut desired: DesiredPath, mode: u32) -> DesiredPath {
     desired.mode = Some(desired.mode.unwrap_or(Mode::Bits(mode)));
     desired
 }
@@ -221,15 +229,15 @@ fn content_return_value(path: &Path, host: &mut Host) -> Result<Value, ModuleErr
 
 #[cfg(test)]
 mod tests {
-    use contract::test_support::{Bench, merged, returned};
+    use contract::test_support::{ModuleHarness, merge_arguments, return_value_text};
     use serde_json::json;
 
     #[test]
     fn keys_requests_and_certificates() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let key = json!({"path": "/scratch/key.pem", "type": "ECC", "curve": "secp256r1"});
         let (outcome, changes) = bench.assert_converges(&super::key::MODULE, key);
-        assert_eq!((returned(&outcome, "type").as_str(), changes.len()), ("ECC", 1));
+        assert_eq!((return_value_text(&outcome, "type").as_str(), changes.len()), ("ECC", 1));
         assert!(!format!("{changes:?}").contains("PRIVATE KEY"), "a key is shown nowhere");
         assert!(
             bench
@@ -286,7 +294,7 @@ mod tests {
 
     #[test]
     fn content_can_replace_file_arguments() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let mut text = |module, args: serde_json::Value, what: &str| {
             let mut args = args;
             args["return_content"] = json!(true);
@@ -339,7 +347,7 @@ mod tests {
                 json!({"path": "/scratch/own.crt"}),
             )
             .0;
-        assert_eq!(returned(&info, "public_key"), public);
+        assert_eq!(return_value_text(&info, "public_key"), public);
     }
 
     #[test]
@@ -355,7 +363,7 @@ mod tests {
 
     #[test]
     fn keys_in_other_formats() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let run = |command: &str| {
             String::from_utf8(
                 std::process::Command::new("sh").args(["-c", command]).output().unwrap().stdout,
@@ -367,7 +375,10 @@ mod tests {
             ("Ed25519", json!({})),
             ("ECC", json!({"curve": "secp256r1"})),
         ] {
-            let key = merged(json!({"path": "/scratch/key", "type": kind, "force": true}), &more);
+            let key = merge_arguments(
+                json!({"path": "/scratch/key", "type": kind, "force": true}),
+                &more,
+            );
             bench.apply(&super::key::MODULE, key);
             let public = json!({"path": "/scratch/key.pub", "privatekey_path": "/scratch/key", "format": "OpenSSH"});
             bench.assert_converges(&super::publickey::MODULE, public);
@@ -390,11 +401,14 @@ mod tests {
             );
         }
         let raw = |more: serde_json::Value| {
-            merged(json!({"path": "/scratch/raw", "type": "X25519", "format": "raw"}), &more)
+            merge_arguments(
+                json!({"path": "/scratch/raw", "type": "X25519", "format": "raw"}),
+                &more,
+            )
         };
         assert!(
             bench
-                .failure(&super::key::MODULE, raw(json!({"passphrase": "x"})))
+                .expect_failure(&super::key::MODULE, raw(json!({"passphrase": "x"})))
                 .contains("cannot be encrypted")
         );
         bench.assert_converges(&super::key::MODULE, raw(json!({})));
@@ -408,7 +422,7 @@ mod tests {
 
     #[test]
     fn certificates_have_the_requested_validity() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.apply(
             &super::key::MODULE,
             json!({"path": "/scratch/key", "type": "ECC", "curve": "secp256r1"}),
@@ -422,7 +436,10 @@ mod tests {
         let (outcome, _) =
             bench.assert_converges(&super::certificate::MODULE, certificate("20400101000000Z"));
         assert_eq!(
-            (returned(&outcome, "notBefore").as_str(), returned(&outcome, "notAfter").as_str()),
+            (
+                return_value_text(&outcome, "notBefore").as_str(),
+                return_value_text(&outcome, "notAfter").as_str()
+            ),
             ("20200101000000Z", "20400101000000Z")
         );
         assert_eq!(
@@ -436,9 +453,12 @@ mod tests {
 
     #[test]
     fn mismatched_keys() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let key = |more: serde_json::Value| {
-            merged(json!({"path": "/scratch/k", "type": "ECC", "curve": "secp256r1"}), &more)
+            merge_arguments(
+                json!({"path": "/scratch/k", "type": "ECC", "curve": "secp256r1"}),
+                &more,
+            )
         };
         bench.assert_converges(&super::key::MODULE, key(json!({})));
         let first = bench.read("k");
@@ -449,7 +469,7 @@ mod tests {
         assert_eq!(bench.read("k"), first);
         assert!(
             bench
-                .failure(
+                .expect_failure(
                     &super::key::MODULE,
                     key(json!({"curve": "secp384r1", "regenerate": "fail"}))
                 )
@@ -478,7 +498,7 @@ mod tests {
         assert!(bench.read("k").unwrap().contains("ENCRYPTED"));
         assert!(
             bench
-                .failure(&super::key::MODULE, key(json!({"curve": "secp384r1", "passphrase": "y", "regenerate": "partial_idempotence"})))
+                .expect_failure(&super::key::MODULE, key(json!({"curve": "secp384r1", "passphrase": "y", "regenerate": "partial_idempotence"})))
                 .contains("passphrase")
         );
     }

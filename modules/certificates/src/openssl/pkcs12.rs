@@ -1,9 +1,12 @@
 //! The `openssl_pkcs12` module: bundles a private key and its certificates in a PKCS #12 archive.
 
-use super::{Key, content, converge_generated_file, openssl, remove_output_file, with_mode};
-use crate::openssl::pipe::forms::{Format, KeyFormat, KeyProperties, Kind};
+use super::{
+    PrivateKeySource, converge_generated_file, openssl_command, read_input_file,
+    remove_output_file, with_default_mode,
+};
+use crate::openssl::pipe::key_formats::{Format, KeyFormat, KeyProperties, Kind};
 use crate::x509::asn1::serials;
-use crate::x509::certificate::describe;
+use crate::x509::certificate::parse_certificate;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use contract::{arguments, module};
@@ -91,9 +94,9 @@ struct ArchiveContents {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("openssl") {
-        return Err(host.missing_program("openssl", "install the package `openssl`"));
+        return Err(host.missing_program_error("openssl", "install the package `openssl`"));
     }
-    let path = host.resolve(&args.path)?;
+    let path = host.follow_symlink(&args.path)?;
     if args.state == State::Absent {
         return remove_output_file(
             &path,
@@ -106,22 +109,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let wanted = match wanted_contents(args, host) {
         // The plan has yet to create an input file, so the output is unknown too.
         Err(ModuleError::Unknown(_))
-            if sources(args).any(|path| host.is_generated_during_apply(path)) =>
+            if input_paths(args).any(|path| host.is_generated_during_apply(path)) =>
         {
             None
         }
         wanted => Some(wanted?),
     };
     let existing = host.files().read(&path)?;
-    let same = match (&existing, &wanted) {
+    let is_up_to_date = match (&existing, &wanted) {
         (Some(existing), Some(wanted)) if args.action == Action::Parse => {
-            *existing == wanted.text().into_bytes()
+            *existing == wanted.to_pem().into_bytes()
         }
-        (Some(existing), Some(wanted)) => unpack(existing, args.passphrase.as_deref(), host)?
-            .is_some_and(|archive| archive.is_same(wanted)),
+        (Some(existing), Some(wanted)) => {
+            extract_archive(existing, args.passphrase.as_deref(), host)?
+                .is_some_and(|archive| archive.is_equivalent(wanted))
+        }
         _ => host.is_generated_during_apply(&path),
     };
-    let desired = with_mode(args.desired(), 0o400);
+    let desired = with_default_mode(args.desired(), 0o400);
     let mut outcome = Outcome::new().with("filename", path.display().to_string());
     if let Some(key) = &args.privatekey_path {
         outcome = outcome.with("privatekey_path", key.display().to_string());
@@ -129,15 +134,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let wanted = wanted.unwrap_or_default();
     let generate_content = |host: &mut Host| {
         if args.action == Action::Parse {
-            Ok(wanted.text().into_bytes())
+            Ok(wanted.to_pem().into_bytes())
         } else {
-            pack(args, &wanted, host)
+            build_archive(args, &wanted, host)
         }
     };
     outcome = converge_generated_file(
         &path,
         desired,
-        same && !args.force,
+        is_up_to_date && !args.force,
         args.backup,
         outcome,
         host,
@@ -158,7 +163,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Returns the paths of the task's input files.
-fn sources(args: &Args) -> impl Iterator<Item = &PathBuf> {
+fn input_paths(args: &Args) -> impl Iterator<Item = &PathBuf> {
     [&args.src, &args.privatekey_path, &args.certificate_path]
         .into_iter()
         .flatten()
@@ -172,8 +177,11 @@ fn wanted_contents(args: &Args, host: &mut Host) -> Result<ArchiveContents, Modu
         let source = args.src.as_ref().ok_or_else(|| {
             ModuleError::failed("action is parse but all of the following are missing: src")
         })?;
-        let source_contents =
-            unpack(&content(source, "file", host)?, args.passphrase.as_deref(), host)?;
+        let source_contents = extract_archive(
+            &read_input_file(source, "file", host)?,
+            args.passphrase.as_deref(),
+            host,
+        )?;
         let mut source_contents = source_contents.ok_or_else(|| {
             Failure::new("Invalid password or PKCS12 data")
                 .hint("`passphrase` must be the passphrase of that file")
@@ -184,7 +192,7 @@ fn wanted_contents(args: &Args, host: &mut Host) -> Result<ArchiveContents, Modu
                 .and_then(|properties| properties.kind)
                 .unwrap_or(Kind::Ecc);
             let encoded_key =
-                KeyFormat::new(kind, Format::Auto, None).write(key.into_bytes(), host)?;
+                KeyFormat::new(kind, Format::Auto, None).encode(key.into_bytes(), host)?;
             source_contents.key = Some(String::from_utf8_lossy(&encoded_key).into_owned());
         }
         return Ok(source_contents);
@@ -211,26 +219,26 @@ fn wanted_contents(args: &Args, host: &mut Host) -> Result<ArchiveContents, Modu
         .as_ref()
         .ok_or_else(|| ModuleError::failed("Friendly_name is required"))?;
     let key = match args.privatekey_path.is_some() || args.privatekey_content.is_some() {
-        true => Some(key(args, host)?),
+        true => Some(decrypted_private_key(args, host)?),
         false => None,
     };
     let certificate = match (&args.certificate_path, &args.certificate_content) {
-        (Some(path), _) => {
-            certificates(&content(path, "certificate", host)?, false)?.into_iter().next()
-        }
-        (None, Some(text)) => certificates(text.as_bytes(), false)?.into_iter().next(),
+        (Some(path), _) => pem_certificates(&read_input_file(path, "certificate", host)?, false)?
+            .into_iter()
+            .next(),
+        (None, Some(text)) => pem_certificates(text.as_bytes(), false)?.into_iter().next(),
         (None, None) => None,
     };
     let mut other_certificates = Vec::new();
     for path in args.other_certificates.iter().flatten() {
-        other_certificates.extend(certificates(
-            &content(path, "certificate", host)?,
+        other_certificates.extend(pem_certificates(
+            &read_input_file(path, "certificate", host)?,
             args.other_certificates_parse_all,
         )?);
     }
     for text in args.other_certificates_content.iter().flatten() {
         other_certificates
-            .extend(certificates(text.as_bytes(), args.other_certificates_parse_all)?);
+            .extend(pem_certificates(text.as_bytes(), args.other_certificates_parse_all)?);
     }
     if key.is_none() && certificate.is_none() && other_certificates.is_empty() {
         return Err(ModuleError::failed(
@@ -244,26 +252,31 @@ fn wanted_contents(args: &Args, host: &mut Host) -> Result<ArchiveContents, Modu
 }
 
 /// Returns the task's private key as unencrypted PEM.
-fn key(args: &Args, host: &mut Host) -> Result<String, ModuleError> {
-    let key = Key {
+fn decrypted_private_key(args: &Args, host: &mut Host) -> Result<String, ModuleError> {
+    let key = PrivateKeySource {
         path: args.privatekey_path.as_deref(),
         content: args.privatekey_content.as_deref(),
         passphrase: args.privatekey_passphrase.as_deref(),
     };
     let openssl_args = ["pkey", "-passin", "env:ENGINE_PASSPHRASE"];
-    let command =
-        openssl(&openssl_args, Some(key.passphrase.unwrap_or_default()), Some(key.read(host)?));
-    Ok(host.query(&command)?.require("openssl cannot read the private key")?.text())
+    let command = openssl_command(
+        &openssl_args,
+        Some(key.passphrase.unwrap_or_default()),
+        Some(key.read(host)?),
+    );
+    Ok(host.query(&command)?.require_success("openssl cannot read the private key")?.stdout_text())
 }
 
 /// Returns the first certificate in PEM text, or every certificate if `all` is set.
-fn certificates(text: &[u8], all: bool) -> Result<Vec<String>, ModuleError> {
+fn pem_certificates(text: &[u8], all: bool) -> Result<Vec<String>, ModuleError> {
     let is_certificate = |part: &String| {
         ["CERTIFICATE", "X509 CERTIFICATE"]
             .iter()
             .any(|l| part.starts_with(&format!("-----BEGIN {l}-----")))
     };
-    let parts = serials::parts(&String::from_utf8_lossy(text)).into_iter().filter(is_certificate);
+    let parts = serials::split_pem_blocks(&String::from_utf8_lossy(text))
+        .into_iter()
+        .filter(is_certificate);
     if all {
         return Ok(parts.map(|part| part.replace(" X509 CERTIFICATE", " CERTIFICATE")).collect());
     }
@@ -271,14 +284,14 @@ fn certificates(text: &[u8], all: bool) -> Result<Vec<String>, ModuleError> {
         .take(1)
         .map(|part| part.replace(" X509 CERTIFICATE", " CERTIFICATE"))
         .collect::<Vec<_>>();
-    describe(first.first().map(String::as_bytes).unwrap_or_default())?;
+    parse_certificate(first.first().map(String::as_bytes).unwrap_or_default())?;
     Ok(first)
 }
 
 impl ArchiveContents {
     /// Returns true if both have the same name, key and certificates, whatever the order of the
     /// other certificates.
-    fn is_same(&self, other: &ArchiveContents) -> bool {
+    fn is_equivalent(&self, other: &ArchiveContents) -> bool {
         let certificate_set = |contents: &ArchiveContents| {
             contents.other_certificates.iter().cloned().collect::<BTreeSet<_>>()
         };
@@ -287,7 +300,7 @@ impl ArchiveContents {
     }
 
     /// Returns the key and all certificates as concatenated PEM.
-    fn text(&self) -> String {
+    fn to_pem(&self) -> String {
         self.key
             .iter()
             .chain(&self.certificate)
@@ -298,7 +311,11 @@ impl ArchiveContents {
 }
 
 /// Builds the PKCS #12 file from `wanted` with openssl, and returns its bytes.
-fn pack(args: &Args, wanted: &ArchiveContents, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+fn build_archive(
+    args: &Args,
+    wanted: &ArchiveContents,
+    host: &mut Host,
+) -> Result<Vec<u8>, ModuleError> {
     let name = args.friendly_name.as_deref().unwrap_or_default();
     let mut openssl_args = vec!["pkcs12", "-export", "-passout", "env:ENGINE_PASSPHRASE"];
     // An empty passphrase means no encryption.
@@ -313,8 +330,10 @@ fn pack(args: &Args, wanted: &ArchiveContents, host: &mut Host) -> Result<Vec<u8
             ["-keypbe", "PBE-SHA1-3DES", "-certpbe", "PBE-SHA1-3DES", "-macalg", "sha1"]
         }
     });
-    let supports_iterations =
-        !host.query(&openssl(&["version"], None, None))?.text().starts_with("OpenSSL 1.");
+    let supports_iterations = !host
+        .query(&openssl_command(&["version"], None, None))?
+        .stdout_text()
+        .starts_with("OpenSSL 1.");
     if args.encryption_level == Level::Compatibility2022
         && passphrase.is_some()
         && supports_iterations
@@ -329,16 +348,16 @@ fn pack(args: &Args, wanted: &ArchiveContents, host: &mut Host) -> Result<Vec<u8
         (None, Some(_)) => vec!["-nokeys", "-caname", name],
         (None, None) => vec!["-nokeys"],
     });
-    let output = host.query(&openssl(
+    let output = host.query(&openssl_command(
         &openssl_args,
         Some(passphrase.unwrap_or_default()),
-        Some(wanted.text().into_bytes()),
+        Some(wanted.to_pem().into_bytes()),
     ))?;
-    Ok(output.require("openssl cannot export the private key and the certificates")?.stdout)
+    Ok(output.require_success("openssl cannot export the private key and the certificates")?.stdout)
 }
 
 /// Extracts an archive. Returns `None` if the passphrase does not open it.
-fn unpack(
+fn extract_archive(
     file: &[u8],
     passphrase: Option<&str>,
     host: &mut Host,
@@ -350,7 +369,7 @@ fn unpack(
             .chain(extra)
             .copied()
             .collect();
-        let output = host.query(&openssl(
+        let output = host.query(&openssl_command(
             &openssl_args,
             Some(passphrase.unwrap_or_default()),
             Some(file.to_vec()),
@@ -358,7 +377,7 @@ fn unpack(
         if output.success() {
             // The output need not be UTF-8, so decode it as Latin-1.
             let text: String = output.stdout.iter().map(|byte| char::from(*byte)).collect();
-            return Ok(Some(ArchiveContents::read(&text)));
+            return Ok(Some(ArchiveContents::parse(&text)));
         }
     }
     Ok(None)
@@ -366,7 +385,7 @@ fn unpack(
 
 impl ArchiveContents {
     /// Parses the output of `openssl pkcs12`, in which each PEM block follows its attributes.
-    fn read(text: &str) -> ArchiveContents {
+    fn parse(text: &str) -> ArchiveContents {
         let mut contents = ArchiveContents::default();
         let mut certificates = Vec::new();
         let mut rest = text;
@@ -374,15 +393,15 @@ impl ArchiveContents {
             let (body, after) = after.split_once("-----END ").unwrap_or((after, ""));
             rest = after;
             let label = body.split("-----").next().unwrap_or_default();
-            let part = format!("-----BEGIN {body}-----END {label}-----\n");
+            let pem_block = format!("-----BEGIN {body}-----END {label}-----\n");
             let name = attributes
                 .lines()
                 .find_map(|line| line.trim_start().strip_prefix("friendlyName: "))
                 .map(str::to_string);
             if label == "CERTIFICATE" {
-                certificates.push((part, name, attributes.contains("localKeyID:")));
+                certificates.push((pem_block, name, attributes.contains("localKeyID:")));
             } else {
-                (contents.key, contents.name) = (Some(part), name);
+                (contents.key, contents.name) = (Some(pem_block), name);
             }
         }
         // The key's certificate has a `localKeyID`. Without a key, use the certificate that has a
@@ -404,12 +423,12 @@ impl ArchiveContents {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged, returned};
+    use contract::test_support::{ModuleHarness, merge_arguments, return_value_text};
     use serde_json::json;
 
     #[test]
     fn keys_and_certificates_are_packed_and_unpacked() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         for (name, curve) in [("own", "secp256r1"), ("ca", "secp384r1")] {
             let key = json!({"path": format!("/scratch/{name}.key"), "type": "ECC", "curve": curve, "passphrase": "word"});
             bench.apply(&crate::openssl::key::MODULE, key);
@@ -419,7 +438,8 @@ mod tests {
         }
         let base = json!({"path": "/scratch/own.p12", "friendly_name": "mü", "certificate_path": "/scratch/own.crt", "passphrase": "secret"});
         let key = json!({"privatekey_path": "/scratch/own.key", "privatekey_passphrase": "word"});
-        let file = |more: serde_json::Value| merged(merged(base.clone(), &key), &more);
+        let file =
+            |more: serde_json::Value| merge_arguments(merge_arguments(base.clone(), &key), &more);
         for more in [
             json!({}),
             json!({"friendly_name": "other"}),
@@ -445,28 +465,28 @@ mod tests {
         );
         assert!(
             bench
-                .failure(&MODULE, merged(parse, &json!({"passphrase": "wrong"})))
+                .expect_failure(&MODULE, merge_arguments(parse, &json!({"passphrase": "wrong"})))
                 .contains("Invalid password")
         );
         // Without a key, the archive is a certificate bundle.
         bench.assert_converges(
             &MODULE,
-            merged(
+            merge_arguments(
                 base.clone(),
                 &json!({"other_certificates": ["/scratch/ca.crt"], "return_content": true}),
             ),
         );
         let wrong = file(json!({"certificate_path": "/scratch/ca.crt"}));
-        assert!(bench.failure(&MODULE, wrong).contains("No cert"));
+        assert!(bench.expect_failure(&MODULE, wrong).contains("No cert"));
         assert!(
             bench
-                .failure(&MODULE, json!({"path": "/scratch/x", "friendly_name": "x"}))
+                .expect_failure(&MODULE, json!({"path": "/scratch/x", "friendly_name": "x"}))
                 .contains("nothing to export")
         );
         let (outcome, _) = bench.assert_converges(
             &MODULE,
             json!({"path": "/scratch/own.p12", "state": "absent", "return_content": true}),
         );
-        assert_eq!(returned(&outcome, "pkcs12"), "None");
+        assert_eq!(return_value_text(&outcome, "pkcs12"), "None");
     }
 }

@@ -1,7 +1,7 @@
 //! The `openssl_publickey` module: derives a public key from a private key.
 
-use super::{Key, converge_generated_file, remove_output_file};
-use crate::x509::public_key::describe;
+use super::{PrivateKeySource, converge_generated_file, remove_output_file};
+use crate::x509::public_key::parse_public_key;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use contract::{arguments, module};
@@ -46,7 +46,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let path = host.resolve(&args.path)?;
+    let path = host.follow_symlink(&args.path)?;
     let private_key_path = args.privatekey_path.as_ref().map(|path| path.display().to_string());
     let outcome =
         Outcome::new().with("format", args.format.word()).with("privatekey", private_key_path);
@@ -73,15 +73,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         other => Some(other?),
     };
     let existing = host.files().read(&path)?;
-    let same = public.as_ref().is_some_and(|(_, public)| {
-        existing.is_some_and(|existing| is_same(args.format, &existing, public))
+    let is_up_to_date = public.as_ref().is_some_and(|(_, public)| {
+        existing.is_some_and(|existing| is_same_key(args.format, &existing, public))
     });
     let generate_content =
         |_: &mut Host| Ok(public.as_ref().map(|(_, public)| public.clone()).unwrap_or_default());
     let outcome = converge_generated_file(
         &path,
         args.desired(),
-        same && !args.force,
+        is_up_to_date && !args.force,
         args.backup,
         outcome,
         host,
@@ -100,13 +100,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Returns the public key's fingerprints, and the key in the requested format.
 fn derive_public_key(args: &Args, host: &mut Host) -> Result<(Value, Vec<u8>), ModuleError> {
-    let key = Key {
+    let key = PrivateKeySource {
         path: args.privatekey_path.as_deref(),
         content: args.privatekey_content.as_deref(),
         passphrase: args.privatekey_passphrase.as_deref(),
     };
     let public = key.public_key_pem(host)?;
-    let fingerprint = describe(&public)?
+    let fingerprint = parse_public_key(&public)?
         .into_iter()
         .find(|(name, _)| *name == "fingerprints")
         .map_or(Value::Null, |(_, value)| value);
@@ -119,7 +119,7 @@ fn derive_public_key(args: &Args, host: &mut Host) -> Result<(Value, Vec<u8>), M
     let openssh_key = host.with_private_file("key.pub", &public, |host, file| {
         let file = file.display().to_string();
         let output = host.query(&Command::new(["ssh-keygen", "-i", "-m", "PKCS8", "-f", &file]))?;
-        Ok(output.require("ssh-keygen cannot write the key")?.stdout)
+        Ok(output.require_success("ssh-keygen cannot write the key")?.stdout)
     })?;
     Ok((fingerprint, openssh_key.trim_ascii_end().to_vec()))
 }
@@ -141,7 +141,7 @@ fn ed25519_to_openssh(pem: &[u8]) -> Option<String> {
 
 /// Returns true if the existing file contains the key. In OpenSSH format, a trailing comment is
 /// ignored.
-fn is_same(format: Format, existing: &[u8], public: &[u8]) -> bool {
+fn is_same_key(format: Format, existing: &[u8], public: &[u8]) -> bool {
     match format {
         Format::Pem => existing == public,
         Format::OpenSsh => existing

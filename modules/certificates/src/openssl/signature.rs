@@ -2,8 +2,8 @@
 
 pub mod info;
 
-use super::{Key, openssl, require_input_file};
-use crate::x509::public_key::describe;
+use super::{PrivateKeySource, openssl_command, require_input_file};
+use crate::x509::public_key::parse_public_key;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use contract::{arguments, module};
@@ -36,9 +36,9 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let path = host.resolve(&args.path)?;
+    let path = host.follow_symlink(&args.path)?;
     require_input_file(&path, "file", host)?;
-    let key = Key {
+    let key = PrivateKeySource {
         path: args.privatekey_path.as_deref(),
         content: args.privatekey_content.as_deref(),
         passphrase: args.privatekey_passphrase.as_deref(),
@@ -48,8 +48,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Returns the type of a public key, such as `RSA`.
-pub(super) fn kind(public: &[u8]) -> Result<String, ModuleError> {
-    let description = describe(public)?;
+pub(super) fn public_key_type(public: &[u8]) -> Result<String, ModuleError> {
+    let description = parse_public_key(public)?;
     Ok(description
         .into_iter()
         .find(|(name, _)| *name == "type")
@@ -64,12 +64,12 @@ pub(super) fn hashes_internally(kind: &str) -> bool {
 
 /// Signs a file.
 pub(super) fn sign(
-    key: &Key<'_>,
+    key: &PrivateKeySource<'_>,
     digest: &str,
     file: &Path,
     host: &mut Host,
 ) -> Result<Vec<u8>, ModuleError> {
-    let kind = kind(&key.public_key_pem(host)?)?;
+    let kind = public_key_type(&key.public_key_pem(host)?)?;
     let (digest, file) = (format!("-{digest}"), file.display().to_string());
     key.with_key_file(host, |host, key_file, passphrase_args| {
         let openssl_args = match hashes_internally(&kind) {
@@ -82,8 +82,8 @@ pub(super) fn sign(
             .chain((!hashes_internally(&kind)).then_some(&*file))
             .collect();
         Ok(host
-            .query(&openssl(&openssl_args, key.passphrase, None))?
-            .require("openssl cannot sign")?
+            .query(&openssl_command(&openssl_args, key.passphrase, None))?
+            .require_success("openssl cannot sign")?
             .stdout)
     })
 }
@@ -96,7 +96,7 @@ pub(super) fn verify_signature(
     signature: &[u8],
     host: &mut Host,
 ) -> Result<bool, ModuleError> {
-    let kind = kind(public)?;
+    let kind = public_key_type(public)?;
     let (digest, file) = (format!("-{digest}"), file.display().to_string());
     host.with_private_file("public.pem", public, |host, public| {
         host.with_private_file("signature", signature, |host, signature| {
@@ -109,7 +109,7 @@ pub(super) fn verify_signature(
                 ],
                 false => &["dgst", &digest, "-verify", &public, "-signature", &signature, &file],
             };
-            Ok(host.query(&openssl(openssl_args, None, None))?.success())
+            Ok(host.query(&openssl_command(openssl_args, None, None))?.success())
         })
     })
 }
@@ -118,12 +118,12 @@ pub(super) fn verify_signature(
 mod tests {
     use super::*;
     use crate::openssl::signature::info;
-    use contract::test_support::{Bench, merged, returned};
+    use contract::test_support::{ModuleHarness, merge_arguments, return_value_text};
     use serde_json::json;
 
     #[test]
     fn certificate_verifies_signatures_of_its_key() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("file", "content");
         bench.write("other", "else");
         for (kind, more) in [
@@ -131,11 +131,13 @@ mod tests {
             ("ECC", json!({"curve": "secp521r1"})),
             ("Ed25519", json!({})),
         ] {
-            let key =
-                merged(json!({"path": "/scratch/key", "type": kind, "passphrase": "word"}), &more);
+            let key = merge_arguments(
+                json!({"path": "/scratch/key", "type": kind, "passphrase": "word"}),
+                &more,
+            );
             bench.apply(&crate::openssl::key::MODULE, key);
             let with_key = |more: serde_json::Value| {
-                merged(
+                merge_arguments(
                     json!({"privatekey_path": "/scratch/key", "privatekey_passphrase": "word"}),
                     &more,
                 )
@@ -143,14 +145,14 @@ mod tests {
             let own =
                 with_key(json!({"path": "/scratch/crt", "provider": "selfsigned", "force": true}));
             bench.apply(&crate::openssl::certificate::MODULE, own);
-            let signature = returned(
+            let signature = return_value_text(
                 &bench.apply(&MODULE, with_key(json!({"path": "/scratch/file"}))).0,
                 "signature",
             );
             for (file, valid) in [("file", "True"), ("other", "False")] {
                 let args = json!({"path": format!("/scratch/{file}"), "certificate_path": "/scratch/crt", "signature": signature});
                 assert_eq!(
-                    returned(&bench.assert_converges(&info::MODULE, args).0, "valid"),
+                    return_value_text(&bench.assert_converges(&info::MODULE, args).0, "valid"),
                     valid,
                     "{kind} {file}"
                 );
@@ -158,7 +160,7 @@ mod tests {
         }
         assert!(
             bench
-                .failure(
+                .expect_failure(
                     &MODULE,
                     json!({"path": "/scratch/none", "privatekey_path": "/scratch/key"})
                 )
@@ -166,7 +168,7 @@ mod tests {
         );
         assert!(
             bench
-                .failure(
+                .expect_failure(
                     &MODULE,
                     json!({"path": "/scratch/file", "privatekey_path": "/scratch/key"})
                 )

@@ -1,18 +1,23 @@
 //! The `x509_certificate_info` module: returns the fields of a certificate.
 
-use super::{Description, Unreadable, read_input, signature_algorithm};
-use crate::x509::asn1::decode::{DerReader, INTEGER, SEQUENCE, decoded, number, time};
+use super::{ParseError, ParsedFields, read_input, signature_algorithm};
+use crate::x509::asn1::decode::{
+    DerReader, INTEGER, SEQUENCE, decode_time, decode_unsigned_integer, extract_der,
+};
 use crate::x509::asn1::extensions::Extensions;
 use crate::x509::asn1::keys::{PublicKey, fingerprints};
 use crate::x509::asn1::names;
 use crate::x509::asn1::names::Encoding;
 use contract::{arguments, module};
 use host::Host;
-use host::processes::environment::civil;
+use host::processes::environment::civil_from_days;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
+
+#[doc(hidden)]
+pub use crate::compat::x509_certificate::*;
 
 arguments! {
     pub struct Args {
@@ -41,7 +46,7 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let bytes = read_input(args.path.as_deref(), args.content.as_deref(), host)?;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
-    let description = describe(&bytes)?;
+    let description = parse_certificate(&bytes)?;
     let time_field = |name: &str| {
         description
             .iter()
@@ -56,7 +61,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         valid.push((name.to_string(), Value::Bool(from <= timestamp && timestamp <= to)));
     }
     let outcome = description.into_iter().fold(Outcome::new(), |outcome, (name, value)| {
-        outcome.with(name, args.name_encoding.apply(value))
+        outcome.with(name, args.name_encoding.convert_names(value))
     });
     Ok(outcome.with("expired", to < format_timestamp(now)).with("valid_at", Value::map(valid)))
 }
@@ -65,17 +70,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 ///
 /// # Errors
 /// [`ParseError::Other`], if the input is not a certificate.
-pub fn describe(given: &[u8]) -> Result<Description, Unreadable> {
-    let der = decoded(given, &["CERTIFICATE", "X509 CERTIFICATE", "TRUSTED CERTIFICATE"]);
-    der.as_deref().and_then(read).ok_or(Unreadable::Other("a certificate"))
+pub fn parse_certificate(input: &[u8]) -> Result<ParsedFields, ParseError> {
+    let der = extract_der(input, &["CERTIFICATE", "X509 CERTIFICATE", "TRUSTED CERTIFICATE"]);
+    der.as_deref().and_then(parse_der).ok_or(ParseError::Other("a certificate"))
 }
 
 /// Parses a certificate in DER into return values. Returns `None` if it is malformed.
-fn read(der: &[u8]) -> Option<Description> {
-    let whole = DerReader(der).next()?;
-    let mut reader = whole.children().take_if(SEQUENCE)?.children();
-    let version =
-        reader.take_if(0xa0).and_then(|version| Some(number(version.children().next()?.content)));
+fn parse_der(der: &[u8]) -> Option<ParsedFields> {
+    let certificate = DerReader(der).next()?;
+    let mut reader = certificate.children().take_if(SEQUENCE)?.children();
+    let version = reader
+        .take_if(0xa0)
+        .and_then(|version| Some(decode_unsigned_integer(version.children().next()?.content)));
     let serial = reader.take_if(INTEGER)?;
     let algorithm = reader.take_if(SEQUENCE)?;
     let (issuer, validity, subject) =
@@ -84,24 +90,24 @@ fn read(der: &[u8]) -> Option<Description> {
     let extensions =
         Extensions::of(reader.find(|part| part.tag == 0xa3).and_then(|all| all.children().next()));
     let ((issuer, issuer_ordered), (subject, subject_ordered)) =
-        (names::distinguished_name(&issuer), names::distinguished_name(&subject));
+        (names::decode_distinguished_name(&issuer), names::decode_distinguished_name(&subject));
     let mut times = validity.children();
     let mut out = vec![
         // The version is zero-based, and omitted if it is 0.
         ("version", Value::Int(version.and_then(|version| version.as_int()).unwrap_or(0) + 1)),
-        ("serial_number", number(serial.content)),
+        ("serial_number", decode_unsigned_integer(serial.content)),
         ("signature_algorithm", signature_algorithm(&algorithm).into()),
         ("issuer", issuer),
         ("issuer_ordered", issuer_ordered),
         ("subject", subject),
         ("subject_ordered", subject_ordered),
-        ("not_before", time(&times.next()?).into()),
-        ("not_after", time(&times.next()?).into()),
-        ("public_key", key.pem().into()),
-        ("public_key_type", key.kind().into()),
+        ("not_before", decode_time(&times.next()?).into()),
+        ("not_after", decode_time(&times.next()?).into()),
+        ("public_key", key.to_pem().into()),
+        ("public_key_type", key.key_type().into()),
         ("public_key_data", key.public_parameters()),
         ("public_key_fingerprints", key.fingerprints()),
-        ("fingerprints", fingerprints(whole.whole)),
+        ("fingerprints", fingerprints(certificate.encoded)),
         ("ocsp_uri", extensions.authority_info_uri("1.3.6.1.5.5.7.48.1")),
         ("issuer_uri", extensions.authority_info_uri("1.3.6.1.5.5.7.48.2")),
     ];
@@ -112,7 +118,7 @@ fn read(der: &[u8]) -> Option<Description> {
 /// Formats seconds since 1970 as a certificate's timestamp in UTC, e.g. `20300101000000Z`.
 fn format_timestamp(seconds: i64) -> String {
     let ((year, month, day), rest) =
-        (civil(seconds.div_euclid(86_400)), seconds.rem_euclid(86_400));
+        (civil_from_days(seconds.div_euclid(86_400)), seconds.rem_euclid(86_400));
     format!("{year:04}{month:02}{day:02}{:02}{:02}{:02}Z", rest / 3600, rest / 60 % 60, rest % 60)
 }
 
@@ -121,8 +127,8 @@ fn format_timestamp(seconds: i64) -> String {
 ///
 /// # Errors
 /// [`ParseError::Time`], if the text has neither form.
-pub(crate) fn resolve_time(text: &str, now: i64) -> Result<String, Unreadable> {
-    let invalid_time = || Unreadable::Time(text.to_string());
+pub(crate) fn resolve_time(text: &str, now: i64) -> Result<String, ParseError> {
+    let invalid_time = || ParseError::Time(text.to_string());
     let Some((sign, rest)) = text
         .strip_prefix('+')
         .map(|rest| (1, rest))

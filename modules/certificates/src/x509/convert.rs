@@ -1,8 +1,8 @@
 //! The `x509_certificate_convert` module: converts certificates between PEM and DER.
 
-use super::Unreadable;
-use super::certificate::describe;
-use crate::x509::asn1::decode::{decoded, pem};
+use super::ParseError;
+use super::certificate::parse_certificate;
+use crate::x509::asn1::decode::{encode_pem, extract_der};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use contract::{arguments, module};
@@ -43,7 +43,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let path = host.resolve(&args.dest_path)?;
+    let path = host.follow_symlink(&args.dest_path)?;
     let source = match (&args.src_path, &args.src_content) {
         (Some(_), Some(_)) => {
             return Err(ModuleError::failed(
@@ -67,24 +67,25 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "The input contains {count} PEM objects, expecting only one since strict=true"
         )));
     }
-    describe(&source)?;
-    let der = decoded(&source, &["CERTIFICATE", "X509 CERTIFICATE"])
-        .ok_or(Unreadable::Other("a certificate"))?;
+    parse_certificate(&source)?;
+    let der = extract_der(&source, &["CERTIFICATE", "X509 CERTIFICATE"])
+        .ok_or(ParseError::Other("a certificate"))?;
     let content =
-        if args.format == Format::Der { der } else { pem("CERTIFICATE", &der).into_bytes() };
-    let backup_path = host.edit(&path, Content::of(content), args.desired(), args.backup, None)?;
-    Ok(host.with_copy(Outcome::new(), backup_path))
+        if args.format == Format::Der { der } else { encode_pem("CERTIFICATE", &der).into_bytes() };
+    let backup_path =
+        host.write_file(&path, Content::of(content), args.desired(), args.backup, None)?;
+    Ok(host.with_backup_file(Outcome::new(), backup_path))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged};
+    use contract::test_support::{ModuleHarness, merge_arguments};
     use serde_json::json;
 
     #[test]
     fn conversion_round_trips() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let text = include_str!("samples/ec.crt");
         bench.write("a.crt", text);
         let convert = |source: &str, dest: &str, format: &str| json!({"src_path": format!("/scratch/{source}"), "dest_path": format!("/scratch/{dest}"), "format": format});
@@ -95,7 +96,7 @@ mod tests {
             bench
                 .assert_converges(
                     &MODULE,
-                    merged(
+                    merge_arguments(
                         convert("a.der", "a.crt", "der"),
                         &json!({"backup": true, "mode": "0600"})
                     )
@@ -105,14 +106,14 @@ mod tests {
             1
         );
         bench.write("two.crt", format!("{text}{text}"));
-        let two = merged(convert("two.crt", "c.crt", "pem"), &json!({"strict": true}));
-        assert!(bench.failure(&MODULE, two).contains("2 PEM objects"));
+        let two = merge_arguments(convert("two.crt", "c.crt", "pem"), &json!({"strict": true}));
+        assert!(bench.expect_failure(&MODULE, two).contains("2 PEM objects"));
         let given = |text: &str| json!({"src_content": text, "src_content_base64": true, "dest_path": "/scratch/d", "format": "der"});
         bench.assert_converges(
             &MODULE,
             given(&STANDARD.encode(std::fs::read(bench.path("a.der")).unwrap())),
         );
-        assert!(bench.failure(&MODULE, given("aGVsbG8=")).contains("not a certificate"));
-        assert!(bench.failure(&MODULE, given("?")).contains("not Base64"));
+        assert!(bench.expect_failure(&MODULE, given("aGVsbG8=")).contains("not a certificate"));
+        assert!(bench.expect_failure(&MODULE, given("?")).contains("not Base64"));
     }
 }

@@ -1,7 +1,9 @@
 //! The `x509_crl_info` module: returns the contents of a certificate revocation list (CRL).
 
-use super::{Description, Unreadable, read_input, signature_algorithm};
-use crate::x509::asn1::decode::{DerReader, Element, INTEGER, SEQUENCE, decoded, number, time};
+use super::{ParseError, ParsedFields, read_input, signature_algorithm};
+use crate::x509::asn1::decode::{
+    DerReader, Element, INTEGER, SEQUENCE, decode_time, decode_unsigned_integer, extract_der,
+};
 use crate::x509::asn1::extensions::Extensions;
 use crate::x509::asn1::names;
 use crate::x509::asn1::names::Encoding;
@@ -12,6 +14,9 @@ use host::Host;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::Value;
 use std::path::PathBuf;
+
+#[doc(hidden)]
+pub use crate::compat::x509_crl::*;
 
 arguments! {
     pub struct Args {
@@ -50,12 +55,12 @@ pub(crate) const REASONS: [&str; 11] = [
 ];
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let details = describe(
+    let details = parse_crl(
         &read_input(args.path.as_deref(), args.content.as_deref(), host)?,
         args.list_revoked_certificates,
     )?;
     Ok(details.into_iter().fold(Outcome::new(), |outcome, (name, value)| {
-        outcome.with(name, args.name_encoding.apply(value))
+        outcome.with(name, args.name_encoding.convert_names(value))
     }))
 }
 
@@ -64,17 +69,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 ///
 /// # Errors
 /// [`ParseError::Other`], if the input is not a CRL.
-pub fn describe(given: &[u8], entries: bool) -> Result<Description, Unreadable> {
+pub fn parse_crl(input: &[u8], include_entries: bool) -> Result<ParsedFields, ParseError> {
     let base64_decoded = STANDARD.decode(
-        given.iter().copied().filter(|byte| !byte.is_ascii_whitespace()).collect::<Vec<u8>>(),
+        input.iter().copied().filter(|byte| !byte.is_ascii_whitespace()).collect::<Vec<u8>>(),
     );
     let is_pem =
-        base64_decoded.as_deref().unwrap_or(given).windows(11).any(|part| part == b"-----BEGIN ");
-    let der = decoded(given, &["X509 CRL"]);
+        base64_decoded.as_deref().unwrap_or(input).windows(11).any(|part| part == b"-----BEGIN ");
+    let der = extract_der(input, &["X509 CRL"]);
     let details = der
         .as_deref()
-        .and_then(|der| describe_der(der, entries))
-        .ok_or(Unreadable::Other("a certificate revocation list"))?;
+        .and_then(|der| parse_der(der, include_entries))
+        .ok_or(ParseError::Other("a certificate revocation list"))?;
     Ok([("format", Value::str(if is_pem { "pem" } else { "der" }))]
         .into_iter()
         .chain(details)
@@ -83,13 +88,13 @@ pub fn describe(given: &[u8], entries: bool) -> Result<Description, Unreadable> 
 
 /// Parses a CRL in DER into return values; `include_entries` adds `revoked_certificates`. Returns
 /// `None` if it is malformed.
-fn describe_der(der: &[u8], entries: bool) -> Option<Description> {
+fn parse_der(der: &[u8], include_entries: bool) -> Option<ParsedFields> {
     let mut reader = DerReader(der).next()?.children().take_if(SEQUENCE)?.children();
     reader.take_if(INTEGER);
     let algorithm = reader.take_if(SEQUENCE)?;
-    let (issuer, issuer_ordered) = names::distinguished_name(&reader.take_if(SEQUENCE)?);
-    let last = time(&reader.next()?);
-    let next = reader.take_if(0x17).or_else(|| reader.take_if(0x18)).map(|next| time(&next));
+    let (issuer, issuer_ordered) = names::decode_distinguished_name(&reader.take_if(SEQUENCE)?);
+    let last = decode_time(&reader.next()?);
+    let next = reader.take_if(0x17).or_else(|| reader.take_if(0x18)).map(|next| decode_time(&next));
     let mut out = vec![
         ("digest", signature_algorithm(&algorithm).into()),
         ("issuer", issuer),
@@ -97,17 +102,17 @@ fn describe_der(der: &[u8], entries: bool) -> Option<Description> {
         ("last_update", last.into()),
         ("next_update", next.into()),
     ];
-    if entries {
+    if include_entries {
         out.push((
             "revoked_certificates",
-            Value::list(self::entries(der).into_iter().map(|(entry, _)| entry)),
+            Value::list(self::revocation_entries(der).into_iter().map(|(entry, _)| entry)),
         ));
     }
     Some(out)
 }
 
 /// Returns each revoked certificate's entry in a CRL in DER, both parsed and as raw DER.
-pub(crate) fn entries(der: &[u8]) -> Vec<(Value, Vec<u8>)> {
+pub(crate) fn revocation_entries(der: &[u8]) -> Vec<(Value, Vec<u8>)> {
     let revoked = DerReader(der)
         .next()
         .and_then(|sequence| sequence.children().take_if(SEQUENCE))
@@ -120,7 +125,7 @@ pub(crate) fn entries(der: &[u8]) -> Vec<(Value, Vec<u8>)> {
             reader.take_if(SEQUENCE)
         });
     let elements = revoked.into_iter().flat_map(|sequence| sequence.children());
-    elements.filter_map(|entry| Some((parse_revocation(&entry)?, entry.whole.to_vec()))).collect()
+    elements.filter_map(|entry| Some((parse_revocation(&entry)?, entry.encoded.to_vec()))).collect()
 }
 
 /// Parses one CRL entry into a map of serial number, revocation date, reason, invalidity date and
@@ -134,11 +139,14 @@ pub(crate) fn parse_revocation(entry: &Element<'_>) -> Option<Value> {
     let (issuer, issuer_critical) = extensions.value("2.5.29.29");
     let reason = reason.and_then(|reason| REASONS.get(usize::from(*reason.content.first()?)));
     Some(Value::map([
-        ("serial_number", number(serial.content)),
-        ("revocation_date", time(&revocation_date).into()),
+        ("serial_number", decode_unsigned_integer(serial.content)),
+        ("revocation_date", decode_time(&revocation_date).into()),
         ("reason", reason.map_or(Value::Null, Value::str)),
         ("reason_critical", Value::Bool(reason_critical)),
-        ("invalidity_date", invalidity_date.map(|invalidity_date| time(&invalidity_date)).into()),
+        (
+            "invalidity_date",
+            invalidity_date.map(|invalidity_date| decode_time(&invalidity_date)).into(),
+        ),
         ("invalidity_date_critical", Value::Bool(invalidity_date_critical)),
         (
             "issuer",

@@ -1,7 +1,7 @@
 //! The `openssl_csr_info` module: returns the fields of a certificate signing request (CSR).
 
-use super::{Description, Unreadable, read_input, signature_algorithm};
-use crate::x509::asn1::decode::{BITS, DerReader, INTEGER, OID, SEQUENCE, decoded};
+use super::{ParseError, ParsedFields, read_input, signature_algorithm};
+use crate::x509::asn1::decode::{BIT_STRING, DerReader, INTEGER, OID, SEQUENCE, extract_der};
 use crate::x509::asn1::extensions::Extensions;
 use crate::x509::asn1::keys::PublicKey;
 use crate::x509::asn1::names;
@@ -11,6 +11,9 @@ use host::Host;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::path::PathBuf;
+
+#[doc(hidden)]
+pub use crate::compat::x509_csr::*;
 
 arguments! {
     pub struct Args {
@@ -35,9 +38,11 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let details = describe(&read_input(args.path.as_deref(), args.content.as_deref(), host)?)?;
-    let details: Description =
-        details.into_iter().map(|(name, value)| (name, args.name_encoding.apply(value))).collect();
+    let details = parse_csr(&read_input(args.path.as_deref(), args.content.as_deref(), host)?)?;
+    let details: ParsedFields = details
+        .into_iter()
+        .map(|(name, value)| (name, args.name_encoding.convert_names(value)))
+        .collect();
     if details.contains(&("signature_valid", Value::Bool(false))) {
         let failure = Failure::new("CSR signature is invalid!");
         return Err(details
@@ -52,42 +57,45 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 ///
 /// # Errors
 /// [`ParseError::Other`], if the input is not a CSR.
-pub fn describe(given: &[u8]) -> Result<Description, Unreadable> {
-    let der = decoded(given, &["CERTIFICATE REQUEST", "NEW CERTIFICATE REQUEST"]);
-    der.as_deref().and_then(read).ok_or(Unreadable::Other("a certificate signing request"))
+pub fn parse_csr(input: &[u8]) -> Result<ParsedFields, ParseError> {
+    let der = extract_der(input, &["CERTIFICATE REQUEST", "NEW CERTIFICATE REQUEST"]);
+    der.as_deref().and_then(parse_der).ok_or(ParseError::Other("a certificate signing request"))
 }
 
 /// Parses a CSR in DER into return values, verifying its signature for `signature_valid`. Returns
 /// `None` if it is malformed.
-fn read(der: &[u8]) -> Option<Description> {
+fn parse_der(der: &[u8]) -> Option<ParsedFields> {
     let mut outer = DerReader(der).next()?.children();
     let (signed, algorithm, signature) =
-        (outer.take_if(SEQUENCE)?, outer.take_if(SEQUENCE)?, outer.take_if(BITS)?);
+        (outer.take_if(SEQUENCE)?, outer.take_if(SEQUENCE)?, outer.take_if(BIT_STRING)?);
     let mut reader = signed.children();
     reader.take_if(INTEGER)?;
-    let (subject, subject_ordered) = names::distinguished_name(&reader.take_if(SEQUENCE)?);
+    let (subject, subject_ordered) = names::decode_distinguished_name(&reader.take_if(SEQUENCE)?);
     let key = PublicKey::of(&reader.take_if(SEQUENCE)?)?;
     // The requested extensions are in the `extensionRequest` attribute (RFC 2985, section 5.4.2).
     let attributes = reader.take_if(0xa0).into_iter().flat_map(|all| all.children());
-    let wanted = attributes.filter_map(|attribute| {
+    let extension_requests = attributes.filter_map(|attribute| {
         let mut reader = attribute.children();
         (reader.take_if(OID)?.oid() == "1.2.840.113549.1.9.14")
             .then(|| reader.next()?.children().next())
             .flatten()
     });
-    let extensions = Extensions::of({ wanted }.next());
-    let is_valid =
-        key.verify_signature(&signature_algorithm(&algorithm), signed.whole, signature.bits());
+    let extensions = Extensions::of({ extension_requests }.next());
+    let is_valid = key.verify_signature(
+        &signature_algorithm(&algorithm),
+        signed.encoded,
+        signature.bit_string_bytes(),
+    );
     let mut out = vec![
         ("signature_valid", is_valid.map_or(Value::Null, Value::Bool)),
         ("subject", subject),
         ("subject_ordered", subject_ordered),
-        ("public_key", key.pem().into()),
-        ("public_key_type", key.kind().into()),
+        ("public_key", key.to_pem().into()),
+        ("public_key_type", key.key_type().into()),
         ("public_key_data", key.public_parameters()),
         ("public_key_fingerprints", key.fingerprints()),
     ];
-    out.extend(extensions.constraints());
+    out.extend(extensions.name_constraints());
     out.extend(extensions.return_values());
     Some(out)
 }

@@ -10,17 +10,17 @@ pub mod public_key;
 
 use asn1::decode::{Element, OID};
 use host::Host;
-use host::overlay::makers::HostObject;
+use host::overlay::creators::HostObject;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::path::Path;
 
 /// The fields of a parsed object, under the names of the module's return values.
-pub type Description = Vec<(&'static str, Value)>;
+pub type ParsedFields = Vec<(&'static str, Value)>;
 
 /// An error from parsing a certificate, a related object or a time.
 #[derive(Debug, Clone, thiserror::Error, PartialEq, Eq)]
-pub enum Unreadable {
+pub enum ParseError {
     /// The input is malformed or is another kind of object.
     #[error("this is not {0}, in PEM or DER")]
     Other(&'static str),
@@ -29,8 +29,8 @@ pub enum Unreadable {
     Time(String),
 }
 
-impl From<Unreadable> for ModuleError {
-    fn from(why: Unreadable) -> ModuleError {
+impl From<ParseError> for ModuleError {
+    fn from(why: ParseError) -> ModuleError {
         ModuleError::failed(why.to_string())
     }
 }
@@ -64,7 +64,7 @@ fn read_input(
 }
 
 /// Signature algorithms: OID and name.
-pub(crate) const SIGNATURES: &[(&str, &str)] = &[
+pub(crate) const SIGNATURE_ALGORITHMS: &[(&str, &str)] = &[
     ("1.2.840.113549.1.1.4", "md5WithRSAEncryption"),
     ("1.2.840.113549.1.1.5", "sha1WithRSAEncryption"),
     ("1.2.840.113549.1.1.10", "rsassaPss"),
@@ -88,7 +88,10 @@ pub(crate) const SIGNATURES: &[(&str, &str)] = &[
 /// OID if unknown.
 fn signature_algorithm(algorithm: &Element<'_>) -> String {
     let oid = algorithm.children().take_if(OID).map(|oid| oid.oid()).unwrap_or_default();
-    SIGNATURES.iter().find(|known| known.0 == oid).map_or(oid, |known| known.1.to_string())
+    SIGNATURE_ALGORITHMS
+        .iter()
+        .find(|known| known.0 == oid)
+        .map_or(oid, |known| known.1.to_string())
 }
 
 #[cfg(test)]

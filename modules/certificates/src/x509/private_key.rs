@@ -1,8 +1,8 @@
 //! The `openssl_privatekey_info` module: inspects a private key with the host's `openssl`.
 
-use super::{Description, public_key, read_input};
-use crate::openssl::openssl;
-use crate::x509::asn1::decode::decoded;
+use super::{ParsedFields, public_key, read_input};
+use crate::openssl::openssl_command;
+use crate::x509::asn1::decode::extract_der;
 use crate::x509::asn1::keys::private_parameters;
 use contract::{arguments, module};
 use host::Host;
@@ -36,13 +36,17 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let key = read_input(args.path.as_deref(), args.content.as_deref(), host)?;
     let state = Outcome::new().with("can_load_key", true).with("can_parse_key", true);
-    let details = describe(args, key, host)?;
+    let details = inspect_private_key(args, key, host)?;
     Ok(details.into_iter().fold(state, |outcome, (name, value)| outcome.with(name, value)))
 }
 
 /// Inspects a private key with the host's `openssl` and returns the module's return values. Fails
 /// if the key cannot be read or, with `check_consistency`, is inconsistent.
-fn describe(args: &Args, key: Vec<u8>, host: &mut Host) -> Result<Description, ModuleError> {
+fn inspect_private_key(
+    args: &Args,
+    key: Vec<u8>,
+    host: &mut Host,
+) -> Result<ParsedFields, ModuleError> {
     let passphrase = args.passphrase.as_deref().unwrap_or_default();
     let mut run_openssl = |openssl_args: &[&str]| {
         let openssl_args: Vec<&str> = ["pkey", "-passin", "env:ENGINE_PASSPHRASE"]
@@ -50,25 +54,25 @@ fn describe(args: &Args, key: Vec<u8>, host: &mut Host) -> Result<Description, M
             .chain(openssl_args)
             .copied()
             .collect();
-        host.query(&openssl(&openssl_args, Some(passphrase), Some(key.clone())))
+        host.query(&openssl_command(&openssl_args, Some(passphrase), Some(key.clone())))
     };
     let public = run_openssl(&["-pubout"])?;
     if !public.success() {
         let failure = Failure::new(format!(
             "the private key cannot be read, or the passphrase is wrong: {}",
-            public.errors().trim()
+            public.stderr_text().trim()
         ));
         return Err(failure.with("can_load_key", true).with("can_parse_key", false).into());
     }
-    let mut details = vec![("public_key", Value::from(public.text()))];
-    for (name, value) in public_key::describe(&public.stdout)? {
+    let mut details = vec![("public_key", Value::from(public.stdout_text()))];
+    for (name, value) in public_key::parse_public_key(&public.stdout)? {
         details
             .push((if name == "fingerprints" { "public_key_fingerprints" } else { name }, value));
     }
     if args.return_private_key_data {
         // Request PEM: for DER, openssl writes a traditional format that differs for each key type.
-        let private = decoded(
-            &run_openssl(&[])?.require("openssl cannot write the key")?.stdout,
+        let private = extract_der(
+            &run_openssl(&[])?.require_success("openssl cannot write the key")?.stdout,
             &["PRIVATE KEY"],
         );
         details.push((

@@ -1,12 +1,15 @@
 //! The `openssl_publickey_info` module: inspects a public key.
 
-use super::{Description, Unreadable, read_input};
-use crate::x509::asn1::decode::{DerReader, decoded};
+use super::{ParseError, ParsedFields, read_input};
+use crate::x509::asn1::decode::{DerReader, extract_der};
 use crate::x509::asn1::keys::PublicKey;
 use contract::{arguments, module};
 use host::Host;
 use protocol::outcome::{ModuleError, Outcome};
 use std::path::PathBuf;
+
+#[doc(hidden)]
+pub use crate::compat::x509_public_key::*;
 
 arguments! {
     pub struct Args {
@@ -26,7 +29,8 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let description = describe(&read_input(args.path.as_deref(), args.content.as_deref(), host)?)?;
+    let description =
+        parse_public_key(&read_input(args.path.as_deref(), args.content.as_deref(), host)?)?;
     Ok(description
         .into_iter()
         .fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, value)))
@@ -37,14 +41,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 ///
 /// # Errors
 /// [`ParseError::Other`], if the input is not a public key.
-pub fn describe(given: &[u8]) -> Result<Description, Unreadable> {
-    let der = decoded(given, &["PUBLIC KEY"]);
+pub fn parse_public_key(input: &[u8]) -> Result<ParsedFields, ParseError> {
+    let der = extract_der(input, &["PUBLIC KEY"]);
     let key = der
         .as_deref()
         .and_then(|der| PublicKey::of(&DerReader(der).next()?))
-        .ok_or(Unreadable::Other("a public key"))?;
+        .ok_or(ParseError::Other("a public key"))?;
     Ok(vec![
-        ("type", key.kind().into()),
+        ("type", key.key_type().into()),
         ("public_data", key.public_parameters()),
         ("fingerprints", key.fingerprints()),
     ])

@@ -2,7 +2,7 @@
 //! 3.
 
 use super::*;
-use contract::test_support::{Bench, returned};
+use contract::test_support::{ModuleHarness, return_value_text};
 use serde_json::{Value as Json, json};
 
 /// The expected results. Integers larger than 64 bits are strings.
@@ -12,11 +12,11 @@ const EXPECTED: &str = include_str!("samples/said.json");
 fn samples_match_reference_output() {
     let output: Json = serde_json::from_str(EXPECTED).unwrap();
     let all = [
-        ("all.crt", certificate::describe(include_bytes!("samples/all.crt"))),
-        ("ec.crt", certificate::describe(include_bytes!("samples/ec.crt"))),
-        ("dsa.crt", certificate::describe(include_bytes!("samples/dsa.crt"))),
-        ("all.csr", csr::describe(include_bytes!("samples/all.csr"))),
-        ("a.crl", crl::describe(include_bytes!("samples/a.crl"), true)),
+        ("all.crt", certificate::parse_certificate(include_bytes!("samples/all.crt"))),
+        ("ec.crt", certificate::parse_certificate(include_bytes!("samples/ec.crt"))),
+        ("dsa.crt", certificate::parse_certificate(include_bytes!("samples/dsa.crt"))),
+        ("all.csr", csr::parse_csr(include_bytes!("samples/all.csr"))),
+        ("a.crl", crl::parse_crl(include_bytes!("samples/a.crl"), true)),
     ];
     for (name, found) in all {
         let found = Value::map(found.unwrap()).to_json();
@@ -31,51 +31,55 @@ fn samples_match_reference_output() {
 fn malformed_input_is_refused_safely() {
     let sample = include_bytes!("samples/all.crt");
     assert_eq!(
-        csr::describe(sample).unwrap_err().to_string(),
+        csr::parse_csr(sample).unwrap_err().to_string(),
         "this is not a certificate signing request, in PEM or DER"
     );
     assert!(
-        certificate::describe(b"").is_err()
-            && certificate::describe(b"-----BEGIN CERTIFICATE-----\n!!").is_err()
+        certificate::parse_certificate(b"").is_err()
+            && certificate::parse_certificate(b"-----BEGIN CERTIFICATE-----\n!!").is_err()
     );
-    let der = asn1::decode::decoded(sample, &["CERTIFICATE"]).unwrap();
-    assert!(certificate::describe(&der).is_ok());
+    let der = asn1::decode::extract_der(sample, &["CERTIFICATE"]).unwrap();
+    assert!(certificate::parse_certificate(&der).is_ok());
     // Corrupting any single byte must not cause a panic.
     for at in 0..der.len() {
         let mut broken = der.clone();
         broken[at] ^= 0x81;
         let _ = (
-            certificate::describe(&broken),
-            csr::describe(&broken),
-            crl::describe(&broken, true),
-            public_key::describe(&broken),
+            certificate::parse_certificate(&broken),
+            csr::parse_csr(&broken),
+            crl::parse_crl(&broken, true),
+            public_key::parse_public_key(&broken),
         );
-        assert!(certificate::describe(&der[..at]).is_err());
+        assert!(certificate::parse_certificate(&der[..at]).is_err());
     }
     // A CSR with an invalid signature.
     let mut signed =
-        asn1::decode::decoded(include_bytes!("samples/all.csr"), &["CERTIFICATE REQUEST"]).unwrap();
+        asn1::decode::extract_der(include_bytes!("samples/all.csr"), &["CERTIFICATE REQUEST"])
+            .unwrap();
     *signed.last_mut().unwrap() ^= 1;
-    assert!(csr::describe(&signed).unwrap().contains(&("signature_valid", Value::Bool(false))));
+    assert!(csr::parse_csr(&signed).unwrap().contains(&("signature_valid", Value::Bool(false))));
 }
 
 #[test]
 fn validity_and_private_keys() {
-    let mut bench = Bench::new();
-    let mut ask = |module, args: Json| bench.assert_converges(module, args).0;
+    let mut bench = ModuleHarness::new();
+    let mut converge = |module, args: Json| bench.assert_converges(module, args).0;
     let text = include_str!("samples/ec.crt");
     let when = json!({"then": "20270101000000Z", "before": "20200101000000Z", "later": "+5200w1d"});
-    let outcome = ask(&certificate::MODULE, json!({"content": text, "valid_at": when}));
+    let outcome = converge(&certificate::MODULE, json!({"content": text, "valid_at": when}));
     let valid = outcome.returns.get("valid_at").unwrap().to_json();
     assert_eq!(valid, json!({"then": true, "before": false, "later": false}));
-    ask(
+    converge(
         &crate::openssl::key::MODULE,
         json!({"path": "/scratch/a.key", "type": "ECC", "curve": "secp384r1", "passphrase": "x"}),
     );
     let all = json!({"path": "/scratch/a.key", "passphrase": "x", "return_private_key_data": true, "check_consistency": true});
-    let outcome = ask(&private_key::MODULE, all);
+    let outcome = converge(&private_key::MODULE, all);
     assert_eq!(
-        (returned(&outcome, "type").as_str(), returned(&outcome, "key_is_consistent").as_str()),
+        (
+            return_value_text(&outcome, "type").as_str(),
+            return_value_text(&outcome, "key_is_consistent").as_str()
+        ),
         ("ECC", "True")
     );
     let secret = outcome.returns.get("private_data").unwrap();
@@ -85,16 +89,22 @@ fn validity_and_private_keys() {
                 .get("multiplier")
                 .is_some_and(|number| number.reveal().to_string().len() > 90)
     );
-    let public = ask(&public_key::MODULE, json!({"content": returned(&outcome, "public_key")}));
+    let public = converge(
+        &public_key::MODULE,
+        json!({"content": return_value_text(&outcome, "public_key")}),
+    );
     assert_eq!(public.returns.get("public_data"), outcome.returns.get("public_data"));
     assert!(
         bench
-            .failure(&private_key::MODULE, json!({"path": "/scratch/a.key"}))
+            .expect_failure(&private_key::MODULE, json!({"path": "/scratch/a.key"}))
             .contains("passphrase")
     );
     assert!(
         bench
-            .failure(&certificate::MODULE, json!({"content": text, "valid_at": {"a": "soon"}}))
+            .expect_failure(
+                &certificate::MODULE,
+                json!({"content": text, "valid_at": {"a": "soon"}})
+            )
             .contains("is not a time")
     );
 }
@@ -102,20 +112,20 @@ fn validity_and_private_keys() {
 #[test]
 fn domains_use_the_requested_encoding() {
     use crate::x509::asn1::names::Encoding;
-    let names = |all: &[&str]| Value::list(all.iter().map(Value::str));
-    let reported = [
+    let names = |entries: &[&str]| Value::list(entries.iter().map(Value::str));
+    let idna_names = [
         "DNS:*.xn--bcher-kva.example",
         "email:me@xn--bcher-kva.example",
         "URI:https://a:b@xn--bcher-kva.example:1/x?y",
         "IP:::1",
     ];
-    let shown = [
+    let unicode_names = [
         "DNS:*.bücher.example",
         "email:me@bücher.example",
         "URI:https://a:b@bücher.example:1/x?y",
         "IP:::1",
     ];
-    assert_eq!(Encoding::Unicode.apply(names(&reported)), names(&shown));
-    assert_eq!(Encoding::Idna.apply(names(&shown)), names(&reported));
-    assert_eq!(Encoding::Ignore.apply(names(&reported)), names(&reported));
+    assert_eq!(Encoding::Unicode.convert_names(names(&idna_names)), names(&unicode_names));
+    assert_eq!(Encoding::Idna.convert_names(names(&unicode_names)), names(&idna_names));
+    assert_eq!(Encoding::Ignore.convert_names(names(&idna_names)), names(&idna_names));
 }

@@ -2,6 +2,9 @@
 
 use serde_json::Value as Json;
 
+#[doc(hidden)]
+pub use crate::compat::docker_compare::*;
+
 /// The data shape of an option, which determines how it is compared.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Shape {
@@ -47,7 +50,7 @@ pub fn satisfies(shape: Shape, strictness: Strictness, wanted: &Json, existing: 
     let none = Vec::new();
     let list = |json: &Json| json.as_array().unwrap_or(&none).clone();
     match shape {
-        Shape::Value => same(wanted, existing),
+        Shape::Value => is_equivalent(wanted, existing),
         Shape::List if strict => list(wanted) == list(existing),
         Shape::List => {
             let existing = list(existing);
@@ -68,9 +71,9 @@ pub fn satisfies(shape: Shape, strictness: Strictness, wanted: &Json, existing: 
             let empty = serde_json::Map::new();
             let (wanted, existing) =
                 (wanted.as_object().unwrap_or(&empty), existing.as_object().unwrap_or(&empty));
-            let contains_wanted = wanted
-                .iter()
-                .all(|(key, value)| existing.get(key).is_some_and(|other| same(value, other)));
+            let contains_wanted = wanted.iter().all(|(key, value)| {
+                existing.get(key).is_some_and(|other| is_equivalent(value, other))
+            });
             contains_wanted && (!strict || existing.keys().all(|key| wanted.contains_key(key)))
         }
     }
@@ -83,7 +86,7 @@ fn item_matches(item: &Json, other: &Json) -> bool {
         (Json::Object(item), Json::Object(other)) => item.iter().all(|(key, value)| {
             other.get(key).map_or(is_zero_value(value), |existing| item_matches(value, existing))
         }),
-        _ => same(item, other),
+        _ => is_equivalent(item, other),
     }
 }
 
@@ -100,7 +103,7 @@ fn is_zero_value(json: &Json) -> bool {
 }
 
 /// Returns true if the values are equal, or each is null, empty, zero or false, which Docker omits.
-pub fn same(a: &Json, b: &Json) -> bool {
+pub fn is_equivalent(a: &Json, b: &Json) -> bool {
     a == b || (is_zero_value(a) && is_zero_value(b))
 }
 

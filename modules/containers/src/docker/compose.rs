@@ -7,7 +7,7 @@ mod project;
 use cli::Compose;
 use contract::{arguments, module};
 use host::Host;
-use host::overlay::makers::PossibleEffects;
+use host::overlay::creators::PossibleEffects;
 use project::Project;
 use protocol::change::{Action, Change};
 use protocol::choices;
@@ -119,12 +119,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ));
     }
     if args.docker_cli.is_none() && !host.has_program("docker") {
-        return Err(host.missing_program("docker", "install the Docker CLI"));
+        return Err(host.missing_program_error("docker", "install the Docker CLI"));
     }
     let project = Project::open(args, host)?;
     // The ledger holds the project as a whole, since a run lists only the parts that it changes.
     let name = project.name.clone().unwrap_or_else(|| project.directory.display().to_string());
-    host.declare(PROJECT_KIND, name, args.state == State::Absent);
+    host.declare_resource(PROJECT_KIND, name, args.state == State::Absent);
     host.untracked(|host| {
         if host.is_live() { apply(args, &project, host) } else { plan(args, project, host) }
     })
@@ -136,10 +136,10 @@ fn apply(args: &Args, project: &Project, host: &mut Host) -> Result<Outcome, Mod
     let compose = Compose::new(args, project);
     let running = running_containers(args, &compose, host)?;
     let (mut stdout, mut stderr, mut code) = (String::new(), String::new(), 0);
-    for words in cli::subcommands(args, false) {
-        let output = host.perform(&compose.command(words))?.unwrap_or_default();
-        stdout.push_str(&output.text());
-        stderr.push_str(&output.errors());
+    for subcommand in cli::subcommands(args, false) {
+        let output = host.run_mutating(&compose.command(subcommand))?.unwrap_or_default();
+        stdout.push_str(&output.stdout_text());
+        stderr.push_str(&output.stderr_text());
         code = output.code;
         if !output.success() {
             break;
@@ -149,7 +149,7 @@ fn apply(args: &Args, project: &Project, host: &mut Host) -> Result<Outcome, Mod
     let mut changes = events::changes(&events, false);
     changes.extend(build_change(args));
     // If the apply is limited to a reviewed plan, a dry run has already checked these changes.
-    changes.into_iter().for_each(|change| host.record_reported("docker_compose_v2", change));
+    changes.into_iter().for_each(|change| host.record_reported_change("docker_compose_v2", change));
     let mut outcome = Outcome::new()
         .with("actions", events::actions(&events))
         .with("stdout", stdout)
@@ -159,7 +159,7 @@ fn apply(args: &Args, project: &Project, host: &mut Host) -> Result<Outcome, Mod
         return Err(Failure { returns: outcome.returns, ..failure }.with("rc", code).into());
     }
     if !host.unseen {
-        outcome = compose.with_listings(outcome, host)?;
+        outcome = compose.with_containers_and_images(outcome, host)?;
     }
     Ok(outcome)
 }
@@ -167,40 +167,50 @@ fn apply(args: &Args, project: &Project, host: &mut Host) -> Result<Outcome, Mod
 /// Predicts the changes with Compose's dry run. Containers and images are not listed if nothing
 /// uses the task's return values (`host.unseen`).
 fn plan(args: &Args, mut project: Project, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let model = project.resolve(args, host)?;
+    let model = project.resolve_model(args, host)?;
     let name = model["name"].as_str().unwrap_or_default();
     // The dry run sees the containers as they are now.
     if host.planned_state(PROJECT_KIND, name).is_some() {
-        return Err(unknown(name, "an earlier task changes this Compose project", host));
+        return Err(unknown_result_error(
+            name,
+            "an earlier task changes this Compose project",
+            host,
+        ));
     }
     let compose = Compose::new(args, &project);
     let running = running_containers(args, &compose, host)?;
     let mut log = String::new();
-    for words in cli::subcommands(args, true) {
-        match host.query(&compose.dry_run(words)) {
-            Ok(output) if output.success() => log.push_str(&output.errors()),
+    for subcommand in cli::subcommands(args, true) {
+        match host.query(&compose.dry_run_command(subcommand)) {
+            Ok(output) if output.success() => log.push_str(&output.stderr_text()),
             // Dry runs fail for some projects that Compose can start.
             Ok(output) => {
-                let why = format!("Compose's dry run fails: {}", last_line(&output.errors()));
-                return Err(unknown(name, &why, host));
+                let why = format!("Compose's dry run fails: {}", last_line(&output.stderr_text()));
+                return Err(unknown_result_error(name, &why, host));
             }
-            Err(_) => return Err(unknown(name, "Compose's dry run does not finish", host)),
+            Err(_) => {
+                return Err(unknown_result_error(name, "Compose's dry run does not finish", host));
+            }
         }
     }
     let events = events::parse(&log, running.as_deref());
     let mut changes = events::changes(&events, true);
     for change in &mut changes {
-        compose.describe(change, &model, host)?;
+        compose.add_change_details(change, &model, host)?;
     }
     changes.extend(build_change(args));
     let has_changes = !changes.is_empty();
-    changes.into_iter().for_each(|change| host.record(change));
+    changes.into_iter().for_each(|change| host.record_change(change));
     if may_get_new_images(args, &model, host) {
-        return Err(unknown(name, "a new image may replace containers", host));
+        return Err(unknown_result_error(name, "a new image may replace containers", host));
     }
     let outcome = Outcome::new().with("actions", events::actions(&events));
     if !has_changes {
-        return if host.unseen { Ok(outcome) } else { compose.with_listings(outcome, host) };
+        return if host.unseen {
+            Ok(outcome)
+        } else {
+            compose.with_containers_and_images(outcome, host)
+        };
     }
     mark_as_changed(name, host);
     Ok(["containers", "images", "stdout", "stderr"]
@@ -265,7 +275,7 @@ fn mark_as_changed(project: &str, host: &mut Host) {
 }
 
 /// Marks the project as changed, and returns the error for a result that is known only after apply.
-fn unknown(project: &str, why: &str, host: &mut Host) -> ModuleError {
+fn unknown_result_error(project: &str, why: &str, host: &mut Host) -> ModuleError {
     mark_as_changed(project, host);
     ModuleError::Unknown(why.to_owned())
 }

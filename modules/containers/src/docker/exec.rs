@@ -1,10 +1,10 @@
 //! The `docker_container_exec` module: runs a command in a running container.
 
-use super::environment;
+use super::env_pairs;
 use crate::arguments;
 use contract::module;
 use host::Host;
-use host::clients::docker::{Call, escaped, streams};
+use host::clients::docker::{DockerRequest, demultiplex_output, url_encode};
 use protocol::byte_text;
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError, NON_ZERO_EXIT, Outcome};
@@ -48,9 +48,9 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let words = match (&args.argv, &args.command) {
+    let argv = match (&args.argv, &args.command) {
         (Some(argv), None) => argv.clone(),
-        (None, Some(line)) => host::processes::command::words(line)
+        (None, Some(line)) => host::processes::command::split_words(line)
             .map_err(|why| ModuleError::failed(format!("command: {why}")))?,
         (None, None) => {
             return Err(ModuleError::failed("one of the following is required: argv, command"));
@@ -63,11 +63,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let stdin = args.stdin.as_ref().map(|text| {
         let end = if args.stdin_add_newline { "\n" } else { "" };
-        byte_text::restored(&format!("{text}{end}"))
+        byte_text::to_raw_bytes(&format!("{text}{end}"))
     });
-    let env = args.env.as_ref().map(environment).transpose()?.unwrap_or_default();
+    let env = args.env.as_ref().map(env_pairs).transpose()?.unwrap_or_default();
     let env: Vec<String> = env.iter().map(|(name, value)| format!("{name}={value}")).collect();
-    let mut body = json!({"Cmd": words, "AttachStdin": stdin.is_some(), "AttachStdout": !args.detach, "AttachStderr": !args.detach,
+    let mut body = json!({"Cmd": argv, "AttachStdin": stdin.is_some(), "AttachStdout": !args.detach, "AttachStderr": !args.detach,
         "Tty": args.tty, "Env": env});
     if let Some(user) = &args.user {
         body["User"] = json!(user);
@@ -75,7 +75,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(directory) = &args.chdir {
         body["WorkingDir"] = json!(directory);
     }
-    let line = words
+    let line = argv
         .iter()
         .map(|word| host::processes::command::quoted(word))
         .collect::<Vec<_>>()
@@ -85,7 +85,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         "command",
         format!("{line} in the container {}", args.container),
     ));
-    let call = Call::post(format!("/containers/{}/exec", escaped(&args.container)), &body);
+    let call =
+        DockerRequest::post(format!("/containers/{}/exec", url_encode(&args.container)), &body);
     let Some(created) = host.docker_modify(&engine, &call)? else {
         let outcome = Outcome::new();
         return Ok(if args.detach {
@@ -105,24 +106,25 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ))
         .into());
     }
-    let id = created.require("cannot run the program")?.json()["Id"]
+    let id = created.require_success("cannot run the program")?.json()["Id"]
         .as_str()
         .unwrap_or_default()
         .to_string();
     let start = json!({"Detach": args.detach, "Tty": args.tty});
-    let call = Call {
+    let call = DockerRequest {
         stdin,
         patience: Some(Duration::ZERO),
-        ..Call::post(format!("/exec/{id}/start"), &start)
+        ..DockerRequest::post(format!("/exec/{id}/start"), &start)
     };
-    let answer = host
+    let response = host
         .docker_modify(&engine, &call)?
         .unwrap_or_default()
-        .require("cannot run the program")?;
+        .require_success("cannot run the program")?;
     if args.detach {
         return Ok(Outcome::new().with("exec_id", id));
     }
-    let (out, err) = if args.tty { (answer.body, Vec::new()) } else { streams(&answer.body) };
+    let (out, err) =
+        if args.tty { (response.body, Vec::new()) } else { demultiplex_output(&response.body) };
     let exec_inspection =
         host.docker_get(&engine, &format!("/exec/{id}/json"))?.unwrap_or_default();
     let rc = exec_inspection["ExitCode"].as_i64().unwrap_or(0);

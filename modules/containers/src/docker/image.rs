@@ -6,18 +6,22 @@ pub mod remove;
 pub mod tag;
 
 use super::{
-    image_name, is_image_id, parse_bytes, split_image_name, suboption, text, to_string_map, value,
+    image_name, is_image_id, json_to_value, parse_bytes, split_image_name, suboption,
+    to_docker_string, to_string_map,
 };
 use crate::arguments;
 use contract::module;
 use host::Host;
-use host::clients::docker::{Call, Engine, escaped};
+use host::clients::docker::{DockerRequest, Engine, url_encode};
 use protocol::arguments::FromValue;
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
-use pull::{Policy, all_credentials, credentials, ensure_pulled, find, parse_progress_stream};
+use pull::{
+    PullPolicy, ensure_pulled, find_image, parse_progress_stream, registry_auth_header,
+    registry_config_header,
+};
 use serde_json::{Value as Json, json};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -135,20 +139,23 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let mut output = None;
     let mut image = match source {
-        Source::Local => ensure_pulled(&name, None, Policy::Never, &engine, host).map_err(
-            |error| match error {
-                ModuleError::Failed(_) => {
-                    ModuleError::failed(format!("Cannot find the image {name} locally."))
+        Source::Local => {
+            ensure_pulled(&name, None, PullPolicy::Never, &engine, host).map_err(|error| {
+                match error {
+                    ModuleError::Failed(_) => {
+                        ModuleError::failed(format!("Cannot find the image {name} locally."))
+                    }
+                    unknown => unknown,
                 }
-                unknown => unknown,
-            },
-        )?,
+            })?
+        }
         Source::Pull => {
-            let platform = args.pull.as_ref().and_then(|map| suboption(map, "platform")).map(text);
+            let platform =
+                args.pull.as_ref().and_then(|map| suboption(map, "platform")).map(to_docker_string);
             let policy = if args.force_source {
-                Policy::Always { assume_newer: true }
+                PullPolicy::Always { assume_newer: true }
             } else {
-                Policy::Missing
+                PullPolicy::Missing
             };
             ensure_pulled(&name, platform.as_deref(), policy, &engine, host)?
         }
@@ -170,22 +177,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     };
     if let Some(path) = &args.archive_path {
-        archive(&name, path, image.as_ref(), &engine, host)?;
+        save_archive(&name, path, image.as_ref(), &engine, host)?;
     }
-    let mut pushed = name.clone();
+    let mut push_name = name.clone();
     if let Some(repository) = &args.repository {
         let (base, tag) = split_image_name(repository);
-        pushed = image_name(base, tag.unwrap_or(&args.tag));
-        tag_as(&name, image.as_ref(), &pushed, args.force_tag, &engine, host)?;
+        push_name = image_name(base, tag.unwrap_or(&args.tag));
+        tag_as(&name, image.as_ref(), &push_name, args.force_tag, &engine, host)?;
     }
     if args.push {
-        push(&pushed, &engine, host)?;
+        push(&push_name, &engine, host)?;
     }
     // Inspect the image again: it may be new, or have gained a tag or digest.
     if (image.is_none() || args.repository.is_some() || args.push)
         && host.is_unchanged_by_plan("image", &name)
     {
-        image = find(&name, &engine, host)?;
+        image = find_image(&name, &engine, host)?;
     }
     let outcome = Outcome::new().with("actions", Value::list([]));
     let outcome = match output {
@@ -193,7 +200,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         None => outcome,
     };
     Ok(match image {
-        Some(image) => outcome.with("image", value(&image)),
+        Some(image) => outcome.with("image", json_to_value(&image)),
         None => outcome.with_unknown("image"),
     })
 }
@@ -211,7 +218,7 @@ pub fn build(
         .ok_or_else(|| Failure::new("missing required arguments: path found in build"))?;
     let directory = PathBuf::from_value(path)
         .map_err(|why| ModuleError::failed(format!("build.path {why}")))?;
-    let query = query(build, name)?;
+    let query = build_query_string(build, name)?;
     let mut output = None;
     let image = build_or_load(name, force, engine, host, |host| {
         output = Some(run_build(&directory, &query, build, engine, host)?);
@@ -229,20 +236,20 @@ fn build_or_load(
     host: &mut Host,
     work: impl FnOnce(&mut Host) -> Result<(), ModuleError>,
 ) -> Result<Option<Json>, ModuleError> {
-    let existing = find(name, engine, host)?;
+    let existing = find_image(name, engine, host)?;
     if let Some(image) = existing.as_ref().filter(|image| !force || image.is_null()) {
         return Ok(Some(image.clone()).filter(|image| !image.is_null()));
     }
     let before = existing.map(|image| image["Id"].clone()).unwrap_or_default();
     if !before.is_null() && host.is_unchanged_by_plan("image", name) {
         // A rebuild or reload may produce the same image.
-        if host.attempt(work)? {
-            let after = find(name, engine, host)?.unwrap_or_default();
+        if host.run_if_live(work)? {
+            let after = find_image(name, engine, host)?.unwrap_or_default();
             if after["Id"] != before {
-                host.record(Change::new(Action::Update, "image", name).field(
+                host.record_change(Change::new(Action::Update, "image", name).field(
                     "id",
-                    value(&before),
-                    value(&after["Id"]),
+                    json_to_value(&before),
+                    json_to_value(&after["Id"]),
                 ));
             }
             return Ok(Some(after));
@@ -255,10 +262,17 @@ fn build_or_load(
         return Ok(None);
     }
     let unknown = Value::unknown(format!("the image {name}"));
-    let change =
-        Change::new(Action::Create, "image", name).field("id", value(&before), unknown.clone());
+    let change = Change::new(Action::Create, "image", name).field(
+        "id",
+        json_to_value(&before),
+        unknown.clone(),
+    );
     host.perform_change(change, unknown, work)?;
-    Ok(if host.is_unchanged_by_plan("image", name) { find(name, engine, host)? } else { None })
+    Ok(if host.is_unchanged_by_plan("image", name) {
+        find_image(name, engine, host)?
+    } else {
+        None
+    })
 }
 
 /// Loads a tar archive on the host into Docker. Fails if the image `name` does not exist
@@ -275,14 +289,15 @@ fn load(
             path.display()
         ))
     })?;
-    let call = Call {
+    let call = DockerRequest {
         body: Some((content, "application/x-tar")),
         patience: Some(Duration::from_secs(600)),
-        ..Call::new("POST", "/images/load?quiet=1")
+        ..DockerRequest::new("POST", "/images/load?quiet=1")
     };
     let error_context = format!("Error loading image {name}");
-    let answer = host.docker_modify(engine, &call)?.unwrap_or_default().require(&error_context)?;
-    let lines = parse_progress_stream(&answer.body, &error_context)?;
+    let response =
+        host.docker_modify(engine, &call)?.unwrap_or_default().require_success(&error_context)?;
+    let lines = parse_progress_stream(&response.body, &error_context)?;
     let output: String = lines.iter().filter_map(|line| line["stream"].as_str()).collect();
     if host.docker_get(engine, &format!("/images/{}/json", escape_image_name(name)))?.is_none() {
         return Err(Failure::new(format!(
@@ -297,11 +312,11 @@ fn load(
 
 /// Percent-encodes an image name for a URL path of the API, keeping its slashes.
 pub(crate) fn escape_image_name(name: &str) -> String {
-    name.split('/').map(escaped).collect::<Vec<_>>().join("/")
+    name.split('/').map(url_encode).collect::<Vec<_>>().join("/")
 }
 
 /// Builds the URL query string of `POST /build` from the option `build` and the image's name.
-fn query(build: &Map, name: &str) -> Result<String, ModuleError> {
+fn build_query_string(build: &Map, name: &str) -> Result<String, ModuleError> {
     let bool_option = |key: &str, default: bool| {
         suboption(build, key)
             .map_or(Ok(default), bool::from_value)
@@ -319,7 +334,8 @@ fn query(build: &Map, name: &str) -> Result<String, ModuleError> {
         ("target", "target"),
         ("platform", "platform"),
     ] {
-        query.extend(suboption(build, key).map(|given| (name.to_string(), text(given))));
+        query
+            .extend(suboption(build, key).map(|given| (name.to_string(), to_docker_string(given))));
     }
     for (key, name) in [("args", "buildargs"), ("labels", "labels")] {
         query.extend(
@@ -331,31 +347,36 @@ fn query(build: &Map, name: &str) -> Result<String, ModuleError> {
     if let Some(from) = suboption(build, "cache_from").and_then(Value::as_list) {
         query.push((
             "cachefrom".into(),
-            json!(from.iter().map(text).collect::<Vec<_>>()).to_string(),
+            json!(from.iter().map(to_docker_string).collect::<Vec<_>>()).to_string(),
         ));
     }
     if let Some(hosts) = suboption(build, "etc_hosts").and_then(Value::as_map) {
         query.extend(
-            hosts.iter().map(|(name, ip)| ("extrahosts".into(), format!("{name}:{}", text(ip)))),
+            hosts.iter().map(|(name, ip)| {
+                ("extrahosts".into(), format!("{name}:{}", to_docker_string(ip)))
+            }),
         );
     }
     if let Some(size) = suboption(build, "shm_size") {
-        query.push(("shmsize".into(), parse_bytes("shm_size", &text(size))?.to_string()));
+        query.push((
+            "shmsize".into(),
+            parse_bytes("shm_size", &to_docker_string(size))?.to_string(),
+        ));
     }
     if let Some(limits) = suboption(build, "container_limits").and_then(Value::as_map) {
         for (key, value) in limits.iter().filter(|(_, v)| !matches!(v, Value::Null)) {
-            let (key, words) = (key.to_string(), text(value));
-            let words = match key.as_str() {
-                "memswap" if matches!(words.as_str(), "unlimited" | "-1") => "-1".into(),
-                "memory" | "memswap" => parse_bytes(&key, &words)?.to_string(),
-                _ => words,
+            let (key, limit) = (key.to_string(), to_docker_string(value));
+            let limit = match key.as_str() {
+                "memswap" if matches!(limit.as_str(), "unlimited" | "-1") => "-1".into(),
+                "memory" | "memswap" => parse_bytes(&key, &limit)?.to_string(),
+                _ => limit,
             };
-            query.push((key, words));
+            query.push((key, limit));
         }
     }
     Ok(query
         .iter()
-        .map(|(key, value)| format!("{key}={}", escaped(value)))
+        .map(|(key, value)| format!("{key}={}", url_encode(value)))
         .collect::<Vec<_>>()
         .join("&"))
 }
@@ -368,38 +389,41 @@ fn run_build(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<String, ModuleError> {
-    let dockerfile = suboption(build, "dockerfile").map_or_else(|| "Dockerfile".to_string(), text);
-    let context = host.build_context(directory, &dockerfile)?;
+    let dockerfile =
+        suboption(build, "dockerfile").map_or_else(|| "Dockerfile".to_string(), to_docker_string);
+    let context = host.pack_build_context(directory, &dockerfile)?;
     let request_timeout = suboption(build, "http_timeout")
         .and_then(Value::as_int)
         .and_then(|s| u64::try_from(s).ok())
         .map(Duration::from_secs);
     let request_timeout = Some(request_timeout.unwrap_or(Duration::from_secs(1800)));
-    let headers =
-        all_credentials(host)?.map(|logins| ("X-Registry-Config", logins)).into_iter().collect();
-    let call = Call {
+    let headers = registry_config_header(host)?
+        .map(|logins| ("X-Registry-Config", logins))
+        .into_iter()
+        .collect();
+    let call = DockerRequest {
         body: Some((context, "application/x-tar")),
         patience: request_timeout,
         headers,
-        ..Call::new("POST", format!("/build?{query}"))
+        ..DockerRequest::new("POST", format!("/build?{query}"))
     };
-    let answer = host.docker_modify(engine, &call)?.unwrap_or_default();
+    let response = host.docker_modify(engine, &call)?.unwrap_or_default();
     let error_context = "Error building the image";
-    let answer = answer.require(error_context)?;
-    let lines = parse_progress_stream(&answer.body, error_context)?;
+    let response = response.require_success(error_context)?;
+    let lines = parse_progress_stream(&response.body, error_context)?;
     Ok(lines.iter().filter_map(|line| line["stream"].as_str()).collect())
 }
 
 /// Saves an image as a tar archive that Docker can load, unless the file already contains this
 /// image under this name.
-fn archive(
+fn save_archive(
     name: &str,
     path: &std::path::Path,
     image: Option<&Json>,
     engine: &Engine,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let shown = path.display().to_string();
+    let display_path = path.display().to_string();
     let id = image.and_then(|i| i["Id"].as_str()).map(str::to_string);
     if let (Some(id), Some(existing_archive)) = (&id, host.files().read(path)?) {
         let (ids, names) = archive_contents(&existing_archive);
@@ -409,19 +433,21 @@ fn archive(
             return Ok(());
         }
     }
-    let change = Change::new(Action::Update, "file", shown.as_str()).field(
+    let change = Change::new(Action::Update, "file", display_path.as_str()).field(
         "image",
         Value::Null,
         Value::from(name),
     );
     host.perform_change(change, Value::Null, |host| {
-        let call = Call {
+        let call = DockerRequest {
             patience: Some(Duration::from_secs(600)),
-            ..Call::new("GET", format!("/images/{}/get", escape_image_name(name)))
+            ..DockerRequest::new("GET", format!("/images/{}/get", escape_image_name(name)))
         };
-        let content =
-            host.docker_read(engine, &call)?.require(&format!("Error getting image {name}"))?.body;
-        host.files().place(path, &content)
+        let content = host
+            .docker_read(engine, &call)?
+            .require_success(&format!("Error getting image {name}"))?
+            .body;
+        host.files().write_unrecorded(path, &content)
     })
 }
 
@@ -473,39 +499,39 @@ fn tag_as(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let existing = find(new_name, engine, host)?;
-    let same = match (&existing, image) {
+    let existing = find_image(new_name, engine, host)?;
+    let is_already_tagged = match (&existing, image) {
         (Some(existing), Some(image)) => existing["Id"] == image["Id"],
         (Some(existing), None) => existing.is_null(),
         (None, _) => false,
     };
-    if same || existing.is_some() && !force {
+    if is_already_tagged || existing.is_some() && !force {
         return Ok(());
     }
     let before = existing.map(|t| t["Id"].clone()).unwrap_or_default();
-    let after =
-        image.map_or_else(|| Value::unknown(format!("the image {name}")), |i| value(&i["Id"]));
-    let planned_state = image.map_or_else(|| after.clone(), value);
+    let after = image
+        .map_or_else(|| Value::unknown(format!("the image {name}")), |i| json_to_value(&i["Id"]));
+    let planned_state = image.map_or_else(|| after.clone(), json_to_value);
     let change = Change::new(
         if before.is_null() { Action::Create } else { Action::Update },
         "image",
         new_name,
     )
-    .field("id", value(&before), after);
+    .field("id", json_to_value(&before), after);
     let (base, tag) = split_image_name(new_name);
-    let call = Call::new(
+    let call = DockerRequest::new(
         "POST",
         format!(
             "/images/{}/tag?repo={}&tag={}&force=1",
             escape_image_name(name),
-            escaped(base),
-            escaped(tag.unwrap_or("latest"))
+            url_encode(base),
+            url_encode(tag.unwrap_or("latest"))
         ),
     );
     host.perform_change(change, planned_state, |host| {
-        let answer = host.docker_modify(engine, &call)?;
-        answer
-            .map(|a| a.require(&format!("Error: failed to tag image {new_name}")))
+        let response = host.docker_modify(engine, &call)?;
+        response
+            .map(|a| a.require_success(&format!("Error: failed to tag image {new_name}")))
             .transpose()
             .map(|_| ())
     })
@@ -515,26 +541,27 @@ fn tag_as(
 /// predict that, so it always shows the push.
 fn push(name: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     let (base, tag) = split_image_name(name);
-    let auth = credentials(base, host)?.unwrap_or_else(|| "e30=".into());
-    let call = Call {
+    let auth = registry_auth_header(base, host)?.unwrap_or_else(|| "e30=".into());
+    let call = DockerRequest {
         headers: vec![("X-Registry-Auth", auth)],
         patience: Some(Duration::from_secs(600)),
-        ..Call::new(
+        ..DockerRequest::new(
             "POST",
             format!(
                 "/images/{}/push?tag={}",
                 escape_image_name(base),
-                escaped(tag.unwrap_or("latest"))
+                url_encode(tag.unwrap_or("latest"))
             ),
         )
     };
     let change = Change::new(Action::Run, "command", format!("push the image {name}"));
-    let Some(answer) = host.docker_modify(engine, &call)? else {
+    let Some(response) = host.docker_modify(engine, &call)? else {
         host.record_unpredictable(change);
         return Ok(());
     };
     let error_context = format!("Error pushing image {name}");
-    let lines = parse_progress_stream(&answer.require(&error_context)?.body, &error_context)?;
+    let lines =
+        parse_progress_stream(&response.require_success(&error_context)?.body, &error_context)?;
     if lines.iter().any(|line| line["status"] == "Pushed") {
         host.record_unpredictable(change);
     }
@@ -564,8 +591,8 @@ pub fn remove(
         untagged: Vec::new(),
         deleted: Vec::new(),
     };
-    let Some(image) = find(name, engine, host)? else { return Ok(removed) };
-    removed.image = value(&image);
+    let Some(image) = find_image(name, engine, host)? else { return Ok(removed) };
+    removed.image = json_to_value(&image);
     removed.actions = Value::list([Value::from(format!("Removed image {name}"))]);
     let names = |key: &str| {
         image[key]
@@ -579,21 +606,24 @@ pub fn remove(
     if !host.is_live() && !force && names("RepoTags").len() <= 1 {
         require_unused(name, &image, engine, host)?;
     }
-    let change =
-        Change::new(Action::Delete, "image", name).field("id", value(&image["Id"]), Value::Null);
+    let change = Change::new(Action::Delete, "image", name).field(
+        "id",
+        json_to_value(&image["Id"]),
+        Value::Null,
+    );
     let path = format!("/images/{}?force={force}&noprune={}", escape_image_name(name), !prune);
-    let mut answer = None;
+    let mut response = None;
     host.perform_change(change, Value::Null, |host| {
-        let call = Call::new("DELETE", path);
-        answer = host
+        let call = DockerRequest::new("DELETE", path);
+        response = host
             .docker_modify(engine, &call)?
-            .map(|a| a.require(&format!("Error removing image {name}")))
+            .map(|a| a.require_success(&format!("Error removing image {name}")))
             .transpose()?;
         Ok(())
     })?;
-    match answer {
-        Some(answer) => {
-            let response_json = answer.json();
+    match response {
+        Some(response) => {
+            let response_json = response.json();
             let reported = |key: &str| {
                 response_json
                     .as_array()
@@ -652,10 +682,12 @@ pub(super) fn tag_all(
     host: &mut Host,
 ) -> Result<(Option<Json>, Vec<String>), ModuleError> {
     let image =
-        ensure_pulled(name, None, Policy::Never, engine, host).map_err(|error| match error {
-            ModuleError::Failed(_) => ModuleError::failed(format!("Cannot find image {name}")),
-            unknown => unknown,
-        })?;
+        ensure_pulled(name, None, PullPolicy::Never, engine, host).map_err(
+            |error| match error {
+                ModuleError::Failed(_) => ModuleError::failed(format!("Cannot find image {name}")),
+                unknown => unknown,
+            },
+        )?;
     let mut tagged = Vec::new();
     for new_name in new_names {
         let count = host.changes().len();
@@ -671,8 +703,9 @@ mod tests {
 
     #[test]
     fn build_requests() {
-        let of =
-            |json: Json| query(Value::from_json(&json).as_map().unwrap(), "app:1").map_err(|_| ());
+        let of = |json: Json| {
+            build_query_string(Value::from_json(&json).as_map().unwrap(), "app:1").map_err(|_| ())
+        };
         assert_eq!(of(json!({"path": "/x"})).unwrap(), "t=app%3A1&rm=true&nocache=false");
         assert_eq!(
             of(json!({"path": "/x", "args": {"A": 1}, "container_limits": {"memory": "1M"}, "pull": "yes"})).unwrap(),

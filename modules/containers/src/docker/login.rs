@@ -4,8 +4,8 @@ use crate::arguments;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use contract::module;
-use host::clients::docker::Call;
-use host::files::{Content, Desired, Entry, Mode};
+use host::clients::docker::DockerRequest;
+use host::files::{Content, DesiredPath, Entry, Mode};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
@@ -84,16 +84,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let body =
         json!({"username": user, "password": password, "serveraddress": registry, "email": ""});
-    let answer = host.docker_modify(&engine, &Call::post("/auth", &body))?;
-    let result = answer
-        .map(|a| a.require(&format!("Logging into {registry} for user {user} failed")))
+    let response = host.docker_modify(&engine, &DockerRequest::post("/auth", &body))?;
+    let result = response
+        .map(|a| a.require_success(&format!("Logging into {registry} for user {user} failed")))
         .transpose()?;
     if existing_login.as_ref() != Some(&login) {
         store_or_erase_login(Some(&login), registry, helper.as_deref(), &config, &file, host)?;
     }
     let outcome = Outcome::new();
     Ok(match result {
-        Some(answer) => outcome.with("login_result", super::value(&answer.json())),
+        Some(response) => outcome.with("login_result", super::json_to_value(&response.json())),
         None => outcome.with_unknown("login_result"),
     })
 }
@@ -145,10 +145,10 @@ fn store_or_erase_login(
         _ => {}
     }
     if let Some(directory) = file.parent() {
-        let desired = Desired {
+        let desired = DesiredPath {
             entry: Some(Entry::Directory),
             mode: Some(Mode::Bits(0o700)),
-            ..Desired::default()
+            ..DesiredPath::default()
         };
         if host.files().stat_followed(directory)?.is_none() {
             host.files().converge(directory, &desired)?;
@@ -156,20 +156,22 @@ fn store_or_erase_login(
     }
     let text = serde_json::to_string_pretty(&after).unwrap_or_default() + "\n";
     let entry = Some(Entry::File(Content::of(text.into_bytes())));
-    host.files()
-        .converge(file, &Desired { entry, mode: Some(Mode::Bits(0o600)), ..Desired::default() })?;
+    host.files().converge(
+        file,
+        &DesiredPath { entry, mode: Some(Mode::Bits(0o600)), ..DesiredPath::default() },
+    )?;
     Ok(())
 }
 
 /// Returns the path of Docker's client configuration: `explicit_path`, else
 /// `$DOCKER_CONFIG/config.json`, else `~/.docker/config.json`.
-pub(crate) fn config_file(host: &Host, given: Option<&str>) -> PathBuf {
+pub(crate) fn config_file(host: &Host, explicit_path: Option<&str>) -> PathBuf {
     let path_from_env = || {
-        host.variable("DOCKER_CONFIG")
+        host.env_var("DOCKER_CONFIG")
             .filter(|v| !v.is_empty())
             .map(|directory| Path::new(&directory).join("config.json"))
     };
-    match given {
+    match explicit_path {
         Some(path) => host.expand_home(path),
         None => path_from_env().unwrap_or_else(|| host.expand_home("~/.docker/config.json")),
     }

@@ -52,11 +52,11 @@ impl Connection {
     /// and the Docker context, as Docker's CLI does.
     pub fn engine(self, host: &Host) -> Result<Engine, ModuleError> {
         let env_flag = |name: &str| {
-            host.variable(name).is_some_and(|v| {
+            host.env_var(name).is_some_and(|v| {
                 !matches!(v.to_lowercase().as_str(), "" | "0" | "no" | "false" | "off")
             })
         };
-        let non_empty_variable = |name: &str| host.variable(name).filter(|v| !v.is_empty());
+        let non_empty_variable = |name: &str| host.env_var(name).filter(|v| !v.is_empty());
         let address = self.docker_host.or_else(|| non_empty_variable("DOCKER_HOST"));
         let has_explicit_address = address.is_some();
         let address = address.unwrap_or_else(|| "unix:///var/run/docker.sock".into());
@@ -64,10 +64,10 @@ impl Connection {
         let cert_file = |name: &str| cert_dir.as_ref().map(|f| f.join(name));
         let version = self
             .api_version
-            .or_else(|| host.variable("DOCKER_API_VERSION"))
+            .or_else(|| host.env_var("DOCKER_API_VERSION"))
             .filter(|v| v != "auto" && !v.is_empty());
         let timeout =
-            self.timeout.or_else(|| host.variable("DOCKER_TIMEOUT")?.parse().ok()).unwrap_or(60);
+            self.timeout.or_else(|| host.env_var("DOCKER_TIMEOUT")?.parse().ok()).unwrap_or(60);
         let engine = Engine {
             version,
             timeout: Duration::from_secs(timeout),
@@ -82,13 +82,13 @@ impl Connection {
             address,
         };
         // An explicit address takes precedence over the context, as in the Docker CLI.
-        if has_explicit_address { Ok(engine) } else { host.engine_of_context(engine) }
+        if has_explicit_address { Ok(engine) } else { host.resolve_docker_context(engine) }
     }
 }
 
 /// Returns the minor version of the Docker API in use, e.g. 41 for `1.41`, on which the form of
 /// some responses depends; 0 if unknown.
-pub(crate) fn api_minor(engine: &Engine, host: &mut Host) -> Result<u32, ModuleError> {
+pub(crate) fn api_minor_version(engine: &Engine, host: &mut Host) -> Result<u32, ModuleError> {
     let version = match &engine.version {
         Some(version) => version.clone(),
         None => host.docker_get(engine, "/version")?.unwrap_or_default()["ApiVersion"]
@@ -121,7 +121,7 @@ pub(crate) fn parse_bytes(option: &str, text: &str) -> Result<i64, ModuleError> 
 
 /// Formats a number of bytes for display, such as `1.5 MB`, using powers of 1000 as the Docker CLI
 /// does.
-pub(crate) fn size(bytes: i64) -> String {
+pub(crate) fn format_size(bytes: i64) -> String {
     let (mut number, mut unit) = (bytes as f64, 0);
     while number >= 1000.0 && unit < 5 {
         number /= 1000.0;
@@ -152,10 +152,10 @@ pub(crate) fn parse_duration_nanos(option: &str, text: &str) -> Result<i64, Modu
         let end =
             rest.find(|c: char| !c.is_ascii_digit() && c != '.').ok_or_else(invalid_duration)?;
         let number: f64 = rest[..end].parse().map_err(|_| invalid_duration())?;
-        let word = rest[end..]
+        let suffix = rest[end..]
             .find(|c: char| c.is_ascii_digit())
             .map_or(&rest[end..], |n| &rest[end..end + n]);
-        let unit = match word {
+        let nanos_per_unit = match suffix {
             "us" => 1e3,
             "ms" => 1e6,
             "s" => 1e9,
@@ -163,15 +163,15 @@ pub(crate) fn parse_duration_nanos(option: &str, text: &str) -> Result<i64, Modu
             "h" => 3600e9,
             _ => return Err(invalid_duration()),
         };
-        total += (number * unit) as i64;
-        rest = &rest[end + word.len()..];
+        total += (number * nanos_per_unit) as i64;
+        rest = &rest[end + suffix.len()..];
     }
     Ok(total)
 }
 
 /// Converts a value to a string for Docker, revealing secrets: booleans become `true` or `false`,
 /// null becomes empty.
-pub(crate) fn text(value: &Value) -> String {
+pub(crate) fn to_docker_string(value: &Value) -> String {
     match value.reveal() {
         Value::Bool(b) => if *b { "true" } else { "false" }.to_string(),
         Value::Null => String::new(),
@@ -181,8 +181,8 @@ pub(crate) fn text(value: &Value) -> String {
 
 /// Returns `env` as pairs of name and value. Fails on values that are not strings, as Ansible does,
 /// since YAML may have misread them.
-pub(crate) fn environment(given: &Map) -> Result<Vec<(String, String)>, ModuleError> {
-    let pairs = given.iter().map(|(name, value)| match value.reveal() {
+pub(crate) fn env_pairs(env: &Map) -> Result<Vec<(String, String)>, ModuleError> {
+    let pairs = env.iter().map(|(name, value)| match value.reveal() {
         Value::Str(text) => Ok((name.to_string(), text.to_string())),
         _ => Err(Failure::new(format!(
             "Non-string value found for env option. Ambiguous env options must be wrapped in quotes to avoid them being interpreted. Key: {name}"
@@ -195,7 +195,9 @@ pub(crate) fn environment(given: &Map) -> Result<Vec<(String, String)>, ModuleEr
 
 /// Converts a dictionary to a JSON object whose values are all strings.
 pub(crate) fn to_string_map(map: &Map) -> Json {
-    Json::Object(map.iter().map(|(k, v)| (k.to_string(), Json::String(text(v)))).collect())
+    Json::Object(
+        map.iter().map(|(k, v)| (k.to_string(), Json::String(to_docker_string(v)))).collect(),
+    )
 }
 
 /// Returns a suboption of a task's dictionary, or `None` if it is missing or null.
@@ -209,7 +211,7 @@ pub(crate) fn json_at<'a>(json: &'a Json, path: &str) -> &'a Json {
 }
 
 /// Converts JSON to a value.
-pub(crate) fn value(json: &Json) -> Value {
+pub(crate) fn json_to_value(json: &Json) -> Value {
     Value::from_json(json)
 }
 
@@ -228,7 +230,7 @@ pub(crate) fn with_secret_fields(json: &Json, names: &[&str]) -> Value {
                 },
             )
         })),
-        other => value(other),
+        other => json_to_value(other),
     }
 }
 
@@ -270,7 +272,7 @@ mod tests {
         ] {
             assert_eq!(parse_bytes("memory", text).unwrap(), size, "{text}");
         }
-        assert_eq!([512, 2_500_000, 123_456_789].map(size), ["512 B", "2.5 MB", "123 MB"]);
+        assert_eq!([512, 2_500_000, 123_456_789].map(format_size), ["512 B", "2.5 MB", "123 MB"]);
         assert!(parse_bytes("memory", "much").is_err() && parse_bytes("memory", "1X").is_err());
         for (text, time) in [
             ("1m30s", 90_000_000_000),
@@ -288,7 +290,7 @@ mod tests {
 
     #[test]
     fn engine_is_selected_by_context_name() {
-        let mut bench = contract::test_support::Bench::new();
+        let mut bench = contract::test_support::ModuleHarness::new();
         let id = host::formats::digest::hex("sha256", b"far").unwrap();
         bench.write(
             &format!("contexts/meta/{id}/meta.json"),
@@ -302,7 +304,7 @@ mod tests {
                 ("DOCKER_CONTEXT", context),
                 ("DOCKER_HOST", address),
             ];
-            bench.host.begin(
+            bench.host.begin_module_run(
                 true,
                 environment.map(|(name, value)| (name.to_string(), value.to_string())).to_vec(),
             );

@@ -1,11 +1,13 @@
 //! The `docker_network` module: manages Docker networks and the containers connected to them.
 
 use super::compare::{Shape, Strictness, satisfies};
-use super::{api_minor, json_at, suboption, text, to_string_map, value};
+use super::{
+    api_minor_version, json_at, json_to_value, suboption, to_docker_string, to_string_map,
+};
 use crate::arguments;
 use contract::module;
 use host::Host;
-use host::clients::docker::{Call, Engine, escaped};
+use host::clients::docker::{DockerRequest, Engine, url_encode};
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{ModuleError, Outcome};
@@ -15,7 +17,7 @@ use std::net::IpAddr;
 
 mod recreate;
 
-use recreate::{connect, copy_omitted_settings, create_network, disconnect, members, replace};
+use recreate::{connect, copy_omitted_settings, create_network, disconnect, list_members, replace};
 
 choices! { pub enum Scope { Local = "local", Global = "global", Swarm = "swarm" } }
 choices! { pub enum State { Present = "present", Absent = "absent" } }
@@ -89,8 +91,8 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
-    let path = format!("/networks/{}", escaped(&args.name));
-    host.declare("network", args.name.as_str(), args.state == State::Absent);
+    let path = format!("/networks/{}", url_encode(&args.name));
+    host.declare_resource("network", args.name.as_str(), args.state == State::Absent);
     let existing = match host.planned_state("network", &args.name) {
         Some(planned_state) => planned_state.to_json(),
         None => host.docker_get(&engine, &path)?.unwrap_or_default(),
@@ -105,9 +107,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         for (_, name) in &old_members {
             disconnect_container(host, name)?;
         }
-        let answer = host.docker_modify(&engine, &Call::new("DELETE", path.as_str()))?;
-        answer
-            .map(|a| a.require(&format!("cannot remove the network {}", args.name)))
+        let response = host.docker_modify(&engine, &DockerRequest::new("DELETE", path.as_str()))?;
+        response
+            .map(|a| a.require_success(&format!("cannot remove the network {}", args.name)))
             .transpose()
             .map(|_| ())
     };
@@ -115,19 +117,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         if !existing.is_null() {
             let change = Change::new(Action::Delete, "network", args.name.as_str()).field(
                 "driver",
-                value(&existing["Driver"]),
+                json_to_value(&existing["Driver"]),
                 Value::Null,
             );
             host.perform_change(change, Value::Null, remove)?;
         }
         return Ok(Outcome::new().with("network", Value::map::<&str>([])));
     }
-    let mut body = body(args)?;
+    let mut body = create_request_body(args)?;
     args.enable_ipv4.map(|_| require_ipv4_option(&engine, host)).transpose()?;
     let differing =
         if existing.is_null() { Vec::new() } else { differing_options(args, &body, &existing) };
     let must_recreate = !existing.is_null() && (args.force || !differing.is_empty());
-    let members = if must_recreate { members(&existing, &engine, host)? } else { Vec::new() };
+    let members = if must_recreate { list_members(&existing, &engine, host)? } else { Vec::new() };
     // Include stopped containers, which could no longer start after the network is recreated.
     let old_members: Vec<(String, String)> = if must_recreate {
         members.iter().map(|m| (m.id.clone(), m.name.clone())).collect()
@@ -188,7 +190,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     }
     for (option, before, after) in &differing {
-        change = change.field(option, value(before), value(after));
+        change = change.field(option, json_to_value(before), json_to_value(after));
     }
     let addresses_outside: Vec<String> =
         members.iter().flat_map(|member| member.addresses_outside_subnets(&body)).collect();
@@ -239,7 +241,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(Outcome::new().with_unknown("network"));
     }
     let network = host.docker_get(&engine, &path)?.unwrap_or_default();
-    Ok(Outcome::new().with("network", value(&network)))
+    Ok(Outcome::new().with("network", json_to_value(&network)))
 }
 
 /// Returns the ID and name of each running container in an inspected network.
@@ -252,15 +254,15 @@ fn running_containers(network: &Json) -> Vec<(String, String)> {
 fn container_exists(name: &str, engine: &Engine, host: &mut Host) -> Result<bool, ModuleError> {
     match host.planned_state("container", name) {
         Some(planned_state) => Ok(planned_state != Value::Null),
-        None => {
-            Ok(host.docker_get(engine, &format!("/containers/{}/json", escaped(name)))?.is_some())
-        }
+        None => Ok(host
+            .docker_get(engine, &format!("/containers/{}/json", url_encode(name)))?
+            .is_some()),
     }
 }
 
 /// Fails if the Docker API is older than 1.47, which would silently ignore `enable_ipv4`.
 fn require_ipv4_option(engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
-    match api_minor(engine, host)? {
+    match api_minor_version(engine, host)? {
         minor @ 1..47 => Err(ModuleError::failed(format!(
             "Docker API version is 1.{minor}. Minimum version required is 1.47 to set enable_ipv4 option."
         ))),
@@ -269,7 +271,7 @@ fn require_ipv4_option(engine: &Engine, host: &mut Host) -> Result<(), ModuleErr
 }
 
 /// Builds the body of the request that creates the network.
-fn body(args: &Args) -> Result<Json, ModuleError> {
+fn create_request_body(args: &Args) -> Result<Json, ModuleError> {
     let mut body = json!({"Name": args.name, "Driver": args.driver, "Options": to_string_map(&args.driver_options), "CheckDuplicate": true});
     let mut ipam = json!({});
     if let Some(driver) = &args.ipam_driver {
@@ -310,17 +312,17 @@ fn body(args: &Args) -> Result<Json, ModuleError> {
 }
 
 /// Converts one entry of `ipam_config` to the form of Docker's API, validating its subnet.
-fn to_ipam_pool(given: &Map) -> Result<Json, ModuleError> {
+fn to_ipam_pool(entry: &Map) -> Result<Json, ModuleError> {
     let mut out = json!({});
     for (name, key) in [("subnet", "Subnet"), ("iprange", "IPRange"), ("gateway", "Gateway")] {
-        if let Some(given) = suboption(given, name) {
-            out[key] = json!(text(given));
+        if let Some(given) = suboption(entry, name) {
+            out[key] = json!(to_docker_string(given));
         }
     }
     if let Some(subnet) = out["Subnet"].as_str().filter(|subnet| !is_cidr(subnet)) {
         return Err(ModuleError::failed(format!("\"{subnet}\" is not a valid CIDR")));
     }
-    if let Some(aux_addresses) = suboption(given, "aux_addresses").and_then(Value::as_map) {
+    if let Some(aux_addresses) = suboption(entry, "aux_addresses").and_then(Value::as_map) {
         out["AuxiliaryAddresses"] = to_string_map(aux_addresses);
     }
     Ok(out)
@@ -411,7 +413,7 @@ mod tests {
             "IPAM": {"Driver": "default", "Config": [{"Subnet": "10.0.0.0/24", "Gateway": "10.0.0.1"}]}});
         let of = |json: Json| {
             let args = args(json);
-            differing_options(&args, &body(&args).unwrap(), &existing)
+            differing_options(&args, &create_request_body(&args).unwrap(), &existing)
                 .iter()
                 .map(|d| d.0)
                 .collect::<Vec<_>>()

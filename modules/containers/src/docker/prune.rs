@@ -3,19 +3,19 @@
 mod filters;
 mod unused;
 
-use super::{api_minor, parse_bytes, size, value};
+use super::{api_minor_version, format_size, json_to_value, parse_bytes};
 use crate::arguments;
 use contract::module;
 use filters::Filters;
 pub(super) use filters::filters_parameter;
 use host::Host;
-use host::clients::docker::{Call, Engine, escaped};
+use host::clients::docker::{DockerRequest, Engine, url_encode};
 use protocol::change::{Action, Change};
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 use std::time::Duration;
-use unused::{Containers, Sizes, Unused};
+use unused::{Containers, DiskUsage, UnusedObject};
 
 arguments! {
     pub struct Args {
@@ -58,20 +58,26 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
-    let minor = api_minor(&engine, host)?;
+    let minor_version = api_minor_version(&engine, host)?;
     let (utc_offset_minutes, _) = host.time_zone();
-    let read = |option: &str, given: &Option<Map>, known: &[&str]| {
-        Filters::read(option, given.as_ref(), known, utc_offset_minutes)
+    let parse_filters = |option: &str, given: &Option<Map>, supported: &[&str]| {
+        Filters::parse(option, given.as_ref(), supported, utc_offset_minutes)
     };
-    let container_filters =
-        read("containers_filters", &args.containers_filters, &["until", "label", "label!"])?;
-    let image_filters =
-        read("images_filters", &args.images_filters, &["dangling", "until", "label", "label!"])?;
+    let container_filters = parse_filters(
+        "containers_filters",
+        &args.containers_filters,
+        &["until", "label", "label!"],
+    )?;
+    let image_filters = parse_filters(
+        "images_filters",
+        &args.images_filters,
+        &["dangling", "until", "label", "label!"],
+    )?;
     let network_filters =
-        read("networks_filters", &args.networks_filters, &["until", "label", "label!"])?;
+        parse_filters("networks_filters", &args.networks_filters, &["until", "label", "label!"])?;
     let volume_filters =
-        read("volumes_filters", &args.volumes_filters, &["all", "label", "label!"])?;
-    let sizes = Sizes::query_disk_usage(minor, &engine, host)?;
+        parse_filters("volumes_filters", &args.volumes_filters, &["all", "label", "label!"])?;
+    let sizes = DiskUsage::query(minor_version, &engine, host)?;
     let mut outcome = Outcome::new();
     // Order matters: removing a container can leave its image, networks and volumes unused.
     if args.containers {
@@ -98,14 +104,21 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             &Containers::list(&engine, host)?,
             &volume_filters,
             &sizes,
-            minor,
+            minor_version,
             &engine,
             host,
         )?;
         outcome = remove("volume", prunable, &engine, host)?.add_to_outcome(outcome, true);
     }
     if args.builder_cache {
-        outcome = builder_cache(args, sizes.cache(), minor, &engine, host, outcome)?;
+        outcome = prune_build_cache(
+            args,
+            sizes.build_cache_bytes(),
+            minor_version,
+            &engine,
+            host,
+            outcome,
+        )?;
     }
     Ok(outcome)
 }
@@ -121,7 +134,8 @@ impl Removed {
     /// Adds the removed objects to the return values and, if `report_size`, the space reclaimed.
     fn add_to_outcome(self, outcome: Outcome, report_size: bool) -> Outcome {
         let kind = format!("{}s", self.kind);
-        let outcome = outcome.with(&kind, Value::list(self.result_entries.iter().map(value)));
+        let outcome =
+            outcome.with(&kind, Value::list(self.result_entries.iter().map(json_to_value)));
         if report_size {
             outcome.with(&format!("{kind}_space_reclaimed"), self.size)
         } else {
@@ -134,14 +148,14 @@ impl Removed {
 /// object that has since come into use is skipped with a warning.
 fn remove(
     kind: &'static str,
-    prunable: Vec<Unused>,
+    prunable: Vec<UnusedObject>,
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Removed, ModuleError> {
     let mut removed = Removed { kind, result_entries: Vec::new(), size: 0 };
     for object in prunable {
         let shown_size =
-            object.size.map_or(Value::str("present"), |bytes| Value::from(size(bytes)));
+            object.size.map_or(Value::str("present"), |bytes| Value::from(format_size(bytes)));
         let field = if object.size.is_some() { "size" } else { "state" };
         let change = Change::new(Action::Delete, kind, object.name.as_str()).field(
             field,
@@ -151,16 +165,17 @@ fn remove(
         let mut conflict_message = None;
         host.perform_change(change, Value::Null, |host| {
             for path in &object.paths {
-                let answer = host
-                    .docker_modify(engine, &Call::new("DELETE", path.as_str()))?
+                let response = host
+                    .docker_modify(engine, &DockerRequest::new("DELETE", path.as_str()))?
                     .unwrap_or_default();
-                if answer.status == 409 {
-                    conflict_message = Some(answer.message());
+                if response.status == 409 {
+                    conflict_message = Some(response.message());
                     return Ok(());
                 }
                 // Another client may already have removed it.
-                if answer.status != 404 {
-                    answer.require(&format!("cannot remove the {kind} {}", object.name))?;
+                if response.status != 404 {
+                    response
+                        .require_success(&format!("cannot remove the {kind} {}", object.name))?;
                 }
             }
             Ok(())
@@ -179,59 +194,59 @@ fn remove(
 
 /// Prunes the build cache and adds the return values to `outcome`. The change shows only its size,
 /// `unused` bytes, as its many records have no names.
-fn builder_cache(
+fn prune_build_cache(
     args: &Args,
     unused: i64,
-    minor: u32,
+    minor_version: u32,
     engine: &Engine,
     host: &mut Host,
     outcome: Outcome,
 ) -> Result<Outcome, ModuleError> {
     let mut path = format!(
         "/build/prune?filters={}",
-        escaped(&filters_parameter(args.builder_cache_filters.as_ref()).to_string())
+        url_encode(&filters_parameter(args.builder_cache_filters.as_ref()).to_string())
     );
     if args.builder_cache_all {
         path += "&all=true";
     }
     if let Some(keep) = &args.builder_cache_keep_storage {
-        let name = if minor >= 48 { "reserved-space" } else { "keep-storage" };
+        let name = if minor_version >= 48 { "reserved-space" } else { "keep-storage" };
         path += &format!("&{name}={}", parse_bytes("builder_cache_keep_storage", keep)?);
     }
-    let call = Call {
+    let call = DockerRequest {
         patience: Some(engine.timeout.max(Duration::from_secs(600))),
-        ..Call::new("POST", path)
+        ..DockerRequest::new("POST", path)
     };
     let is_partial =
         args.builder_cache_filters.is_some() || args.builder_cache_keep_storage.is_some();
-    let shown_size = format!("{}{}", if is_partial { "up to " } else { "" }, size(unused));
+    let shown_size = format!("{}{}", if is_partial { "up to " } else { "" }, format_size(unused));
     let change = Change::new(Action::Run, "command", "prune build cache").field(
         "size",
         shown_size,
         Value::Null,
     );
-    let Some(answer) = host.docker_modify(engine, &call)? else {
+    let Some(response) = host.docker_modify(engine, &call)? else {
         if unused > 0 || args.builder_cache_all {
-            host.record(change);
+            host.record_change(change);
         }
         return Ok(outcome.with_unknown("builder_cache_space_reclaimed"));
     };
-    let response_json = answer.require("cannot prune build cache")?.json();
-    let list = |json: &Json| if json.is_null() { Value::list([]) } else { value(json) };
+    let response_json = response.require_success("cannot prune build cache")?.json();
+    let list = |json: &Json| if json.is_null() { Value::list([]) } else { json_to_value(json) };
     if response_json["CachesDeleted"].as_array().is_some_and(|l| !l.is_empty())
         || response_json["SpaceReclaimed"].as_i64().unwrap_or(0) > 0
     {
-        host.record(change);
+        host.record_change(change);
     }
     Ok(outcome
-        .with("builder_cache_space_reclaimed", value(&response_json["SpaceReclaimed"]))
+        .with("builder_cache_space_reclaimed", json_to_value(&response_json["SpaceReclaimed"]))
         .with("builder_cache_caches_deleted", list(&response_json["CachesDeleted"])))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, Server};
+    use contract::test_support::{ModuleHarness, Server};
     use serde_json::json;
 
     #[test]
@@ -250,7 +265,7 @@ mod tests {
                 r#"[{"Id": "i1", "RepoTags": ["box:1"]}, {"Id": "i2", "RepoTags": ["box:2"]}]"#,
             ),
         ]);
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let args = json!({"containers": true, "volumes": true, "images": true, "images_filters": {"dangling": false}, "docker_host": server.url});
         let plan = bench.run(false, &MODULE, args);
         let reported: Vec<String> = plan
@@ -263,7 +278,7 @@ mod tests {
             ["container nightly present", "image box:1 present", "volume sales 2.5 MB"]
         );
         assert!(
-            server.seen().iter().all(|request| request.starts_with("GET ")),
+            server.requests().iter().all(|request| request.starts_with("GET ")),
             "a plan only asks"
         );
     }

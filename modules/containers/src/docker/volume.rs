@@ -1,11 +1,11 @@
 //! The `docker_volume` module: manages Docker volumes.
 
 use super::compare::{Shape, Strictness, satisfies};
-use super::{to_string_map, value};
+use super::{json_to_value, to_string_map};
 use crate::arguments;
 use contract::module;
 use host::Host;
-use host::clients::docker::{Call, Engine, escaped};
+use host::clients::docker::{DockerRequest, Engine, url_encode};
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{ModuleError, Outcome};
@@ -42,15 +42,15 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let name = args.volume_name.as_str();
-    let path = format!("/volumes/{}", escaped(name));
+    let path = format!("/volumes/{}", url_encode(name));
     let existing = match host.planned_state("volume", name) {
         Some(planned_state) => planned_state.to_json(),
         None => host.docker_get(&engine, &path)?.unwrap_or_default(),
     };
     let remove = |host: &mut Host| {
-        let answer = host.docker_modify(&engine, &Call::new("DELETE", path.as_str()))?;
-        answer
-            .map(|a| a.require(&format!("cannot remove the volume {name}")))
+        let response = host.docker_modify(&engine, &DockerRequest::new("DELETE", path.as_str()))?;
+        response
+            .map(|a| a.require_success(&format!("cannot remove the volume {name}")))
             .transpose()
             .map(|_| ())
     };
@@ -58,7 +58,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         if !existing.is_null() {
             let change = Change::new(Action::Delete, "volume", name).field(
                 "driver",
-                value(&existing["Driver"]),
+                json_to_value(&existing["Driver"]),
                 Value::Null,
             );
             host.perform_change(change, Value::Null, remove)?;
@@ -85,7 +85,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         );
         if must_recreate {
             for (option, before, after) in &differing {
-                change = change.field(option, value(before), value(after));
+                change = change.field(option, json_to_value(before), json_to_value(after));
             }
             change = change.field("recreated", false, true);
         } else {
@@ -107,13 +107,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 if args.driver != "local" {
                     trial_body["DriverOpts"] = json!({});
                 }
-                let answer = host.docker_modify(&engine, &Call::post("/volumes/create", &trial_body))?.unwrap_or_default();
-                if answer.status < 400 {
-                    let delete_response = host.docker_modify(&engine, &Call::new("DELETE", format!("/volumes/{}", escaped(&trial_name))))?;
-                    delete_response.map(|a| a.require(&format!("cannot remove the volume {trial_name}"))).transpose()?;
-                } else if args.driver == "local" || answer.status == 404 {
+                let response = host.docker_modify(&engine, &DockerRequest::post("/volumes/create", &trial_body))?.unwrap_or_default();
+                if response.status < 400 {
+                    let delete_response = host.docker_modify(&engine, &DockerRequest::new("DELETE", format!("/volumes/{}", url_encode(&trial_name))))?;
+                    delete_response.map(|a| a.require_success(&format!("cannot remove the volume {trial_name}"))).transpose()?;
+                } else if args.driver == "local" || response.status == 404 {
                     host.discard_last_change();
-                    return answer.require(&format!("cannot create a volume with these settings, so {name} is unchanged")).map(|_| ());
+                    return response.require_success(&format!("cannot create a volume with these settings, so {name} is unchanged")).map(|_| ());
                 }
                 remove(host)?;
                 create_volume(&body, &engine, host).map_err(|why| {
@@ -135,7 +135,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(Outcome::new().with_unknown("volume"));
     }
     let volume = host.docker_get(&engine, &path)?.unwrap_or_default();
-    let mut outcome = Outcome::new().with("volume", value(&volume));
+    let mut outcome = Outcome::new().with("volume", json_to_value(&volume));
     if !differing.is_empty() && !must_recreate {
         let names: Vec<&str> = differing.iter().map(|d| d.0).collect();
         outcome = outcome.warn(format!(
@@ -148,10 +148,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Creates a volume from this request body.
 fn create_volume(body: &Json, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
-    let answer = host.docker_modify(engine, &Call::post("/volumes/create", body))?;
-    answer
+    let response = host.docker_modify(engine, &DockerRequest::post("/volumes/create", body))?;
+    response
         .map(|a| {
-            a.require(&format!(
+            a.require_success(&format!(
                 "cannot create the volume {}",
                 body["Name"].as_str().unwrap_or_default()
             ))
@@ -211,9 +211,9 @@ mod tests {
             ("/volumes/keep", "200 OK", r#"{"Name": "keep", "Driver": "local"}"#),
             ("/volumes/create", "404 Not Found", r#"{"message": "plugin \"far\" not found"}"#),
         ]);
-        let mut bench = contract::test_support::Bench::new();
-        let output = bench.failure(&MODULE, json!({"name": "keep", "driver": "far", "recreate": "always", "docker_host": server.url}));
+        let mut bench = contract::test_support::ModuleHarness::new();
+        let output = bench.expect_failure(&MODULE, json!({"name": "keep", "driver": "far", "recreate": "always", "docker_host": server.url}));
         assert!(output.contains("keep is unchanged") && output.contains("not found"), "{output}");
-        assert!(server.seen().iter().all(|request| !request.starts_with("DELETE ")));
+        assert!(server.requests().iter().all(|request| !request.starts_with("DELETE ")));
     }
 }

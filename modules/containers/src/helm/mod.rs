@@ -22,9 +22,10 @@ pub(crate) struct Helm {
 impl Helm {
     pub(crate) fn new(host: &mut Host, program: Option<&PathBuf>) -> Result<Helm, ModuleError> {
         if program.is_none() && !host.has_program("helm") {
-            return Err(
-                host.missing_program("helm", "install Helm, or set `binary_path` to its location")
-            );
+            return Err(host.missing_program_error(
+                "helm",
+                "install Helm, or set `binary_path` to its location",
+            ));
         }
         Ok(Helm {
             program: program.map_or_else(|| "helm".to_string(), |path| path.display().to_string()),
@@ -34,13 +35,13 @@ impl Helm {
 
     /// Adds a command-line option to every later `helm` call, if `value` is given.
     #[must_use]
-    pub(crate) fn with(mut self, option: &str, value: Option<String>) -> Helm {
+    pub(crate) fn with_option(mut self, option: &str, value: Option<String>) -> Helm {
         self.options.extend(value.into_iter().flat_map(|value| [option.to_string(), value]));
         self
     }
 
     #[must_use]
-    pub(crate) fn with_variable(mut self, name: &str, value: Option<String>) -> Helm {
+    pub(crate) fn with_env(mut self, name: &str, value: Option<String>) -> Helm {
         self.environment.extend(value.map(|value| (name.to_string(), value)));
         self
     }
@@ -71,31 +72,31 @@ impl Helm {
                         "KUBETLS_SERVER_NAME",
                     ];
                     let helm = cleared_variables.iter().fold(self, |helm, name| {
-                        helm.with_variable(&format!("HELM_{name}"), Some(String::new()))
+                        helm.with_env(&format!("HELM_{name}"), Some(String::new()))
                     });
-                    work(host, &helm.with("--kubeconfig", Some(path.display().to_string())))
+                    work(host, &helm.with_option("--kubeconfig", Some(path.display().to_string())))
                 },
             );
         }
         let argument_or_env = |argument: Option<&str>, name: &str, host: &Host| {
             let argument = argument.map(str::to_string).filter(|text| !text.is_empty());
             argument
-                .or_else(|| host.variable(&format!("K8S_AUTH_{name}")))
+                .or_else(|| host.env_var(&format!("K8S_AUTH_{name}")))
                 .filter(|text| !text.is_empty())
         };
         let ca_file = cluster.ca_cert.map(|path| path.display().to_string());
         let helm = self
-            .with("--kube-context", argument_or_env(cluster.context, "CONTEXT", host))
-            .with("--kube-apiserver", argument_or_env(cluster.host, "HOST", host))
-            .with("--kube-ca-file", argument_or_env(ca_file.as_deref(), "SSL_CA_CERT", host))
-            .with_variable(
+            .with_option("--kube-context", argument_or_env(cluster.context, "CONTEXT", host))
+            .with_option("--kube-apiserver", argument_or_env(cluster.host, "HOST", host))
+            .with_option("--kube-ca-file", argument_or_env(ca_file.as_deref(), "SSL_CA_CERT", host))
+            .with_env(
                 "HELM_KUBEINSECURE_SKIP_TLS_VERIFY",
                 (cluster.validate_certs == Some(false)).then(|| "true".to_string()),
             );
         if let Some(content @ Value::Map(_)) = cluster.kubeconfig.map(Value::reveal) {
-            let text = content.revealed().to_json().to_string();
+            let text = content.reveal_deep().to_json().to_string();
             return host.with_private_file("kubeconfig", text.as_bytes(), |host, path| {
-                work(host, &helm.with("--kubeconfig", Some(path.display().to_string())))
+                work(host, &helm.with_option("--kubeconfig", Some(path.display().to_string())))
             });
         }
         let path = cluster
@@ -103,8 +104,7 @@ impl Helm {
             .map(|path| path.reveal().to_string())
             .filter(|path| !path.is_empty());
         let kubeconfig_from_env = || {
-            host.paths_of_variable("K8S_AUTH_KUBECONFIG")
-                .or_else(|| host.paths_of_variable("KUBECONFIG"))
+            host.env_var_paths("K8S_AUTH_KUBECONFIG").or_else(|| host.env_var_paths("KUBECONFIG"))
         };
         let paths = match path {
             Some(path) => kubeconfig_paths(&path, host)?,
@@ -113,28 +113,35 @@ impl Helm {
         let paths: Vec<String> = paths.iter().map(|path| path.display().to_string()).collect();
         let helm = match paths.as_slice() {
             [] => helm,
-            [path] => helm.with("--kubeconfig", Some(path.clone())),
+            [path] => helm.with_option("--kubeconfig", Some(path.clone())),
             // `--kubeconfig` accepts only one file, but `KUBECONFIG` accepts several.
-            paths => helm.with_variable("KUBECONFIG", Some(paths.join(":"))),
+            paths => helm.with_env("KUBECONFIG", Some(paths.join(":"))),
         };
         work(host, &helm)
     }
 
-    pub(crate) fn command<S: Into<String>>(&self, words: impl IntoIterator<Item = S>) -> Command {
+    pub(crate) fn command<S: Into<String>>(
+        &self,
+        helm_args: impl IntoIterator<Item = S>,
+    ) -> Command {
         let argv = std::iter::once(self.program.clone())
-            .chain(words.into_iter().map(Into::into))
+            .chain(helm_args.into_iter().map(Into::into))
             .chain(self.options.iter().cloned());
         Command { environment: self.environment.clone(), ..Command::new(argv) }
     }
 
     /// Runs a read-only `helm` command, in plans too, and parses its stdout as JSON.
-    pub(crate) fn query_json(&self, host: &mut Host, words: &[&str]) -> Result<Value, ModuleError> {
+    pub(crate) fn query_json(
+        &self,
+        host: &mut Host,
+        helm_args: &[&str],
+    ) -> Result<Value, ModuleError> {
         let output = host
-            .query(&self.command(words.iter().copied()))?
-            .require(&format!("`helm {}` failed", words[0]))?;
+            .query(&self.command(helm_args.iter().copied()))?
+            .require_success(&format!("`helm {}` failed", helm_args[0]))?;
         let json: serde_json::Value = serde_json::from_slice(&output.stdout).map_err(|e| {
-            Failure::new(format!("`helm {}` did not print valid JSON: {e}", words[0]))
-                .with("stdout", output.text())
+            Failure::new(format!("`helm {}` did not print valid JSON: {e}", helm_args[0]))
+                .with("stdout", output.stdout_text())
         })?;
         Ok(Value::from_json(&json))
     }
@@ -151,7 +158,10 @@ pub(crate) fn apply_change(
 ) -> Result<Option<Output>, ModuleError> {
     let mut output = None;
     host.perform_change(change, after, |host| {
-        output = host.perform(command)?.map(|output| output.require(error_context)).transpose()?;
+        output = host
+            .run_mutating(command)?
+            .map(|output| output.require_success(error_context))
+            .transpose()?;
         Ok(())
     })?;
     Ok(output)
@@ -165,7 +175,7 @@ pub(crate) fn with_command_output(
 ) -> Outcome {
     let output = output.unwrap_or_default();
     outcome
-        .with("command", command.line())
-        .with("stdout", output.text())
-        .with("stderr", output.errors())
+        .with("command", command.command_line())
+        .with("stdout", output.stdout_text())
+        .with("stderr", output.stderr_text())
 }

@@ -125,7 +125,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ));
     }
     let helm = Helm::new(host, args.binary_path.as_ref())?
-        .with("--namespace", Some(args.release_namespace.clone()));
+        .with_option("--namespace", Some(args.release_namespace.clone()));
     let cluster = ConnectionArgs {
         host: args.host.as_deref(),
         api_key: args.api_key.as_deref(),
@@ -152,10 +152,13 @@ fn converge_release(args: &Args, host: &mut Host, helm: &Helm) -> Result<Outcome
         return uninstall(args, host, helm, &name, &before);
     }
     let after = desired_state(args, host, helm, &before)?;
-    let command = install(args, helm, &before);
-    let same = |field: &str| before.get(field) == after.get(field);
-    if same("chart") && same("values") && before.get("status") == Some(&Value::str("deployed")) {
-        let status = status(args, host, helm)?;
+    let command = install_command(args, helm, &before);
+    let is_unchanged = |field: &str| before.get(field) == after.get(field);
+    if is_unchanged("chart")
+        && is_unchanged("values")
+        && before.get("status") == Some(&Value::str("deployed"))
+    {
+        let status = status_return_value(args, host, helm)?;
         return Ok(with_command_output(Outcome::new().with("status", status), &command, None));
     }
     let action = if matches!(before, Value::Null) { Action::Create } else { Action::Update };
@@ -167,11 +170,7 @@ fn converge_release(args: &Args, host: &mut Host, helm: &Helm) -> Result<Outcome
         );
         if old != new {
             change = if field == "values" {
-                change.field(
-                    field,
-                    secret_if_given_secret(args, old),
-                    secret_if_given_secret(args, new),
-                )
+                change.field(field, propagate_secrecy(args, old), propagate_secrecy(args, new))
             } else {
                 change.field(field, old, new)
             };
@@ -180,7 +179,7 @@ fn converge_release(args: &Args, host: &mut Host, helm: &Helm) -> Result<Outcome
     let output = apply_change(host, change, after, &command, "`helm` cannot install the release")?;
     let outcome = Outcome::new();
     let outcome = match output {
-        Some(_) => outcome.with("status", status(args, host, helm)?),
+        Some(_) => outcome.with("status", status_return_value(args, host, helm)?),
         None => outcome.with_unknown("status"),
     };
     Ok(with_command_output(outcome, &command, output))
@@ -197,18 +196,18 @@ fn uninstall(
     if matches!(before, Value::Null) || has_only_history && !args.purge {
         return Ok(Outcome::new());
     }
-    let mut words = vec!["uninstall".to_string(), args.release_name.clone()];
-    words.extend((!args.purge).then(|| "--keep-history".into()));
-    words.extend(args.disable_hook.then(|| "--no-hooks".into()));
-    words.extend(args.wait.then(|| "--wait".into()));
-    words.extend(
+    let mut helm_args = vec!["uninstall".to_string(), args.release_name.clone()];
+    helm_args.extend((!args.purge).then(|| "--keep-history".into()));
+    helm_args.extend(args.disable_hook.then(|| "--no-hooks".into()));
+    helm_args.extend(args.wait.then(|| "--wait".into()));
+    helm_args.extend(
         args.wait_timeout
             .iter()
             .chain(&args.timeout)
             .take(1)
             .flat_map(|time| ["--timeout".into(), time.clone()]),
     );
-    let command = helm.command(words);
+    let command = helm.command(helm_args);
     let mut change = Change::new(Action::Delete, KIND, name);
     change = change.field("chart", before.get("chart").cloned().unwrap_or_default(), Value::Null);
     let output =
@@ -221,9 +220,9 @@ fn list_entry(args: &Args, host: &mut Host, helm: &Helm) -> Result<Option<Value>
     let filter = format!("^{}$", args.release_name.replace('.', "\\."));
     let states =
         ["--deployed", "--failed", "--pending", "--superseded", "--uninstalled", "--uninstalling"];
-    let words: Vec<&str> =
+    let helm_args: Vec<&str> =
         ["list", "--output", "json", "--filter", &filter].into_iter().chain(states).collect();
-    let found = helm.query_json(host, &words)?;
+    let found = helm.query_json(host, &helm_args)?;
     Ok(found.as_list().and_then(<[Value]>::last).cloned())
 }
 
@@ -248,25 +247,25 @@ fn values_or_empty(values: Value) -> Value {
 
 /// Builds the return value `status`: the release's entry in `helm list` with its values; null if
 /// there is no release.
-fn status(args: &Args, host: &mut Host, helm: &Helm) -> Result<Value, ModuleError> {
+fn status_return_value(args: &Args, host: &mut Host, helm: &Helm) -> Result<Value, ModuleError> {
     let Some(release) = list_entry(args, host, helm)? else { return Ok(Value::Null) };
     let mut status = release.as_map().cloned().unwrap_or_default();
     let version = status.shift_remove("app_version").unwrap_or_default();
     status.insert(Value::str("appversion"), version);
     let values =
         helm.query_json(host, &["get", "values", &args.release_name, "--output", "json"])?;
-    status.insert(Value::str("values"), secret_if_given_secret(args, values_or_empty(values)));
+    status.insert(Value::str("values"), propagate_secrecy(args, values_or_empty(values)));
     Ok(status.into())
 }
 
 /// Marks the release's values as secret if any value that the task gives is secret.
-fn secret_if_given_secret(args: &Args, values: Value) -> Value {
-    let given = args
+fn propagate_secrecy(args: &Args, values: Value) -> Value {
+    let has_secret_input = args
         .set_values
         .iter()
         .chain([&args.release_values])
         .any(|map| Value::from(map.clone()).has_secret());
-    if given { values.into_secret() } else { values }
+    if has_secret_input { values.into_secret() } else { values }
 }
 
 /// Returns the `chart`, `values` and `status` that the release should have, from
@@ -280,22 +279,22 @@ fn desired_state(
     if args.dependency_update {
         let chart = args.chart_ref.clone().unwrap_or_default();
         let command = helm.command(["dependency", "update", chart.as_str()]);
-        let Some(output) = host.perform(&command)? else {
+        let Some(output) = host.run_mutating(&command)? else {
             return Err(ModuleError::Unknown(format!("what the chart {chart} depends on")));
         };
-        output.require("cannot fetch the chart's dependencies")?;
+        output.require_success("cannot fetch the chart's dependencies")?;
     }
-    let mut words = vec!["install".to_string(), args.release_name.clone()];
-    words.extend(chart_arguments(args));
-    words.extend(["--dry-run", "--output", "json"].map(str::to_string));
+    let mut helm_args = vec!["install".to_string(), args.release_name.clone()];
+    helm_args.extend(chart_arguments(args));
+    helm_args.extend(["--dry-run", "--output", "json"].map(str::to_string));
     // Use a temporary cache, so that the dry run's downloads are not kept.
     let output = host.with_private_file("chart", b"", |host, path| {
         let cache = path.parent().unwrap_or(Path::new("/tmp")).display().to_string();
-        let helm = helm.clone().with_variable("HELM_CONTENT_CACHE", Some(cache));
-        host.query(&with_values(args, helm.command(words)))
+        let helm = helm.clone().with_env("HELM_CONTENT_CACHE", Some(cache));
+        host.query(&with_values(args, helm.command(helm_args)))
     })?;
-    let output = output.require("`helm` cannot read the chart")?;
-    let text = output.text();
+    let output = output.require_success("`helm` cannot read the chart")?;
+    let text = output.stdout_text();
     let json: serde_json::Value = serde_json::from_str(&text[text.find('{').unwrap_or(0)..])
         .map_err(|e| {
             ModuleError::failed(format!("the output of Helm's dry run is not JSON: {e}"))
@@ -324,17 +323,17 @@ fn merge_values(base: Value, overrides: Value) -> Value {
     };
     let mut all = base_map.clone();
     for (key, value) in override_map {
-        let known = all.get(key).cloned().unwrap_or_default();
-        all.insert(key.clone(), merge_values(known, value.clone()));
+        let base_value = all.get(key).cloned().unwrap_or_default();
+        all.insert(key.clone(), merge_values(base_value, value.clone()));
     }
     all.into()
 }
 
 /// Returns the `helm` arguments for the chart, its values, and how both are read.
 fn chart_arguments(args: &Args) -> Vec<String> {
-    let mut words: Vec<String> = args.chart_ref.iter().cloned().collect();
+    let mut helm_args: Vec<String> = args.chart_ref.iter().cloned().collect();
     let mut option = |name: &str, value: Option<&String>| {
-        words.extend(value.into_iter().flat_map(|v| [name.to_string(), v.clone()]))
+        helm_args.extend(value.into_iter().flat_map(|v| [name.to_string(), v.clone()]))
     };
     option("--version", args.chart_version.as_ref());
     option("--repo", args.chart_repo_url.as_ref());
@@ -342,8 +341,8 @@ fn chart_arguments(args: &Args) -> Vec<String> {
     if !args.release_values.is_empty() {
         option("--values", Some(&"-".to_string()));
     }
-    for given in &args.set_values {
-        let text = |name: &str| given.get(name).map(ToString::to_string);
+    for entry in &args.set_values {
+        let text = |name: &str| entry.get(name).map(ToString::to_string);
         let set_flag = match text("value_type").as_deref() {
             Some("string") => "--set-string",
             Some("json") => "--set-json",
@@ -358,26 +357,26 @@ fn chart_arguments(args: &Args) -> Vec<String> {
         (args.plain_http, "--plain-http"),
         (args.insecure_skip_tls_verify, "--insecure-skip-tls-verify"),
     ] {
-        words.extend(enabled.then(|| name.to_string()));
+        helm_args.extend(enabled.then(|| name.to_string()));
     }
-    words
+    helm_args
 }
 
 /// Passes `release_values` to the command on stdin, as they may be secret.
 fn with_values(args: &Args, command: Command) -> Command {
     let stdin = (!args.release_values.is_empty())
-        .then(|| Value::from(args.release_values.clone()).revealed().to_json().to_string());
+        .then(|| Value::from(args.release_values.clone()).reveal_deep().to_json().to_string());
     Command { stdin: stdin.map(String::into_bytes), ..command }
 }
 
 /// Builds the `helm install` command, or `helm upgrade --install` if the release exists and
 /// `replace` is not set.
-fn install(args: &Args, helm: &Helm, before: &Value) -> Command {
+fn install_command(args: &Args, helm: &Helm, before: &Value) -> Command {
     let is_new = matches!(before, Value::Null) || args.replace;
     let start: &[&str] = if is_new { &["install"] } else { &["upgrade", "--install"] };
-    let mut words: Vec<String> = start.iter().map(|word| word.to_string()).collect();
-    words.push(args.release_name.clone());
-    words.extend(chart_arguments(args));
+    let mut helm_args: Vec<String> = start.iter().map(|word| word.to_string()).collect();
+    helm_args.push(args.release_name.clone());
+    helm_args.extend(chart_arguments(args));
     let reuse = !args.reset_values && args.reuse_values == Some(true);
     for (enabled, name) in [
         (args.create_namespace, "--create-namespace"),
@@ -394,7 +393,7 @@ fn install(args: &Args, helm: &Helm, before: &Value) -> Command {
             "--reset-then-reuse-values",
         ),
     ] {
-        words.extend(enabled.then(|| name.to_string()));
+        helm_args.extend(enabled.then(|| name.to_string()));
     }
     let time = args.wait_timeout.as_ref().or(args.timeout.as_ref()).cloned();
     let history = args.history_max.filter(|_| !is_new).map(|count| count.to_string());
@@ -403,16 +402,16 @@ fn install(args: &Args, helm: &Helm, before: &Value) -> Command {
         ("--history-max", history),
         ("--post-renderer", args.post_renderer.clone()),
     ] {
-        words.extend(value.into_iter().flat_map(|value| [name.to_string(), value]));
+        helm_args.extend(value.into_iter().flat_map(|value| [name.to_string(), value]));
     }
-    with_values(args, helm.command(words))
+    with_values(args, helm.command(helm_args))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use contract::test_support;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use protocol::arguments::Arguments;
     use serde_json::json;
 
@@ -435,8 +434,8 @@ esac
 
     #[test]
     fn installs_upgrades_and_removes() {
-        let mut bench = Bench::new();
-        bench.program("helm", HELM);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("helm", HELM);
         let args = |replicas: u8| json!({"name": "web", "namespace": "shop", "chart_ref": "stable/nginx", "values": {"replicas": replicas}, "binary_path": "/scratch/helm"});
         let (outcome, changes) = bench.assert_converges(&MODULE, args(1));
         assert_eq!(
@@ -458,17 +457,21 @@ esac
 
     #[test]
     fn installs_and_upgrades_use_the_task_options() {
-        let mut bench = Bench::new();
-        bench.program("helm", HELM);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("helm", HELM);
         let mut line = |more: serde_json::Value, before: &Value| {
-            let given = test_support::merged(
+            let given = test_support::merge_arguments(
                 json!({"name": "web", "namespace": "shop", "chart_ref": "nginx"}),
                 &more,
             );
             let args = Args::parse("helm", Value::from_json(&given).as_map().unwrap()).unwrap();
-            install(&args, &Helm::new(&mut bench.host, Some(&"helm".into())).unwrap(), before)
-                .argv
-                .join(" ")
+            install_command(
+                &args,
+                &Helm::new(&mut bench.host, Some(&"helm".into())).unwrap(),
+                before,
+            )
+            .argv
+            .join(" ")
         };
         let there = Value::map([("status", Value::str("deployed"))]);
         let safe = json!({"atomic": true, "wait": true, "wait_timeout": "7m", "force": true, "history_max": 3});
@@ -507,12 +510,12 @@ esac
 
     #[test]
     fn helm_receives_the_cluster_options() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         // Log the mutating commands, with the settings passed in the environment.
         let notes = "case \"$*\" in *--dry-run*|list*|get*) ;; *) echo \"$HELM_KUBETOKEN $HELM_KUBEINSECURE_SKIP_TLS_VERIFY $*\" >>\"$0.said\" ;; esac\n";
-        bench.program("helm", HELM.replacen("case", &format!("{notes}case"), 1));
+        bench.install_program("helm", HELM.replacen("case", &format!("{notes}case"), 1));
         let mut output = |more: serde_json::Value| {
-            let given = test_support::merged(
+            let given = test_support::merge_arguments(
                 json!({"name": "web", "namespace": "shop", "binary_path": "/scratch/helm"}),
                 &more,
             );
@@ -541,9 +544,9 @@ esac
 
     #[test]
     fn a_token_is_the_only_login() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let notes = "case \"$*\" in *--dry-run*|list*|get*) ;; *) for last; do :; done; cat \"$last\" >\"$0.config\" ;; esac\n";
-        bench.program("helm", HELM.replacen("case", &format!("{notes}case"), 1));
+        bench.install_program("helm", HELM.replacen("case", &format!("{notes}case"), 1));
         bench.write(
             "config",
             "{contexts: [{name: far, context: {cluster: c, user: admin}}], clusters: [{name: c, cluster: {server: 'https://c', \

@@ -90,7 +90,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 if matches!(before, Value::Null) { Action::Create } else { Action::Update };
             (
                 Change::new(action, KIND, name).field("url", before, url.as_str()),
-                add(args, &helm, url),
+                repo_add_command(args, &helm, url),
                 Value::str(url),
             )
         }
@@ -114,23 +114,23 @@ fn repository_url(host: &mut Host, helm: &Helm, name: &str) -> Result<Value, Mod
 }
 
 /// Builds the `helm repo add` command, with the password on stdin.
-fn add(args: &Args, helm: &Helm, url: &str) -> Command {
-    let mut words = vec!["repo", "add", args.repo_name.as_str(), url];
-    words.extend(args.repo_username.iter().flat_map(|user| ["--username", user.as_str()]));
-    words.extend(args.repo_password.as_ref().map(|_| "--password-stdin"));
-    words.extend(args.force_update.then_some("--force-update"));
-    words.extend(args.pass_credentials.then_some("--pass-credentials"));
-    words.extend(args.insecure_skip_tls_verify.then_some("--insecure-skip-tls-verify"));
+fn repo_add_command(args: &Args, helm: &Helm, url: &str) -> Command {
+    let mut helm_args = vec!["repo", "add", args.repo_name.as_str(), url];
+    helm_args.extend(args.repo_username.iter().flat_map(|user| ["--username", user.as_str()]));
+    helm_args.extend(args.repo_password.as_ref().map(|_| "--password-stdin"));
+    helm_args.extend(args.force_update.then_some("--force-update"));
+    helm_args.extend(args.pass_credentials.then_some("--pass-credentials"));
+    helm_args.extend(args.insecure_skip_tls_verify.then_some("--insecure-skip-tls-verify"));
     Command {
         stdin: args.repo_password.as_ref().map(|password| password.clone().into_bytes()),
-        ..helm.command(words)
+        ..helm.command(helm_args)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     /// A fake `helm` that stores a single repository in a file.
@@ -145,13 +145,13 @@ esac
 
     #[test]
     fn another_url_needs_force() {
-        let mut bench = Bench::new();
-        bench.program("helm", HELM);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("helm", HELM);
         let args = |url: &str, force: bool| json!({"name": "a", "url": url, "force": force, "binary_path": "/scratch/helm"});
         bench.assert_converges(&MODULE, args("https://a", false));
         assert!(
             bench
-                .failure(&MODULE, args("https://b", false))
+                .expect_failure(&MODULE, args("https://b", false))
                 .contains("already have a repository named a")
         );
         bench.assert_converges(&MODULE, args("https://b", true));
@@ -164,8 +164,8 @@ esac
 
     #[test]
     fn repository_with_authentication() {
-        let mut bench = Bench::new();
-        bench.program(
+        let mut bench = ModuleHarness::new();
+        bench.install_program(
             "helm",
             "#!/bin/sh\n[ \"$2\" = add ] && { echo \"$*\"; cat; } >\"$0.said\"\necho '[]'\n",
         );

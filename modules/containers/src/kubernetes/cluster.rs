@@ -69,7 +69,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .map(|(_, password)| Value::str(password).into_secret())
                 .unwrap_or_default(),
         ),
-        ("proxy", base.proxy.as_deref().map(host::clients::http::without_password).into()),
+        ("proxy", base.proxy.as_deref().map(host::clients::http::without_credentials).into()),
     ]);
     let server = Value::map([("kubernetes", Value::from_json(&version))]);
     let version =
@@ -104,14 +104,14 @@ fn describe_resources(list: &Json, preferred: bool) -> Value {
 mod tests {
     use super::super::server::Server;
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     #[test]
     fn kinds_by_group_and_version() {
         let server = Server::start();
         let (outcome, changes) =
-            Bench::new().assert_converges(&MODULE, json!({"host": server.url}));
+            ModuleHarness::new().assert_converges(&MODULE, json!({"host": server.url}));
         let returned = Value::from(outcome.returns).to_json();
         assert!(changes.is_empty());
         assert_eq!(returned["version"]["server"]["kubernetes"]["gitVersion"], "v1.31.0");
@@ -123,7 +123,7 @@ mod tests {
     fn the_client_certificate_is_part_of_the_connection() {
         let server = Server::start();
         let args = json!({"host": server.url, "client_cert": "/scratch/admin.crt"});
-        let (outcome, _) = Bench::new().apply(&MODULE, args);
+        let (outcome, _) = ModuleHarness::new().apply(&MODULE, args);
         let returned = Value::from(outcome.returns).to_json();
         let file = returned["connection"]["cert_file"].as_str().unwrap();
         assert!(file.ends_with("/admin.crt"), "{file}");

@@ -10,17 +10,23 @@ const SERVER_MANAGED_FIELDS: &[&str] =
 
 /// Returns the change from `before` to `after`, or `None` if nothing differs. Null means that the
 /// object does not exist.
-pub(crate) fn change(kind: &str, title: &str, before: &Json, after: &Json) -> Option<Change> {
+pub(crate) fn diff_object(
+    kind: &str,
+    qualified_name: &str,
+    before: &Json,
+    after: &Json,
+) -> Option<Change> {
     let action = match (before.is_null(), after.is_null()) {
         (true, _) => Action::Create,
         (_, true) => Action::Delete,
         _ => Action::Update,
     };
-    let mut change = Change::new(action, kind, title);
+    let mut change = Change::new(action, kind, qualified_name);
     match action {
         Action::Create => {
             for (name, part) in displayed_fields(after) {
-                change = change.field(&name, Value::Null, to_marked_value(kind, &name, &part));
+                change =
+                    change.field(&name, Value::Null, to_value_marking_secrets(kind, &name, &part));
             }
         }
         Action::Delete => change = change.field("state", "present", Value::Null),
@@ -30,8 +36,8 @@ pub(crate) fn change(kind: &str, title: &str, before: &Json, after: &Json) -> Op
             for (name, before, after) in fields {
                 change = change.field(
                     &name,
-                    to_marked_value(kind, &name, before),
-                    to_marked_value(kind, &name, after),
+                    to_value_marking_secrets(kind, &name, before),
+                    to_value_marking_secrets(kind, &name, after),
                 );
             }
             if change.fields.is_empty() {
@@ -47,16 +53,16 @@ pub(crate) fn change(kind: &str, title: &str, before: &Json, after: &Json) -> Op
 pub(crate) fn to_return_value(object: &Json, hidden: &[String]) -> Value {
     let mut object = object.clone();
     for path in hidden {
-        hide(&mut object, path);
+        remove_field(&mut object, path);
     }
     let kind = object["kind"].as_str().unwrap_or_default().to_string();
     let all = object.as_object().into_iter().flatten();
-    Value::map(all.map(|(name, part)| (name, to_marked_value(&kind, name, part))))
+    Value::map(all.map(|(name, part)| (name, to_value_marking_secrets(&kind, name, part))))
 }
 
 /// Removes the field at a dotted path. A name that contains dots is written in brackets:
 /// `metadata.annotations[a.b/c]`.
-fn hide(object: &mut Json, path: &str) {
+fn remove_field(object: &mut Json, path: &str) {
     let path = path.trim_start_matches('.');
     let (first, rest) = match path.strip_prefix('[').and_then(|bracketed| bracketed.split_once(']'))
     {
@@ -65,28 +71,34 @@ fn hide(object: &mut Json, path: &str) {
     };
     match object {
         Json::Object(fields) if rest.is_empty() => drop(fields.shift_remove(first)),
-        Json::Object(fields) => fields.get_mut(first).into_iter().for_each(|part| hide(part, rest)),
+        Json::Object(fields) => {
+            fields.get_mut(first).into_iter().for_each(|part| remove_field(part, rest))
+        }
         Json::Array(items) => {
             let Some(index) = first.parse().ok().filter(|index| *index < items.len()) else {
                 return;
             };
-            if rest.is_empty() { drop(items.remove(index)) } else { hide(&mut items[index], rest) }
+            if rest.is_empty() {
+                drop(items.remove(index))
+            } else {
+                remove_field(&mut items[index], rest)
+            }
         }
         _ => {}
     }
 }
 
 /// Converts an object's field at `path` to a value, marked secret if it holds a Secret's content.
-fn to_marked_value(kind: &str, path: &str, part: &Json) -> Value {
+fn to_value_marking_secrets(kind: &str, path: &str, part: &Json) -> Value {
     let value = Value::from_json(part);
-    let content = ["data", "stringData"]
+    let is_content = ["data", "stringData"]
         .iter()
         .any(|n| path == *n || path.strip_prefix(n).is_some_and(|rest| rest.starts_with('.')));
     // kubectl's `last-applied-configuration` annotation repeats the content.
-    let repeated = path == "metadata" || path.ends_with("/last-applied-configuration");
+    let may_repeat_content = path == "metadata" || path.ends_with("/last-applied-configuration");
     if kind == "Secret"
         && !part.is_null()
-        && (content || repeated && part.to_string().contains("last-applied"))
+        && (is_content || may_repeat_content && part.to_string().contains("last-applied"))
     {
         return value.into_secret();
     }
@@ -157,13 +169,14 @@ fn collect_differences<'a>(
 
 /// Merges `declared` recursively into `planned`, to predict an object that is declared again before
 /// it exists.
-pub(crate) fn merged(planned: &Json, declared: &Json) -> Json {
+pub(crate) fn deep_merge(planned: &Json, declared: &Json) -> Json {
     let (Json::Object(planned), Json::Object(declared)) = (planned, declared) else {
         return declared.clone();
     };
     let mut out = planned.clone();
     for (name, part) in declared {
-        let part = planned.get(name).map_or_else(|| part.clone(), |planned| merged(planned, part));
+        let part =
+            planned.get(name).map_or_else(|| part.clone(), |planned| deep_merge(planned, part));
         out.insert(name.clone(), part);
     }
     Json::Object(out)
@@ -245,11 +258,11 @@ mod tests {
         let mut new = old.clone();
         new["metadata"]["generation"] = json!(2);
         new["status"] = json!({});
-        assert_eq!(change("Deployment", "n/web", &old, &new), None);
+        assert_eq!(diff_object("Deployment", "n/web", &old, &new), None);
         new["spec"]["replicas"] = json!(2);
         new["spec"]["containers"][0]["image"] = json!("a:2");
         new["metadata"]["labels"] = json!({"b": "1"});
-        let fields: Vec<String> = change("Deployment", "n/web", &old, &new)
+        let fields: Vec<String> = diff_object("Deployment", "n/web", &old, &new)
             .unwrap()
             .fields
             .into_iter()
@@ -271,7 +284,7 @@ mod tests {
         let old = json!({"kind": "Secret", "data": {"p": "b2xk"}, "type": "Opaque"});
         let new = json!({"kind": "Secret", "data": {"p": "bmV3"}, "type": "Opaque"});
         for (before, after) in [(&old, &new), (&Json::Null, &new)] {
-            let fields = change("Secret", "n/s", before, after).unwrap().fields;
+            let fields = diff_object("Secret", "n/s", before, after).unwrap().fields;
             let reported: Vec<String> = fields
                 .iter()
                 .flat_map(|f| [f.before.redacted().to_string(), f.after.redacted().to_string()])

@@ -8,8 +8,8 @@
 mod kubeconfig;
 
 use host::Host;
-use host::clients::docker::escaped;
-use host::clients::http::{Redirects, Request, matches_no_proxy};
+use host::clients::docker::url_encode;
+use host::clients::http::{RedirectPolicy, Request, matches_no_proxy};
 pub(crate) use kubeconfig::standalone_kubeconfig;
 use kubeconfig::{Context, Kubeconfig};
 use protocol::outcome::{Failure, ModuleError};
@@ -51,9 +51,9 @@ pub(crate) struct Cluster {
 
 /// The credentials for an API server.
 #[derive(Default)]
-struct Login {
+struct Credentials {
     token: Option<String>,
-    password: Option<(String, String)>,
+    basic_auth: Option<(String, String)>,
     certificate: Option<(PathBuf, Option<PathBuf>)>,
 }
 
@@ -69,14 +69,14 @@ pub(crate) struct Impersonation {
 
 /// Returns the argument, else the environment variable `K8S_AUTH_<name>`. Empty values count as
 /// unset.
-fn argument_or_env(given: Option<&str>, name: &str, host: &Host) -> Option<String> {
-    let given = given.map(str::to_string).filter(|text| !text.is_empty());
-    given.or_else(|| variable(name, host))
+fn argument_or_env(argument: Option<&str>, name: &str, host: &Host) -> Option<String> {
+    let argument = argument.map(str::to_string).filter(|text| !text.is_empty());
+    argument.or_else(|| k8s_auth_variable(name, host))
 }
 
 /// Returns the environment variable `K8S_AUTH_<name>`, unless it is empty.
-fn variable(name: &str, host: &Host) -> Option<String> {
-    host.variable(&format!("K8S_AUTH_{name}")).filter(|text| !text.is_empty())
+fn k8s_auth_variable(name: &str, host: &Host) -> Option<String> {
+    host.env_var(&format!("K8S_AUTH_{name}")).filter(|text| !text.is_empty())
 }
 
 impl ConnectionArgs<'_> {
@@ -84,8 +84,8 @@ impl ConnectionArgs<'_> {
     /// then the kubeconfig or the pod's service account.
     pub(crate) fn cluster(&self, host: &mut Host) -> Result<Cluster, ModuleError> {
         let address = argument_or_env(self.host, "HOST", host);
-        let login = self.login(host)?;
-        let context = self.context(address.is_some(), login.is_some(), host)?;
+        let login = self.credentials(host)?;
+        let context = self.load_context(address.is_some(), login.is_some(), host)?;
         let mut cluster = match (&context, &address) {
             (Some(context), _) => context.cluster()?,
             (None, Some(url)) => Cluster {
@@ -102,7 +102,7 @@ impl ConnectionArgs<'_> {
         }
         match (login, &context) {
             (Some(login), _) => login.apply_to(base),
-            (None, Some(context)) => context.log_in(base, host)?,
+            (None, Some(context)) => context.apply_credentials(base, host)?,
             (None, None) => {}
         }
         self.apply_tls_settings(base, host);
@@ -118,31 +118,33 @@ impl ConnectionArgs<'_> {
 
     /// Returns the credentials that the task gives, else those in the environment; `None` if
     /// neither has any.
-    fn login(&self, host: &Host) -> Result<Option<Login>, ModuleError> {
+    fn credentials(&self, host: &Host) -> Result<Option<Credentials>, ModuleError> {
         let text = |given: Option<&str>| given.map(str::to_string).filter(|text| !text.is_empty());
         let path = |given: Option<&Path>| {
             given.map(Path::to_path_buf).filter(|path| !path.as_os_str().is_empty())
         };
         let password = argument_or_env(self.password, "PASSWORD", host);
-        let key = path(self.client_key).or_else(|| variable("KEY_FILE", host).map(PathBuf::from));
-        let build_login =
-            |token: Option<String>, user: Option<String>, certificate: Option<PathBuf>| Login {
-                token,
-                password: user.map(|user| (user, password.clone().unwrap_or_default())),
-                certificate: certificate.map(|certificate| (certificate, key.clone())),
-            };
+        let key = path(self.client_key)
+            .or_else(|| k8s_auth_variable("KEY_FILE", host).map(PathBuf::from));
+        let build_login = |token: Option<String>,
+                           user: Option<String>,
+                           certificate: Option<PathBuf>| Credentials {
+            token,
+            basic_auth: user.map(|user| (user, password.clone().unwrap_or_default())),
+            certificate: certificate.map(|certificate| (certificate, key.clone())),
+        };
         let mut login =
             build_login(text(self.api_key), text(self.username), path(self.client_cert));
         if login.is_empty() {
-            let user = variable("USERNAME", host).filter(|_| password.is_some());
+            let user = k8s_auth_variable("USERNAME", host).filter(|_| password.is_some());
             login = build_login(
-                variable("API_KEY", host),
+                k8s_auth_variable("API_KEY", host),
                 user,
-                variable("CERT_FILE", host).map(PathBuf::from),
+                k8s_auth_variable("CERT_FILE", host).map(PathBuf::from),
             );
         }
         for (lacks_counterpart, argument, counterpart) in [
-            (text(self.password).is_some() && login.password.is_none(), "password", "username"),
+            (text(self.password).is_some() && login.basic_auth.is_none(), "password", "username"),
             (
                 path(self.client_key).is_some() && login.certificate.is_none(),
                 "client_key",
@@ -164,20 +166,20 @@ impl ConnectionArgs<'_> {
     pub(crate) fn needs_generated_kubeconfig(&self, host: &Host) -> Result<bool, ModuleError> {
         let names_kubeconfig = self.kubeconfig.is_some_and(Value::truthy)
             || argument_or_env(self.context, "CONTEXT", host).is_some()
-            || variable("KUBECONFIG", host).is_some()
-            || host.variable("KUBECONFIG").is_some_and(|paths| !paths.is_empty());
+            || k8s_auth_variable("KUBECONFIG", host).is_some()
+            || host.env_var("KUBECONFIG").is_some_and(|paths| !paths.is_empty());
         let overrides_server =
             argument_or_env(self.host, "HOST", host).is_some() && !names_kubeconfig;
         let impersonates =
             self.impersonation(Impersonation::default(), host) != Impersonation::default();
         let has_proxy = argument_or_env(self.proxy, "PROXY", host).is_some()
             || argument_or_env(self.no_proxy, "NO_PROXY", host).is_some();
-        Ok(overrides_server || impersonates || has_proxy || self.login(host)?.is_some())
+        Ok(overrides_server || impersonates || has_proxy || self.credentials(host)?.is_some())
     }
 
     /// Loads the kubeconfig and returns the context to use. Returns `None` if the task's URL or
     /// credentials make it unnecessary, or if none was requested and `~/.kube/config` is missing.
-    fn context(
+    fn load_context(
         &self,
         has_address: bool,
         has_login: bool,
@@ -185,10 +187,10 @@ impl ConnectionArgs<'_> {
     ) -> Result<Option<Context>, ModuleError> {
         let name = argument_or_env(self.context, "CONTEXT", host);
         let name = name.as_deref();
-        let given = match self.kubeconfig.map(Value::reveal) {
+        let explicit_paths = match self.kubeconfig.map(Value::reveal) {
             Some(content @ Value::Map(_)) => {
                 let mut config = Kubeconfig::default();
-                config.add(content.revealed().to_json(), Path::new("/"));
+                config.add(content.reveal_deep().to_json(), Path::new("/"));
                 return config.context(name).map(Some);
             }
             Some(Value::Str(path)) => Some(path.to_string()).filter(|path| !path.is_empty()),
@@ -199,17 +201,16 @@ impl ConnectionArgs<'_> {
                 ));
             }
         };
-        if given.is_none() && has_address && has_login {
+        if explicit_paths.is_none() && has_address && has_login {
             return Ok(None);
         }
-        let paths_from_env = host
-            .paths_of_variable("K8S_AUTH_KUBECONFIG")
-            .or_else(|| host.paths_of_variable("KUBECONFIG"));
-        let is_explicit = given.is_some() || paths_from_env.is_some() || name.is_some();
+        let paths_from_env =
+            host.env_var_paths("K8S_AUTH_KUBECONFIG").or_else(|| host.env_var_paths("KUBECONFIG"));
+        let is_explicit = explicit_paths.is_some() || paths_from_env.is_some() || name.is_some();
         if has_address && !is_explicit {
             return Ok(None);
         }
-        let paths = match (given, paths_from_env) {
+        let paths = match (explicit_paths, paths_from_env) {
             (Some(list), _) => kubeconfig_paths(&list, host)?,
             (None, Some(paths)) => paths,
             (None, None) => vec![host.expand_home("~/.kube/config")],
@@ -218,7 +219,7 @@ impl ConnectionArgs<'_> {
         let mut any_exists = false;
         for path in &paths {
             let Some(bytes) = host.files().read(path)? else { continue };
-            let content = yaml(&String::from_utf8_lossy(&bytes))
+            let content = parse_yaml_documents(&String::from_utf8_lossy(&bytes))
                 .map_err(|why| ModuleError::failed(format!("{}: {why}", path.display())))?;
             config.add(
                 content.into_iter().next().unwrap_or_default(),
@@ -246,13 +247,13 @@ impl ConnectionArgs<'_> {
         let authorities =
             self.ca_cert.map(Path::to_path_buf).filter(|path| !path.as_os_str().is_empty());
         if let Some(authorities) =
-            authorities.or_else(|| variable("SSL_CA_CERT", host).map(PathBuf::from))
+            authorities.or_else(|| k8s_auth_variable("SSL_CA_CERT", host).map(PathBuf::from))
         {
             (base.ca_path, base.pem.authorities) = (Some(authorities), None);
         }
         let validate = || {
             Some(!matches!(
-                variable("VERIFY_SSL", host)?.to_lowercase().as_str(),
+                k8s_auth_variable("VERIFY_SSL", host)?.to_lowercase().as_str(),
                 "0" | "n" | "no" | "f" | "false" | "off"
             ))
         };
@@ -266,7 +267,9 @@ impl ConnectionArgs<'_> {
         let has_proxy_header = |name: &str| {
             let given =
                 self.proxy_headers.and_then(|headers| headers.get(name)).is_some_and(Value::truthy);
-            given || variable(&format!("PROXY_HEADERS_{}", name.to_uppercase()), host).is_some()
+            given
+                || k8s_auth_variable(&format!("PROXY_HEADERS_{}", name.to_uppercase()), host)
+                    .is_some()
         };
         if has_proxy_header("basic_auth") || has_proxy_header("proxy_basic_auth") {
             let failure = Failure::new("k8s: credentials in `proxy_headers` are not supported");
@@ -296,7 +299,7 @@ impl ConnectionArgs<'_> {
     fn impersonation(&self, fallback: Impersonation, host: &Host) -> Impersonation {
         let (user, groups) = self.impersonate;
         let listed = || {
-            variable("IMPERSONATE_GROUPS", host)
+            k8s_auth_variable("IMPERSONATE_GROUPS", host)
                 .map(|list| list.split(',').map(|name| name.trim().to_string()).collect())
         };
         let groups =
@@ -312,18 +315,18 @@ impl ConnectionArgs<'_> {
     }
 }
 
-impl Login {
+impl Credentials {
     fn is_empty(&self) -> bool {
-        self.token.is_none() && self.password.is_none() && self.certificate.is_none()
+        self.token.is_none() && self.basic_auth.is_none() && self.certificate.is_none()
     }
 
     /// Puts these credentials into the base request, replacing any that it has.
     fn apply_to(self, base: &mut Request) {
         base.headers.retain(|(name, _)| name != "Authorization");
         base.pem.client = None;
-        (base.login, base.client_certificate) = (self.password, self.certificate);
+        (base.login, base.client_certificate) = (self.basic_auth, self.certificate);
         if let Some(token) = self.token {
-            bearer(base, &token);
+            set_bearer_token(base, &token);
         }
     }
 }
@@ -343,7 +346,7 @@ impl Impersonation {
         all.extend(
             self.extra
                 .iter()
-                .map(|(name, value)| header(&format!("Extra-{}", escaped(name)), value)),
+                .map(|(name, value)| header(&format!("Extra-{}", url_encode(name)), value)),
         );
         Ok(all)
     }
@@ -361,11 +364,11 @@ pub(crate) fn kubeconfig_paths(list: &str, host: &mut Host) -> Result<Vec<PathBu
 
 /// Returns a base GET request for an API server, without credentials and following no redirects.
 pub(super) fn base_request(url: &str) -> Request {
-    Request { agent: "engine".into(), redirects: Redirects::None, ..Request::get(url) }
+    Request { agent: "engine".into(), redirects: RedirectPolicy::None, ..Request::get(url) }
 }
 
 /// Sets the request's `Authorization` header to this bearer token.
-pub(super) fn bearer(base: &mut Request, token: &str) {
+pub(super) fn set_bearer_token(base: &mut Request, token: &str) {
     base.headers.retain(|(name, _)| name != "Authorization");
     base.headers.push(("Authorization".into(), format!("Bearer {}", token.trim())));
 }
@@ -375,7 +378,7 @@ pub(super) fn bearer(base: &mut Request, token: &str) {
 fn in_cluster_config(host: &mut Host) -> Result<Cluster, ModuleError> {
     let account = Path::new(SERVICE_ACCOUNT_DIR);
     let address =
-        host.variable("KUBERNETES_SERVICE_HOST").zip(host.variable("KUBERNETES_SERVICE_PORT"));
+        host.env_var("KUBERNETES_SERVICE_HOST").zip(host.env_var("KUBERNETES_SERVICE_PORT"));
     let token = host.files().read(&account.join("token"))?;
     let (Some((name, port)), Some(token)) = (address, token) else {
         let failure = Failure::new(
@@ -386,7 +389,7 @@ fn in_cluster_config(host: &mut Host) -> Result<Cluster, ModuleError> {
     };
     let name = if name.contains(':') { format!("[{name}]") } else { name };
     let mut base = base_request(&format!("https://{name}:{port}"));
-    bearer(&mut base, &String::from_utf8_lossy(&token));
+    set_bearer_token(&mut base, &String::from_utf8_lossy(&token));
     base.ca_path = Some(account.join("ca.crt"));
     let namespace = host.files().read(&account.join("namespace"))?;
     let namespace = namespace
@@ -400,7 +403,7 @@ fn in_cluster_config(host: &mut Host) -> Result<Cluster, ModuleError> {
 }
 
 /// Parses YAML into its documents, skipping empty ones.
-pub(crate) fn yaml(text: &str) -> Result<Vec<Json>, String> {
+pub(crate) fn parse_yaml_documents(text: &str) -> Result<Vec<Json>, String> {
     use serde::Deserialize;
     let documents = serde_yaml::Deserializer::from_str(text)
         .map(|document| Json::deserialize(document).map_err(|e| e.to_string()));
@@ -410,7 +413,7 @@ pub(crate) fn yaml(text: &str) -> Result<Vec<Json>, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
 
     const CONFIG: &str = "apiVersion: v1\nkind: Config\ncurrent-context: a\ncontexts:\n- {name: a, context: {cluster: c, user: u, namespace: n}}\n\
         - {name: b, context: {cluster: c, user: x}}\n- {name: m, context: {cluster: c, user: missing}}\nclusters:\n\
@@ -425,10 +428,10 @@ mod tests {
     }
 
     fn given(text: &str, context: Option<&str>) -> Result<Cluster, String> {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("config", text);
         let path = Value::str(bench.path("config").display().to_string());
-        bench.host.begin(true, Vec::new());
+        bench.host.begin_module_run(true, Vec::new());
         ConnectionArgs { kubeconfig: Some(&path), context, ..ConnectionArgs::default() }
             .cluster(&mut bench.host)
             .map_err(said)
@@ -451,7 +454,9 @@ mod tests {
         assert!(refused("z").contains("no context named \"z\""), "{}", refused("z"));
         let broken = given("a: [", None).err().unwrap();
         assert!(broken.contains("/config: "), "{broken}");
-        assert!(given(&CONFIG.replace("Q0E=", "'%%'"), None).err().unwrap().contains("valid Base64"));
+        assert!(
+            given(&CONFIG.replace("Q0E=", "'%%'"), None).err().unwrap().contains("valid Base64")
+        );
     }
 
     #[test]
@@ -498,7 +503,7 @@ mod tests {
     /// Returns the URL, credentials and impersonated identity that a task resolves to with these
     /// environment variables.
     fn reached(variables: &[(&str, &str)], task: ConnectionArgs<'static>) -> String {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let home = bench.path("").display().to_string();
         bench.write("one", CONFIG);
         let other = CONFIG
@@ -525,7 +530,7 @@ mod tests {
                 .iter()
                 .map(|(name, value)| ((*name).to_string(), value.replace("/scratch/", &home))),
         );
-        bench.host.begin(true, environment);
+        bench.host.begin_module_run(true, environment);
         let cluster = match task.cluster(&mut bench.host) {
             Ok(cluster) => cluster,
             Err(error) => return said(error).replace(&home, "/scratch/"),
@@ -614,7 +619,7 @@ mod tests {
     #[test]
     fn several_documents() {
         assert_eq!(
-            yaml("a: 1\n---\n---\nb: yes\n").unwrap(),
+            parse_yaml_documents("a: 1\n---\n---\nb: yes\n").unwrap(),
             [serde_json::json!({"a": 1}), serde_json::json!({"b": "yes"})]
         );
     }

@@ -1,11 +1,11 @@
 //! Loads a task's object definitions and converts them to the form that the server stores.
 
-use super::config::yaml;
+use super::config::parse_yaml_documents;
 use super::object::Args;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use host::Host;
-use host::overlay::makers::HostObject;
+use host::overlay::creators::HostObject;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use serde_json::{Value as Json, json};
@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 pub(super) fn load_definitions(args: &Args, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
     let mut found = Vec::new();
     let documents = |text: &str, origin: &str| {
-        yaml(text).map_err(|why| ModuleError::failed(format!("{origin}: {why}")))
+        parse_yaml_documents(text).map_err(|why| ModuleError::failed(format!("{origin}: {why}")))
     };
     match (&args.resource_definition, &args.src) {
         (Some(_), Some(_)) => {
@@ -29,11 +29,11 @@ pub(super) fn load_definitions(args: &Args, host: &mut Host) -> Result<Vec<Json>
                 for item in list.iter() {
                     match item.reveal() {
                         Value::Str(text) => found.extend(documents(text, "resource_definition")?),
-                        item => found.push(item.revealed().to_json()),
+                        item => found.push(item.reveal_deep().to_json()),
                     }
                 }
             }
-            item => found.push(item.revealed().to_json()),
+            item => found.push(item.reveal_deep().to_json()),
         },
         (None, Some(path)) => {
             let Some(bytes) = host.files().read(path)? else {
@@ -60,12 +60,12 @@ pub(super) fn load_definitions(args: &Args, host: &mut Host) -> Result<Vec<Json>
             found.push(json!({"apiVersion": args.api_version, "kind": kind, "metadata": {"name": args.name}}));
         }
     }
-    Ok(found.into_iter().flat_map(items).filter(|document| !document.is_null()).collect())
+    Ok(found.into_iter().flat_map(expand_list).filter(|document| !document.is_null()).collect())
 }
 
 /// Returns the items of a `…List` document, filling in the `kind` and `apiVersion` that they omit;
 /// any other document is returned alone.
-fn items(document: Json) -> Vec<Json> {
+fn expand_list(document: Json) -> Vec<Json> {
     let kind = document["kind"].as_str().and_then(|kind| kind.strip_suffix("List"));
     let (Some(kind), Some(items)) = (kind, document["items"].as_array()) else {
         return vec![document];
@@ -82,13 +82,13 @@ fn items(document: Json) -> Vec<Json> {
 }
 
 /// Returns the JSON string, or `None` if it is empty or not a string.
-pub(super) fn text(json: &Json) -> Option<String> {
+pub(super) fn non_empty_string(json: &Json) -> Option<String> {
     json.as_str().filter(|text| !text.is_empty()).map(str::to_string)
 }
 
 /// Returns the name suffix for `append_hash`: ten characters of the content's SHA-256, with those
 /// that could form words replaced.
-pub(super) fn digest(kind: &str, name: &str, definition: &Json) -> String {
+pub(super) fn name_hash_suffix(kind: &str, name: &str, definition: &Json) -> String {
     let sorted = |value: &Json| {
         value
             .as_object()

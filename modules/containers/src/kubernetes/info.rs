@@ -1,12 +1,12 @@
 //! The `k8s_info` module: queries Kubernetes objects.
 
-use super::api::{Api, Object};
+use super::api::{Api, ObjectRef};
 use super::compare::{Condition, is_object_ready, to_return_value};
 use crate::arguments;
 use crate::kubernetes::planned;
 use contract::module;
 use host::Host;
-use host::processes::wait::Polling;
+use host::processes::wait::PollSettings;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
@@ -55,8 +55,8 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut api = Api::new(args.cluster(host)?);
-    let Some(kind) = api.kind(&args.api_version, &args.kind, host)? else {
-        if planned::kind(&args.api_version, &args.kind, &api, host).is_some() {
+    let Some(kind) = api.find_kind(&args.api_version, &args.kind, host)? else {
+        if planned::find_kind(&args.api_version, &args.kind, &api, host).is_some() {
             return Err(ModuleError::Unknown(format!(
                 "{}, a kind that this plan creates",
                 args.kind
@@ -73,14 +73,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             // Without a namespace, a namespaced object is found through a field selector on its
             // name instead.
             Some(name) if !kind.namespaced || !namespace.is_empty() => {
-                let object =
-                    Object { kind: kind.clone(), namespace: namespace.clone(), name: name.clone() };
-                Ok(api.object(&object, host)?.into_iter().collect())
+                let object = ObjectRef {
+                    kind: kind.clone(),
+                    namespace: namespace.clone(),
+                    name: name.clone(),
+                };
+                Ok(api.get_object(&object, host)?.into_iter().collect())
             }
             name => {
                 let mut fields = args.field_selectors.clone();
                 fields.extend(name.iter().map(|name| format!("metadata.name={name}")));
-                api.objects(&kind, &namespace, &args.label_selectors, &fields, host)
+                api.list_objects(&kind, &namespace, &args.label_selectors, &fields, host)
             }
         }
     };
@@ -108,7 +111,7 @@ fn wait_until_ready(
         status: text("status").unwrap_or_else(|| "True".into()),
         reason: text("reason"),
     });
-    let polling = Polling {
+    let polling = PollSettings {
         delay: Duration::ZERO,
         timeout: Duration::from_secs(args.wait_timeout),
         interval: Duration::from_secs(args.wait_sleep),

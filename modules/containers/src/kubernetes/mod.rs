@@ -11,9 +11,9 @@ pub mod cluster;
 pub(crate) mod compare;
 pub(crate) mod config;
 mod definition;
+mod field_manager;
 pub mod info;
 pub mod object;
-mod owner;
 mod planned;
 pub mod secrets;
 #[cfg(test)]

@@ -2,17 +2,17 @@
 
 mod removal;
 
-use super::api::{Api, Kind, Object, Write};
-use super::compare::{Condition, change, is_object_ready, merged, to_return_value};
-use super::definition::{digest, encode_string_data, load_definitions, text};
-use super::owner::{is_task_manager, manager};
+use super::api::{Api, ObjectRef, ResourceKind, WriteOptions};
+use super::compare::{Condition, deep_merge, diff_object, is_object_ready, to_return_value};
+use super::definition::{encode_string_data, load_definitions, name_hash_suffix, non_empty_string};
+use super::field_manager::{choose_field_manager, is_task_manager};
 use crate::arguments;
 use crate::kubernetes::planned;
 use crate::kubernetes::planned::{NamespaceChange, namespace_change, three_way_merge};
 use contract::module;
 use host::Host;
-use host::clients::docker::escaped;
-use host::processes::wait::Polling;
+use host::clients::docker::url_encode;
+use host::processes::wait::PollSettings;
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -25,7 +25,7 @@ use serde_json::{Value as Json, json};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-const APPLY: &str = "application/apply-patch+yaml";
+const APPLY_MEDIA_TYPE: &str = "application/apply-patch+yaml";
 
 choices! { pub enum State { Present = "present", Absent = "absent", Patched = "patched" } }
 choices! { pub enum Merge { Json = "json", Merge = "merge", Strategic = "strategic-merge" } }
@@ -169,14 +169,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let started_at = Instant::now();
         let object_result = match generate_name_prefix(args, definition) {
             Some(prefix) => create_with_generated_name(args, definition, &prefix, &mut api, host),
-            None => object(args, definition, &mut api, host).and_then(|object| {
+            None => resolve_object(args, definition, &mut api, host).and_then(|object| {
                 // If the kind does not exist, neither does the object.
                 let Some(object) = object else {
                     declare_absent(args, definition, &api, host);
                     return Ok(Value::map::<&str>([]));
                 };
                 let result = converge_object(args, &object, definition, &api, host)?;
-                if object.kind.defines_kinds() {
+                if object.kind.is_crd() {
                     api.clear_discovery_cache();
                 }
                 declared_objects.push(object);
@@ -223,22 +223,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Resolves a definition to its kind, namespace and name. Returns `None` with `state: absent` if
 /// the kind does not exist.
-fn object(
+fn resolve_object(
     args: &Args,
     definition: &Json,
     api: &mut Api,
     host: &mut Host,
-) -> Result<Option<Object>, ModuleError> {
-    let Some(mut name) = text(&definition["metadata"]["name"]).or_else(|| args.name.clone()) else {
+) -> Result<Option<ObjectRef>, ModuleError> {
+    let Some(mut name) =
+        non_empty_string(&definition["metadata"]["name"]).or_else(|| args.name.clone())
+    else {
         return Err(incomplete_definition_error(definition));
     };
     let Some((kind, namespace)) = resolve_kind_and_namespace(args, definition, api, host)? else {
         return Ok(None);
     };
     if args.append_hash && matches!(kind.kind.as_str(), "ConfigMap" | "Secret") {
-        name = format!("{name}-{}", digest(&kind.kind, &name, definition));
+        name = format!("{name}-{}", name_hash_suffix(&kind.kind, &name, definition));
     }
-    Ok(Some(Object { kind, namespace, name }))
+    Ok(Some(ObjectRef { kind, namespace, name }))
 }
 
 /// Records in the ledger that the task declares an object absent, if the object's kind no longer
@@ -246,22 +248,24 @@ fn object(
 fn declare_absent(args: &Args, definition: &Json, api: &Api, host: &mut Host) {
     let metadata = &definition["metadata"];
     if let (Some(kind), Some(name)) = (
-        text(&definition["kind"]).or_else(|| args.kind.clone()),
-        text(&metadata["name"]).or_else(|| args.name.clone()),
+        non_empty_string(&definition["kind"]).or_else(|| args.kind.clone()),
+        non_empty_string(&metadata["name"]).or_else(|| args.name.clone()),
     ) {
-        let namespace = text(&metadata["namespace"])
+        let namespace = non_empty_string(&metadata["namespace"])
             .or_else(|| args.namespace.clone())
-            .unwrap_or_else(|| api.namespace().to_owned());
+            .unwrap_or_else(|| api.default_namespace().to_owned());
         // It is no longer known whether the kind was namespaced, so declare both names.
-        host.declare(&kind, format!("{namespace}/{name}"), true);
-        host.declare(&kind, name, true);
+        host.declare_resource(&kind, format!("{namespace}/{name}"), true);
+        host.declare_resource(&kind, name, true);
     }
 }
 
 /// Returns the error for a definition that lacks `kind` or `metadata.name`.
 fn incomplete_definition_error(definition: &Json) -> ModuleError {
-    let shown: String = definition["metadata"].to_string().chars().take(80).collect();
-    ModuleError::failed(format!("k8s: a definition needs `kind` and `metadata.name`: {shown}"))
+    let metadata_excerpt: String = definition["metadata"].to_string().chars().take(80).collect();
+    ModuleError::failed(format!(
+        "k8s: a definition needs `kind` and `metadata.name`: {metadata_excerpt}"
+    ))
 }
 
 /// Resolves a definition's kind and namespace. Returns `None` with `state: absent` if its custom
@@ -271,17 +275,18 @@ fn resolve_kind_and_namespace(
     definition: &Json,
     api: &mut Api,
     host: &mut Host,
-) -> Result<Option<(Kind, String)>, ModuleError> {
-    let version = text(&definition["apiVersion"]).unwrap_or_else(|| args.api_version.clone());
-    let kind_name = text(&definition["kind"])
+) -> Result<Option<(ResourceKind, String)>, ModuleError> {
+    let version =
+        non_empty_string(&definition["apiVersion"]).unwrap_or_else(|| args.api_version.clone());
+    let kind_name = non_empty_string(&definition["kind"])
         .or_else(|| args.kind.clone())
         .ok_or_else(|| incomplete_definition_error(definition))?;
     if args.state == State::Absent && planned::is_kind_deleted(&version, &kind_name, api, host) {
         return Ok(None);
     }
-    let found = match api.kind(&version, &kind_name, host)? {
+    let found = match api.find_kind(&version, &kind_name, host)? {
         Some(kind) => Some(kind),
-        None => planned::kind(&version, &kind_name, api, host),
+        None => planned::find_kind(&version, &kind_name, api, host),
     };
     let Some(kind) = found else {
         // Built-in API groups always exist, so an unknown kind in them is a mistake. Custom groups
@@ -295,9 +300,11 @@ fn resolve_kind_and_namespace(
                 .hint("does the cluster have this kind, in this version?");
         return Err(host.defer_failure(failure));
     };
-    let given = || text(&definition["metadata"]["namespace"]).or_else(|| args.namespace.clone());
+    let explicit_namespace = || {
+        non_empty_string(&definition["metadata"]["namespace"]).or_else(|| args.namespace.clone())
+    };
     let namespace = if kind.namespaced {
-        given().unwrap_or_else(|| api.namespace().to_string())
+        explicit_namespace().unwrap_or_else(|| api.default_namespace().to_string())
     } else {
         String::new()
     };
@@ -307,9 +314,12 @@ fn resolve_kind_and_namespace(
 /// Returns the `generateName` prefix if the object is to be present and has no name.
 fn generate_name_prefix(args: &Args, definition: &Json) -> Option<String> {
     let metadata = &definition["metadata"];
-    let is_named =
-        args.state != State::Present || args.name.is_some() || text(&metadata["name"]).is_some();
-    text(&metadata["generateName"]).or_else(|| args.generate_name.clone()).filter(|_| !is_named)
+    let is_named = args.state != State::Present
+        || args.name.is_some()
+        || non_empty_string(&metadata["name"]).is_some();
+    non_empty_string(&metadata["generateName"])
+        .or_else(|| args.generate_name.clone())
+        .filter(|_| !is_named)
 }
 
 /// Creates an object that the server names from `prefix`, and returns it; unknown in a plan. Does
@@ -328,7 +338,7 @@ fn create_with_generated_name(
     let Some((kind, namespace)) = resolve_kind_and_namespace(args, definition, api, host)? else {
         return Err(incomplete_definition_error(definition));
     };
-    let object = Object { kind, namespace, name: format!("{prefix}…") };
+    let object = ObjectRef { kind, namespace, name: format!("{prefix}…") };
     let mut body = definition.clone();
     body["apiVersion"] = json!(object.kind.api_version);
     body["kind"] = json!(object.kind.kind);
@@ -336,14 +346,19 @@ fn create_with_generated_name(
     if let Some(metadata) = body["metadata"].as_object_mut() {
         metadata.remove("name");
     }
-    let query = format!("fieldManager={}", manager(&host.declarer, &Json::Null, &body));
-    let write = Write { method: "POST", media: "application/json", query: &query };
-    encode_string_data(&object.kind.kind, &object.title(), &mut body)?;
+    let query =
+        format!("fieldManager={}", choose_field_manager(&host.declarer, &Json::Null, &body));
+    let write = WriteOptions { method: "POST", media_type: "application/json", query: &query };
+    encode_string_data(&object.kind.kind, &object.qualified_name(), &mut body)?;
     if namespace_change(&object, api, host) == NamespaceChange::Unchanged && !object.kind.is_planned
     {
         api.dry_run(&object, write, &body, host)?;
     }
-    host.record(Change::new(Action::Create, object.kind.kind.as_str(), object.title()));
+    host.record_change(Change::new(
+        Action::Create,
+        object.kind.kind.as_str(),
+        object.qualified_name(),
+    ));
     let created = api.write(&object, write, &body, host)?;
     Ok(created.map_or_else(
         || Value::unknown("result"),
@@ -355,19 +370,19 @@ fn create_with_generated_name(
 /// `result`.
 fn converge_object(
     args: &Args,
-    object: &Object,
+    object: &ObjectRef,
     definition: &Json,
     api: &Api,
     host: &mut Host,
 ) -> Result<Value, ModuleError> {
-    let (kind, title) = (object.kind.kind.as_str(), object.title());
+    let (kind, title) = (object.kind.kind.as_str(), object.qualified_name());
     let planned_object = planned::lookup(object, api, host);
     let namespace_plan = namespace_change(object, api, host);
     let should_fetch = planned_object.is_none()
         && namespace_plan == NamespaceChange::Unchanged
         && !object.kind.is_planned;
     let mut live_object =
-        if should_fetch { api.object(object, host)?.unwrap_or_default() } else { Json::Null };
+        if should_fetch { api.get_object(object, host)?.unwrap_or_default() } else { Json::Null };
     let mut current = live_object.clone();
     if let Some(planned_object) = &planned_object {
         (live_object, current) =
@@ -375,7 +390,7 @@ fn converge_object(
     }
     if args.state == State::Absent {
         // Declare it absent even if it is deleted along with its namespace.
-        host.declare(kind, title, true);
+        host.declare_resource(kind, title, true);
         if !current.is_null()
             && !is_being_deleted(&current)
             && !is_deleted_with_namespace(object, api, host)
@@ -386,19 +401,19 @@ fn converge_object(
         return Ok(Value::map::<&str>([]));
     }
     if !current.is_null() || args.state != State::Patched {
-        host.declare(kind, title.clone(), false);
+        host.declare_resource(kind, title.clone(), false);
     }
     // An existing object that will be deleted first would distort the dry run of its replacement.
     let mut awaits_deletion =
         planned_object.is_some() && !live_object.is_null() && current.is_null();
     if is_being_deleted(&current) {
         host.warn(format!("{kind} {title} is being removed: it will be recreated afterwards"));
-        if !wait(args, host, "whether the object has been deleted", |host| {
-            Ok(api.object(object, host)?.is_none().then_some(()))
+        if !poll_until(args, host, "whether the object has been deleted", |host| {
+            Ok(api.get_object(object, host)?.is_none().then_some(()))
         })? {
             return Err(deletion_timeout_error(args, object));
         }
-        awaits_deletion = api.object(object, host)?.is_some();
+        awaits_deletion = api.get_object(object, host)?.is_some();
         (live_object, current) = (Json::Null, Json::Null);
     }
     let mut body = definition.clone();
@@ -413,7 +428,7 @@ fn converge_object(
         host.warn(format!("{kind} {title} does not exist, so it is not patched"));
         return Ok(Value::map::<&str>([]));
     }
-    let query = query(args, &live_object, &body, host);
+    let query = write_query_string(args, &live_object, &body, host);
     let mut write = write_method(args, &current, &query);
     if write.method == "PUT" {
         body["metadata"]["resourceVersion"] = live_object["metadata"]["resourceVersion"].clone();
@@ -422,7 +437,7 @@ fn converge_object(
     // The server cannot dry-run an object that depends on planned changes.
     let skip_dry_run = is_new && (!should_fetch || awaits_deletion);
     let after = match (skip_dry_run, is_new) {
-        (true, _) => merged(&current, &body),
+        (true, _) => deep_merge(&current, &body),
         // Show only what the task declares, without the server's defaults.
         (false, true) => {
             api.dry_run(object, write, &body, host)?;
@@ -435,40 +450,43 @@ fn converge_object(
             {
                 if matches!(&dry_run_result, Err(ModuleError::Failed(failure)) if failure.returns.get("status") == Some(&Value::Int(415)))
                 {
-                    write.media = media;
+                    write.media_type = media;
                     dry_run_result = api.dry_run(object, write, &body, host);
                 }
             }
             three_way_merge(
                 &live_object,
-                &without_allocated(dry_run_result?, &live_object, &body),
+                &without_allocated_ports(dry_run_result?, &live_object, &body),
                 &current,
             )
         }
     };
     let mut latest = if current.is_null() { after.clone() } else { current.clone() };
-    if let Some(change) = change(kind, &title, &current, &after) {
+    if let Some(change) = diff_object(kind, &title, &current, &after) {
         latest = after.clone();
         host.perform_change(change, Value::str("(planned)"), |host| {
             latest = api.write(object, write, &body, host)?.unwrap_or_default();
             Ok(())
         })?;
         planned::record(object, api, host, if is_new { &Json::Null } else { &live_object }, &after);
-        if object.kind.defines_kinds() {
-            await_kinds(definition, api, host)?;
+        if object.kind.is_crd() {
+            wait_until_crd_served(definition, api, host)?;
         }
     }
     // Do not wait for an object that exists only in the plan.
     if args.wait && planned::lookup(object, api, host).is_none() {
-        let condition = condition(args)?;
-        let is_ready = wait(args, host, &format!("whether {kind} {title} is ready"), |host| {
-            if is_object_ready(&latest, condition.as_ref()) && !latest["metadata"]["uid"].is_null()
-            {
-                return Ok(Some(()));
-            }
-            latest = api.object(object, host)?.unwrap_or_default();
-            Ok((!latest.is_null() && is_object_ready(&latest, condition.as_ref())).then_some(()))
-        })?;
+        let condition = wait_condition(args)?;
+        let is_ready =
+            poll_until(args, host, &format!("whether {kind} {title} is ready"), |host| {
+                if is_object_ready(&latest, condition.as_ref())
+                    && !latest["metadata"]["uid"].is_null()
+                {
+                    return Ok(Some(()));
+                }
+                latest = api.get_object(object, host)?.unwrap_or_default();
+                Ok((!latest.is_null() && is_object_ready(&latest, condition.as_ref()))
+                    .then_some(()))
+            })?;
         if !is_ready {
             let why = api
                 .not_ready_reason(object, &latest, host)
@@ -488,7 +506,7 @@ fn converge_object(
 
 /// Removes from a Service's dry-run result the node ports that the server picked for it, as the
 /// real apply picks others.
-fn without_allocated(mut dry_run_result: Json, live_object: &Json, body: &Json) -> Json {
+fn without_allocated_ports(mut dry_run_result: Json, live_object: &Json, body: &Json) -> Json {
     let is_server_allocated =
         |pointer: &str| live_object.pointer(pointer).is_none() && body.pointer(pointer).is_none();
     if dry_run_result["kind"] == "Service" {
@@ -506,8 +524,8 @@ fn without_allocated(mut dry_run_result: Json, live_object: &Json, body: &Json) 
 }
 
 /// Waits until the server serves the kinds of a new CustomResourceDefinition, which takes a moment.
-fn await_kinds(definition: &Json, api: &Api, host: &mut Host) -> Result<(), ModuleError> {
-    let polling = Polling {
+fn wait_until_crd_served(definition: &Json, api: &Api, host: &mut Host) -> Result<(), ModuleError> {
+    let polling = PollSettings {
         delay: Duration::ZERO,
         timeout: Duration::from_secs(30),
         interval: Duration::from_millis(200),
@@ -526,7 +544,7 @@ fn await_kinds(definition: &Json, api: &Api, host: &mut Host) -> Result<(), Modu
             version["name"].as_str().unwrap_or_default()
         );
         let served = host.wait_until(polling, "whether the kind is available", |host| {
-            Ok(api.serves(&version, name, host)?.then_some(()))
+            Ok(api.serves_kind(&version, name, host)?.then_some(()))
         });
         // Ignore a timeout: an object of this kind will report its own error. A plan does not wait.
         if let Err(error @ ModuleError::Failed(_)) = served {
@@ -538,23 +556,25 @@ fn await_kinds(definition: &Json, api: &Api, host: &mut Host) -> Result<(), Modu
 
 /// Builds the query string of a write: `fieldManager`, and `force` if conflicts are to be
 /// overridden. The default manager is derived from the task's identifier, `host.declarer`.
-fn query(args: &Args, live_object: &Json, body: &Json, host: &Host) -> String {
-    let given = |name: &str| args.server_side_apply.as_ref().and_then(|given| given.get(name));
-    let manager = given("field_manager")
-        .map_or_else(|| manager(&host.declarer, live_object, body), ToString::to_string);
+fn write_query_string(args: &Args, live_object: &Json, body: &Json, host: &Host) -> String {
+    let suboption = |name: &str| args.server_side_apply.as_ref().and_then(|given| given.get(name));
+    let manager = suboption("field_manager").map_or_else(
+        || choose_field_manager(&host.declarer, live_object, body),
+        ToString::to_string,
+    );
     let force =
-        args.server_side_apply.is_none() || given("force_conflicts").is_some_and(Value::truthy);
+        args.server_side_apply.is_none() || suboption("force_conflicts").is_some_and(Value::truthy);
     let is_apply = args.state == State::Present && !args.force;
     format!(
         "fieldManager={}{}",
-        escaped(&manager),
+        url_encode(&manager),
         if is_apply && force { "&force=true" } else { "" }
     )
 }
 
 /// Returns the media types for `merge_type`, in order.
 fn patch_media_types(args: &Args) -> Vec<&'static str> {
-    let given = if args.merge_type.is_empty() {
+    let merge_types = if args.merge_type.is_empty() {
         &[Merge::Strategic, Merge::Merge][..]
     } else {
         &args.merge_type
@@ -564,25 +584,27 @@ fn patch_media_types(args: &Args) -> Vec<&'static str> {
         Merge::Merge => "application/merge-patch+json",
         Merge::Strategic => "application/strategic-merge-patch+json",
     };
-    given.iter().map(media).collect()
+    merge_types.iter().map(media).collect()
 }
 
 /// Chooses the HTTP method and media type: a patch for `state: patched`, POST or PUT with `force`,
 /// otherwise server-side apply.
-fn write_method<'a>(args: &Args, live_object: &Json, query: &'a str) -> Write<'a> {
+fn write_method<'a>(args: &Args, live_object: &Json, query: &'a str) -> WriteOptions<'a> {
     match (args.state, args.force) {
-        (State::Patched, _) => Write { method: "PATCH", media: patch_media_types(args)[0], query },
-        (_, true) if live_object.is_null() => {
-            Write { method: "POST", media: "application/json", query }
+        (State::Patched, _) => {
+            WriteOptions { method: "PATCH", media_type: patch_media_types(args)[0], query }
         }
-        (_, true) => Write { method: "PUT", media: "application/json", query },
-        (_, false) => Write { method: "PATCH", media: APPLY, query },
+        (_, true) if live_object.is_null() => {
+            WriteOptions { method: "POST", media_type: "application/json", query }
+        }
+        (_, true) => WriteOptions { method: "PUT", media_type: "application/json", query },
+        (_, false) => WriteOptions { method: "PATCH", media_type: APPLY_MEDIA_TYPE, query },
     }
 }
 
 /// Polls `check` for up to `wait_timeout`. Returns false on timeout, and true on success or if the
 /// result is unknown in a plan.
-fn wait(
+fn poll_until(
     args: &Args,
     host: &mut Host,
     what: &str,
@@ -590,14 +612,14 @@ fn wait(
 ) -> Result<bool, ModuleError> {
     let (timeout, interval) =
         (Duration::from_secs(args.wait_timeout), Duration::from_secs(args.wait_sleep));
-    match host.wait_until(Polling { delay: Duration::ZERO, timeout, interval }, what, check) {
+    match host.wait_until(PollSettings { delay: Duration::ZERO, timeout, interval }, what, check) {
         Ok(found) => Ok(found.is_some()),
         Err(ModuleError::Unknown(_)) => Ok(true),
         Err(error) => Err(error),
     }
 }
 
-fn condition(args: &Args) -> Result<Option<Condition>, ModuleError> {
+fn wait_condition(args: &Args) -> Result<Option<Condition>, ModuleError> {
     let Some(given) = &args.wait_condition else { return Ok(None) };
     let text = |name: &str| given.get(name).map(ToString::to_string);
     let kind = text("type").ok_or_else(|| ModuleError::failed("wait_condition needs `type`"))?;

@@ -1,6 +1,6 @@
 //! Tracks the live and the planned state of a cluster's objects during a plan.
 
-use super::api::{Api, Kind, Object, is_defined};
+use super::api::{Api, ObjectRef, ResourceKind, crd_defines_kind};
 use host::Host;
 use protocol::value::Value;
 use serde_json::{Value as Json, json};
@@ -26,26 +26,27 @@ pub(super) enum NamespaceChange {
 
 /// Returns the key under which a plan remembers objects of this kind. It includes the server's URL,
 /// as several clusters may use the same names.
-fn overlay_key(kind: &Kind, api: &Api) -> String {
+fn overlay_key(kind: &ResourceKind, api: &Api) -> String {
     format!("{}/{} of {}", kind.api_version, kind.kind, api.url())
 }
 
 /// Converts what `record` stored back into the object's live state (`there`) and planned state
 /// (`now`).
-fn read(stored: &Value) -> PlannedObject {
-    let stored = stored.revealed().to_json();
+fn decode_stored(stored: &Value) -> PlannedObject {
+    let stored = stored.reveal_deep().to_json();
     PlannedObject { live_object: stored["there"].clone(), planned_state: stored["now"].clone() }
 }
 
 /// Returns an object's live and planned state if earlier tasks of this plan change it, otherwise
 /// `None`.
-pub(super) fn lookup(object: &Object, api: &Api, host: &mut Host) -> Option<PlannedObject> {
-    host.planned_state(&overlay_key(&object.kind, api), &object.title()).map(|stored| read(&stored))
+pub(super) fn lookup(object: &ObjectRef, api: &Api, host: &mut Host) -> Option<PlannedObject> {
+    host.planned_state(&overlay_key(&object.kind, api), &object.qualified_name())
+        .map(|stored| decode_stored(&stored))
 }
 
 /// Stores an object's live and planned states for later tasks of the plan.
 pub(super) fn record(
-    object: &Object,
+    object: &ObjectRef,
     api: &Api,
     host: &mut Host,
     live_object: &Json,
@@ -53,15 +54,15 @@ pub(super) fn record(
 ) {
     let stored =
         Value::from_json(&json!({"there": live_object, "now": planned_state})).into_secret();
-    host.set_planned_state(&overlay_key(&object.kind, api), &object.title(), stored);
+    host.set_planned_state(&overlay_key(&object.kind, api), &object.qualified_name(), stored);
 }
 
 /// Returns whether this plan creates the object's namespace, deletes it, or leaves it alone.
-pub(super) fn namespace_change(object: &Object, api: &Api, host: &mut Host) -> NamespaceChange {
+pub(super) fn namespace_change(object: &ObjectRef, api: &Api, host: &mut Host) -> NamespaceChange {
     if !object.kind.namespaced {
         return NamespaceChange::Unchanged;
     }
-    match lookup(&Object::namespace(&object.namespace), api, host) {
+    match lookup(&ObjectRef::for_namespace(&object.namespace), api, host) {
         Some(stored) if stored.planned_state.is_null() => NamespaceChange::Deleted,
         Some(stored) if stored.live_object.is_null() => NamespaceChange::Created,
         _ => NamespaceChange::Unchanged,
@@ -71,13 +72,13 @@ pub(super) fn namespace_change(object: &Object, api: &Api, host: &mut Host) -> N
 /// Returns true if the plan changes any matching object, so that the server's current response
 /// would be outdated.
 pub(super) fn changes_any(
-    kind: &Kind,
+    kind: &ResourceKind,
     namespace: &str,
     name: Option<&str>,
     api: &Api,
     host: &mut Host,
 ) -> bool {
-    let object = Object {
+    let object = ObjectRef {
         kind: kind.clone(),
         namespace: namespace.to_string(),
         name: name.unwrap_or_default().to_string(),
@@ -85,7 +86,7 @@ pub(super) fn changes_any(
     if !namespace.is_empty() && namespace_change(&object, api, host) != NamespaceChange::Unchanged {
         return true;
     }
-    if host.planned_state(&overlay_key(kind, api), &object.title()).is_some() {
+    if host.planned_state(&overlay_key(kind, api), &object.qualified_name()).is_some() {
         return true;
     }
     // Without a namespace or a name, several planned objects may match.
@@ -98,13 +99,20 @@ pub(super) fn changes_any(
 }
 
 /// Returns the kind with this name if this plan creates or changes its CustomResourceDefinition.
-pub(super) fn kind(api_version: &str, name: &str, api: &Api, host: &mut Host) -> Option<Kind> {
-    let definitions = overlay_key(&Kind::definition(), api);
-    let mut all =
-        host.overlay().states_of(&definitions).map(|(_, stored)| read(stored).planned_state);
-    let definition = all.find(|definition| is_defined(definition, api_version, name))?;
+pub(super) fn find_kind(
+    api_version: &str,
+    name: &str,
+    api: &Api,
+    host: &mut Host,
+) -> Option<ResourceKind> {
+    let definitions = overlay_key(&ResourceKind::crd(), api);
+    let mut all = host
+        .overlay()
+        .states_of(&definitions)
+        .map(|(_, stored)| decode_stored(stored).planned_state);
+    let definition = all.find(|definition| crd_defines_kind(definition, api_version, name))?;
     let (spec, names) = (&definition["spec"], &definition["spec"]["names"]);
-    Some(Kind::planned(
+    Some(ResourceKind::planned(
         api_version,
         names["kind"].as_str()?,
         names["plural"].as_str()?,
@@ -114,12 +122,15 @@ pub(super) fn kind(api_version: &str, name: &str, api: &Api, host: &mut Host) ->
 
 /// Returns true if this plan or this task deletes the kind's CustomResourceDefinition.
 pub(super) fn is_kind_deleted(api_version: &str, name: &str, api: &Api, host: &mut Host) -> bool {
-    let definitions = overlay_key(&Kind::definition(), api);
+    let definitions = overlay_key(&ResourceKind::crd(), api);
     let is_removed = |stored: PlannedObject| {
-        stored.planned_state.is_null() && is_defined(&stored.live_object, api_version, name)
+        stored.planned_state.is_null() && crd_defines_kind(&stored.live_object, api_version, name)
     };
-    api.is_definition_deleted(api_version, name)
-        || host.overlay().states_of(&definitions).any(|(_, stored)| is_removed(read(stored)))
+    api.is_crd_deleted(api_version, name)
+        || host
+            .overlay()
+            .states_of(&definitions)
+            .any(|(_, stored)| is_removed(decode_stored(stored)))
 }
 
 /// Predicts an object by a three-way merge: applies what the dry run changed from `live_object` to
@@ -150,7 +161,7 @@ pub(super) fn three_way_merge(
                 .into()
         }
         (Json::Array(old), Json::Array(new), Json::Array(planned))
-            if [old, new, planned].iter().all(|list| are_named(list)) =>
+            if [old, new, planned].iter().all(|list| all_have_names(list)) =>
         {
             let find = |list: &[Json], name: &Json| {
                 list.iter().find(|item| item["name"] == *name).cloned()
@@ -176,7 +187,7 @@ pub(super) fn three_way_merge(
     }
 }
 
-fn are_named(list: &[Json]) -> bool {
+fn all_have_names(list: &[Json]) -> bool {
     list.iter().all(|item| item["name"].is_string())
 }
 

@@ -1,13 +1,16 @@
 //! Marks the sensitive arguments of Kubernetes tasks: the content of Secrets, and credentials in a
 //! kubeconfig.
 
-use super::config::yaml;
+use super::config::parse_yaml_documents;
 use protocol::value::{Map, Value};
+
+#[doc(hidden)]
+pub use crate::compat::kubernetes_secrets::*;
 
 /// Returns a task's arguments with the data of Secrets and the credentials of an inline kubeconfig
 /// marked secret.
 #[must_use]
-pub fn marked(mut args: Map) -> Map {
+pub fn mark_secrets(mut args: Map) -> Map {
     let kind = args.get("kind").and_then(|kind| kind.as_str()).map(str::to_owned);
     for (name, value) in &mut args {
         match name.as_str() {
@@ -25,17 +28,17 @@ pub fn marked(mut args: Map) -> Map {
 
 /// Marks `data` and `stringData` of the Secrets in one or several definitions as secret. `kind`
 /// applies to a definition that names none.
-fn mark_definition(given: &Value, kind: Option<&str>) -> Value {
-    match given {
-        Value::Str(text) if text.contains("Secret") => match yaml(text) {
+fn mark_definition(definition: &Value, kind: Option<&str>) -> Value {
+    match definition {
+        Value::Str(text) if text.contains("Secret") => match parse_yaml_documents(text) {
             Ok(all) => {
                 let all = Value::list(
                     all.iter().map(|item| mark_definition(&Value::from_json(item), kind)),
                 );
                 // Keep YAML that contains no Secret unchanged.
-                if all.has_secret() { all } else { given.clone() }
+                if all.has_secret() { all } else { definition.clone() }
             }
-            Err(_) => given.clone().into_secret(),
+            Err(_) => definition.clone().into_secret(),
         },
         Value::List(all) => Value::list(all.iter().map(|item| mark_definition(item, kind))),
         Value::Map(fields) => {
@@ -106,7 +109,8 @@ mod tests {
             json!({"definition": "kind: Secret\ndata: {a: hunter2"}),
             json!({"kubeconfig": {"users": [{"name": "me", "user": {"token": "hunter2"}}]}}),
         ] {
-            let args = Value::from(marked(Value::from_json(&given).as_map().unwrap().clone()));
+            let args =
+                Value::from(mark_secrets(Value::from_json(&given).as_map().unwrap().clone()));
             assert!(
                 args.has_secret() && !args.redacted().to_json().to_string().contains("hunter2"),
                 "{given}"
@@ -120,7 +124,7 @@ mod tests {
         let open =
             json!({"definition": "kind: Deployment\nspec: {imagePullSecrets: [{name: a}]}\n"});
         assert_eq!(
-            Value::from(marked(Value::from_json(&open).as_map().unwrap().clone())).to_json(),
+            Value::from(mark_secrets(Value::from_json(&open).as_map().unwrap().clone())).to_json(),
             open
         );
     }

@@ -12,7 +12,7 @@ type Store = BTreeMap<String, Json>;
 pub(super) struct Server {
     pub(super) url: String,
     store: Arc<Mutex<Store>>,
-    seen: Arc<Mutex<Vec<String>>>,
+    requests: Arc<Mutex<Vec<String>>>,
 }
 
 impl Server {
@@ -27,7 +27,7 @@ impl Server {
                 let _ = serve(stream, &mut shared.lock().expect("no test panics inside"), &record);
             }
         });
-        let server = Server { url, store, seen };
+        let server = Server { url, store, requests: seen };
         server.put(
             "/api/v1/namespaces/shop",
             json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}}),
@@ -44,8 +44,8 @@ impl Server {
     }
 
     /// Returns the head and body of each request received, in lower case.
-    pub(super) fn seen(&self) -> Vec<String> {
-        self.seen.lock().expect("no test panics inside").clone()
+    pub(super) fn requests(&self) -> Vec<String> {
+        self.requests.lock().expect("no test panics inside").clone()
     }
 
     pub(super) fn paths(&self) -> Vec<String> {
@@ -54,7 +54,11 @@ impl Server {
 }
 
 /// Reads one HTTP request, records it in `requests`, and responds from the store.
-fn serve(stream: TcpStream, store: &mut Store, seen: &Mutex<Vec<String>>) -> std::io::Result<()> {
+fn serve(
+    stream: TcpStream,
+    store: &mut Store,
+    requests: &Mutex<Vec<String>>,
+) -> std::io::Result<()> {
     let mut reader = BufReader::new(stream.try_clone()?);
     let (mut first, mut line, mut length, mut media) =
         (String::new(), String::new(), 0, String::new());
@@ -72,15 +76,16 @@ fn serve(stream: TcpStream, store: &mut Store, seen: &Mutex<Vec<String>>) -> std
     }
     let mut body = vec![0; length];
     reader.read_exact(&mut body)?;
-    seen.lock()
+    requests
+        .lock()
         .expect("no test panics inside")
         .push(head + &String::from_utf8_lossy(&body).to_lowercase());
     let body: Json = serde_json::from_slice(&body).unwrap_or_default();
     let mut words = first.split_whitespace();
     let (method, target) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
-    let warning = warning(path, &body, store);
-    let (status, answer) = answer(method, path, query, &media, body, store);
+    let warning = warning_header(path, &body, store);
+    let (status, answer) = handle_request(method, path, query, &media, body, store);
     let text = answer.to_string();
     let mut stream = stream;
     write!(
@@ -92,7 +97,7 @@ fn serve(stream: TcpStream, store: &mut Store, seen: &Mutex<Vec<String>>) -> std
 
 /// Returns a `Warning` header line if the Deployment violates its namespace's pod security
 /// standard, otherwise an empty string.
-fn warning(path: &str, body: &Json, store: &Store) -> &'static str {
+fn warning_header(path: &str, body: &Json, store: &Store) -> &'static str {
     let namespace = path
         .split("/namespaces/")
         .nth(1)
@@ -141,7 +146,7 @@ fn error_response(code: u16, message: &str) -> (u16, Json) {
 }
 
 /// Handles one API request against the store, and returns the status code and body.
-fn answer(
+fn handle_request(
     method: &str,
     path: &str,
     query: &str,
@@ -327,7 +332,7 @@ fn simulate_patch(
     }
     let before = out.clone();
     if media.contains("merge-patch") {
-        out = super::compare::merged(&out, &body);
+        out = super::compare::deep_merge(&out, &body);
     } else {
         for (name, part) in
             body.as_object().into_iter().flatten().filter(|(name, _)| *name != "metadata")

@@ -1,9 +1,9 @@
 //! The `virt` module: manages libvirt virtual machines.
 
-use super::{ObjectKind, elements, field, is_autostart};
+use super::{ObjectKind, elements, info_field, is_autostart};
 use crate::arguments;
 use contract::module;
-use host::formats::xml::tree::{Id, Name, ParseOptions, Tree};
+use host::formats::xml::tree::{Name, NodeId, ParseOptions, Tree};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
@@ -77,7 +77,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (None, None) if args.autostart.is_none() => {
             return Err(ModuleError::failed("expected state or command parameter to be specified"));
         }
-        (None, None) => object_kind.require(host, name()?)?,
+        (None, None) => object_kind.require_defined(host, name()?)?,
     }
     if let Some(wanted) =
         args.autostart.filter(|_| matches!(args.command, None | Some(Verb::Define)))
@@ -85,7 +85,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let name = args
             .name
             .clone()
-            .or_else(|| args.xml.as_deref().and_then(|xml| domain_name(&read(xml).ok()?)));
+            .or_else(|| args.xml.as_deref().and_then(|xml| domain_name(&parse_xml(xml).ok()?)));
         object_kind.set_autostart(
             host,
             name.as_deref().map_or_else(missing_name_error, Ok)?,
@@ -100,17 +100,17 @@ fn missing_name_error<'a>() -> Result<&'a str, ModuleError> {
     Err(ModuleError::failed("autostart requires a guest specified"))
 }
 
-fn read(xml: &str) -> Result<Tree, ModuleError> {
+fn parse_xml(xml: &str) -> Result<Tree, ModuleError> {
     Tree::parse(xml, ParseOptions { no_blanks: true, ..ParseOptions::default() })
         .map_err(|why| ModuleError::failed(format!("cannot parse the XML: {why}")))
 }
 
 /// Returns the machine's name from its XML definition.
 fn domain_name(tree: &Tree) -> Option<String> {
-    child(tree, tree.root(), "name").map(|id| tree.string(id).trim().to_string())
+    child(tree, tree.root(), "name").map(|id| tree.string_value(id).trim().to_string())
 }
 
-fn child(tree: &Tree, id: Id, name: &str) -> Option<Id> {
+fn child(tree: &Tree, id: NodeId, name: &str) -> Option<NodeId> {
     tree.nodes[id]
         .children
         .iter()
@@ -120,18 +120,22 @@ fn child(tree: &Tree, id: Id, name: &str) -> Option<Id> {
 
 /// Returns the machine's current or planned state, such as `running`, `paused` or `shutdown`. Fails
 /// if it is not defined.
-fn state(object_kind: &ObjectKind<'_>, host: &mut Host, name: &str) -> Result<String, ModuleError> {
+fn power_state(
+    object_kind: &ObjectKind<'_>,
+    host: &mut Host,
+    name: &str,
+) -> Result<String, ModuleError> {
     if let Some(planned) = host.planned_state(KIND, &format!("{name} state")) {
         return Ok(planned.to_string());
     }
-    object_kind.require(host, name)?;
+    object_kind.require_defined(host, name)?;
     if host.planned_state(KIND, &format!("{name} definition")).is_some() {
         return Ok("shutdown".into());
     }
     let text = object_kind
         .query_virsh(host, "domstate", &[name])?
-        .require(&format!("cannot inspect {name}"))?
-        .text();
+        .require_success(&format!("cannot inspect {name}"))?
+        .stdout_text();
     Ok(match text.trim() {
         "shut off" => "shutdown".into(),
         "idle" | "in shutdown" => "running".into(),
@@ -147,7 +151,7 @@ fn set_power_state(
     name: &str,
     wanted: State,
 ) -> Result<(), ModuleError> {
-    let current_state = state(object_kind, host, name)?;
+    let current_state = power_state(object_kind, host, name)?;
     let is_off = current_state == "shutdown" || current_state == "crashed";
     let (verb, new_state) = match wanted {
         State::Running if current_state == "running" => return Ok(()),
@@ -160,7 +164,7 @@ fn set_power_state(
         State::Destroyed => ("destroy", "shutdown"),
     };
     let change = Change::new(Action::Update, KIND, name).field("state", current_state, new_state);
-    host.record(change);
+    host.record_change(change);
     host.set_planned_state(KIND, &format!("{name} state"), Value::str(new_state));
     host.run_unrecorded(&[object_kind.command(verb, [name])])
 }
@@ -177,15 +181,18 @@ fn run_command(
             ModuleError::failed(format!("{} requires 1 argument: guest", verb.word()))
         })
     };
-    let answer = match verb {
+    let result = match verb {
         Verb::Define => return define(object_kind, host, args),
         Verb::List => {
-            let mut names = object_kind.names(host)?;
+            let mut names = object_kind.list_names(host)?;
             if let Some(wanted) = args.state {
-                let word = if wanted == State::Destroyed { "shutdown" } else { wanted.word() };
+                let wanted_state =
+                    if wanted == State::Destroyed { "shutdown" } else { wanted.word() };
                 let mut kept = Vec::new();
                 for name in names {
-                    kept.extend((state(object_kind, host, &name)? == word).then_some(name));
+                    kept.extend(
+                        (power_state(object_kind, host, &name)? == wanted_state).then_some(name),
+                    );
                 }
                 names = kept;
             }
@@ -195,17 +202,17 @@ fn run_command(
             let names = args
                 .name
                 .as_ref()
-                .map_or_else(|| object_kind.names(host), |name| Ok(vec![name.clone()]))?;
+                .map_or_else(|| object_kind.list_names(host), |name| Ok(vec![name.clone()]))?;
             return names
                 .into_iter()
-                .map(|name| Ok((Value::str(&name), info(object_kind, host, &name)?)))
+                .map(|name| Ok((Value::str(&name), domain_info(object_kind, host, &name)?)))
                 .collect();
         }
         Verb::FreeMemory => {
             let text = object_kind
                 .query_virsh(host, "freecell", &[])?
-                .require("cannot query free memory")?
-                .text();
+                .require_success("cannot query free memory")?
+                .stdout_text();
             Value::Int(
                 text.split_whitespace().find_map(|word| word.parse::<i64>().ok()).unwrap_or(0)
                     * 1024,
@@ -215,31 +222,31 @@ fn run_command(
         Verb::VirtType => {
             let text = object_kind
                 .query_virsh(host, "version", &[])?
-                .require("cannot query the version")?
-                .text();
+                .require_success("cannot query the version")?
+                .stdout_text();
             let line = text
                 .lines()
                 .find_map(|line| line.strip_prefix("Running hypervisor: "))
                 .unwrap_or_default();
             Value::str(line.split(' ').next().unwrap_or_default())
         }
-        Verb::Status => Value::from(state(object_kind, host, name()?)?),
+        Verb::Status => Value::from(power_state(object_kind, host, name()?)?),
         Verb::GetXml => {
-            object_kind.require(host, name()?)?;
-            Value::from(object_kind.xml(host, name()?)?)
+            object_kind.require_defined(host, name()?)?;
+            Value::from(object_kind.dump_xml(host, name()?)?)
         }
         Verb::GetInterfaces => {
-            object_kind.require(host, name()?)?;
+            object_kind.require_defined(host, name()?)?;
             return Ok([(
                 Value::str("network_interfaces"),
-                interfaces(&read(&object_kind.xml(host, name()?)?)?),
+                interfaces(&parse_xml(&object_kind.dump_xml(host, name()?)?)?),
             )]
             .into_iter()
             .collect());
         }
         Verb::Uuid => {
-            object_kind.require(host, name()?)?;
-            field(&object_kind.info(host, name()?)?, "UUID").map_or(Value::Null, Value::str)
+            object_kind.require_defined(host, name()?)?;
+            info_field(&object_kind.info(host, name()?)?, "UUID").map_or(Value::Null, Value::str)
         }
         Verb::Undefine => {
             undefine(object_kind, host, name()?, args)?;
@@ -262,16 +269,20 @@ fn run_command(
             Value::Int(0)
         }
     };
-    Ok([(Value::str(verb.word()), answer)].into_iter().collect())
+    Ok([(Value::str(verb.word()), result)].into_iter().collect())
 }
 
 /// Returns one machine's entry for `command: info`: its state, memory, CPUs and autostart setting.
-fn info(object_kind: &ObjectKind<'_>, host: &mut Host, name: &str) -> Result<Value, ModuleError> {
-    let (state, known) = (state(object_kind, host, name)?, object_kind.info(host, name)?);
+fn domain_info(
+    object_kind: &ObjectKind<'_>,
+    host: &mut Host,
+    name: &str,
+) -> Result<Value, ModuleError> {
+    let (state, dominfo) = (power_state(object_kind, host, name)?, object_kind.info(host, name)?);
     let text = object_kind
         .query_virsh(host, "domstats", &[name])?
-        .require(&format!("cannot inspect {name}"))?
-        .text();
+        .require_success(&format!("cannot inspect {name}"))?
+        .stdout_text();
     let stat = |key: &str| {
         text.lines()
             .find_map(|line| line.trim().strip_prefix(key)?.strip_prefix('='))
@@ -284,7 +295,7 @@ fn info(object_kind: &ObjectKind<'_>, host: &mut Host, name: &str) -> Result<Val
         ("memory", Value::from(stat("balloon.current"))),
         ("nrVirtCpu", Value::Int(stat("vcpu.current").parse().unwrap_or(0))),
         ("cpuTime", Value::from(stat("cpu.time"))),
-        ("autostart", Value::Int(i64::from(is_autostart(&known)))),
+        ("autostart", Value::Int(i64::from(is_autostart(&dominfo)))),
     ]))
 }
 
@@ -292,8 +303,8 @@ fn info(object_kind: &ObjectKind<'_>, host: &mut Host, name: &str) -> Result<Val
 fn node_info(object_kind: &ObjectKind<'_>, host: &mut Host) -> Result<Map, ModuleError> {
     let text = object_kind
         .query_virsh(host, "nodeinfo", &[])?
-        .require("cannot query the host's hardware")?
-        .text();
+        .require_success("cannot query the host's hardware")?
+        .stdout_text();
     let line = |name: &str| {
         text.lines()
             .find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
@@ -318,7 +329,7 @@ fn node_info(object_kind: &ObjectKind<'_>, host: &mut Host) -> Result<Map, Modul
 
 /// Returns the network interfaces in a machine's XML, keyed by target device or else MAC address.
 fn interfaces(tree: &Tree) -> Value {
-    let child_attribute = |id: Id, element: &str, key: &str| {
+    let child_attribute = |id: NodeId, element: &str, key: &str| {
         child(tree, id, element).and_then(|id| super::attribute(tree, id, key)).map(str::to_string)
     };
     let all = elements(tree, "interface").into_iter().map(|id| {
@@ -345,7 +356,7 @@ fn undefine(
     name: &str,
     args: &Args,
 ) -> Result<(), ModuleError> {
-    object_kind.require(host, name)?;
+    object_kind.require_defined(host, name)?;
     let all = [Flag::ManagedSave, Flag::Snapshots, Flag::Checkpoints, Flag::Nvram];
     let flags: &[Flag] = if args.force == Some(true) { &all } else { &args.flags };
     let options = flags.iter().map(|flag| match flag {
@@ -357,7 +368,7 @@ fn undefine(
         Flag::Volumes => "--remove-all-storage",
     });
     let command = object_kind.command("undefine", std::iter::once(name).chain(options));
-    host.record(Change::new(Action::Delete, KIND, name).field(
+    host.record_change(Change::new(Action::Delete, KIND, name).field(
         "definition",
         "defined",
         Value::Null,
@@ -377,7 +388,7 @@ fn define(object_kind: &ObjectKind<'_>, host: &mut Host, args: &Args) -> Result<
             .hint("set the MAC addresses of the interfaces in the XML")
             .into());
     }
-    let mut tree = read(xml)?;
+    let mut tree = parse_xml(xml)?;
     let name = domain_name(&tree)
         .ok_or_else(|| ModuleError::failed("missing required element 'name' in the XML"))?;
     if args.name.as_ref().is_some_and(|given| *given != name) {
@@ -394,14 +405,14 @@ fn define(object_kind: &ObjectKind<'_>, host: &mut Host, args: &Args) -> Result<
     if host.planned_state(KIND, &format!("{name} definition")).is_some() {
         return Ok(Map::default());
     }
-    let inactive = |host: &mut Host| {
+    let dump_inactive_xml = |host: &mut Host| {
         object_kind
             .query_virsh(host, "dumpxml", &["--inactive", &name])?
-            .require("cannot read the definition")
-            .map(|o| o.text())
+            .require_success("cannot read the definition")
+            .map(|o| o.stdout_text())
     };
-    let before = inactive(host)?;
-    let existing = read(&before)?;
+    let before = dump_inactive_xml(host)?;
+    let existing = parse_xml(&before)?;
     if xml_contains(&existing, existing.root(), &tree, tree.root()) {
         return Ok(Map::default());
     }
@@ -411,19 +422,21 @@ fn define(object_kind: &ObjectKind<'_>, host: &mut Host, args: &Args) -> Result<
         tree.set_text(
             id,
             &child(&existing, existing.root(), "uuid")
-                .map(|id| existing.string(id))
+                .map(|id| existing.string_value(id))
                 .unwrap_or_default(),
         );
         tree.insert(tree.root(), 0, id);
     }
-    host.record(Change::new(Action::Update, KIND, name.as_str()).field(
+    host.record_change(Change::new(Action::Update, KIND, name.as_str()).field(
         "definition",
         Value::str(&before),
         Value::str(xml),
     ));
     host.set_planned_state(KIND, &format!("{name} definition"), Value::str("defined"));
-    host.run_unrecorded(&[command(tree.write(false))])?;
-    if host.is_unchanged_by_plan(KIND, &format!("{name} definition")) && inactive(host)? == before {
+    host.run_unrecorded(&[command(tree.to_xml(false))])?;
+    if host.is_unchanged_by_plan(KIND, &format!("{name} definition"))
+        && dump_inactive_xml(host)? == before
+    {
         host.discard_last_change();
         return Ok(Map::default());
     }
@@ -434,8 +447,8 @@ fn define(object_kind: &ObjectKind<'_>, host: &mut Host, args: &Args) -> Result<
 
 /// Returns true if the element `existing_id` of `existing` has, recursively, all attributes, text
 /// and children of the element `id` of `wanted`. Memory sizes are compared in bytes.
-fn xml_contains(existing: &Tree, existing_id: Id, wanted: &Tree, id: Id) -> bool {
-    let bytes = |tree: &Tree, id: Id| {
+fn xml_contains(existing: &Tree, existing_id: NodeId, wanted: &Tree, id: NodeId) -> bool {
+    let bytes = |tree: &Tree, id: NodeId| {
         let unit = match super::attribute(tree, id, "unit").unwrap_or("KiB") {
             "b" | "bytes" => 1,
             "KB" => 1000,
@@ -445,32 +458,32 @@ fn xml_contains(existing: &Tree, existing_id: Id, wanted: &Tree, id: Id) -> bool
             "G" | "GiB" => 1 << 30,
             _ => 1 << 10,
         };
-        tree.string(id).trim().parse::<u64>().ok().map(|number| number * unit)
+        tree.string_value(id).trim().parse::<u64>().ok().map(|number| number * unit)
     };
-    let name = |tree: &Tree, id: Id| tree.name(id).map(|name| name.local.clone());
-    let is_size = |id: Id| {
+    let name = |tree: &Tree, id: NodeId| tree.name(id).map(|name| name.local.clone());
+    let is_size = |id: NodeId| {
         matches!(name(wanted, id).as_deref(), Some("memory" | "currentMemory" | "maxMemory"))
     };
     if is_size(id) {
         return bytes(existing, existing_id) == bytes(wanted, id);
     }
-    let same = |(key, value): &(Name, String)| {
+    let attribute_matches = |(key, value): &(Name, String)| {
         super::attribute(existing, existing_id, &key.local) == Some(value)
     };
-    let wanted_children: Vec<Id> = wanted.nodes[id]
+    let wanted_children: Vec<NodeId> = wanted.nodes[id]
         .children
         .iter()
         .copied()
         .filter(|child| wanted.name(*child).is_some())
         .collect();
-    if !wanted.attributes(id).iter().all(same)
+    if !wanted.attributes(id).iter().all(attribute_matches)
         || wanted_children.is_empty()
-            && existing.string(existing_id).trim() != wanted.string(id).trim()
+            && existing.string_value(existing_id).trim() != wanted.string_value(id).trim()
     {
         return false;
     }
     wanted_children.into_iter().all(|child| {
-        let is_match = |other: &Id| {
+        let is_match = |other: &NodeId| {
             name(existing, *other) == name(wanted, child)
                 && xml_contains(existing, *other, wanted, child)
         };
@@ -484,7 +497,7 @@ mod tests {
 
     #[test]
     fn definitions_may_contain_extra_elements() {
-        let there = read("<domain type='kvm'><name>a</name><uuid>1</uuid><memory unit='KiB'>65536</memory><devices><disk type='file'><target dev='vda' bus='virtio'/></disk><input type='mouse'/></devices></domain>").unwrap();
+        let there = parse_xml("<domain type='kvm'><name>a</name><uuid>1</uuid><memory unit='KiB'>65536</memory><devices><disk type='file'><target dev='vda' bus='virtio'/></disk><input type='mouse'/></devices></domain>").unwrap();
         for (xml, fits) in [
             (
                 "<domain type='kvm'><name>a</name><memory unit='MiB'>64</memory><devices><disk type='file'><target dev='vda'/></disk></devices></domain>",
@@ -496,7 +509,7 @@ mod tests {
                 false,
             ),
         ] {
-            let wanted = read(xml).unwrap();
+            let wanted = parse_xml(xml).unwrap();
             assert_eq!(xml_contains(&there, there.root(), &wanted, wanted.root()), fits, "{xml}");
         }
     }

@@ -4,8 +4,8 @@ pub mod domain;
 pub mod network;
 pub mod pool;
 
-use host::formats::xml::tree::{Id, ParseOptions, Tree};
-use host::overlay::makers::HostObject;
+use host::formats::xml::tree::{NodeId, ParseOptions, Tree};
+use host::overlay::creators::HostObject;
 use host::system::settings::Setting;
 use host::{Command, Host, Output};
 use protocol::outcome::{Failure, ModuleError};
@@ -39,12 +39,12 @@ impl ObjectKind<'_> {
     pub(crate) fn command<'w>(
         &self,
         verb: &str,
-        words: impl IntoIterator<Item = &'w str>,
+        arguments: impl IntoIterator<Item = &'w str>,
     ) -> Command {
         match (self.prefix, verb) {
-            ("", "info") => self.virsh("dominfo", words),
-            ("", verb) => self.virsh(verb, words),
-            (prefix, verb) => self.virsh(&format!("{prefix}-{verb}"), words),
+            ("", "info") => self.virsh("dominfo", arguments),
+            ("", verb) => self.virsh(verb, arguments),
+            (prefix, verb) => self.virsh(&format!("{prefix}-{verb}"), arguments),
         }
     }
 
@@ -52,12 +52,12 @@ impl ObjectKind<'_> {
     pub(crate) fn virsh<'w>(
         &self,
         verb: &str,
-        words: impl IntoIterator<Item = &'w str>,
+        arguments: impl IntoIterator<Item = &'w str>,
     ) -> Command {
         let argv = ["virsh", "-q", "-c", self.uri, verb]
             .map(str::to_string)
             .into_iter()
-            .chain(words.into_iter().map(str::to_string));
+            .chain(arguments.into_iter().map(str::to_string));
         Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) }
     }
 
@@ -67,23 +67,23 @@ impl ObjectKind<'_> {
         &self,
         host: &mut Host,
         verb: &str,
-        words: &[&str],
+        arguments: &[&str],
     ) -> Result<Output, ModuleError> {
         if !host.has_program("virsh") {
-            return Err(host.missing_program(
+            return Err(host.missing_program_error(
                 "virsh",
                 "install the package `libvirt-clients` or `libvirt-client`",
             ));
         }
-        host.query(&self.command(verb, words.iter().copied()))
+        host.query(&self.command(verb, arguments.iter().copied()))
     }
 
-    pub(crate) fn names(&self, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+    pub(crate) fn list_names(&self, host: &mut Host) -> Result<Vec<String>, ModuleError> {
         let output = self
             .query_virsh(host, "list", &["--all", "--name"])?
-            .require(&format!("cannot list {}s", self.noun))?;
+            .require_success(&format!("cannot list {}s", self.noun))?;
         Ok(output
-            .text()
+            .stdout_text()
             .lines()
             .map(str::trim)
             .filter(|name| !name.is_empty())
@@ -98,14 +98,14 @@ impl ObjectKind<'_> {
         host: &mut Host,
         name: &str,
     ) -> Result<Vec<(String, String)>, ModuleError> {
-        if !self.names(host)?.iter().any(|known| known == name) {
+        if !self.list_names(host)?.iter().any(|known| known == name) {
             return Ok(Vec::new());
         }
         let options: &[&str] = if self.prefix == "pool" { &["--bytes", name] } else { &[name] };
         let text = self
             .query_virsh(host, "info", options)?
-            .require(&format!("cannot inspect the {} {name}", self.noun))?
-            .text();
+            .require_success(&format!("cannot inspect the {} {name}", self.noun))?
+            .stdout_text();
         Ok(text
             .lines()
             .filter_map(|line| line.split_once(':'))
@@ -119,13 +119,15 @@ impl ObjectKind<'_> {
 
     /// Returns true if the object is defined or the plan defines it.
     pub(crate) fn is_defined(&self, host: &mut Host, name: &str) -> Result<bool, ModuleError> {
-        host.setting(self.setting(name, "definition"), |host| self.definition(host, name))
-            .map(|value| value != Value::Null)
+        host.read_setting(self.setting(name, "definition"), |host| {
+            self.definition_state(host, name)
+        })
+        .map(|value| value != Value::Null)
     }
 
     /// Returns the string `defined` if libvirt has the object, otherwise null.
-    fn definition(&self, host: &mut Host, name: &str) -> Result<Value, ModuleError> {
-        Ok(if self.names(host)?.iter().any(|known| known == name) {
+    fn definition_state(&self, host: &mut Host, name: &str) -> Result<Value, ModuleError> {
+        Ok(if self.list_names(host)?.iter().any(|known| known == name) {
             Value::str("defined")
         } else {
             Value::Null
@@ -133,7 +135,7 @@ impl ObjectKind<'_> {
     }
 
     /// Fails if the object is not defined.
-    pub(crate) fn require(&self, host: &mut Host, name: &str) -> Result<(), ModuleError> {
+    pub(crate) fn require_defined(&self, host: &mut Host, name: &str) -> Result<(), ModuleError> {
         if self.is_defined(host, name)? {
             return Ok(());
         }
@@ -147,7 +149,7 @@ impl ObjectKind<'_> {
 
     /// Returns the object's XML from `virsh dumpxml`. Fails with `ModuleError::Unknown` if only
     /// this plan defines it.
-    pub(crate) fn xml(&self, host: &mut Host, name: &str) -> Result<String, ModuleError> {
+    pub(crate) fn dump_xml(&self, host: &mut Host, name: &str) -> Result<String, ModuleError> {
         let output = self.query_virsh(host, "dumpxml", &[name])?;
         if !output.success()
             && host.planned_state(self.kind, &format!("{name} definition")).is_some()
@@ -157,7 +159,7 @@ impl ObjectKind<'_> {
                 self.noun
             )));
         }
-        Ok(output.require(&format!("cannot read the definition of {name}"))?.text())
+        Ok(output.require_success(&format!("cannot read the definition of {name}"))?.stdout_text())
     }
 
     /// Defines the object from its XML if it is missing. Returns true if it was missing.
@@ -179,7 +181,7 @@ impl ObjectKind<'_> {
         let tree = Tree::parse(xml, ParseOptions::default())
             .map_err(|why| ModuleError::failed(format!("cannot parse the XML of {name}: {why}")))?;
         let xml_name =
-            elements(&tree, "name").first().map(|id| tree.string(*id).trim().to_string());
+            elements(&tree, "name").first().map(|id| tree.string_value(*id).trim().to_string());
         if xml_name.as_deref().is_some_and(|xml_name| xml_name != name) {
             return Err(ModuleError::failed(format!(
                 "the XML defines `{}`, not `{name}`",
@@ -190,7 +192,7 @@ impl ObjectKind<'_> {
             stdin: Some(xml.as_bytes().to_vec()),
             ..self.command("define", ["/dev/stdin"])
         };
-        let observe = |host: &mut Host| self.definition(host, name);
+        let observe = |host: &mut Host| self.definition_state(host, name);
         host.converge_setting(
             self.setting(name, "definition"),
             &Value::str("defined"),
@@ -208,11 +210,11 @@ impl ObjectKind<'_> {
         name: &str,
         active: bool,
     ) -> Result<(), ModuleError> {
-        let word = |active: bool| Value::str(if active { "active" } else { "inactive" });
-        let observe = |host: &mut Host| Ok(word(is_active(&self.info(host, name)?)));
+        let state_value = |active: bool| Value::str(if active { "active" } else { "inactive" });
+        let observe = |host: &mut Host| Ok(state_value(is_active(&self.info(host, name)?)));
         let commands =
             |_: &Value| vec![self.command(if active { "start" } else { "destroy" }, [name])];
-        host.converge_setting(self.setting(name, "state"), &word(active), observe, commands)
+        host.converge_setting(self.setting(name, "state"), &state_value(active), observe, commands)
             .map(drop)
     }
 
@@ -224,12 +226,17 @@ impl ObjectKind<'_> {
         wanted: bool,
     ) -> Result<(), ModuleError> {
         let observe = |host: &mut Host| Ok(Value::Bool(is_autostart(&self.info(host, name)?)));
-        let words = [name, "--disable"];
-        let act = |_: &Value| {
-            vec![self.command("autostart", words[..if wanted { 1 } else { 2 }].iter().copied())]
+        let arguments = [name, "--disable"];
+        let commands = |_: &Value| {
+            vec![self.command("autostart", arguments[..if wanted { 1 } else { 2 }].iter().copied())]
         };
-        host.converge_setting(self.setting(name, "autostart"), &Value::Bool(wanted), observe, act)
-            .map(drop)
+        host.converge_setting(
+            self.setting(name, "autostart"),
+            &Value::Bool(wanted),
+            observe,
+            commands,
+        )
+        .map(drop)
     }
 
     /// Stops and undefines the object. The command `cleanup` runs between those two steps.
@@ -243,7 +250,7 @@ impl ObjectKind<'_> {
             return Ok(());
         }
         self.set_active(host, name, false)?;
-        let observe = |host: &mut Host| self.definition(host, name);
+        let observe = |host: &mut Host| self.definition_state(host, name);
         let steps = cleanup.into_iter().chain([self.command("undefine", [name])]).collect();
         host.converge_setting(self.setting(name, "definition"), &Value::Null, observe, |_| steps)
             .map(drop)
@@ -261,7 +268,7 @@ impl ObjectKind<'_> {
         let mut returns = Map::default();
         match desired_state {
             DesiredState::Active | DesiredState::Inactive => {
-                self.require(host, name)?;
+                self.require_defined(host, name)?;
                 self.set_active(host, name, desired_state == DesiredState::Active)?;
             }
             DesiredState::Absent => self.undefine(host, name, None)?,
@@ -275,28 +282,28 @@ impl ObjectKind<'_> {
     }
 }
 
-pub(crate) fn field<'i>(info: &'i [(String, String)], name: &str) -> Option<&'i str> {
+pub(crate) fn info_field<'i>(info: &'i [(String, String)], name: &str) -> Option<&'i str> {
     info.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
 }
 
 /// Returns true if `virsh` reports autostart as on: `yes`, or `enable` for machines.
 pub(crate) fn is_autostart(info: &[(String, String)]) -> bool {
-    field(info, "Autostart").is_some_and(|text| text == "yes" || text == "enable")
+    info_field(info, "Autostart").is_some_and(|text| text == "yes" || text == "enable")
 }
 
 fn is_active(info: &[(String, String)]) -> bool {
-    field(info, "Active").is_some_and(|text| text == "yes")
-        || field(info, "State").is_some_and(|text| text == "running")
+    info_field(info, "Active").is_some_and(|text| text == "yes")
+        || info_field(info, "State").is_some_and(|text| text == "running")
 }
 
 /// Returns the document's elements with this name, in order.
-pub(crate) fn elements(tree: &Tree, name: &str) -> Vec<Id> {
+pub(crate) fn elements(tree: &Tree, name: &str) -> Vec<NodeId> {
     (0..tree.nodes.len())
         .filter(|id| tree.name(*id).is_some_and(|found| found.local == name))
         .collect()
 }
 
-pub(crate) fn attribute<'t>(tree: &'t Tree, id: Id, name: &str) -> Option<&'t str> {
+pub(crate) fn attribute<'t>(tree: &'t Tree, id: NodeId, name: &str) -> Option<&'t str> {
     tree.attributes(id)
         .iter()
         .find(|(known, _)| known.local == name)
@@ -311,14 +318,14 @@ pub(crate) fn gather_all_facts(
     describe: impl Fn(&mut Host, &str, &[(String, String)], &Tree) -> Result<Map, ModuleError>,
 ) -> Result<Value, ModuleError> {
     let mut found = Map::default();
-    for name in object_kind.names(host)? {
+    for name in object_kind.list_names(host)? {
         let info = object_kind.info(host, &name)?;
-        let text = object_kind.xml(host, &name)?;
+        let text = object_kind.dump_xml(host, &name)?;
         let tree = Tree::parse(&text, ParseOptions::default()).map_err(ModuleError::failed)?;
         let mut map: Map =
             [("autostart", "Autostart"), ("persistent", "Persistent"), ("uuid", "UUID")]
                 .map(|(fact, key)| {
-                    (Value::str(fact), Value::str(field(&info, key).unwrap_or("unknown")))
+                    (Value::str(fact), Value::str(info_field(&info, key).unwrap_or("unknown")))
                 })
                 .into_iter()
                 .collect();

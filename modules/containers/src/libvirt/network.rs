@@ -1,6 +1,6 @@
 //! The `virt_net` module: manages libvirt networks.
 
-use super::{DesiredState, ObjectKind, attribute, elements, field, gather_all_facts};
+use super::{DesiredState, ObjectKind, attribute, elements, gather_all_facts, info_field};
 use crate::arguments;
 use contract::module;
 use host::Host;
@@ -75,7 +75,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (None, None) if args.autostart.is_none() => {
             return Err(ModuleError::failed("expected state or command parameter to be specified"));
         }
-        (None, None) => object_kind.require(host, name()?)?,
+        (None, None) => object_kind.require_defined(host, name()?)?,
     }
     if let Some(wanted) = args.autostart.filter(|_| args.state != Some(State::Absent)) {
         object_kind.set_autostart(host, name()?, wanted)?;
@@ -95,11 +95,11 @@ fn run_command(
             ModuleError::failed(format!("{} requires 1 argument: name", verb.word()))
         })
     };
-    let answer = match verb {
-        Verb::List => Value::from(object_kind.names(host)?),
+    let result = match verb {
+        Verb::List => Value::from(object_kind.list_names(host)?),
         Verb::Info | Verb::Facts => {
             let found = gather_all_facts(object_kind, host, |host, name, info, tree| {
-                describe(object_kind, host, name, info, tree)
+                network_facts(object_kind, host, name, info, tree)
             })?;
             let facts = Value::map([("ansible_libvirt_networks", found.clone())]);
             let (key, value) =
@@ -114,7 +114,7 @@ fn run_command(
                 .xml
                 .as_deref()
                 .ok_or_else(|| ModuleError::failed("network requires xml argument"))?;
-            modify(object_kind, host, name()?, xml)?;
+            set_dhcp_host(object_kind, host, name()?, xml)?;
             return Ok([(Value::str("modified"), Value::str(name()?))].into_iter().collect());
         }
         Verb::Undefine => {
@@ -122,17 +122,17 @@ fn run_command(
             Value::Int(0)
         }
         Verb::Create | Verb::Start | Verb::Stop | Verb::Destroy => {
-            object_kind.require(host, name()?)?;
+            object_kind.require_defined(host, name()?)?;
             object_kind.set_active(host, name()?, matches!(verb, Verb::Create | Verb::Start))?;
             Value::Int(0)
         }
         Verb::GetXml | Verb::Status => {
-            object_kind.require(host, name()?)?;
+            object_kind.require_defined(host, name()?)?;
             if verb == Verb::GetXml {
-                Value::from(object_kind.xml(host, name()?)?)
+                Value::from(object_kind.dump_xml(host, name()?)?)
             } else {
                 let info = object_kind.info(host, name()?)?;
-                Value::str(if field(&info, "Active") == Some("yes") {
+                Value::str(if info_field(&info, "Active") == Some("yes") {
                     "active"
                 } else {
                     "inactive"
@@ -140,19 +140,19 @@ fn run_command(
             }
         }
     };
-    Ok([(Value::str(verb.word()), answer)].into_iter().collect())
+    Ok([(Value::str(verb.word()), result)].into_iter().collect())
 }
 
 /// Adds or updates the network's static DHCP `host` entry with the MAC address in `xml`, live too
 /// if the network is active.
-fn modify(
+fn set_dhcp_host(
     object_kind: &ObjectKind<'_>,
     host: &mut Host,
     name: &str,
     xml: &str,
 ) -> Result<(), ModuleError> {
-    object_kind.require(host, name)?;
-    let text = object_kind.xml(host, name)?;
+    object_kind.require_defined(host, name)?;
+    let text = object_kind.dump_xml(host, name)?;
     let read = |text: &str| {
         Tree::parse(text, ParseOptions::default())
             .map_err(|why| ModuleError::failed(format!("cannot parse the XML: {why}")))
@@ -175,23 +175,23 @@ fn modify(
     if before.as_ref() == Some(&after) {
         return Ok(());
     }
-    let shown = |entry: &[Option<String>; 3]| {
+    let display_value = |entry: &[Option<String>; 3]| {
         Value::from(entry.iter().flatten().cloned().collect::<Vec<_>>().join(" "))
     };
     let change = Change::new(Action::Update, object_kind.kind, name).field(
         "host",
-        before.as_ref().map_or(Value::Null, shown),
-        shown(&after),
+        before.as_ref().map_or(Value::Null, display_value),
+        display_value(&after),
     );
     let update_command = if before.is_some() { "modify" } else { "add-last" };
     let info = object_kind.info(host, name)?;
-    let live = (field(&info, "Active") == Some("yes")).then_some("--live");
-    let words = [name, update_command, "ip-dhcp-host", xml, "--config"].into_iter().chain(live);
-    host.apply_with_commands(change, &[object_kind.command("update", words)])
+    let live = (info_field(&info, "Active") == Some("yes")).then_some("--live");
+    let arguments = [name, update_command, "ip-dhcp-host", xml, "--config"].into_iter().chain(live);
+    host.apply_with_commands(change, &[object_kind.command("update", arguments)])
 }
 
 /// Returns a network's own facts: bridge, forward mode, MAC address, domain and DHCP leases.
-fn describe(
+fn network_facts(
     object_kind: &ObjectKind<'_>,
     host: &mut Host,
     name: &str,
@@ -201,35 +201,35 @@ fn describe(
     let element_attribute = |element: &str, key: &str| {
         elements(tree, element).into_iter().find_map(|id| attribute(tree, id, key)).map(Value::str)
     };
-    let leases = if field(info, "Active") == Some("yes") {
-        object_kind.query_virsh(host, "dhcp-leases", &[name])?.text()
+    let leases = if info_field(info, "Active") == Some("yes") {
+        object_kind.query_virsh(host, "dhcp-leases", &[name])?.stdout_text()
     } else {
         String::new()
     };
     let facts = [
-        ("bridge", field(info, "Bridge").map(Value::str)),
+        ("bridge", info_field(info, "Bridge").map(Value::str)),
         ("forward_mode", element_attribute("forward", "mode")),
         ("macaddress", element_attribute("mac", "address")),
         ("domain", element_attribute("domain", "name")),
-        ("dhcp_leases", Some(Value::list(leases.lines().filter_map(lease)))),
+        ("dhcp_leases", Some(Value::list(leases.lines().filter_map(parse_lease)))),
     ];
     Ok(facts.into_iter().filter_map(|(key, value)| Some((Value::str(key), value?))).collect())
 }
 
 /// Parses a line of `virsh net-dhcp-leases`: `DATE TIME MAC PROTOCOL ADDRESS/PREFIX HOSTNAME
 /// CLIENT`.
-fn lease(line: &str) -> Option<Value> {
+fn parse_lease(line: &str) -> Option<Value> {
     let words: Vec<&str> = line.split_whitespace().collect();
     let [_, _, mac, protocol, address, name, client, ..] = words.as_slice() else { return None };
     let (ip, prefix) = address.split_once('/')?;
-    let given = |text: &str| if text == "-" { Value::Null } else { Value::str(text) };
+    let dash_as_null = |text: &str| if text == "-" { Value::Null } else { Value::str(text) };
     Some(Value::map([
         ("mac", Value::str(mac)),
         ("type", Value::Int(i64::from(*protocol == "ipv6"))),
         ("ipaddr", Value::str(ip)),
         ("prefix", Value::Int(prefix.parse().ok()?)),
-        ("hostname", given(name)),
-        ("clientid", given(client)),
+        ("hostname", dash_as_null(name)),
+        ("clientid", dash_as_null(client)),
     ]))
 }
 
@@ -241,11 +241,11 @@ mod tests {
     fn leases_are_read() {
         let line =
             " 2026-12-17 22:01:10   52:54:00:aa:bb:cc   ipv4       192.168.122.5/24   web        -";
-        let lease = lease(line).expect("a lease");
+        let lease = parse_lease(line).expect("a lease");
         assert_eq!(
             (lease.get("ipaddr").map(ToString::to_string), lease.get("clientid")),
             (Some("192.168.122.5".into()), Some(&Value::Null))
         );
-        assert_eq!(super::lease("---------"), None);
+        assert_eq!(super::parse_lease("---------"), None);
     }
 }

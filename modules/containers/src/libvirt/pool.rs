@@ -1,6 +1,6 @@
 //! The `virt_pool` module: manages libvirt storage pools.
 
-use super::{DesiredState, ObjectKind, elements, field, gather_all_facts};
+use super::{DesiredState, ObjectKind, elements, gather_all_facts, info_field};
 use crate::arguments;
 use contract::module;
 use host::Host;
@@ -86,7 +86,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (None, None) if args.autostart.is_none() => {
             return Err(ModuleError::failed("expected state or command parameter to be specified"));
         }
-        (None, None) => object_kind.require(host, name()?)?,
+        (None, None) => object_kind.require_defined(host, name()?)?,
     }
     if let Some(wanted) =
         args.autostart.filter(|_| !matches!(args.state, Some(State::Absent | State::Deleted)))
@@ -109,13 +109,13 @@ fn run_command(
         })
     };
     if !matches!(verb, Verb::List | Verb::Info | Verb::Facts | Verb::Define) {
-        object_kind.require(host, name()?)?;
+        object_kind.require_defined(host, name()?)?;
     }
-    let answer = match verb {
-        Verb::List => Value::from(object_kind.names(host)?),
+    let result = match verb {
+        Verb::List => Value::from(object_kind.list_names(host)?),
         Verb::Info | Verb::Facts => {
             let found = gather_all_facts(object_kind, host, |host, name, info, tree| {
-                describe(object_kind, host, name, info, tree)
+                pool_facts(object_kind, host, name, info, tree)
             })?;
             let facts = Value::map([("ansible_libvirt_pools", found.clone())]);
             let (key, value) =
@@ -130,8 +130,8 @@ fn run_command(
             Value::Int(0)
         }
         Verb::Delete => {
-            host.execute(&object_kind.command("delete", [name()?]))?
-                .map(|o| o.require("cannot delete the pool"))
+            host.run_and_record(&object_kind.command("delete", [name()?]))?
+                .map(|o| o.require_success("cannot delete the pool"))
                 .transpose()?;
             Value::Int(0)
         }
@@ -148,13 +148,17 @@ fn run_command(
             object_kind.set_active(host, name()?, matches!(verb, Verb::Create | Verb::Start))?;
             Value::Int(0)
         }
-        Verb::GetXml => Value::from(object_kind.xml(host, name()?)?),
+        Verb::GetXml => Value::from(object_kind.dump_xml(host, name()?)?),
         Verb::Status => {
             let info = object_kind.info(host, name()?)?;
-            Value::str(if field(&info, "State") == Some("running") { "active" } else { "inactive" })
+            Value::str(if info_field(&info, "State") == Some("running") {
+                "active"
+            } else {
+                "inactive"
+            })
         }
     };
-    Ok([(Value::str(verb.word()), answer)].into_iter().collect())
+    Ok([(Value::str(verb.word()), result)].into_iter().collect())
 }
 
 /// Runs `virsh pool-build`, which creates the pool's underlying directory, file system or volume
@@ -177,14 +181,14 @@ fn build(
         }
     };
     let command = object_kind.command("build", std::iter::once(name).chain(option));
-    host.execute(&command)?
-        .map(|output| output.require("cannot build the pool"))
+    host.run_and_record(&command)?
+        .map(|output| output.require_success("cannot build the pool"))
         .transpose()
         .map(drop)
 }
 
 /// Returns a pool's own facts: status, type, path, sizes and volumes.
-fn describe(
+fn pool_facts(
     object_kind: &ObjectKind<'_>,
     host: &mut Host,
     name: &str,
@@ -192,9 +196,11 @@ fn describe(
     tree: &Tree,
 ) -> Result<Map, ModuleError> {
     let text = |element: &str| {
-        elements(tree, element).first().map(|id| Value::from(tree.string(*id).trim().to_string()))
+        elements(tree, element)
+            .first()
+            .map(|id| Value::from(tree.string_value(*id).trim().to_string()))
     };
-    let state = field(info, "State").unwrap_or("inactive");
+    let state = info_field(info, "State").unwrap_or("inactive");
     let volumes = if state == "running" { volumes(object_kind, host, name)? } else { Vec::new() };
     let facts = [
         ("status", Some(Value::str(state))),
@@ -223,7 +229,7 @@ fn volumes(
 ) -> Result<Vec<String>, ModuleError> {
     let text = host
         .query(&object_kind.virsh("vol-list", [pool]))?
-        .require("cannot list the volumes")?
-        .text();
+        .require_success("cannot list the volumes")?
+        .stdout_text();
     Ok(text.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_string).collect())
 }

@@ -1,12 +1,12 @@
 //! The `podman_container` module: manages Podman containers.
 
-use super::options::{self, OPTIONS, OptionSpec, text};
+use super::options::{self, OPTIONS, OptionSpec, to_podman_string};
 use super::replace::{Replacement, old_container_name};
 use super::{quadlet, spec, unit};
 use crate::arguments;
 use contract::module;
 use host::files::Mode;
-use host::processes::command::words;
+use host::processes::command::split_words;
 use host::{Command, Host};
 use protocol::arguments as args;
 use protocol::arguments::{Argument, ArgumentError, Arguments};
@@ -117,7 +117,7 @@ arguments! {
 /// A task's arguments: the module's own, and those that map to `podman` options.
 #[derive(Debug, Clone)]
 pub struct Args {
-    pub(super) own: Own,
+    pub(super) module_args: Own,
     options: Vec<String>,
 }
 
@@ -135,9 +135,9 @@ impl Arguments for Args {
         &ALL
     }
     fn parse(module: &str, given: &Map) -> Result<Args, ArgumentError> {
-        args::refuse_unknown(module, given, Self::declared())?;
+        args::reject_unknown(module, given, Self::declared())?;
         let (module_args, options) = options::parse_arguments(module, given, OPTIONS)?;
-        Ok(Args { own: module_args, options })
+        Ok(Args { module_args, options })
     }
 }
 
@@ -152,19 +152,21 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let module_args = &args.own;
+    let module_args = &args.module_args;
     if module_args.state == State::Quadlet {
-        return quadlet(args, host);
+        return write_quadlet(args, host);
     }
     if !module_args.executable.contains('/') && !host.has_program(&module_args.executable) {
-        return Err(host.missing_program(&module_args.executable, "install the package `podman`"));
+        return Err(
+            host.missing_program_error(&module_args.executable, "install the package `podman`")
+        );
     }
     let before = match host.planned_state(KIND, &module_args.name) {
         Some(planned) => planned,
-        None => observe(args, host)?,
+        None => current_state(args, host)?,
     };
     if module_args.state == State::Absent {
-        return absent(args, host, &before);
+        return ensure_absent(args, host, &before);
     }
     let mut actions = Vec::new();
     let is_running = before.get("running").is_some_and(Value::truthy);
@@ -174,10 +176,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Present | State::Created => is_running,
     };
     let wanted = desired_state(args, should_run);
-    let differences = difference(args, &before, &wanted);
+    let differences = differing_settings(args, &before, &wanted);
     let must_create =
         matches!(before, Value::Null) || module_args.recreate || !differences.is_empty();
-    let mut steps = Vec::new();
+    let mut commands = Vec::new();
     let mut replacement = None;
     if must_create {
         let Some(image) = &module_args.image else {
@@ -187,19 +189,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             )));
         };
         if matches!(before, Value::Null) {
-            steps.push(create(args, image, &[]));
+            commands.push(create_command(args, image, &[]));
         } else {
             let current_name =
                 before.get("name").map_or_else(|| module_args.name.clone(), ToString::to_string);
             let volumes = anonymous_volumes(args, &current_name, host)?;
             replacement = Some((current_name, volumes));
         }
-        let word = match (&before, should_run) {
+        let action_name = match (&before, should_run) {
             (Value::Null, true) => "started",
             (Value::Null, false) => "created",
             _ => "recreated",
         };
-        actions.push(format!("{word} {}", module_args.name));
+        actions.push(format!("{action_name} {}", module_args.name));
     }
     let replacement = replacement.as_ref().zip(module_args.image.as_deref()).map(
         |((current_name, volumes), image)| Replacement {
@@ -214,62 +216,62 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if replacement.is_some() {
         // The replacement starts and stops the containers itself.
     } else if should_run && (must_create || !is_running) {
-        steps.push(podman(args, ["start", &module_args.name]));
+        commands.push(container_command(args, ["start", &module_args.name]));
         actions.extend((!must_create).then(|| format!("started {}", module_args.name)));
     } else if should_run && module_args.force_restart {
         let time = module_args.restart_time.iter().map(|time| format!("--time={time}"));
-        steps.push(podman(
+        commands.push(container_command(
             args,
             ["restart".to_string()].into_iter().chain(time).chain([module_args.name.clone()]),
         ));
         actions.push(format!("restarted {}", module_args.name));
     } else if !should_run && is_running && !must_create {
         let time = module_args.stop_time.iter().map(|time| format!("--time={time}"));
-        steps.push(podman(
+        commands.push(container_command(
             args,
             ["stop".to_string()].into_iter().chain(time).chain([module_args.name.clone()]),
         ));
         actions.push(format!("stopped {}", module_args.name));
     }
-    if !steps.is_empty() || replacement.is_some() {
+    if !commands.is_empty() || replacement.is_some() {
         let action = if matches!(before, Value::Null) { Action::Create } else { Action::Update };
         let mut change = Change::new(action, KIND, module_args.name.as_str());
         for (name, old, new) in differences {
             change = change.field(&name, old, new);
         }
-        let word = |is_running: bool| if is_running { "running" } else { "stopped" };
+        let state_name = |is_running: bool| if is_running { "running" } else { "stopped" };
         if is_running != should_run {
             change = change.field(
                 "state",
                 if matches!(before, Value::Null) {
                     Value::Null
                 } else {
-                    Value::str(word(is_running))
+                    Value::str(state_name(is_running))
                 },
-                word(should_run),
+                state_name(should_run),
             );
         } else if change.fields.is_empty() {
             change = change.field(
                 "state",
-                word(is_running),
+                state_name(is_running),
                 if must_create { "recreated" } else { "restarted" },
             );
         }
         host.perform_change(change, wanted, |host| match &replacement {
             Some(replacement) => replacement.execute(host),
-            None => host.run_unrecorded(&steps),
+            None => host.run_unrecorded(&commands),
         })?;
     }
     let lines = replacement.map_or_else(
-        || steps.iter().map(Command::line).collect(),
-        |replacement| replacement.lines(),
+        || commands.iter().map(Command::command_line).collect(),
+        |replacement| replacement.command_lines(),
     );
-    finish(args, host, actions).map(|outcome| outcome.with("podman_actions", lines))
+    build_outcome(args, host, actions).map(|outcome| outcome.with("podman_actions", lines))
 }
 
 /// Writes a Quadlet file, from which systemd creates the container.
-fn quadlet(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let module_args = &args.own;
+fn write_quadlet(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let module_args = &args.module_args;
     let Some(image) = &module_args.image else {
         return Err(ModuleError::failed("Cannot create a quadlet when image is not specified!"));
     };
@@ -281,16 +283,18 @@ fn quadlet(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .iter()
             .map(|(name, value)| ("env".to_string(), format!("{name}={}", env_value(value)))),
     );
-    let given = args.options.iter().filter_map(|option| option.strip_prefix("--")?.split_once('='));
-    options.extend(given.map(|(name, value)| (name.to_string(), value.to_string())));
-    let words = command_words(module_args);
-    options
-        .extend((!words.is_empty()).then(|| ("command".to_string(), Command::new(words).line())));
+    let task_options =
+        args.options.iter().filter_map(|option| option.strip_prefix("--")?.split_once('='));
+    options.extend(task_options.map(|(name, value)| (name.to_string(), value.to_string())));
+    let argv = command_argv(module_args);
+    options.extend(
+        (!argv.is_empty()).then(|| ("command".to_string(), Command::new(argv).command_line())),
+    );
     let level = module_args.log_level.iter().map(|level| format!("--log-level {level}"));
     options.extend(
         module_args.cmd_args.iter().cloned().chain(level).map(|word| ("global".to_string(), word)),
     );
-    let text = quadlet::text(&options, &module_args.quadlet_options);
+    let text = quadlet::render(&options, &module_args.quadlet_options);
     let quadlet_file = quadlet::QuadletFile {
         directory: module_args.quadlet_dir.as_deref(),
         name: module_args.quadlet_filename.as_deref().unwrap_or(&module_args.name),
@@ -307,15 +311,19 @@ fn quadlet(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Builds the return values, and generates the systemd units if `generate_systemd` asks for them.
-fn finish(args: &Args, host: &mut Host, actions: Vec<String>) -> Result<Outcome, ModuleError> {
-    let module_args = &args.own;
+fn build_outcome(
+    args: &Args,
+    host: &mut Host,
+    actions: Vec<String>,
+) -> Result<Outcome, ModuleError> {
+    let module_args = &args.module_args;
     let secret = Value::from(module_args.env.clone()).has_secret();
     let mark_if_secret = |value: Value| if secret { value.into_secret() } else { value };
     let (planned, is_changed) =
         (!host.is_unchanged_by_plan(KIND, &module_args.name), !actions.is_empty());
     let mut outcome = Outcome::new().with("actions", Value::from(actions));
     if !module_args.generate_systemd.is_empty() {
-        let source = unit::Source {
+        let source = unit::UnitSource {
             program: &module_args.executable,
             kind: "container",
             name: &module_args.name,
@@ -331,14 +339,14 @@ fn finish(args: &Args, host: &mut Host, actions: Vec<String>) -> Result<Outcome,
         return Ok(outcome.with_unknown("container"));
     }
     // With `rm`, the container may already have exited and been removed.
-    let container = inspect(args, &args.own.name, host)?
+    let container = inspect(args, &args.module_args.name, host)?
         .map_or_else(|| Map::default().into(), |json| Value::from_json(&json));
     Ok(outcome.with("container", mark_if_secret(container)))
 }
 
 /// Handles `state: absent`: removes the container, unless `before` is null.
-fn absent(args: &Args, host: &mut Host, before: &Value) -> Result<Outcome, ModuleError> {
-    let name = args.own.name.as_str();
+fn ensure_absent(args: &Args, host: &mut Host, before: &Value) -> Result<Outcome, ModuleError> {
+    let name = args.module_args.name.as_str();
     if matches!(before, Value::Null) {
         return Ok(Outcome::new()
             .with("actions", Value::list([]))
@@ -356,8 +364,11 @@ fn absent(args: &Args, host: &mut Host, before: &Value) -> Result<Outcome, Modul
 }
 
 /// Builds a `podman container …` command with the task's global options.
-pub(super) fn podman<S: Into<String>>(args: &Args, tail: impl IntoIterator<Item = S>) -> Command {
-    let module_args = &args.own;
+pub(super) fn container_command<S: Into<String>>(
+    args: &Args,
+    tail: impl IntoIterator<Item = S>,
+) -> Command {
+    let module_args = &args.module_args;
     let level = module_args.log_level.iter().map(|level| format!("--log-level={level}"));
     let head = std::iter::once(module_args.executable.clone())
         .chain(module_args.cmd_args.iter().cloned())
@@ -368,14 +379,14 @@ pub(super) fn podman<S: Into<String>>(args: &Args, tail: impl IntoIterator<Item 
 /// Builds the `podman container rm` command for the container `name`, with the task's `delete_*`
 /// options.
 pub(super) fn remove_command(args: &Args, name: &str) -> Command {
-    let module_args = &args.own;
+    let module_args = &args.module_args;
     let mut tail = vec!["rm".to_string()];
     tail.extend(module_args.force_delete.then(|| "--force".to_string()));
     tail.extend(module_args.delete_depend.then(|| "--depend".to_string()));
     tail.extend(module_args.delete_volumes.then(|| "--volumes".to_string()));
     tail.extend(module_args.delete_time.iter().map(|time| format!("--time={time}")));
     tail.push(name.to_string());
-    podman(args, tail)
+    container_command(args, tail)
 }
 
 /// Returns true if an environment variable of this name would affect Podman itself, so that its
@@ -396,7 +407,7 @@ fn anonymous_volumes(
     current_name: &str,
     host: &mut Host,
 ) -> Result<Vec<String>, ModuleError> {
-    if args.own.delete_volumes || !host.is_unchanged_by_plan(KIND, &args.own.name) {
+    if args.module_args.delete_volumes || !host.is_unchanged_by_plan(KIND, &args.module_args.name) {
         return Ok(Vec::new());
     }
     let container = inspect(args, current_name, host)?.unwrap_or_default();
@@ -428,8 +439,8 @@ fn anonymous_volumes(
 
 /// Builds the `podman container create` command with these additional volumes. Values of `env` are
 /// passed in the environment where possible, to keep them off the command line.
-pub(super) fn create(args: &Args, image: &str, volumes: &[String]) -> Command {
-    let module_args = &args.own;
+pub(super) fn create_command(args: &Args, image: &str, volumes: &[String]) -> Command {
+    let module_args = &args.module_args;
     let mut tail = vec!["create".to_string(), format!("--name={}", module_args.name)];
     let mut environment = Vec::new();
     for (name, value) in &module_args.env {
@@ -446,8 +457,8 @@ pub(super) fn create(args: &Args, image: &str, volumes: &[String]) -> Command {
     tail.extend(args.options.iter().cloned());
     tail.extend(volumes.iter().map(|volume| format!("--volume={volume}")));
     tail.push(image.to_string());
-    tail.extend(command_words(module_args));
-    Command { environment, ..podman(args, tail) }
+    tail.extend(command_argv(module_args));
+    Command { environment, ..container_command(args, tail) }
 }
 
 /// Formats an environment variable's value, with booleans as `True` and `False`, as Ansible writes
@@ -455,43 +466,44 @@ pub(super) fn create(args: &Args, image: &str, volumes: &[String]) -> Command {
 fn env_value(value: &Value) -> String {
     match value.reveal() {
         Value::Bool(flag) => if *flag { "True" } else { "False" }.to_string(),
-        _ => text(value),
+        _ => to_podman_string(value),
     }
 }
 
-fn command_words(module_args: &Own) -> Vec<String> {
+fn command_argv(module_args: &Own) -> Vec<String> {
     match module_args.command.as_ref().map(Value::reveal) {
         None => Vec::new(),
-        Some(Value::List(items)) => items.iter().map(text).collect(),
-        Some(line) => words(&line.to_string()).unwrap_or_else(|_| vec![line.to_string()]),
+        Some(Value::List(items)) => items.iter().map(to_podman_string).collect(),
+        Some(line) => split_words(&line.to_string()).unwrap_or_else(|_| vec![line.to_string()]),
     }
 }
 
 /// Returns the container's desired state as a map to compare with that of `current_state`: options,
 /// image, command, `env`, `running` and `name`.
 fn desired_state(args: &Args, running: bool) -> Value {
-    let mut map =
-        spec::parse(&create(args, args.own.image.as_deref().unwrap_or_default(), &[]).argv);
+    let mut map = spec::parse(
+        &create_command(args, args.module_args.image.as_deref().unwrap_or_default(), &[]).argv,
+    );
     let env: Map = args
-        .own
+        .module_args
         .env
         .iter()
         .map(|(name, value)| (name.clone(), Value::from(env_value(value))))
         .collect();
     map.insert(Value::str("env"), env.into());
     map.insert(Value::str("running"), running.into());
-    map.insert(Value::str("name"), Value::str(&args.own.name));
+    map.insert(Value::str("name"), Value::str(&args.module_args.name));
     map.into()
 }
 
 fn inspect(args: &Args, name: &str, host: &mut Host) -> Result<Option<Json>, ModuleError> {
-    let output = host.query(&podman(args, ["inspect", name]))?;
+    let output = host.query(&container_command(args, ["inspect", name]))?;
     if !output.success() {
-        let is_missing = output.errors().to_lowercase().contains("no such");
+        let is_missing = output.stderr_text().to_lowercase().contains("no such");
         return if is_missing {
             Ok(None)
         } else {
-            output.require("Podman cannot inspect the container").map(|_| None)
+            output.require_success("Podman cannot inspect the container").map(|_| None)
         };
     }
     let json: Json = serde_json::from_slice(&output.stdout)
@@ -501,9 +513,10 @@ fn inspect(args: &Args, name: &str, host: &mut Host) -> Result<Option<Json>, Mod
 
 /// Returns the container's current state in the format of `desired_state`, or null if there is
 /// none. `env` has only the variables that a task named, not those of the image.
-fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
+fn current_state(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
     // An interrupted replacement leaves the old container under another name.
-    let (mut name, mut found) = (args.own.name.clone(), inspect(args, &args.own.name, host)?);
+    let (mut name, mut found) =
+        (args.module_args.name.clone(), inspect(args, &args.module_args.name, host)?);
     if found.is_none() {
         name = old_container_name(&name);
         found = inspect(args, &name, host)?;
@@ -521,9 +534,11 @@ fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
     let mut map = spec::parse(&list(&container["Config"]["CreateCommand"]));
     let variables = list(&container["Config"]["Env"]);
     let pairs = variables.iter().filter_map(|line| line.split_once('='));
-    let given = map.get("env").map(ToString::to_string).unwrap_or_default();
-    let is_compared =
-        |name: &str| args.own.env.contains_key(name) || given.split(' ').any(|known| known == name);
+    let created_env_names = map.get("env").map(ToString::to_string).unwrap_or_default();
+    let is_compared = |name: &str| {
+        args.module_args.env.contains_key(name)
+            || created_env_names.split(' ').any(|known| known == name)
+    };
     let env: Map = pairs
         .filter(|(name, _)| is_compared(name))
         .map(|(name, value)| (Value::str(name), Value::str(value)))
@@ -531,15 +546,16 @@ fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
     map.insert(Value::str("env"), env.into());
     map.insert(Value::str("running"), (container["State"]["Running"] == true).into());
     map.insert(Value::str("name"), Value::from(name));
-    if let Some(image) = &args.own.image {
-        let argv = [args.own.executable.as_str(), "image", "inspect", "--format={{.Id}}", image];
+    if let Some(image) = &args.module_args.image {
+        let argv =
+            [args.module_args.executable.as_str(), "image", "inspect", "--format={{.Id}}", image];
         let output = host.query(&Command::new(argv))?;
-        let id = output.text().trim().to_string();
+        let id = output.stdout_text().trim().to_string();
         if output.success() && container["Image"] != id.as_str() {
             // The name now refers to a different image.
             map.insert(Value::str("image"), Value::from(format!("{} before", map["image"])));
         } else if output.success()
-            && (!args.own.image_strict
+            && (!args.module_args.image_strict
                 || map["image"].to_string().strip_prefix("localhost/") == Some(image))
         {
             map.insert(Value::str("image"), Value::str(image));
@@ -550,24 +566,24 @@ fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
 
 /// Returns the settings that differ, apart from `running`, as tuples of name, before and after. For
 /// a new container, returns only its image.
-fn difference(args: &Args, before: &Value, wanted: &Value) -> Vec<(String, Value, Value)> {
+fn differing_settings(args: &Args, before: &Value, wanted: &Value) -> Vec<(String, Value, Value)> {
     let (Some(current), Some(desired)) = (before.as_map(), wanted.as_map()) else {
         let image = args
-            .own
+            .module_args
             .image
             .iter()
             .map(|image| ("image".to_string(), Value::Null, Value::str(image)));
         return image.collect();
     };
     // A task without an image only starts or stops the container.
-    if args.own.image.is_none() {
+    if args.module_args.image.is_none() {
         return Vec::new();
     }
-    let secret = Value::from(args.own.env.clone()).has_secret();
+    let secret = Value::from(args.module_args.env.clone()).has_secret();
     // If the task sets no command, accept whichever one the container has.
     let ignored_keys: &[&str] =
-        if args.own.command.is_none() { &["running", "command"] } else { &["running"] };
-    let mut all = spec::difference(current, desired, ignored_keys);
+        if args.module_args.command.is_none() { &["running", "command"] } else { &["running"] };
+    let mut all = spec::differing_keys(current, desired, ignored_keys);
     for (_, before, after) in all.iter_mut().filter(|(name, ..)| secret && name == "env") {
         (*before, *after) = (before.clone().into_secret(), after.clone().into_secret());
     }

@@ -4,7 +4,7 @@ use crate::arguments;
 use base64::Engine;
 use contract::module;
 use host::formats::digest::hex;
-use host::processes::command::words;
+use host::processes::command::split_words;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
@@ -108,14 +108,17 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !args.executable.contains('/') && !host.has_program(&args.executable) {
-        return Err(host.missing_program(&args.executable, "install the package `podman`"));
+        return Err(host.missing_program_error(&args.executable, "install the package `podman`"));
     }
-    let name = full_name(&args.name, &args.tag);
-    let exists =
-        |name: &str, host: &mut Host| match host.query(&podman(args, ["image", "exists", name]))? {
-            output if output.code <= 1 => Ok(output.success()),
-            output => output.require("Podman cannot check whether the image exists").map(|_| false),
-        };
+    let name = with_default_tag(&args.name, &args.tag);
+    let exists = |name: &str, host: &mut Host| match host
+        .query(&podman_command(args, ["image", "exists", name]))?
+    {
+        output if output.code <= 1 => Ok(output.success()),
+        output => {
+            output.require_success("Podman cannot check whether the image exists").map(|_| false)
+        }
+    };
     let is_present = match host.planned_state(KIND, &name) {
         Some(planned) => planned != Value::Null,
         None => exists(&name, host)?,
@@ -135,7 +138,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     .with("image", Map::default()));
             }
         };
-        let remove = podman(
+        let remove = podman_command(
             args,
             ["image".to_string(), "rm".into()]
                 .into_iter()
@@ -154,7 +157,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let containerfile_changed = is_present
         && host.is_unchanged_by_plan(KIND, &name)
         && containerfile_digest.is_some()
-        && label(args, &name, host)?.is_some_and(|old| Some(old) != containerfile_digest);
+        && containerfile_hash_label(args, &name, host)?
+            .is_some_and(|old| Some(old) != containerfile_digest);
     if !is_present || containerfile_changed || args.force {
         if !builds && !args.pull {
             return Err(Failure::new(format!(
@@ -162,20 +166,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             ))
             .into());
         }
-        let word = if builds { "built" } else { "pulled" };
+        let new_state = if builds { "built" } else { "pulled" };
         let change = match is_present {
-            false => {
-                Change::new(Action::Create, KIND, name.as_str()).field("state", Value::Null, word)
-            }
+            false => Change::new(Action::Create, KIND, name.as_str()).field(
+                "state",
+                Value::Null,
+                new_state,
+            ),
             true if containerfile_changed => Change::new(Action::Update, KIND, name.as_str())
                 .field("built of", "another file", "this file"),
             true => Change::new(Action::Run, KIND, name.as_str()).field(
                 "state",
                 "present",
-                format!("{word} anew"),
+                format!("{new_state} anew"),
             ),
         };
-        host.perform_change(change, Value::str(word), |host| {
+        host.perform_change(change, Value::str(new_state), |host| {
             if builds {
                 build(args, &name, containerfile_digest.as_deref(), host)
             } else {
@@ -186,8 +192,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .push(Value::from(format!("{} image {name}", if builds { "Built" } else { "Pulled" })));
     }
     if args.push {
-        let (target, push_args) = (destination(args, &name), push_options(args)?);
-        host.record(Change::new(Action::Run, KIND, name.as_str()).field(
+        let (target, push_args) = (push_destination(args, &name), push_options(args)?);
+        host.record_change(Change::new(Action::Run, KIND, name.as_str()).field(
             "pushed",
             Value::Null,
             target.as_str(),
@@ -198,7 +204,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .chain(options)
                 .chain(push_args)
                 .chain([name.clone(), target.clone()]);
-            host.run_unrecorded(&[podman(args, argv)])
+            host.run_unrecorded(&[podman_command(args, argv)])
         })?;
         actions.push(Value::from(format!("Pushed image {name} to {target}")));
     }
@@ -207,21 +213,21 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome.with_unknown("image"));
     }
     let output = host
-        .query(&podman(args, ["image", "inspect", &name]))?
-        .require("Podman cannot inspect the image")?;
+        .query(&podman_command(args, ["image", "inspect", &name]))?
+        .require_success("Podman cannot inspect the image")?;
     let json: Json = serde_json::from_slice(&output.stdout)
         .map_err(|e| ModuleError::failed(format!("Podman's output is not JSON: {e}")))?;
     Ok(outcome.with("image", Value::from_json(&json)))
 }
 
 /// Appends the tag to an image name, unless it already has a tag or digest.
-fn full_name(name: &str, tag: &str) -> String {
+fn with_default_tag(name: &str, tag: &str) -> String {
     let last = name.rsplit('/').next().unwrap_or_default();
     if last.contains([':', '@']) { name.to_string() } else { format!("{name}:{tag}") }
 }
 
-fn podman<S: Into<String>>(args: &Args, words: impl IntoIterator<Item = S>) -> Command {
-    Command::new([args.executable.clone()].into_iter().chain(words.into_iter().map(Into::into)))
+fn podman_command<S: Into<String>>(args: &Args, arguments: impl IntoIterator<Item = S>) -> Command {
+    Command::new([args.executable.clone()].into_iter().chain(arguments.into_iter().map(Into::into)))
 }
 
 /// Calls `work` with the `podman` options for the registry. A password is passed in a file that
@@ -265,32 +271,33 @@ fn pull(args: &Args, name: &str, host: &mut Host) -> Result<(), ModuleError> {
             .chain(arch)
             .chain(extra_args)
             .chain([name.to_string()]);
-        host.run_unrecorded(&[podman(args, argv)])
+        host.run_unrecorded(&[podman_command(args, argv)])
     })
 }
 
 /// Splits an argument such as `extra_args` into words, as a shell would.
 fn split_extra_args(argument: &str, line: Option<&str>) -> Result<Vec<String>, ModuleError> {
-    words(line.unwrap_or_default()).map_err(|why| ModuleError::failed(format!("{argument}: {why}")))
+    split_words(line.unwrap_or_default())
+        .map_err(|why| ModuleError::failed(format!("{argument}: {why}")))
 }
 
 /// Returns the SHA-256 of the Containerfile that the image is to be built from, or `None` if none
 /// is found.
 fn containerfile_digest(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
-    let given = |key: &str| {
+    let build_option = |key: &str| {
         args.build
             .get(key)
             .filter(|value| !matches!(value, Value::Null))
             .map(|value| value.reveal().to_string())
     };
-    if let Some(text) = given("container_file") {
+    if let Some(text) = build_option("container_file") {
         return Ok(hex("sha256", text.as_bytes()));
     }
     let default_file = args
         .path
         .iter()
         .flat_map(|path| ["Containerfile", "Dockerfile"].map(|name| path.join(name)));
-    for file in given("file").map(PathBuf::from).into_iter().chain(default_file) {
+    for file in build_option("file").map(PathBuf::from).into_iter().chain(default_file) {
         if host.files().stat_followed(&file)?.is_some() {
             return host.files().digest(&file, "sha256");
         }
@@ -300,10 +307,14 @@ fn containerfile_digest(args: &Args, host: &mut Host) -> Result<Option<String>, 
 
 /// Returns the image's `containerfile.hash` label, the digest of the Containerfile that it was
 /// built from.
-fn label(args: &Args, name: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
+fn containerfile_hash_label(
+    args: &Args,
+    name: &str,
+    host: &mut Host,
+) -> Result<Option<String>, ModuleError> {
     let format = format!("--format={{{{index .Config.Labels {HASH_LABEL:?}}}}}");
-    let output = host.query(&podman(args, ["image", "inspect", &format, name]))?;
-    Ok(Some(output.text().trim().to_string())
+    let output = host.query(&podman_command(args, ["image", "inspect", &format, name]))?;
+    Ok(Some(output.stdout_text().trim().to_string())
         .filter(|text| output.success() && !text.is_empty() && text != "<no value>"))
 }
 
@@ -313,27 +324,31 @@ fn build(
     containerfile_digest: Option<&str>,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let given = |key: &str| {
+    let build_option = |key: &str| {
         args.build.get(key).filter(|value| !matches!(value, Value::Null)).map(Value::reveal)
     };
     let mut options = vec!["build".to_string(), format!("--tag={name}")];
     options.push(format!(
         "--format={}",
-        given("format").map_or_else(|| "oci".to_string(), ToString::to_string)
+        build_option("format").map_or_else(|| "oci".to_string(), ToString::to_string)
     ));
-    options.extend(given("cache").is_some_and(|on| !on.truthy()).then(|| "--no-cache".to_string()));
-    options.extend(given("force_rm").is_some_and(Value::truthy).then(|| "--force-rm".to_string()));
-    options.extend(given("rm").map(|on| format!("--rm={}", on.truthy())));
-    options.extend(given("target").map(|target| format!("--target={target}")));
     options.extend(
-        given("volume")
+        build_option("cache").is_some_and(|on| !on.truthy()).then(|| "--no-cache".to_string()),
+    );
+    options.extend(
+        build_option("force_rm").is_some_and(Value::truthy).then(|| "--force-rm".to_string()),
+    );
+    options.extend(build_option("rm").map(|on| format!("--rm={}", on.truthy())));
+    options.extend(build_option("target").map(|target| format!("--target={target}")));
+    options.extend(
+        build_option("volume")
             .and_then(Value::as_list)
             .into_iter()
             .flatten()
             .map(|volume| format!("--volume={volume}")),
     );
     options.extend(
-        given("annotation")
+        build_option("annotation")
             .and_then(Value::as_map)
             .into_iter()
             .flatten()
@@ -343,9 +358,9 @@ fn build(
     options.extend(containerfile_digest.map(|hash| format!("--label={HASH_LABEL}={hash}")));
     options.extend(split_extra_args(
         "extra_args",
-        given("extra_args").map(ToString::to_string).as_deref(),
+        build_option("extra_args").map(ToString::to_string).as_deref(),
     )?);
-    let text = given("container_file").map(ToString::to_string);
+    let text = build_option("container_file").map(ToString::to_string);
     let context = |file: &Path| {
         args.path
             .clone()
@@ -353,11 +368,11 @@ fn build(
             .display()
             .to_string()
     };
-    with_login(args, name, host, |host, login| match (text, given("file"), &args.path) {
+    with_login(args, name, host, |host, login| match (text, build_option("file"), &args.path) {
         (Some(text), ..) => {
             host.with_private_file("Containerfile", text.as_bytes(), |host, file| {
                 let file = (format!("--file={}", file.display()), context(file));
-                host.run_unrecorded(&[podman(
+                host.run_unrecorded(&[podman_command(
                     args,
                     options.into_iter().chain(login).chain([file.0, file.1]),
                 )])
@@ -368,7 +383,7 @@ fn build(
         }
         (None, file, Some(path)) => {
             let file = file.map(|file| format!("--file={file}"));
-            host.run_unrecorded(&[podman(
+            host.run_unrecorded(&[podman_command(
                 args,
                 options.into_iter().chain(login).chain(file).chain([path.display().to_string()]),
             )])
@@ -377,14 +392,16 @@ fn build(
 }
 
 /// Returns the push destination. `dest` may be a namespace in a registry or a full image name.
-fn destination(args: &Args, name: &str) -> String {
-    let given = |key: &str| {
+fn push_destination(args: &Args, name: &str) -> String {
+    let push_option = |key: &str| {
         args.push_args.get(key).map(ToString::to_string).filter(|text| !text.is_empty())
     };
     let last = name.rsplit('/').next().unwrap_or_default();
-    let dest = match given("dest").or_else(|| given("destination")) {
+    let dest = match push_option("dest").or_else(|| push_option("destination")) {
         None => name.to_string(),
-        Some(dest) if given("transport").is_some_and(|transport| transport != "docker") => dest,
+        Some(dest) if push_option("transport").is_some_and(|transport| transport != "docker") => {
+            dest
+        }
         Some(dest)
             if dest
                 .rsplit('/')
@@ -395,7 +412,7 @@ fn destination(args: &Args, name: &str) -> String {
         }
         Some(dest) => format!("{}/{last}", dest.trim_end_matches('/')),
     };
-    match given("transport").as_deref() {
+    match push_option("transport").as_deref() {
         None | Some("scp") => dest,
         Some("docker") => format!("docker://{dest}"),
         Some(transport) => format!("{transport}:{dest}"),
@@ -409,14 +426,15 @@ fn push_options(args: &Args) -> Result<Vec<String>, ModuleError> {
         ("remove_signatures", "remove-signatures"),
         ("sign_by", "sign-by"),
     ];
-    let given = |key: &str| args.push_args.get(key).filter(|value| !matches!(value, Value::Null));
+    let push_option =
+        |key: &str| args.push_args.get(key).filter(|value| !matches!(value, Value::Null));
     let options = flags.iter().filter_map(|(key, option)| {
-        Some(format!("--{option}={}", super::options::text(given(key)?)))
+        Some(format!("--{option}={}", super::options::to_podman_string(push_option(key)?)))
     });
     Ok(options
         .chain(split_extra_args(
             "extra_args",
-            given("extra_args").map(ToString::to_string).as_deref(),
+            push_option("extra_args").map(ToString::to_string).as_deref(),
         )?)
         .collect())
 }
@@ -424,7 +442,7 @@ fn push_options(args: &Args) -> Result<Vec<String>, ModuleError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged};
+    use contract::test_support::{ModuleHarness, merge_arguments};
 
     /// A fake `podman` that stores images as files and logs its arguments.
     const PODMAN: &str = r#"#!/bin/sh
@@ -441,10 +459,10 @@ esac
 
     #[test]
     fn images_are_added_and_removed() {
-        let mut bench = Bench::new();
-        bench.program("podman", PODMAN);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("podman", PODMAN);
         let with = |more: serde_json::Value| {
-            merged(
+            merge_arguments(
                 json!({"name": "r.example:5000/nginx", "executable": "/scratch/podman", "username": "me", "password": "hidden"}),
                 &more,
             )
@@ -470,13 +488,15 @@ esac
 
     #[test]
     fn podman_receives_the_task_options() {
-        let mut bench = Bench::new();
-        bench.program("podman", PODMAN);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("podman", PODMAN);
         bench.write("site/Containerfile", "FROM scratch");
-        let folder = bench.path("site").display().to_string();
+        let directory = bench.path("site").display().to_string();
         let mut output = |more: serde_json::Value| {
-            let args =
-                merged(json!({"name": "r.example/web", "executable": "/scratch/podman"}), &more);
+            let args = merge_arguments(
+                json!({"name": "r.example/web", "executable": "/scratch/podman"}),
+                &more,
+            );
             bench.write("said", "");
             bench.apply(&MODULE, args);
             let output = bench.read("said").unwrap();
@@ -504,13 +524,13 @@ esac
         assert!(
             built
                 .starts_with("build --tag=r.example/web:latest --format=oci --arch=arm64 --label=")
-                && built.ends_with(&folder),
+                && built.ends_with(&directory),
             "{built}"
         );
         let missing = json!({"name": "other", "executable": "/scratch/podman", "pull": false, "state": "present"});
         std::fs::remove_file(bench.path("image")).unwrap();
         assert_eq!(
-            bench.failure(&MODULE, missing),
+            bench.expect_failure(&MODULE, missing),
             "the image other:latest does not exist locally, and `pull` is false"
         );
     }
@@ -523,7 +543,7 @@ esac
             ("nginx:1", "nginx:1"),
             ("a/b@sha256:0", "a/b@sha256:0"),
         ] {
-            assert_eq!(full_name(name, "4"), full);
+            assert_eq!(with_default_tag(name, "4"), full);
         }
         for (push, target) in [
             (json!({}), "nginx:1"),
@@ -537,7 +557,7 @@ esac
                 given.as_map().unwrap(),
             )
             .unwrap();
-            assert_eq!(destination(&args, "nginx:1"), target);
+            assert_eq!(push_destination(&args, "nginx:1"), target);
         }
     }
 }

@@ -1,29 +1,29 @@
 //! Maps the arguments of `podman_container` to the options of `podman create`.
 
 use protocol::arguments;
-use protocol::arguments::{Argument, ArgumentError, Arguments, FromValue, Kind};
+use protocol::arguments::{Argument, ArgumentError, ArgumentType, Arguments, FromValue};
 use protocol::value::{Map, Value};
 
 /// How an argument is passed on the command line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Shape {
+pub(super) enum OptionShape {
     /// One option with a string value.
     Text,
     /// One option with the value `true` or `false`.
     Flag,
     /// One option for each list item.
-    Each,
+    Repeated,
     /// One option for each dictionary entry, as `KEY=VALUE`.
-    Pairs,
+    EqualsPairs,
     /// One option for each dictionary entry, as `KEY:VALUE`.
-    Colons,
+    ColonPairs,
 }
 
 /// An argument's name, aliases, shape, `podman` option and documentation.
 pub(super) struct OptionSpec(
     pub(super) &'static str,
     pub(super) &'static [&'static str],
-    pub(super) Shape,
+    pub(super) OptionShape,
     pub(super) &'static str,
     pub(super) &'static str,
 );
@@ -33,44 +33,48 @@ impl OptionSpec {
     pub(super) fn argument(&self) -> Argument {
         let OptionSpec(name, aliases, shape, _, doc) = self;
         let kind = match shape {
-            Shape::Text => Kind::of("string"),
-            Shape::Flag => Kind::of("boolean"),
-            Shape::Each => Kind::of("string").listed(),
-            Shape::Pairs | Shape::Colons => Kind::of("dictionary"),
+            OptionShape::Text => ArgumentType::of("string"),
+            OptionShape::Flag => ArgumentType::of("boolean"),
+            OptionShape::Repeated => ArgumentType::of("string").into_list(),
+            OptionShape::EqualsPairs | OptionShape::ColonPairs => ArgumentType::of("dictionary"),
         };
         Argument { name, aliases, kind, required: false, default: None, choices: &[], doc }
     }
 
     /// Returns the values that a task gives for this option, one for each time that it is passed to
     /// `podman`.
-    fn values(&self, module: &str, given: &Map) -> Result<Vec<String>, ArgumentError> {
+    fn values(&self, module: &str, task_args: &Map) -> Result<Vec<String>, ArgumentError> {
         fn read<T: FromValue>(
             module: &str,
-            given: &Map,
-            row: &OptionSpec,
+            task_args: &Map,
+            spec: &OptionSpec,
         ) -> Result<Option<T>, ArgumentError> {
-            arguments::read(module, given, &row.argument())
+            arguments::parse_optional(module, task_args, &spec.argument())
         }
         let pairs = |separator: char, map: Map| {
             map.iter().map(|(key, value)| format!("{key}{separator}{}", value.reveal())).collect()
         };
         Ok(match self.2 {
-            Shape::Text => read::<Value>(module, given, self)?.iter().map(text).collect(),
-            Shape::Flag => {
-                read::<bool>(module, given, self)?.iter().map(ToString::to_string).collect()
+            OptionShape::Text => {
+                read::<Value>(module, task_args, self)?.iter().map(to_podman_string).collect()
             }
-            Shape::Each => read::<Vec<String>>(module, given, self)?.unwrap_or_default(),
+            OptionShape::Flag => {
+                read::<bool>(module, task_args, self)?.iter().map(ToString::to_string).collect()
+            }
+            OptionShape::Repeated => {
+                read::<Vec<String>>(module, task_args, self)?.unwrap_or_default()
+            }
             // Podman spells the key `max_size` as `max-size`.
-            Shape::Pairs if self.3 == "log-opt" => {
-                let pairs =
-                    read::<Map>(module, given, self)?.map_or_else(Vec::new, |map| pairs('=', map));
+            OptionShape::EqualsPairs if self.3 == "log-opt" => {
+                let pairs = read::<Map>(module, task_args, self)?
+                    .map_or_else(Vec::new, |map| pairs('=', map));
                 pairs.into_iter().map(|pair| pair.replacen("max_size=", "max-size=", 1)).collect()
             }
-            Shape::Pairs => {
-                read::<Map>(module, given, self)?.map_or_else(Vec::new, |map| pairs('=', map))
+            OptionShape::EqualsPairs => {
+                read::<Map>(module, task_args, self)?.map_or_else(Vec::new, |map| pairs('=', map))
             }
-            Shape::Colons => {
-                read::<Map>(module, given, self)?.map_or_else(Vec::new, |map| pairs(':', map))
+            OptionShape::ColonPairs => {
+                read::<Map>(module, task_args, self)?.map_or_else(Vec::new, |map| pairs(':', map))
             }
         })
     }
@@ -80,47 +84,55 @@ impl OptionSpec {
 /// `podman`.
 pub(super) fn parse_arguments<'r, Own: Arguments>(
     module: &str,
-    given: &Map,
-    rows: impl IntoIterator<Item = &'r OptionSpec>,
+    task_args: &Map,
+    specs: impl IntoIterator<Item = &'r OptionSpec>,
 ) -> Result<(Own, Vec<String>), ArgumentError> {
     let declared = Own::declared();
     let is_declared = |name: &str| {
         declared.iter().any(|argument| argument.name == name || argument.aliases.contains(&name))
     };
-    let declared_args = given.iter().filter(|(name, _)| name.as_str().is_some_and(is_declared));
+    let declared_args = task_args.iter().filter(|(name, _)| name.as_str().is_some_and(is_declared));
     let declared_args = declared_args.map(|(name, value)| (name.clone(), value.clone())).collect();
-    Ok((Own::parse(module, &declared_args)?, to_cli_options(module, given, rows)?))
+    Ok((Own::parse(module, &declared_args)?, to_cli_options(module, task_args, specs)?))
 }
 
 /// Converts a task's arguments to `--option=value` words for `podman`.
 fn to_cli_options<'r>(
     module: &str,
-    given: &Map,
-    rows: impl IntoIterator<Item = &'r OptionSpec>,
+    task_args: &Map,
+    specs: impl IntoIterator<Item = &'r OptionSpec>,
 ) -> Result<Vec<String>, ArgumentError> {
     let mut options = Vec::new();
-    for row in rows {
+    for spec in specs {
         options.extend(
-            row.values(module, given)?.into_iter().map(|value| format!("--{}={value}", row.3)),
+            spec.values(module, task_args)?
+                .into_iter()
+                .map(|value| format!("--{}={value}", spec.3)),
         );
     }
     Ok(options)
 }
 
 /// Formats a value for `podman`, revealing secrets, with booleans as `true` and `false`.
-pub(super) fn text(value: &Value) -> String {
+pub(super) fn to_podman_string(value: &Value) -> String {
     match value.reveal() {
         Value::Bool(flag) => flag.to_string(),
         other => other.to_string(),
     }
 }
 
-use Shape::{Colons, Each, Flag, Pairs, Text};
+use OptionShape::{ColonPairs, EqualsPairs, Flag, Repeated, Text};
 
 pub(super) const OPTIONS: &[OptionSpec] = &[
-    OptionSpec("annotation", &[], Pairs, "annotation", "Annotations: metadata for other programs."),
+    OptionSpec(
+        "annotation",
+        &[],
+        EqualsPairs,
+        "annotation",
+        "Annotations: metadata for other programs.",
+    ),
     OptionSpec("arch", &[], Text, "arch", "CPU architecture of the image."),
-    OptionSpec("attach", &[], Each, "attach", "Standard streams that `podman` attaches to."),
+    OptionSpec("attach", &[], Repeated, "attach", "Standard streams that `podman` attaches to."),
     OptionSpec("authfile", &[], Text, "authfile", "Path of a file with registry credentials."),
     OptionSpec(
         "blkio_weight",
@@ -132,16 +144,16 @@ pub(super) const OPTIONS: &[OptionSpec] = &[
     OptionSpec(
         "blkio_weight_device",
         &[],
-        Colons,
+        ColonPairs,
         "blkio-weight-device",
         "Relative block I/O weight for each device.",
     ),
-    OptionSpec("cap_add", &["capabilities"], Each, "cap-add", "Linux capabilities to add."),
-    OptionSpec("cap_drop", &[], Each, "cap-drop", "Linux capabilities to drop."),
+    OptionSpec("cap_add", &["capabilities"], Repeated, "cap-add", "Linux capabilities to add."),
+    OptionSpec("cap_drop", &[], Repeated, "cap-drop", "Linux capabilities to drop."),
     OptionSpec(
         "cgroup_conf",
         &[],
-        Pairs,
+        EqualsPairs,
         "cgroup-conf",
         "Cgroup files and the values to write to them.",
     ),
@@ -205,7 +217,7 @@ pub(super) const OPTIONS: &[OptionSpec] = &[
     OptionSpec(
         "device",
         &[],
-        Each,
+        Repeated,
         "device",
         "Host devices to add, as `HOST:CONTAINER:PERMISSIONS`.",
     ),
@@ -219,34 +231,40 @@ pub(super) const OPTIONS: &[OptionSpec] = &[
     OptionSpec(
         "device_read_bps",
         &[],
-        Each,
+        Repeated,
         "device-read-bps",
         "Read limits for devices, in bytes per second.",
     ),
     OptionSpec(
         "device_read_iops",
         &[],
-        Each,
+        Repeated,
         "device-read-iops",
         "Read limits for devices, in operations per second.",
     ),
     OptionSpec(
         "device_write_bps",
         &[],
-        Each,
+        Repeated,
         "device-write-bps",
         "Write limits for devices, in bytes per second.",
     ),
     OptionSpec(
         "device_write_iops",
         &[],
-        Each,
+        Repeated,
         "device-write-iops",
         "Write limits for devices, in operations per second.",
     ),
-    OptionSpec("dns", &["dns_servers"], Each, "dns", "DNS servers."),
+    OptionSpec("dns", &["dns_servers"], Repeated, "dns", "DNS servers."),
     OptionSpec("dns_option", &["dns_opts"], Text, "dns-option", "DNS resolver options."),
-    OptionSpec("dns_search", &["dns_search_domains"], Each, "dns-search", "DNS search domains."),
+    OptionSpec(
+        "dns_search",
+        &["dns_search_domains"],
+        Repeated,
+        "dns-search",
+        "DNS search domains.",
+    ),
     OptionSpec(
         "entrypoint",
         &[],
@@ -257,7 +275,7 @@ pub(super) const OPTIONS: &[OptionSpec] = &[
     OptionSpec(
         "env_file",
         &["env_files"],
-        Each,
+        Repeated,
         "env-file",
         "Files to read environment variables from.",
     ),
@@ -271,24 +289,24 @@ pub(super) const OPTIONS: &[OptionSpec] = &[
     OptionSpec(
         "env_merge",
         &[],
-        Pairs,
+        EqualsPairs,
         "env-merge",
         "Environment variables derived from the image's variables.",
     ),
     OptionSpec(
         "etc_hosts",
         &["add_hosts"],
-        Colons,
+        ColonPairs,
         "add-host",
         "Hostnames and their IP addresses to add to /etc/hosts.",
     ),
-    OptionSpec("expose", &["exposed", "exposed_ports"], Each, "expose", "Ports to expose."),
-    OptionSpec("gidmap", &[], Each, "gidmap", "GID mappings for the user namespace."),
+    OptionSpec("expose", &["exposed", "exposed_ports"], Repeated, "expose", "Ports to expose."),
+    OptionSpec("gidmap", &[], Repeated, "gidmap", "GID mappings for the user namespace."),
     OptionSpec("gpus", &[], Text, "gpus", "GPUs to make available."),
     OptionSpec(
         "group_add",
         &["groups"],
-        Each,
+        Repeated,
         "group-add",
         "Supplementary groups for the container's user.",
     ),
@@ -370,7 +388,7 @@ pub(super) const OPTIONS: &[OptionSpec] = &[
         "health-timeout",
         "Timeout for each health check.",
     ),
-    OptionSpec("hooks_dir", &[], Each, "hooks-dir", "Directories that contain OCI hooks."),
+    OptionSpec("hooks_dir", &[], Repeated, "hooks-dir", "Directories that contain OCI hooks."),
     OptionSpec("hostname", &[], Text, "hostname", "Hostname to set."),
     OptionSpec("hostuser", &[], Text, "hostuser", "Host user account to add to the container."),
     OptionSpec(
@@ -401,10 +419,16 @@ pub(super) const OPTIONS: &[OptionSpec] = &[
     OptionSpec("ip6", &[], Text, "ip6", "Static IPv6 address."),
     OptionSpec("ipc", &["ipc_mode"], Text, "ipc", "IPC namespace mode."),
     OptionSpec("kernel_memory", &[], Text, "kernel-memory", "Kernel memory limit."),
-    OptionSpec("label", &["labels"], Pairs, "label", "Labels to set."),
+    OptionSpec("label", &["labels"], EqualsPairs, "label", "Labels to set."),
     OptionSpec("label_file", &[], Text, "label-file", "File to read labels from."),
     OptionSpec("log_driver", &[], Text, "log-driver", "Logging driver."),
-    OptionSpec("log_opt", &["log_options"], Pairs, "log-opt", "Options for the logging driver."),
+    OptionSpec(
+        "log_opt",
+        &["log_options"],
+        EqualsPairs,
+        "log-opt",
+        "Options for the logging driver.",
+    ),
     OptionSpec("mac_address", &[], Text, "mac-address", "Static MAC address."),
     OptionSpec("memory", &[], Text, "memory", "Memory limit."),
     OptionSpec(
@@ -425,21 +449,21 @@ pub(super) const OPTIONS: &[OptionSpec] = &[
     OptionSpec(
         "mount",
         &["mounts"],
-        Each,
+        Repeated,
         "mount",
         "File systems to mount, as `type=bind,source=…,destination=…`.",
     ),
     OptionSpec(
         "network",
         &["net", "network_mode"],
-        Each,
+        Repeated,
         "network",
         "Networks to join, or a mode such as `host` or `none`.",
     ),
     OptionSpec(
         "network_aliases",
         &["network_alias"],
-        Each,
+        Repeated,
         "network-alias",
         "Additional DNS names on the container's networks.",
     ),
@@ -484,7 +508,7 @@ pub(super) const OPTIONS: &[OptionSpec] = &[
     OptionSpec(
         "preserve_fd",
         &[],
-        Each,
+        Repeated,
         "preserve-fd",
         "File descriptors to pass to the container.",
     ),
@@ -505,7 +529,7 @@ pub(super) const OPTIONS: &[OptionSpec] = &[
     OptionSpec(
         "publish",
         &["ports", "published", "published_ports"],
-        Each,
+        Repeated,
         "publish",
         "Ports to publish, as `HOST:CONTAINER`.",
     ),
@@ -526,7 +550,13 @@ pub(super) const OPTIONS: &[OptionSpec] = &[
         "read-only-tmpfs",
         "Keep /run and /tmp writable if `read_only` is set.",
     ),
-    OptionSpec("requires", &[], Each, "requires", "Containers that must start before this one."),
+    OptionSpec(
+        "requires",
+        &[],
+        Repeated,
+        "requires",
+        "Containers that must start before this one.",
+    ),
     OptionSpec(
         "restart_policy",
         &[],
@@ -568,14 +598,14 @@ pub(super) const OPTIONS: &[OptionSpec] = &[
     OptionSpec(
         "secrets",
         &[],
-        Each,
+        Repeated,
         "secret",
         "Podman secrets to make available to the container.",
     ),
     OptionSpec(
         "security_opt",
         &[],
-        Each,
+        Repeated,
         "security-opt",
         "Security options, such as SELinux and seccomp settings.",
     ),
@@ -610,7 +640,7 @@ pub(super) const OPTIONS: &[OptionSpec] = &[
         "subuidname",
         "Name of the /etc/subuid entry to use for UID mapping.",
     ),
-    OptionSpec("sysctl", &[], Pairs, "sysctl", "Kernel parameters to set."),
+    OptionSpec("sysctl", &[], EqualsPairs, "sysctl", "Kernel parameters to set."),
     OptionSpec("systemd", &[], Text, "systemd", "Whether to run the container in systemd mode."),
     OptionSpec("timeout", &[], Text, "timeout", "Maximum run time of the container, in seconds."),
     OptionSpec("timezone", &[], Text, "tz", "Time zone of the container."),
@@ -624,21 +654,21 @@ pub(super) const OPTIONS: &[OptionSpec] = &[
     OptionSpec(
         "tmpfs",
         &[],
-        Colons,
+        ColonPairs,
         "tmpfs",
         "Directories to mount as tmpfs, with their mount options.",
     ),
     OptionSpec("tty", &[], Flag, "tty", "Allocate a pseudo-terminal."),
-    OptionSpec("uidmap", &[], Each, "uidmap", "UID mappings for the user namespace."),
+    OptionSpec("uidmap", &[], Repeated, "uidmap", "UID mappings for the user namespace."),
     OptionSpec(
         "ulimit",
         &["ulimits"],
-        Each,
+        Repeated,
         "ulimit",
         "Resource limits for the container's processes.",
     ),
     OptionSpec("umask", &[], Text, "umask", "Umask inside the container."),
-    OptionSpec("unsetenv", &[], Each, "unsetenv", "Default environment variables to unset."),
+    OptionSpec("unsetenv", &[], Repeated, "unsetenv", "Default environment variables to unset."),
     OptionSpec(
         "unsetenv_all",
         &[],
@@ -653,14 +683,14 @@ pub(super) const OPTIONS: &[OptionSpec] = &[
     OptionSpec(
         "volume",
         &["volumes"],
-        Each,
+        Repeated,
         "volume",
         "Directories and volumes to mount, as `HOST:CONTAINER:OPTIONS`.",
     ),
     OptionSpec(
         "volumes_from",
         &[],
-        Each,
+        Repeated,
         "volumes-from",
         "Containers whose volumes are also mounted.",
     ),

@@ -1,6 +1,6 @@
 //! The `podman_pod` module: manages Podman pods.
 
-use super::options::{self, OPTIONS, OptionSpec, Shape};
+use super::options::{self, OPTIONS, OptionShape, OptionSpec};
 use super::{spec, unit};
 use crate::arguments;
 use contract::module;
@@ -80,80 +80,92 @@ const POD_OPTIONS: &[OptionSpec] = &[
     OptionSpec(
         "add_host",
         &[],
-        Shape::Each,
+        OptionShape::Repeated,
         "add-host",
         "Entries to add to /etc/hosts, as `NAME:ADDRESS`.",
     ),
     OptionSpec(
         "blkio_weight_device",
         &[],
-        Shape::Each,
+        OptionShape::Repeated,
         "blkio-weight-device",
         "Relative block I/O weights, as `DEVICE:WEIGHT`.",
     ),
-    OptionSpec("dns_opt", &["dns_option"], Shape::Each, "dns-option", "DNS resolver options."),
+    OptionSpec(
+        "dns_opt",
+        &["dns_option"],
+        OptionShape::Repeated,
+        "dns-option",
+        "DNS resolver options.",
+    ),
     OptionSpec(
         "exit_policy",
         &[],
-        Shape::Text,
+        OptionShape::Text,
         "exit-policy",
         "What the pod does when its last container exits: `stop` or `continue`.",
     ),
     OptionSpec(
         "infra",
         &[],
-        Shape::Flag,
+        OptionShape::Flag,
         "infra",
         "Create an infra container, which holds the pod's shared namespaces.",
     ),
     OptionSpec(
         "infra_command",
         &[],
-        Shape::Text,
+        OptionShape::Text,
         "infra-command",
         "Command to run in the infra container.",
     ),
     OptionSpec(
         "infra_conmon_pidfile",
         &[],
-        Shape::Text,
+        OptionShape::Text,
         "infra-conmon-pidfile",
         "File for the PID of the infra container's `conmon` monitor.",
     ),
-    OptionSpec("infra_image", &[], Shape::Text, "infra-image", "Image of the infra container."),
-    OptionSpec("infra_name", &[], Shape::Text, "infra-name", "Name of the infra container."),
+    OptionSpec(
+        "infra_image",
+        &[],
+        OptionShape::Text,
+        "infra-image",
+        "Image of the infra container.",
+    ),
+    OptionSpec("infra_name", &[], OptionShape::Text, "infra-name", "Name of the infra container."),
     OptionSpec(
         "network",
         &[],
-        Shape::Each,
+        OptionShape::Repeated,
         "network",
         "Networks to join, or a mode such as `host` or `none`.",
     ),
     OptionSpec(
         "network_alias",
         &["network_aliases"],
-        Shape::Each,
+        OptionShape::Repeated,
         "network-alias",
         "Additional DNS names on the pod's networks.",
     ),
     OptionSpec(
         "publish",
         &["ports"],
-        Shape::Each,
+        OptionShape::Repeated,
         "publish",
         "Ports to publish, as `HOST:CONTAINER`.",
     ),
     OptionSpec(
         "share",
         &[],
-        Shape::Text,
+        OptionShape::Text,
         "share",
         "Namespaces that the pod's containers share, e.g. `ipc,net,uts`.",
     ),
     OptionSpec(
         "share_parent",
         &[],
-        Shape::Flag,
+        OptionShape::Flag,
         "share-parent",
         "Use the pod's cgroup as the parent of its containers' cgroups.",
     ),
@@ -168,7 +180,7 @@ fn option_specs() -> impl Iterator<Item = &'static OptionSpec> {
 /// A task's arguments: the module's own, and those that map to `podman` options.
 #[derive(Debug, Clone)]
 pub struct Args {
-    own: Own,
+    module_args: Own,
     options: Vec<String>,
 }
 
@@ -186,9 +198,9 @@ impl Arguments for Args {
         &ALL
     }
     fn parse(module: &str, given: &Map) -> Result<Args, ArgumentError> {
-        args::refuse_unknown(module, given, Self::declared())?;
+        args::reject_unknown(module, given, Self::declared())?;
         let (module_args, options) = options::parse_arguments(module, given, option_specs())?;
-        Ok(Args { own: module_args, options })
+        Ok(Args { module_args, options })
     }
 }
 
@@ -201,13 +213,15 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let (module_args, name) = (&args.own, args.own.name.as_str());
+    let (module_args, name) = (&args.module_args, args.module_args.name.as_str());
     if !module_args.executable.contains('/') && !host.has_program(&module_args.executable) {
-        return Err(host.missing_program(&module_args.executable, "install the package `podman`"));
+        return Err(
+            host.missing_program_error(&module_args.executable, "install the package `podman`")
+        );
     }
     let before = match host.planned_state(KIND, name) {
         Some(planned) => planned,
-        None => observe(args, host)?,
+        None => read_current_state(args, host)?,
     };
     let exists = before != Value::Null;
     let mut actions = Vec::new();
@@ -219,7 +233,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 Value::Null,
             );
             host.perform_change(change, Value::Null, |host| {
-                host.run_unrecorded(&[pod(args, ["rm", "--force", name])])
+                host.run_unrecorded(&[pod_command(args, ["rm", "--force", name])])
             })?;
             actions.push(Value::from(format!("deleted {name}")));
         }
@@ -227,7 +241,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .with("actions", Value::list(actions))
             .with("pod", Map::default()));
     }
-    let create = pod(
+    let create = pod_command(
         args,
         ["create".to_string(), format!("--name={name}")]
             .into_iter()
@@ -240,15 +254,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let differing: Vec<(String, Value, Value)> = match before.as_map() {
         // The positional argument, which is parsed as `image`, is only another way to name a pod.
         Some(actual) if !args.options.is_empty() && !never_recreates => {
-            spec::difference(actual, &wanted, &["state", "image"])
+            spec::differing_keys(actual, &wanted, &["state", "image"])
         }
         _ => Vec::new(),
     };
     let must_create = !exists || module_args.recreate || !differing.is_empty();
-    let mut steps = Vec::new();
+    let mut commands = Vec::new();
     if must_create {
-        steps.extend(exists.then(|| pod(args, ["rm", "--force", name])));
-        steps.push(create);
+        commands.extend(exists.then(|| pod_command(args, ["rm", "--force", name])));
+        commands.push(create);
         actions
             .push(Value::from(format!("{} {name}", if exists { "recreated" } else { "created" })));
     }
@@ -257,13 +271,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .map(ToString::to_string)
         .filter(|_| !must_create)
         .unwrap_or_else(|| "Created".into());
-    let step = transition_verb(module_args.state, &state);
-    if let Some((verb, _)) = step {
-        steps.push(pod(args, [verb, name]));
+    let transition = transition_verb(module_args.state, &state);
+    if let Some((verb, _)) = transition {
+        commands.push(pod_command(args, [verb, name]));
         actions.push(Value::from(format!("{} {name}", module_args.state.word())));
     }
-    if !steps.is_empty() {
-        let after = step.map_or(state.as_str(), |(_, after)| after);
+    if !commands.is_empty() {
+        let after = transition.map_or(state.as_str(), |(_, after)| after);
         let mut change =
             Change::new(if exists { Action::Update } else { Action::Create }, KIND, name);
         for (option, old, new) in differing {
@@ -282,10 +296,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let mut planned_state =
             if must_create { wanted } else { before.as_map().cloned().unwrap_or_default() };
         planned_state.insert(Value::str("state"), Value::str(after));
-        host.perform_change(change, planned_state.into(), |host| host.run_unrecorded(&steps))?;
+        host.perform_change(change, planned_state.into(), |host| host.run_unrecorded(&commands))?;
     }
-    let lines: Vec<String> = steps.iter().map(Command::line).collect();
-    let outcome = finish(args, !steps.is_empty(), host)?;
+    let lines: Vec<String> = commands.iter().map(Command::command_line).collect();
+    let outcome = build_outcome(args, !commands.is_empty(), host)?;
     Ok(outcome.with("actions", Value::list(actions)).with("podman_actions", lines))
 }
 
@@ -305,22 +319,22 @@ fn transition_verb(wanted: State, current_state: &str) -> Option<(&'static str, 
 }
 
 /// Builds a `podman pod …` command.
-fn pod<S: Into<String>>(args: &Args, tail: impl IntoIterator<Item = S>) -> Command {
+fn pod_command<S: Into<String>>(args: &Args, tail: impl IntoIterator<Item = S>) -> Command {
     Command::new(
-        [args.own.executable.clone(), "pod".to_string()]
+        [args.module_args.executable.clone(), "pod".to_string()]
             .into_iter()
             .chain(tail.into_iter().map(Into::into)),
     )
 }
 
 fn inspect(args: &Args, host: &mut Host) -> Result<Option<Json>, ModuleError> {
-    let output = host.query(&pod(args, ["inspect", &args.own.name]))?;
+    let output = host.query(&pod_command(args, ["inspect", &args.module_args.name]))?;
     if !output.success() {
-        let is_missing = output.errors().to_lowercase().contains("no such");
+        let is_missing = output.stderr_text().to_lowercase().contains("no such");
         return if is_missing {
             Ok(None)
         } else {
-            output.require("Podman cannot inspect the pod").map(|_| None)
+            output.require_success("Podman cannot inspect the pod").map(|_| None)
         };
     }
     let json: Json = serde_json::from_slice(&output.stdout)
@@ -331,16 +345,16 @@ fn inspect(args: &Args, host: &mut Host) -> Result<Option<Json>, ModuleError> {
 
 /// Returns the options that the pod was created with and its `state`, or null if there is no such
 /// pod.
-fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
+fn read_current_state(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
     let Some(pod) = inspect(args, host)? else { return Ok(Value::Null) };
-    let words: Vec<String> = pod["CreateCommand"]
+    let create_argv: Vec<String> = pod["CreateCommand"]
         .as_array()
         .into_iter()
         .flatten()
         .filter_map(Json::as_str)
         .map(str::to_string)
         .collect();
-    let mut current_state = spec::parse(&words);
+    let mut current_state = spec::parse(&create_argv);
     current_state
         .insert(Value::str("state"), Value::str(pod["State"].as_str().unwrap_or_default()));
     Ok(current_state.into())
@@ -348,12 +362,12 @@ fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
 
 /// Builds the return values, and generates the systemd units if requested. `is_changed` is true if
 /// the task changed the pod.
-fn finish(args: &Args, is_changed: bool, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let module_args = &args.own;
+fn build_outcome(args: &Args, is_changed: bool, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let module_args = &args.module_args;
     let (planned, mut outcome) =
         (!host.is_unchanged_by_plan(KIND, &module_args.name), Outcome::new());
     if !module_args.generate_systemd.is_empty() {
-        let source = unit::Source {
+        let source = unit::UnitSource {
             program: &module_args.executable,
             kind: "pod",
             name: &module_args.name,
@@ -377,7 +391,7 @@ fn finish(args: &Args, is_changed: bool, host: &mut Host) -> Result<Outcome, Mod
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     /// A fake `podman` that stores a single pod's create command and state in files.
@@ -396,8 +410,8 @@ esac
 
     #[test]
     fn pods_are_created_started_changed_and_removed() {
-        let mut bench = Bench::new();
-        bench.program("podman", PODMAN);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("podman", PODMAN);
         let mut fields = |mut args: serde_json::Value| {
             args["name"] = json!("shop");
             args["executable"] = json!("/scratch/podman");
@@ -418,11 +432,13 @@ esac
 
     #[test]
     fn newer_options_use_podman_syntax() {
-        let mut bench = Bench::new();
-        bench.program("podman", PODMAN);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("podman", PODMAN);
         let args = json!({"name": "shop", "gpus": "all", "ip6": "fd00::5", "shm_size_systemd": "1m", "subgidname": "groups", "subuidname": "users", "debug": true});
-        let output =
-            contract::test_support::returned(&bench.apply(&MODULE, args).0, "podman_actions");
+        let output = contract::test_support::return_value_text(
+            &bench.apply(&MODULE, args).0,
+            "podman_actions",
+        );
         let options =
             "--gpus=all --ip6=fd00::5 --shm-size-systemd=1m --subgidname=groups --subuidname=users";
         assert_eq!(output, format!("['podman pod create --name=shop {options}']"));

@@ -1,7 +1,7 @@
 //! Generates Quadlet files, from which systemd starts containers; see podman-systemd.unit(5).
 
 use host::Host;
-use host::files::{Content, Desired, Entry, Mode};
+use host::files::{Content, DesiredPath, Entry, Mode};
 use protocol::outcome::ModuleError;
 use std::path::{Path, PathBuf};
 
@@ -88,7 +88,7 @@ pub(super) struct QuadletFile<'a> {
 
 /// Renders a quadlet's `[Container]` section from pairs of Podman option and value, followed by the
 /// verbatim lines `extra_lines`.
-pub(super) fn text(options: &[(String, String)], extra_lines: &[String]) -> String {
+pub(super) fn render(options: &[(String, String)], extra_lines: &[String]) -> String {
     let mut rows: Vec<(usize, String)> = Vec::new();
     let mut add = |name: &str, value: &str| match QUADLET_KEYS
         .iter()
@@ -164,13 +164,15 @@ pub(super) fn write(
     let exists = host.files().stat(&file)?.is_some();
     let default_mode = (!exists).then_some(Mode::Bits(0o640));
     let entry = Some(Entry::File(Content::of(text.as_bytes().to_vec())));
-    host.files()
-        .converge(&directory, &Desired { entry: Some(Entry::Directory), ..Desired::default() })?;
-    let desired = Desired {
+    host.files().converge(
+        &directory,
+        &DesiredPath { entry: Some(Entry::Directory), ..DesiredPath::default() },
+    )?;
+    let desired = DesiredPath {
         entry,
         mode: quadlet_file.mode.cloned().or(default_mode),
         secret: quadlet_file.secret,
-        ..Desired::default()
+        ..DesiredPath::default()
     };
     host.files().converge(&file, &desired).map(drop)
 }
@@ -190,7 +192,7 @@ mod tests {
             ("memory", "64m"),
         ];
         let options = options.map(|(name, value)| (name.to_string(), value.to_string()));
-        let text = text(&options, &["[Install]\nWantedBy=default.target\n".into()]);
+        let text = render(&options, &["[Install]\nWantedBy=default.target\n".into()]);
         let wanted = "[Container]\nContainerName=web\nEnvironment='B=x y'\nGroup=5\nImage=app:1\nUser=0\nPodmanArgs=--privileged\n\
                       PodmanArgs=--memory 64m\n[Install]\nWantedBy=default.target\n";
         assert_eq!(text, wanted);

@@ -1,6 +1,6 @@
 //! Replaces a container. The old one is kept under another name until the new one is running.
 
-use super::container::{Args, create, podman, remove_command};
+use super::container::{Args, container_command, create_command, remove_command};
 use host::{Command, Host};
 use protocol::outcome::{Failure, ModuleError};
 use serde_json::Value as Json;
@@ -32,7 +32,7 @@ pub(super) struct Replacement<'a> {
 
 impl Replacement<'_> {
     fn name(&self) -> &str {
-        &self.args.own.name
+        &self.args.module_args.name
     }
 
     /// Returns the Podman commands in three phases: rename the old container aside; create the new
@@ -40,21 +40,22 @@ impl Replacement<'_> {
     fn phases(&self) -> [Vec<Command>; 3] {
         let (name, backup_name) = (self.name(), old_container_name(self.name()));
         let rename_old = (self.current_name != backup_name)
-            .then(|| podman(self.args, ["rename", name, &backup_name]));
-        let mut create_commands = vec![create(self.args, self.image, &self.volumes)];
+            .then(|| container_command(self.args, ["rename", name, &backup_name]));
+        let mut create_commands = vec![create_command(self.args, self.image, &self.volumes)];
         if self.was_running {
-            let module_args = &self.args.own;
+            let module_args = &self.args.module_args;
             let time = module_args
                 .delete_time
                 .as_ref()
                 .or(module_args.stop_time.as_ref())
                 .map(|time| format!("--time={time}"));
-            create_commands.push(podman(
+            create_commands.push(container_command(
                 self.args,
                 ["stop".to_string()].into_iter().chain(time).chain([backup_name.clone()]),
             ));
         }
-        create_commands.extend(self.should_run.then(|| podman(self.args, ["start", name])));
+        create_commands
+            .extend(self.should_run.then(|| container_command(self.args, ["start", name])));
         [
             rename_old.into_iter().collect(),
             create_commands,
@@ -63,8 +64,8 @@ impl Replacement<'_> {
     }
 
     /// Returns the command lines of all phases, for `podman_actions`.
-    pub(super) fn lines(&self) -> Vec<String> {
-        self.phases().iter().flatten().map(Command::line).collect()
+    pub(super) fn command_lines(&self) -> Vec<String> {
+        self.phases().iter().flatten().map(Command::command_line).collect()
     }
 
     /// Replaces the container, and rolls back to the old one if that fails.
@@ -97,35 +98,37 @@ impl Replacement<'_> {
     fn roll_back(&self, host: &mut Host) -> Result<(), ModuleError> {
         let (name, backup_name) = (self.name(), old_container_name(self.name()));
         // Ignore failure: the new container may never have been created.
-        let _ = host.perform(&podman(self.args, ["rm", "--force", "--volumes", name]))?;
-        let mut steps = vec![podman(self.args, ["rename", &backup_name, name])];
-        steps.extend(self.was_running.then(|| podman(self.args, ["start", name])));
-        host.run_unrecorded(&steps)
+        let _ =
+            host.run_mutating(&container_command(self.args, ["rm", "--force", "--volumes", name]))?;
+        let mut commands = vec![container_command(self.args, ["rename", &backup_name, name])];
+        commands.extend(self.was_running.then(|| container_command(self.args, ["start", name])));
+        host.run_unrecorded(&commands)
     }
 
     /// Fails if the new container exits with an error or restarts right after starting.
     fn watch_startup(&self, host: &mut Host) -> Result<(), ModuleError> {
         let deadline = Instant::now() + STARTUP_WATCH_TIME;
         while self.was_running && self.should_run && Instant::now() < deadline {
-            let output = host.query(&podman(self.args, ["inspect", self.name()]))?;
+            let output = host.query(&container_command(self.args, ["inspect", self.name()]))?;
             let inspection: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();
             let (state, has_restarted) =
                 (&inspection[0]["State"], inspection[0]["RestartCount"].as_i64().unwrap_or(0) > 0);
-            let status = state["ExitCode"].as_i64().unwrap_or(0);
-            if has_restarted || state["Running"] == false && status != 0 {
-                let logs = host.query(&podman(self.args, ["logs", "--tail=10", self.name()]))?;
-                let logs = format!("{}{}", logs.text(), logs.errors());
+            let exit_code = state["ExitCode"].as_i64().unwrap_or(0);
+            if has_restarted || state["Running"] == false && exit_code != 0 {
+                let logs =
+                    host.query(&container_command(self.args, ["logs", "--tail=10", self.name()]))?;
+                let logs = format!("{}{}", logs.stdout_text(), logs.stderr_text());
                 let message = format!(
-                    "the new container {} exited immediately with status {status}: {}",
+                    "the new container {} exited immediately with status {exit_code}: {}",
                     self.name(),
                     logs.trim()
                 );
-                return Err(Failure::new(message).with("status", status).into());
+                return Err(Failure::new(message).with("status", exit_code).into());
             }
             if state["Running"] != true {
                 return Ok(());
             }
-            host.pause(Duration::from_millis(200))?;
+            host.sleep(Duration::from_millis(200))?;
         }
         Ok(())
     }

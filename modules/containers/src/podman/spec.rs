@@ -1,6 +1,6 @@
 //! Parses the `podman create` or `podman run` command line of a container, whichever tool wrote it.
 
-use super::options::{OPTIONS, OptionSpec, Shape};
+use super::options::{OPTIONS, OptionShape, OptionSpec};
 use protocol::value::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,9 +41,9 @@ const SHORT_OPTIONS: [(char, &str); 15] = [
 
 fn is_flag(name: &str) -> bool {
     FLAGS.contains(&name)
-        || OPTIONS
-            .iter()
-            .any(|OptionSpec(_, _, shape, option, _)| *option == name && *shape == Shape::Flag)
+        || OPTIONS.iter().any(|OptionSpec(_, _, shape, option, _)| {
+            *option == name && *shape == OptionShape::Flag
+        })
 }
 
 /// Returns true if the name is that of an anonymous volume: 64 hex digits.
@@ -121,7 +121,7 @@ pub(super) fn parse(argv: &[String]) -> Map {
 
 /// Returns the keys whose values differ between two maps, except those in `ignored_keys`, as tuples of name,
 /// before and after.
-pub(super) fn difference(
+pub(super) fn differing_keys(
     current: &Map,
     desired: &Map,
     ignored_keys: &[&str],

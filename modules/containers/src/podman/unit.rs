@@ -1,6 +1,6 @@
 //! Generates systemd units for a container or pod with `podman generate systemd`.
 
-use host::files::{Content, Desired, Entry};
+use host::files::{Content, DesiredPath, Entry};
 use host::{Command, Host};
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
@@ -25,7 +25,7 @@ const OPTIONS: [(&str, &str); 13] = [
 
 /// The container or pod to generate units for.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Source<'a> {
+pub(super) struct UnitSource<'a> {
     pub(super) program: &'a str,
     /// `container` or `pod`.
     pub(super) kind: &'a str,
@@ -37,32 +37,34 @@ pub(super) struct Source<'a> {
     pub(super) is_changed: bool,
 }
 
-impl Source<'_> {
+impl UnitSource<'_> {
     /// Generates the systemd units, writes them to the directory in the suboption `path` if it is
     /// set, and returns their contents by name. Returns `None` if `is_pending`, that is, if a plan
     /// has yet to create or change the container or pod.
     pub(super) fn generate(
         &self,
-        given: &Map,
-        planned: bool,
+        suboptions: &Map,
+        is_pending: bool,
         host: &mut Host,
     ) -> Result<Option<Map>, ModuleError> {
-        let command = self.command(given);
+        let command = self.command(suboptions);
         let directory: Option<PathBuf> =
-            given.get("path").map(|directory| host.expand_home(&directory.to_string()));
+            suboptions.get("path").map(|directory| host.expand_home(&directory.to_string()));
         if let Some(directory) = &directory {
             host.files().converge(
                 directory,
-                &Desired { entry: Some(Entry::Directory), ..Desired::default() },
+                &DesiredPath { entry: Some(Entry::Directory), ..DesiredPath::default() },
             )?;
         }
-        if planned {
+        if is_pending {
             if let Some(directory) = directory {
-                let word = |name: &str, default: &str| {
-                    given.get(name).map_or_else(|| default.to_string(), ToString::to_string)
+                let suboption_or = |name: &str, default: &str| {
+                    suboptions.get(name).map_or_else(|| default.to_string(), ToString::to_string)
                 };
-                let (prefix, separator) =
-                    (word(&format!("{}_prefix", self.kind), self.kind), word("separator", "-"));
+                let (prefix, separator) = (
+                    suboption_or(&format!("{}_prefix", self.kind), self.kind),
+                    suboption_or("separator", "-"),
+                );
                 self.write(
                     &directory.join(format!("{prefix}{separator}{}.service", self.name)),
                     String::new(),
@@ -71,7 +73,8 @@ impl Source<'_> {
             }
             return Ok(None);
         }
-        let output = host.query(&command)?.require("Podman cannot generate the systemd units")?;
+        let output =
+            host.query(&command)?.require_success("Podman cannot generate the systemd units")?;
         let json: serde_json::Value = serde_json::from_slice(&output.stdout).map_err(|e| {
             ModuleError::failed(format!("the output of `podman generate systemd` is not JSON: {e}"))
         })?;
@@ -94,14 +97,14 @@ impl Source<'_> {
         Ok(Some(units))
     }
 
-    fn command(&self, given: &Map) -> Command {
+    fn command(&self, suboptions: &Map) -> Command {
         let mut argv = vec![
             self.program.to_string(),
             "generate".into(),
             "systemd".into(),
             "--format=json".into(),
         ];
-        for (key, value) in given.iter().filter(|(key, _)| key.as_str() != Some("path")) {
+        for (key, value) in suboptions.iter().filter(|(key, _)| key.as_str() != Some("path")) {
             let Some((_, option)) = OPTIONS.iter().find(|(name, _)| key.as_str() == Some(name))
             else {
                 continue;
@@ -118,7 +121,7 @@ impl Source<'_> {
                 other => argv.push(format!("--{option}={other}")),
             }
         }
-        argv.extend((!given.contains_key("names")).then(|| "--name=true".to_string()));
+        argv.extend((!suboptions.contains_key("names")).then(|| "--name=true".to_string()));
         argv.push(self.name.to_string());
         Command::new(argv)
     }
@@ -130,14 +133,14 @@ impl Source<'_> {
         text: String,
         host: &mut Host,
     ) -> Result<(), ModuleError> {
-        let desired = Desired { secret: self.secret, ..Desired::default() };
+        let desired = DesiredPath { secret: self.secret, ..DesiredPath::default() };
         if self.is_changed {
             return host
                 .write_generated(file, desired, false, "podman", |_| Ok(text.into_bytes()))
                 .map(drop);
         }
         let entry = Some(Entry::File(Content::of(text.into_bytes())));
-        host.files().converge(file, &Desired { entry, ..desired }).map(drop)
+        host.files().converge(file, &DesiredPath { entry, ..desired }).map(drop)
     }
 }
 

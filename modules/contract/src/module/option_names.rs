@@ -16,23 +16,23 @@ use std::path::PathBuf;
 ///
 /// # Errors
 /// Such a value is given; the error names the argument.
-pub(crate) fn refuse_options(
+pub(crate) fn reject_option_injection(
     module: &str,
     declared: &[Argument],
     names: &[&str],
-    given: &Map,
+    task_args: &Map,
 ) -> Result<(), ArgumentError> {
     debug_assert!(
         names.iter().all(|name| declared.iter().any(|argument| argument.name == *name)),
         "`{module}` does not declare all of {names:?}"
     );
     for argument in declared {
-        let is_path = argument.kind == PathBuf::KIND || argument.kind == PathBuf::KIND.listed();
+        let is_path = argument.kind == PathBuf::KIND || argument.kind == PathBuf::KIND.into_list();
         if !is_path && !names.contains(&argument.name) {
             continue;
         }
-        let Some((given_name, value)) = find(given, argument) else { continue };
-        if let Some(word) = option_in(value, argument.kind == String::KIND.listed()) {
+        let Some((given_name, value)) = find(task_args, argument) else { continue };
+        if let Some(word) = find_option_like(value, argument.kind == String::KIND.into_list()) {
             return Err(ArgumentError {
                 argument: Some(given_name.to_owned()),
                 message: format!(
@@ -48,14 +48,14 @@ pub(crate) fn refuse_options(
 
 /// Returns the first item of a value that looks like an option. A list may be written as a
 /// comma-separated string.
-fn option_in(value: &Value, is_list: bool) -> Option<String> {
+fn find_option_like(value: &Value, is_list: bool) -> Option<String> {
     let is_option = |word: &&str| word.len() > 1 && word.starts_with('-');
     match value.reveal() {
         Value::Str(text) if is_list => {
             text.split(',').map(str::trim).find(is_option).map(str::to_owned)
         }
         Value::Str(text) => Some(text.as_ref()).filter(is_option).map(str::to_owned),
-        Value::List(items) => items.iter().find_map(|item| option_in(item, false)),
+        Value::List(items) => items.iter().find_map(|item| find_option_like(item, false)),
         _ => None,
     }
 }

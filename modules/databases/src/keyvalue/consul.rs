@@ -7,7 +7,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use contract::module;
 use host::Host;
-use host::clients::docker::escaped;
+use host::clients::docker::url_encode;
 use host::clients::http::{Request, Response};
 use protocol::byte_text;
 use protocol::change::{Action, Change};
@@ -72,7 +72,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let existing = match host.planned_state("consul key", &args.key) {
         Some(Value::Null) => Vec::new(),
         Some(planned_state) => vec![
-            serde_json::json!({"Key": args.key, "Value": STANDARD.encode(byte_text::restored(&planned_state.to_string()))}),
+            serde_json::json!({"Key": args.key, "Value": STANDARD.encode(byte_text::to_raw_bytes(&planned_state.to_string()))}),
         ],
         None => read(args, host)?,
     };
@@ -157,7 +157,7 @@ fn decoded_value(entry: &Json) -> String {
         .as_str()
         .and_then(|encoded| STANDARD.decode(encoded).ok())
         .unwrap_or_default();
-    byte_text::lossless(&bytes)
+    byte_text::decode_lossless(&bytes)
 }
 
 /// Converts an entry to a return value, with its `Value` decoded from Base64.
@@ -172,10 +172,10 @@ fn entry_value(entry: &Json) -> Value {
 fn build_request(args: &Args, method: &str, extra: &[(&str, Option<&str>)]) -> Request {
     let mut query = Vec::new();
     for (name, value) in extra.iter().chain(&[("dc", args.datacenter.as_deref())]) {
-        query.extend(value.map(|value| format!("{name}={}", escaped(value))));
+        query.extend(value.map(|value| format!("{name}={}", url_encode(value))));
     }
     query.extend(args.recurse.then(|| "recurse".to_string()));
-    let key = args.key.split('/').map(escaped).collect::<Vec<_>>().join("/");
+    let key = args.key.split('/').map(url_encode).collect::<Vec<_>>().join("/");
     let query = if query.is_empty() { String::new() } else { format!("?{}", query.join("&")) };
     Request {
         method: method.to_string(),
@@ -237,7 +237,7 @@ fn write(
         ("acquire", session.filter(|_| args.state == State::Acquire)),
         ("release", session.filter(|_| args.state == State::Release)),
     ];
-    let body = put.map(|(value, _)| byte_text::restored(value));
+    let body = put.map(|(value, _)| byte_text::to_raw_bytes(value));
     let Some(response) =
         host.http_modify(&Request { body, ..build_request(args, method, &extra) })?
     else {
@@ -257,7 +257,7 @@ fn write(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, Server, merged, returned};
+    use contract::test_support::{ModuleHarness, Server, merge_arguments, return_value_text};
     use protocol::arguments::Arguments;
     use serde_json::json;
 
@@ -273,18 +273,18 @@ mod tests {
             ("/v1/kv/web/port", "200 OK", ONE),
             ("/v1/kv/web/port?dc=b", "403 Forbidden", "ACL not found"),
         ]);
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let (outcome, changes) = bench.assert_converges(
             &MODULE,
             json!({"key": "web/port", "value": "80", "host": "127.0.0.1", "port": port(&server)}),
         );
         assert_eq!(changes, []);
         assert!(
-            returned(&outcome, "data").contains("'Value': '80'"),
+            return_value_text(&outcome, "data").contains("'Value': '80'"),
             "{}",
-            returned(&outcome, "data")
+            return_value_text(&outcome, "data")
         );
-        let output = bench.failure(&MODULE, json!({"key": "web/port", "datacenter": "b", "host": "127.0.0.1", "port": port(&server)}));
+        let output = bench.expect_failure(&MODULE, json!({"key": "web/port", "datacenter": "b", "host": "127.0.0.1", "port": port(&server)}));
         assert_eq!(output, "Consul cannot read web/port: 403 ACL not found");
     }
 
@@ -295,24 +295,32 @@ mod tests {
             ("/v1/kv/web/port?cas=9", "200 OK", "true\n"),
         ]);
         let args = |cas: &str| json!({"key": "web/port", "value": "81", "cas": cas, "token": "t", "host": "127.0.0.1", "port": port(&server)});
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let planned = bench.run(false, &MODULE, args("9"));
-        assert!(server.seen().iter().all(|request| request.starts_with("GET ")), "a plan wrote");
+        assert!(
+            server.requests().iter().all(|request| request.starts_with("GET ")),
+            "a plan wrote"
+        );
         let (_, changes) = bench.apply(&MODULE, args("9"));
         assert_eq!(planned.changes, changes);
         assert_eq!(
             (changes[0].action, changes[0].fields[0].before.to_string().as_str()),
             (Action::Update, "80")
         );
-        let put = server.seen().into_iter().find(|request| request.starts_with("PUT ")).unwrap();
+        let put =
+            server.requests().into_iter().find(|request| request.starts_with("PUT ")).unwrap();
         assert!(
             put.ends_with("\r\n\r\n81") && put.to_lowercase().contains("x-consul-token: t"),
             "{put}"
         );
-        assert!(bench.failure(&MODULE, args("3")).starts_with("Consul cannot write web/port: 404"));
         assert!(
             bench
-                .failure(&MODULE, json!({"key": "a", "state": "acquire"}))
+                .expect_failure(&MODULE, args("3"))
+                .starts_with("Consul cannot write web/port: 404")
+        );
+        assert!(
+            bench
+                .expect_failure(&MODULE, json!({"key": "a", "state": "acquire"}))
                 .contains("missing: session")
         );
     }
@@ -320,7 +328,7 @@ mod tests {
     #[test]
     fn removing_a_missing_key_changes_nothing() {
         let server = Server::start(&[]);
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let (_, changes) = bench.assert_converges(
             &MODULE,
             json!({"key": "gone", "state": "absent", "host": "127.0.0.1", "port": port(&server)}),
@@ -339,26 +347,28 @@ mod tests {
             ("/v1/kv/web/port?flags=7&acquire=s2", "200 OK", "false"),
         ]);
         let args = |more: Json| {
-            merged(
+            merge_arguments(
                 json!({"key": "web/port", "value": "80", "host": "127.0.0.1", "port": port(&server), "retrieve": false}),
                 &more,
             )
         };
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let (outcome, changes) = bench.assert_converges(
             &MODULE,
             args(json!({"state": "acquire", "session": "s1", "flags": "7"})),
         );
-        assert_eq!((changes.len(), returned(&outcome, "data").as_str()), (0, "(none)"));
+        assert_eq!((changes.len(), return_value_text(&outcome, "data").as_str()), (0, "(none)"));
         let release = json!({"state": "release", "session": "s1", "value": null});
         let (_, changes) = bench.apply(&MODULE, args(release));
         assert_eq!(changes[0].fields[0].name, "session");
-        let put = server.seen().into_iter().find(|request| request.starts_with("PUT ")).unwrap();
+        let put =
+            server.requests().into_iter().find(|request| request.starts_with("PUT ")).unwrap();
         assert!(
             put.contains("flags=7&release=s1") && put.ends_with("\r\n\r\n80"),
             "flags and value stay: {put}"
         );
-        let output = bench.failure(&MODULE, args(json!({"state": "acquire", "session": "s2"})));
+        let output =
+            bench.expect_failure(&MODULE, args(json!({"state": "acquire", "session": "s2"})));
         assert_eq!(output, "Consul did not write web/port: another client changed or locked it");
         let given =
             Value::from_json(&json!({"key": "a b", "scheme": "https", "ca_path": "/ca.pem"}));
@@ -375,7 +385,7 @@ mod tests {
         let server = Server::start(&[("/v1/kv/web", "200 OK", "<html>")]);
         let args =
             json!({"key": "web", "state": "absent", "host": "127.0.0.1", "port": port(&server)});
-        let output = Bench::new().failure(&MODULE, args);
+        let output = ModuleHarness::new().expect_failure(&MODULE, args);
         assert!(output.starts_with("Consul's response for web is not a JSON list"), "{output}");
     }
 }

@@ -84,7 +84,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 args,
                 token.as_deref(),
                 "kv/put",
-                &json!({"key": key, "value": STANDARD.encode(byte_text::restored(value))}),
+                &json!({"key": key, "value": STANDARD.encode(byte_text::to_raw_bytes(value))}),
             ),
             None => {
                 build_post_request(args, token.as_deref(), "kv/deleterange", &json!({"key": key}))
@@ -168,13 +168,14 @@ fn read(args: &Args, token: Option<&str>, host: &mut Host) -> Result<Option<Stri
         .as_array()
         .and_then(|all| all.first())
         .map(|entry| entry["value"].as_str().unwrap_or_default().to_string());
-    Ok(found.map(|encoded| byte_text::lossless(&STANDARD.decode(encoded).unwrap_or_default())))
+    Ok(found
+        .map(|encoded| byte_text::decode_lossless(&STANDARD.decode(encoded).unwrap_or_default())))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, Server};
+    use contract::test_support::{ModuleHarness, Server};
     use protocol::value::Value;
 
     fn args(server: &Server, value: &str, state: &str) -> Json {
@@ -190,20 +191,20 @@ mod tests {
             ("/v3/kv/put", "200 OK", "{}"),
             ("/v3/kv/deleterange", "200 OK", "{}"),
         ]);
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         assert_eq!(bench.assert_converges(&MODULE, args(&server, "1", "present")).1, []);
         for (value, state, action) in
             [("2", "present", Action::Update), ("", "absent", Action::Delete)]
         {
             let planned = bench.run(false, &MODULE, args(&server, value, state)).changes;
-            let wrote = server.seen().len();
+            let wrote = server.requests().len();
             let (outcome, changes) = bench.apply(&MODULE, args(&server, value, state));
             assert_eq!((&planned, planned[0].action), (&changes, action));
             assert_eq!(outcome.returns["old_value"], Value::str("1"));
-            assert!(server.seen().len() > wrote + 1, "apply wrote nothing");
+            assert!(server.requests().len() > wrote + 1, "apply wrote nothing");
         }
         assert!(
-            server.seen().iter().any(|r| r.starts_with("POST /v3/kv/put")
+            server.requests().iter().any(|r| r.starts_with("POST /v3/kv/put")
                 && r.ends_with(r#"{"key":"YQ==","value":"Mg=="}"#))
         );
     }
@@ -215,14 +216,14 @@ mod tests {
             "400 Bad Request",
             r#"{"error":"etcdserver: user name is empty","code":3}"#,
         )]);
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         assert_eq!(
-            bench.failure(&MODULE, args(&server, "1", "present")),
+            bench.expect_failure(&MODULE, args(&server, "1", "present")),
             "etcd cannot read a: 400 etcdserver: user name is empty"
         );
         let mut half = args(&server, "1", "present");
         half["user"] = json!("root");
-        assert!(bench.failure(&MODULE, half).contains("required together"));
+        assert!(bench.expect_failure(&MODULE, half).contains("required together"));
     }
 
     #[test]
@@ -234,8 +235,8 @@ mod tests {
         let mut login = args(&server, "", "absent");
         login["user"] = json!("root");
         login["password"] = json!("s3cret");
-        Bench::new().apply(&MODULE, login);
-        let seen = server.seen();
+        ModuleHarness::new().apply(&MODULE, login);
+        let seen = server.requests();
         assert!(seen[0].ends_with(r#"{"name":"root","password":"s3cret"}"#), "{seen:?}");
         assert!(seen[1].to_lowercase().contains("authorization: t0k"), "{seen:?}");
     }

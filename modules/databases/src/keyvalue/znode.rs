@@ -4,7 +4,7 @@ use crate::arguments;
 use contract::module;
 use host::Host;
 use host::clients::zookeeper::{Node, Session};
-use host::processes::wait::Polling;
+use host::processes::wait::PollSettings;
 use protocol::byte_text;
 use protocol::change::{Action, Change};
 use protocol::choices;
@@ -99,11 +99,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Ok(with_node(outcome, &node))
         }
         (Some(Operation::Wait), _) => {
-            wait(args, path, session, host).map(|node| with_node(outcome, &node))
+            wait_for_node(args, path, session, host).map(|node| with_node(outcome, &node))
         }
         (None, state) => {
             let node_state = session.read(path)?;
-            let current = node_state.as_ref().map(|node| byte_text::lossless(&node.data));
+            let current = node_state.as_ref().map(|node| byte_text::decode_lossless(&node.data));
             converge_value(
                 args,
                 path,
@@ -112,8 +112,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 host,
                 |wanted, exists| match (wanted, exists) {
                     (None, _) => session.remove(path, args.recursive),
-                    (Some(value), false) => session.create(path, &byte_text::restored(value)),
-                    (Some(value), true) => session.write(path, &byte_text::restored(value)),
+                    (Some(value), false) => session.create(path, &byte_text::to_raw_bytes(value)),
+                    (Some(value), true) => session.write(path, &byte_text::to_raw_bytes(value)),
                 },
             )?;
             Ok(if state == Some(State::Present) {
@@ -180,7 +180,7 @@ fn converge_planned(
 }
 
 /// Polls once a second until the node exists, and returns it. Fails after `timeout`.
-fn wait(
+fn wait_for_node(
     args: &Args,
     path: &str,
     mut session: Session,
@@ -188,7 +188,7 @@ fn wait(
 ) -> Result<Node, ModuleError> {
     let (timeout, interval) = (Duration::from_secs(args.timeout), Duration::from_secs(1));
     let found = host.wait_until(
-        Polling { delay: Duration::ZERO, timeout, interval },
+        PollSettings { delay: Duration::ZERO, timeout, interval },
         &format!("what ZooKeeper has at {path}"),
         |_| session.read(path),
     )?;
@@ -202,7 +202,7 @@ fn missing_node_error(path: &str) -> Failure {
 /// Adds the node's `value` and `stat` to the return values.
 fn with_node(outcome: Outcome, node: &Node) -> Outcome {
     let stat = Value::map(node.stat.iter().map(|(name, number)| (name, Value::Int(*number))));
-    outcome.with("value", byte_text::lossless(&node.data)).with("stat", stat)
+    outcome.with("value", byte_text::decode_lossless(&node.data)).with("stat", stat)
 }
 
 fn parse_servers(hosts: &str) -> Result<Vec<(String, u16)>, ModuleError> {
@@ -222,7 +222,7 @@ fn parse_servers(hosts: &str) -> Result<Vec<(String, u16)>, ModuleError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     #[test]
@@ -236,7 +236,7 @@ mod tests {
 
     #[test]
     fn invalid_input() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         for (args, output) in [
             (json!({"hosts": "a:1", "name": "/a"}), "one of the following is required"),
             (
@@ -253,7 +253,7 @@ mod tests {
                 "no ZooKeeper server accepted a session: 127.0.0.1:1",
             ),
         ] {
-            let failure = bench.failure(&MODULE, args);
+            let failure = bench.expect_failure(&MODULE, args);
             assert!(failure.contains(output), "{failure}");
         }
         let plan = bench

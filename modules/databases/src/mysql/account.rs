@@ -102,34 +102,34 @@ impl Account {
 
     /// Parses the output of `SHOW CREATE USER` and `SHOW GRANTS`. `case_sensitive` applies to
     /// column names.
-    pub fn parse(created: &str, grants: &[String], case_sensitive: bool) -> Account {
+    pub fn parse(create_statement: &str, grants: &[String], case_sensitive: bool) -> Account {
         let mut account = Account { expires: "default".into(), ..Account::default() };
-        let words = split_sql_words(created);
-        let at = |n: usize| words.get(n).map_or(("", false), |(w, q)| (w.as_str(), *q));
+        let words = split_sql_words(create_statement);
+        let word_at = |n: usize| words.get(n).map_or(("", false), |(w, q)| (w.as_str(), *q));
         let mut n = 0;
         while n < words.len() {
-            match (at(n).0, at(n).1) {
-                ("IDENTIFIED", false) => match at(n + 1).0 {
-                    "BY" if at(n + 2).0 == "PASSWORD" => {
+            match (word_at(n).0, word_at(n).1) {
+                ("IDENTIFIED", false) => match word_at(n + 1).0 {
+                    "BY" if word_at(n + 2).0 == "PASSWORD" => {
                         account.plugin = Some("mysql_native_password".into());
-                        account.secret = Some(at(n + 3).0.to_string());
+                        account.secret = Some(word_at(n + 3).0.to_string());
                     }
                     "VIA" | "WITH" => {
-                        account.plugin = Some(at(n + 2).0.to_string());
-                        if matches!(at(n + 3).0, "USING" | "AS") {
-                            account.secret = Some(decode_credential(at(n + 4)));
+                        account.plugin = Some(word_at(n + 2).0.to_string());
+                        if matches!(word_at(n + 3).0, "USING" | "AS") {
+                            account.secret = Some(decode_credential(word_at(n + 4)));
                         }
                     }
                     _ => {}
                 },
                 ("OR", false) => {
-                    let stored =
-                        matches!(at(n + 2).0, "USING" | "AS").then(|| decode_credential(at(n + 3)));
-                    account.others.push((at(n + 1).0.to_string(), stored));
+                    let stored = matches!(word_at(n + 2).0, "USING" | "AS")
+                        .then(|| decode_credential(word_at(n + 3)));
+                    account.others.push((word_at(n + 1).0.to_string(), stored));
                 }
                 ("REQUIRE", false) => {
                     while let word @ ("SSL" | "X509" | "SUBJECT" | "ISSUER" | "CIPHER" | "NONE"
-                    | "AND") = at(n + 1).0
+                    | "AND") = word_at(n + 1).0
                     {
                         n += 1;
                         match word {
@@ -137,7 +137,9 @@ impl Account {
                                 account.require.insert(word.to_string(), String::new());
                             }
                             "SUBJECT" | "ISSUER" | "CIPHER" => {
-                                account.require.insert(word.to_string(), at(n + 1).0.to_string());
+                                account
+                                    .require
+                                    .insert(word.to_string(), word_at(n + 1).0.to_string());
                                 n += 1;
                             }
                             _ => {}
@@ -145,14 +147,14 @@ impl Account {
                     }
                 }
                 (word, false) if word.starts_with("MAX_") => {
-                    account.limits.insert(word.to_string(), at(n + 1).0.parse().unwrap_or(0));
+                    account.limits.insert(word.to_string(), word_at(n + 1).0.parse().unwrap_or(0));
                 }
-                ("ACCOUNT", false) => account.locked = at(n + 1).0 == "LOCK",
-                ("PASSWORD", false) if at(n + 1).0 == "EXPIRE" => {
-                    account.expires = match at(n + 2).0 {
+                ("ACCOUNT", false) => account.locked = word_at(n + 1).0 == "LOCK",
+                ("PASSWORD", false) if word_at(n + 1).0 == "EXPIRE" => {
+                    account.expires = match word_at(n + 2).0 {
                         "NEVER" => "never".into(),
                         "DEFAULT" => "default".into(),
-                        "INTERVAL" => at(n + 3).0.to_string(),
+                        "INTERVAL" => word_at(n + 3).0.to_string(),
                         _ => "now".into(),
                     }
                 }
@@ -161,7 +163,7 @@ impl Account {
             n += 1;
         }
         for line in grants {
-            read_grant(line, case_sensitive, &mut account.grants);
+            parse_grant_line(line, case_sensitive, &mut account.grants);
         }
         account
     }
@@ -180,16 +182,16 @@ fn decode_credential((word, quoted): (&str, bool)) -> String {
 
 /// Adds the privileges in a line of `SHOW GRANTS` to `grants`. Ignores grants of roles and `PROXY`,
 /// which are on no database object.
-fn read_grant(line: &str, case_sensitive: bool, grants: &mut Grants) {
+fn parse_grant_line(line: &str, case_sensitive: bool, grants: &mut Grants) {
     let Some(rest) = line.strip_prefix("GRANT ") else { return };
     let Some((privileges, rest)) = rest.split_once(" ON ") else { return };
     let Some((grant_target, rest)) = rest.split_once(" TO ") else { return };
-    let is_object = plain_object(grant_target).contains('.') && !grant_target.contains('@');
+    let is_object = unquoted_object(grant_target).contains('.') && !grant_target.contains('@');
     if !is_object || privileges.trim().eq_ignore_ascii_case("PROXY") {
         return;
     }
-    let set = grants.entry(plain_object(grant_target)).or_default();
-    set.extend(privileges_of(privileges, case_sensitive));
+    let set = grants.entry(unquoted_object(grant_target)).or_default();
+    set.extend(parse_privileges(privileges, case_sensitive));
     if rest.contains("WITH GRANT OPTION")
         || rest
             .rsplit_once(" WITH ")
@@ -200,7 +202,7 @@ fn read_grant(line: &str, case_sensitive: bool, grants: &mut Grants) {
 }
 
 /// Removes the backticks from a grant's object, giving e.g. `app.*` or `PROCEDURE app.run`.
-pub fn plain_object(text: &str) -> String {
+pub fn unquoted_object(text: &str) -> String {
     let text = text.replace('`', "");
     match text.trim().split_once(' ').map(|(kind, name)| (kind.to_uppercase(), name.trim())) {
         Some((kind, name)) if kind == "TABLE" => name.to_string(),
@@ -251,7 +253,7 @@ pub(super) fn covers_all_privileges(
 
 /// Parses a comma-separated list of privileges into a normalised set: upper case, columns sorted,
 /// `ALL` and `GRANT` for their long forms, no `USAGE`.
-pub fn privileges_of(text: &str, case_sensitive: bool) -> BTreeSet<String> {
+pub fn parse_privileges(text: &str, case_sensitive: bool) -> BTreeSet<String> {
     let mut parts = Vec::new();
     let (mut depth, mut from) = (0, 0);
     for (at, c) in text.char_indices() {
@@ -315,8 +317,8 @@ pub fn parse_requested_grants(priv_: &Value, case_sensitive: bool) -> Result<Gra
         if !grant_target.contains('.') {
             return Err(ModuleError::from(invalid_privileges()));
         }
-        let set = out.entry(plain_object(grant_target)).or_default();
-        set.extend(privileges_of(privileges, case_sensitive));
+        let set = out.entry(unquoted_object(grant_target)).or_default();
+        set.extend(parse_privileges(privileges, case_sensitive));
         Ok(())
     };
     match priv_.reveal() {
@@ -364,7 +366,8 @@ pub fn quoted_object(grant_target: &str) -> String {
         Some((kind, rest)) if kind.eq_ignore_ascii_case("table") => (String::new(), rest),
         _ => (String::new(), grant_target),
     };
-    let quote = |part: &str| if part == "*" { "*".to_string() } else { super::identifier(part) };
+    let quote =
+        |part: &str| if part == "*" { "*".to_string() } else { super::quote_identifier(part) };
     let (database, table) = rest.split_once('.').unwrap_or((rest, "*"));
     format!("{kind}{}.{}", quote(database), quote(table))
 }

@@ -1,10 +1,10 @@
 //! The `mysql_db` module: creates, drops, dumps and imports databases.
 
-use super::{PLAIN_MODE, Table, identifier, literal};
+use super::{RESET_SQL_MODE, Table, quote_identifier, quote_literal};
 use crate::arguments;
 use contract::module;
-use host::files::edit::temporary::into_file;
-use host::overlay::makers::HostObject;
+use host::files::edit::temporary::dump_to_file_script;
+use host::overlay::creators::HostObject;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
@@ -90,20 +90,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state == State::Import && args.name.len() > 1 {
         return Err(ModuleError::failed("Multiple databases are not supported with state=import"));
     }
-    let mut session_setup = PLAIN_MODE.to_string();
+    let mut session_setup = RESET_SQL_MODE.to_string();
     if !args.sql_log_bin {
         session_setup += "SET SESSION sql_log_bin=0;\n";
     }
     let login = args.login(session_setup, args.check_implicit_admin);
-    let client = login.open(host)?;
+    let client = login.connect(host)?;
     let exists = |name: &str, host: &mut Host| match host.planned_state("database", name) {
         Some(planned_state) => Ok(!matches!(planned_state, Value::Null)),
         None => {
             let sql = format!(
                 "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME={}",
-                literal(name)
+                quote_literal(name)
             );
-            Ok::<_, ModuleError>(client.read(&sql, host)?.first().and_then(Table::single).is_some())
+            Ok::<_, ModuleError>(
+                client.query_tables(&sql, host)?.first().and_then(Table::first_value).is_some(),
+            )
         }
     };
     let mut executed: Vec<String> = Vec::new();
@@ -117,7 +119,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 let sql = if wanted {
                     create_database_sql(args, name)
                 } else {
-                    format!("DROP DATABASE {}", identifier(name))
+                    format!("DROP DATABASE {}", quote_identifier(name))
                 };
                 let change = Change::new(
                     if wanted { Action::Create } else { Action::Delete },
@@ -130,7 +132,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 host.perform_change(change, state(wanted), |host| {
                     let output = client.execute(&format!("{sql};"), None, host)?;
                     output
-                        .map(|o| o.require(&format!("error with the database {name}")))
+                        .map(|o| o.require_success(&format!("error with the database {name}")))
                         .transpose()
                         .map(|_| ())
                 })?;
@@ -155,12 +157,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Returns the `CREATE DATABASE` statement, with the task's encoding and collation.
 fn create_database_sql(args: &Args, name: &str) -> String {
-    let mut sql = format!("CREATE DATABASE {}", identifier(name));
+    let mut sql = format!("CREATE DATABASE {}", quote_identifier(name));
     if !args.encoding.is_empty() {
-        sql += &format!(" CHARACTER SET {}", literal(&args.encoding));
+        sql += &format!(" CHARACTER SET {}", quote_literal(&args.encoding));
     }
     if !args.collation.is_empty() {
-        sql += &format!(" COLLATE {}", literal(&args.collation));
+        sql += &format!(" COLLATE {}", quote_literal(&args.collation));
     }
     sql
 }
@@ -196,10 +198,10 @@ fn import(
         });
     }
     let name = args.name.first().map(String::as_str).unwrap_or_default();
-    let mut program = vec!["mysql".to_string()];
-    program.extend(args.force.then(|| "-f".to_string()));
+    let mut argv = vec!["mysql".to_string()];
+    argv.extend(args.force.then(|| "-f".to_string()));
     if !args.encoding.is_empty() {
-        program.push(format!("--default-character-set={}", args.encoding));
+        argv.push(format!("--default-character-set={}", args.encoding));
     }
     if !all_databases {
         if !exists(name, host)? {
@@ -212,20 +214,20 @@ fn import(
             host.perform_change(change, Value::str("present"), |host| {
                 client
                     .execute(&format!("{sql};"), None, host)?
-                    .map(|o| o.require("cannot create the database"))
+                    .map(|o| o.require_success("cannot create the database"))
                     .transpose()
                     .map(|_| ())
             })?;
             executed.push(sql);
         }
-        program.extend(["--one-database".to_string(), name.to_string()]);
+        argv.extend(["--one-database".to_string(), name.to_string()]);
     }
     // Standard input is the file or a decompressor's output. The pipe needs a shell.
     let script = match compression_commands(target) {
         Some((_, unpack)) => format!("{unpack} -- \"$0\" | \"$@\""),
         None => "exec \"$@\" <\"$0\"".to_string(),
     };
-    run_dump_or_import(args, "import", &script, target, &program, client, host, executed)
+    run_dump_or_import(args, "import", &script, target, &argv, client, host, executed)
 }
 
 /// Dumps the databases to `target`, and appends the command to `executed`. Fails if a database does
@@ -244,10 +246,10 @@ fn dump(
             return Err(ModuleError::failed(format!("Cannot dump database(s) {name}: not found")));
         }
     }
-    let mut program = vec![
+    let mut argv = vec![
         if host.has_program("mariadb-dump") { "mariadb-dump" } else { "mysqldump" }.to_string(),
     ];
-    let mut flag = |enabled: bool, flag: &str| program.extend(enabled.then(|| flag.to_string()));
+    let mut flag = |enabled: bool, flag: &str| argv.extend(enabled.then(|| flag.to_string()));
     flag(args.force, "--force");
     flag(args.quick, "--quick");
     flag(args.single_transaction, "--single-transaction=true");
@@ -255,24 +257,24 @@ fn dump(
     flag(args.hex_blob, "--hex-blob");
     flag(!args.encoding.is_empty(), &format!("--default-character-set={}", args.encoding));
     flag(args.master_data > 0, &format!("--master-data={}", args.master_data));
-    program.extend(args.ignore_tables.iter().map(|table| format!("--ignore-table={table}")));
+    argv.extend(args.ignore_tables.iter().map(|table| format!("--ignore-table={table}")));
     if let Some(extra_args) = &args.dump_extra_args {
-        program.extend(
-            host::processes::command::words(extra_args)
+        argv.extend(
+            host::processes::command::split_words(extra_args)
                 .map_err(|why| ModuleError::failed(format!("dump_extra_args: {why}")))?,
         );
     }
     match all_databases {
-        true => program.push("--all-databases".into()),
+        true => argv.push("--all-databases".into()),
         false => {
             // With `--databases` the dump names its database and could not be imported into another
             // one.
-            program.extend((args.name.len() > 1).then(|| "--databases".to_string()));
-            program.extend(args.name.iter().cloned());
+            argv.extend((args.name.len() > 1).then(|| "--databases".to_string()));
+            argv.extend(args.name.iter().cloned());
         }
     }
-    let script = into_file(compression_commands(target).map_or("cat", |(pack, _)| pack));
-    run_dump_or_import(args, "dump", &script, target, &program, client, host, executed)
+    let script = dump_to_file_script(compression_commands(target).map_or("cat", |(pack, _)| pack));
+    run_dump_or_import(args, "dump", &script, target, &argv, client, host, executed)
 }
 
 /// Records a dump or import (`operation`) and runs it. The shell `script` receives `target` as
@@ -284,20 +286,20 @@ fn run_dump_or_import(
     operation: &str,
     script: &str,
     target: &Path,
-    program: &[String],
+    client_argv: &[String],
     client: &super::Client,
     host: &mut Host,
     executed: &mut Vec<String>,
 ) -> Result<(), ModuleError> {
     let description = format!("{operation} {} {}", args.name.join(" "), target.display());
     host.record_unpredictable(Change::new(Action::Run, "command", description));
-    executed.push(program.join(" "));
+    executed.push(client_argv.join(" "));
     let dump_path =
         args.chdir.as_ref().map_or(target.to_path_buf(), |directory| directory.join(target));
-    let dump_path = if host.is_live() { host.resolve(&dump_path)? } else { dump_path };
+    let dump_path = if host.is_live() { host.follow_symlink(&dump_path)? } else { dump_path };
     if host.is_live() && args.state == State::Import {
         // The server would not roll back the statements that ran before a truncated dump ends.
-        host.require_whole_dump(
+        host.require_complete_dump(
             &dump_path,
             compression_commands(target).map(|(_, unpack)| unpack),
         )?;
@@ -309,13 +311,15 @@ fn run_dump_or_import(
             script.to_string(),
             dump_path.display().to_string(),
         ];
-        argv.push(program.first().cloned().unwrap_or_default());
+        argv.push(client_argv.first().cloned().unwrap_or_default());
         argv.push(format!("--defaults-file={}", file.display()));
-        argv.extend(program.iter().skip(1).cloned());
-        let command = Command { cwd: args.chdir.clone(), ..Command::new(argv).whole() };
-        host.perform(&command)?.map(|o| o.require(&format!("the {operation} failed"))).transpose()
+        argv.extend(client_argv.iter().skip(1).cloned());
+        let command = Command { cwd: args.chdir.clone(), ..Command::new(argv).uninterruptible() };
+        host.run_mutating(&command)?
+            .map(|o| o.require_success(&format!("the {operation} failed")))
+            .transpose()
     })?;
-    let stderr = command_output.map(|output| output.errors()).unwrap_or_default();
+    let stderr = command_output.map(|output| output.stderr_text()).unwrap_or_default();
     let mut errors = stderr.lines().filter(|line| line.starts_with("ERROR "));
     if let Some(first) = errors.next().filter(|_| args.force) {
         host.warn(format!(

@@ -2,20 +2,20 @@
 //! own command-line client.
 
 pub mod account;
+mod account_update;
 pub mod db;
 mod password;
 pub mod query;
 pub mod replication;
-mod steps;
 pub mod user;
 pub mod variables;
 mod xml;
 
 use host::{Command, Host, Output};
 use protocol::outcome::{Failure, ModuleError};
-use protocol::value::GAP;
+use protocol::value::UNKNOWN_PLACEHOLDER;
 use std::path::{Path, PathBuf};
-pub(crate) use xml::{Table, tables};
+pub(crate) use xml::{Table, parse_tables};
 
 /// A task's connection settings.
 #[derive(Debug, Clone, Default)]
@@ -52,7 +52,7 @@ pub struct Login {
 #[derive(Debug, Clone)]
 pub(crate) struct Client {
     program: &'static str,
-    options: String,
+    option_file_content: String,
     session_setup: String,
     /// The server's version string, e.g. `10.11.18-MariaDB`.
     pub(crate) version: String,
@@ -67,51 +67,54 @@ impl Login {
     /// # Errors
     /// Fails if no client is installed or the server rejects the login. In a plan, an earlier task
     /// may still fix either.
-    pub(crate) fn open(&self, host: &mut Host) -> Result<Client, ModuleError> {
+    pub(crate) fn connect(&self, host: &mut Host) -> Result<Client, ModuleError> {
         let Some(program) =
             ["mariadb", "mysql"].into_iter().find(|program| host.has_program(program))
         else {
-            return Err(host.missing_program(
+            return Err(host.missing_program_error(
                 "mysql",
                 "install the client: the package `mariadb-client` or `mysql-client`",
             ));
         };
-        let mut logins = vec![self.options(host, self.user.as_deref(), self.password.as_deref())];
+        let mut logins =
+            vec![self.option_file_content(host, self.user.as_deref(), self.password.as_deref())];
         if self.implicit_admin {
-            logins.insert(0, self.options(host, Some("root"), Some("")));
+            logins.insert(0, self.option_file_content(host, Some("root"), Some("")));
         }
         let mut last_error = String::new();
         for options in logins {
             let mut client = Client {
                 program,
-                options,
+                option_file_content: options,
                 session_setup: String::new(),
                 version: String::new(),
                 is_pending: false,
             };
             // The password may contain the placeholder for a value that is known only after apply.
-            let version_output = match client.options.contains(GAP) {
+            let version_output = match client.option_file_content.contains(UNKNOWN_PLACEHOLDER) {
                 true => Err(ModuleError::Unknown("the login password".into())),
                 false => client.query("SELECT VERSION() AS v", None, host),
             };
             let output = match version_output {
-                Err(ModuleError::Unknown(_)) if host.is_guessing() => {
+                Err(ModuleError::Unknown(_)) if host.allows_assumptions() => {
                     Output { code: 1, ..Output::default() }
                 }
                 output => output?,
             };
-            if !output.success() && host.is_guessing() {
+            if !output.success() && host.allows_assumptions() {
                 host.assume_nothing_exists();
                 return Ok(Client { is_pending: true, ..client });
             }
             if output.success() {
                 // `first` holds the statements that start each session.
                 client.session_setup = self.first.clone();
-                client.version =
-                    tables(&output.text()).first().and_then(Table::single).unwrap_or_default();
+                client.version = parse_tables(&output.stdout_text())
+                    .first()
+                    .and_then(Table::first_value)
+                    .unwrap_or_default();
                 return Ok(client);
             }
-            last_error = output.errors().trim().to_string();
+            last_error = output.stderr_text().trim().to_string();
         }
         let message = format!(
             "unable to connect to database, check login_user and login_password are correct or the option file has the credentials. Exception message: {last_error}"
@@ -121,7 +124,12 @@ impl Login {
 
     /// Returns the content of a client option file with this login, which keeps it out of the
     /// process list.
-    fn options(&self, host: &Host, user: Option<&str>, password: Option<&str>) -> String {
+    fn option_file_content(
+        &self,
+        host: &Host,
+        user: Option<&str>,
+        password: Option<&str>,
+    ) -> String {
         let mut text = String::new();
         let config = host.expand_home(&self.config);
         if !self.config.is_empty() && host.may_read(&config) && is_file(&config) {
@@ -192,16 +200,20 @@ impl Client {
         if self.is_pending {
             return Ok(Output::default());
         }
-        host.with_private_file("client.cnf", self.options.as_bytes(), |host, file| {
+        host.with_private_file("client.cnf", self.option_file_content.as_bytes(), |host, file| {
             host.query(&self.command(file, sql, database))
         })
     }
 
     /// Runs read-only statements and returns their result tables. Fails if the server reports an
     /// error.
-    pub(crate) fn read(&self, sql: &str, host: &mut Host) -> Result<Vec<Table>, ModuleError> {
-        let output = self.query(sql, None, host)?.require("the server rejected a query")?;
-        Ok(tables(&output.text()))
+    pub(crate) fn query_tables(
+        &self,
+        sql: &str,
+        host: &mut Host,
+    ) -> Result<Vec<Table>, ModuleError> {
+        let output = self.query(sql, None, host)?.require_success("the server rejected a query")?;
+        Ok(parse_tables(&output.stdout_text()))
     }
 
     /// Runs statements as part of a recorded change. Returns `None` in a plan.
@@ -211,8 +223,8 @@ impl Client {
         database: Option<&str>,
         host: &mut Host,
     ) -> Result<Option<Output>, ModuleError> {
-        host.with_private_file("client.cnf", self.options.as_bytes(), |host, file| {
-            host.perform(&self.command(file, sql, database))
+        host.with_private_file("client.cnf", self.option_file_content.as_bytes(), |host, file| {
+            host.run_mutating(&self.command(file, sql, database))
         })
     }
 
@@ -223,7 +235,7 @@ impl Client {
         host: &mut Host,
         work: impl FnOnce(&mut Host, &Path) -> Result<T, ModuleError>,
     ) -> Result<T, ModuleError> {
-        host.with_private_file("client.cnf", self.options.as_bytes(), work)
+        host.with_private_file("client.cnf", self.option_file_content.as_bytes(), work)
     }
 
     /// Returns true if the server is at least this version.
@@ -250,11 +262,11 @@ impl Client {
         // If an option appears twice, the last value wins.
         let options = format!(
             "{}[client]\nuser={}\npassword={}\n",
-            self.options,
+            self.option_file_content,
             quote_option_value(user),
             quote_option_value(password)
         );
-        Ok(Client { options, ..self.clone() })
+        Ok(Client { option_file_content: options, ..self.clone() })
     }
 
     pub(crate) fn is_mariadb(&self) -> bool {
@@ -264,7 +276,7 @@ impl Client {
 
 /// Quotes text as an SQL string literal. Assumes backslash escapes, which the session's `sql_mode`
 /// enables.
-pub(crate) fn literal(text: &str) -> String {
+pub(crate) fn quote_literal(text: &str) -> String {
     let mut out = String::from("'");
     for c in text.chars() {
         match c {
@@ -278,12 +290,12 @@ pub(crate) fn literal(text: &str) -> String {
 }
 
 /// Quotes a name as an SQL identifier, in backticks.
-pub(crate) fn identifier(name: &str) -> String {
+pub(crate) fn quote_identifier(name: &str) -> String {
     format!("`{}`", name.replace('`', "``"))
 }
 
 /// Resets the session's `sql_mode`, so that statements parse the same on every server.
-pub(crate) const PLAIN_MODE: &str = "SET SESSION sql_mode='';\n";
+pub(crate) const RESET_SQL_MODE: &str = "SET SESSION sql_mode='';\n";
 
 #[cfg(test)]
 mod tests {
@@ -291,8 +303,8 @@ mod tests {
 
     #[test]
     fn text_in_statements_and_files() {
-        assert_eq!(literal(r"it's a \ b"), r"'it''s a \\ b'");
-        assert_eq!(identifier("a`b"), "`a``b`");
+        assert_eq!(quote_literal(r"it's a \ b"), r"'it''s a \\ b'");
+        assert_eq!(quote_identifier("a`b"), "`a``b`");
         assert_eq!(quote_option_value(r#"p"a\ss#"#), r#""p\"a\\ss#""#);
     }
 }

@@ -3,16 +3,16 @@
 pub(crate) mod caching_sha2;
 
 use super::account::Account;
-use super::steps::Steps;
+use super::account_update::AccountUpdate;
 use super::user::{Args, UpdatePassword};
-use super::{Client, identifier, literal};
+use super::{Client, quote_identifier, quote_literal};
 use host::Host;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use sha1::{Digest, Sha1};
 
-const NATIVE: &str = "mysql_native_password";
-const SHA2: &str = "caching_sha2_password";
+const NATIVE_PLUGIN: &str = "mysql_native_password";
+const SHA2_PLUGIN: &str = "caching_sha2_password";
 /// Authentication plugins that store no password, and so are unaffected by a password change.
 const PASSWORDLESS_PLUGINS: [&str; 5] =
     ["unix_socket", "auth_socket", "pam", "gssapi", "named_pipe"];
@@ -34,7 +34,7 @@ pub(super) fn add_authentication(
     existing: Option<&Account>,
     client: &Client,
     host: &mut Host,
-    steps: &mut Steps,
+    update: &mut AccountUpdate,
 ) -> Result<(), ModuleError> {
     if existing.is_some() && args.update_password != UpdatePassword::Always {
         return Ok(());
@@ -53,19 +53,19 @@ pub(super) fn add_authentication(
     };
     if existing.is_none() {
         let clause = wanted.as_ref().map_or("", |wanted| &wanted.clause);
-        steps.sql += &format!("CREATE USER {account_sql}{clause};\n");
-        steps.fields.push(("state", Value::Null, "present".into()));
-        steps.account.expires = "default".into();
+        update.sql += &format!("CREATE USER {account_sql}{clause};\n");
+        update.fields.push(("state", Value::Null, "present".into()));
+        update.account.expires = "default".into();
     }
     let Some(wanted) = wanted else { return Ok(()) };
     if existing.is_none() {
-        steps.fields.push(("password", Value::Null, secret(wanted.auth_methods.first())));
+        update.fields.push(("password", Value::Null, secret(wanted.auth_methods.first())));
     } else {
         if is_up_to_date(args, &current, &wanted) {
             return Ok(());
         }
-        steps.sql += &format!("ALTER USER {account_sql}{};\n", wanted.clause);
-        steps.fields.push((
+        update.sql += &format!("ALTER USER {account_sql}{};\n", wanted.clause);
+        update.fields.push((
             "password",
             secret(current.first()),
             secret(wanted.auth_methods.first()),
@@ -76,14 +76,14 @@ pub(super) fn add_authentication(
         let (before, after) = (names(&current), names(&wanted.auth_methods));
         // Show when an authentication method is removed, because someone may depend on it.
         if before.iter().any(|plugin| !after.contains(plugin)) {
-            steps.fields.push((
+            update.fields.push((
                 "plugin",
                 Value::from(before.join(" or ")),
                 Value::from(after.join(" or ")),
             ));
         }
     }
-    steps.account.set_auth_methods(wanted.auth_methods);
+    update.account.set_auth_methods(wanted.auth_methods);
     Ok(())
 }
 
@@ -92,11 +92,11 @@ fn is_up_to_date(args: &Args, current: &[AuthMethod], wanted: &DesiredAuth) -> b
     let stored_credential = |method: &AuthMethod| method.1.clone().unwrap_or_default();
     if let (None, Some(password)) = (&args.plugin, &args.password) {
         let matches_method = |method: &AuthMethod| match method.0.as_str() {
-            SHA2 => {
+            SHA2_PLUGIN => {
                 !args.encrypted
                     && caching_sha2::matches_password(password, &stored_credential(method))
             }
-            NATIVE => stored_credential(method) == desired_native_hash(args, password),
+            NATIVE_PLUGIN => stored_credential(method) == desired_native_hash(args, password),
             _ => false,
         };
         return current.iter().any(matches_method);
@@ -116,19 +116,19 @@ fn is_up_to_date(args: &Args, current: &[AuthMethod], wanted: &DesiredAuth) -> b
 /// Returns the `IDENTIFIED` clause and resulting authentication method for a task that names a
 /// `plugin`.
 fn plugin_auth(args: &Args, plugin: &str, client: &Client) -> DesiredAuth {
-    let name = identifier(plugin);
+    let name = quote_identifier(plugin);
     let (clause, stored) = match (&args.plugin_hash_string, &args.plugin_auth_string) {
         (Some(hash), _) => {
-            (format!(" IDENTIFIED WITH {name} AS {}", literal(hash)), Some(hash.clone()))
+            (format!(" IDENTIFIED WITH {name} AS {}", quote_literal(hash)), Some(hash.clone()))
         }
         (None, Some(text)) if client.is_mariadb() && plugin == "pam" => {
-            (format!(" IDENTIFIED WITH {name} USING {}", literal(text)), Some(text.clone()))
+            (format!(" IDENTIFIED WITH {name} USING {}", quote_literal(text)), Some(text.clone()))
         }
         (None, Some(text)) if client.is_mariadb() => (
-            format!(" IDENTIFIED VIA {name} USING PASSWORD({})", literal(text)),
+            format!(" IDENTIFIED VIA {name} USING PASSWORD({})", quote_literal(text)),
             Some(native_hash(text)),
         ),
-        (None, Some(text)) => (format!(" IDENTIFIED WITH {name} BY {}", literal(text)), None),
+        (None, Some(text)) => (format!(" IDENTIFIED WITH {name} BY {}", quote_literal(text)), None),
         (None, None) => (format!(" IDENTIFIED WITH {name}"), Some(String::new())),
     };
     DesiredAuth { clause, auth_methods: vec![(plugin.to_string(), stored)] }
@@ -143,7 +143,7 @@ fn mariadb_auth(
     current: &[AuthMethod],
     client: &Client,
 ) -> DesiredAuth {
-    let native_method = (NATIVE.to_string(), Some(desired_native_hash(args, password)));
+    let native_method = (NATIVE_PLUGIN.to_string(), Some(desired_native_hash(args, password)));
     let is_preserved = |method: &AuthMethod| {
         PASSWORDLESS_PLUGINS.contains(&method.0.as_str()) && client.is_at_least(10, 4)
     };
@@ -162,12 +162,15 @@ fn mariadb_auth(
         let using_clause = stored
             .as_ref()
             .filter(|stored| !stored.is_empty())
-            .map_or(String::new(), |stored| format!(" USING {}", literal(stored)));
+            .map_or(String::new(), |stored| format!(" USING {}", quote_literal(stored)));
         format!("{plugin}{using_clause}")
     };
     let clause = match &auth_methods[..] {
         [(_, stored)] => {
-            format!(" IDENTIFIED BY PASSWORD {}", literal(stored.as_deref().unwrap_or_default()))
+            format!(
+                " IDENTIFIED BY PASSWORD {}",
+                quote_literal(stored.as_deref().unwrap_or_default())
+            )
         }
         auth_methods => {
             format!(
@@ -190,28 +193,31 @@ fn mysql_auth(
     client: &Client,
     host: &mut Host,
 ) -> Result<DesiredAuth, ModuleError> {
-    let uses_sha2 = current.first().is_some_and(|(plugin, _)| plugin == SHA2);
+    let uses_sha2 = current.first().is_some_and(|(plugin, _)| plugin == SHA2_PLUGIN);
     if args.encrypted || !uses_sha2 && has_native_password_plugin(client, host)? {
         if !has_native_password_plugin(client, host)? {
             return Err(Failure::new(format!(
-                "`encrypted` means a hash of {NATIVE}, which the server {} does not have",
+                "`encrypted` means a hash of {NATIVE_PLUGIN}, which the server {} does not have",
                 client.version
             ))
             .hint(format!(
-                "set the plaintext password, or `plugin: {SHA2}` with `plugin_hash_string`"
+                "set the plaintext password, or `plugin: {SHA2_PLUGIN}` with `plugin_hash_string`"
             ))
             .into());
         }
         let hash = desired_native_hash(args, password);
         return Ok(DesiredAuth {
-            clause: format!(" IDENTIFIED WITH {NATIVE} AS {}", literal(&hash)),
-            auth_methods: vec![(NATIVE.into(), Some(hash))],
+            clause: format!(" IDENTIFIED WITH {NATIVE_PLUGIN} AS {}", quote_literal(&hash)),
+            auth_methods: vec![(NATIVE_PLUGIN.into(), Some(hash))],
         });
     }
-    let clause = format!(" IDENTIFIED WITH {SHA2} BY {}", literal(password));
+    let clause = format!(" IDENTIFIED WITH {SHA2_PLUGIN} BY {}", quote_literal(password));
     Ok(DesiredAuth {
         clause,
-        auth_methods: vec![(SHA2.into(), Some(caching_sha2::authentication_string(password)))],
+        auth_methods: vec![(
+            SHA2_PLUGIN.into(),
+            Some(caching_sha2::authentication_string(password)),
+        )],
     })
 }
 
@@ -222,9 +228,10 @@ fn has_native_password_plugin(client: &Client, host: &mut Host) -> Result<bool, 
     }
     let sql = format!(
         "SELECT PLUGIN_STATUS FROM information_schema.PLUGINS WHERE PLUGIN_NAME={}",
-        literal(NATIVE)
+        quote_literal(NATIVE_PLUGIN)
     );
-    Ok(client.read(&sql, host)?.first().and_then(super::Table::single).as_deref() == Some("ACTIVE"))
+    Ok(client.query_tables(&sql, host)?.first().and_then(super::Table::first_value).as_deref()
+        == Some("ACTIVE"))
 }
 
 /// Returns the password's `mysql_native_password` hash; with `encrypted`, the password is that hash

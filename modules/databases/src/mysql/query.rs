@@ -1,8 +1,8 @@
 //! The `mysql_query` module: runs SQL statements.
 
-use super::{Table, literal, tables};
+use super::{Table, parse_tables, quote_literal};
 use crate::arguments;
-use crate::spaced_words;
+use crate::normalised_sql_words;
 use contract::module;
 use host::Host;
 use protocol::change::{Action, Change};
@@ -45,21 +45,23 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "parameters are mutually exclusive: positional_args|named_args",
         ));
     }
-    let given: Vec<String> = match args.query.reveal() {
+    let raw_queries: Vec<String> = match args.query.reveal() {
         Value::List(list) => list.iter().map(ToString::to_string).collect(),
         other => vec![other.to_string()],
     };
-    let queries =
-        given.iter().map(|query| with_arguments(query, args)).collect::<Result<Vec<_>, _>>()?;
+    let queries = raw_queries
+        .iter()
+        .map(|query| substitute_arguments(query, args))
+        .collect::<Result<Vec<_>, _>>()?;
     let mut session_setup = String::new();
     for (name, value) in args.session_vars.iter().flatten() {
         session_setup += &format!(
             "SET SESSION {}={};\n",
-            super::identifier(&name.to_string()),
+            super::quote_identifier(&name.to_string()),
             sql_literal(value)
         );
     }
-    let client = args.login(session_setup, false).open(host)?;
+    let client = args.login(session_setup, false).connect(host)?;
     let mut read_only = queries.iter().all(|query| is_read_only(query));
     let started = Instant::now();
     let database = args.login_db.as_deref();
@@ -69,7 +71,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let read_only_output = client.query(&build_script(args, &queries, true), database, host)?;
         // The query may call a function that writes. If so, run it as a write.
         read_only = read_only_output.success()
-            || !read_only_output.errors().contains("READ ONLY transaction");
+            || !read_only_output.stderr_text().contains("READ ONLY transaction");
         output = Some(read_only_output).filter(|_| read_only);
     }
     if !read_only {
@@ -88,7 +90,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "Cannot execute SQL '{}' args [{}]: {}",
             queries.join("; "),
             redacted_arguments(args),
-            output.errors().trim()
+            output.stderr_text().trim()
         );
         // In a plan, an earlier task may still create what the query reads.
         return Err(if read_only {
@@ -97,7 +99,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Failure::new(message).into()
         });
     }
-    let query_results = statement_results(&tables(&output.text()));
+    let query_results = statement_results(&parse_tables(&output.stdout_text()));
     let changed = queries
         .iter()
         .zip(&query_results)
@@ -145,7 +147,7 @@ fn statement_results(tables: &[Table]) -> Vec<(Rows, i64)> {
     let mut rows: Option<Rows> = None;
     for table in tables {
         if table.statement.trim() == ROW_COUNT_QUERY {
-            let count = table.single().and_then(|n| n.parse().ok()).unwrap_or(0);
+            let count = table.first_value().and_then(|n| n.parse().ok()).unwrap_or(0);
             let count = rows.as_ref().map_or(std::cmp::max(count, 0), |rows| rows.len() as i64);
             out.push((rows.take().unwrap_or_default(), count));
         } else {
@@ -172,8 +174,10 @@ fn typed_value(text: &str) -> Value {
 
 /// Returns true if the statement cannot change anything.
 fn is_read_only(query: &str) -> bool {
-    let (upper, words) =
-        (query.trim_start_matches(['(', ' ', '\n', '\t']).to_uppercase(), spaced_words(query));
+    let (upper, words) = (
+        query.trim_start_matches(['(', ' ', '\n', '\t']).to_uppercase(),
+        normalised_sql_words(query),
+    );
     let word = upper.split(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default();
     let is_single_statement = !query.trim().trim_end_matches(';').contains(';');
     is_single_statement
@@ -194,7 +198,7 @@ fn is_ddl(query: &str) -> bool {
 }
 
 /// Replaces the placeholders `%s` and `%(name)s` in a query with the task's quoted arguments.
-fn with_arguments(query: &str, args: &Args) -> Result<String, ModuleError> {
+fn substitute_arguments(query: &str, args: &Args) -> Result<String, ModuleError> {
     if args.positional_args.is_none() && args.named_args.is_none() {
         return Ok(query.to_string());
     }
@@ -239,7 +243,7 @@ fn sql_literal(value: &Value) -> String {
         Value::List(items) => {
             format!("({})", items.iter().map(sql_literal).collect::<Vec<_>>().join(","))
         }
-        other => literal(&other.to_string()),
+        other => quote_literal(&other.to_string()),
     }
 }
 
@@ -254,7 +258,7 @@ mod tests {
         let of = |json: serde_json::Value| {
             let args =
                 Args::parse("mysql_query", Value::from_json(&json).as_map().unwrap()).unwrap();
-            with_arguments(&args.query.to_string(), &args).map_err(|_| ())
+            substitute_arguments(&args.query.to_string(), &args).map_err(|_| ())
         };
         assert_eq!(of(json!({"query": "a % b"})).unwrap(), "a % b");
         assert_eq!(

@@ -1,10 +1,10 @@
 //! The `mysql_replication` module: manages MySQL and MariaDB replication.
 
-use super::{Client, PLAIN_MODE, Table, literal};
+use super::{Client, RESET_SQL_MODE, Table, quote_literal};
 use crate::arguments;
 use contract::module;
 use host::Host;
-use host::overlay::makers::HostObject;
+use host::overlay::creators::HostObject;
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -123,16 +123,19 @@ impl Keywords {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let client = args.login(PLAIN_MODE.to_string(), false).open(host)?;
+    let client = args.login(RESET_SQL_MODE.to_string(), false).connect(host)?;
     let keywords = Keywords::for_server(&client);
     // MariaDB puts the connection name in the middle of a statement; MySQL puts the channel at the
     // end.
-    let connection =
-        args.connection_name.as_ref().map(|name| format!(" {}", literal(name))).unwrap_or_default();
+    let connection = args
+        .connection_name
+        .as_ref()
+        .map(|name| format!(" {}", quote_literal(name)))
+        .unwrap_or_default();
     let channel = args
         .channel
         .as_ref()
-        .map(|name| format!(" FOR CHANNEL {}", literal(name)))
+        .map(|name| format!(" FOR CHANNEL {}", quote_literal(name)))
         .unwrap_or_default();
     let name =
         args.connection_name.as_ref().or(args.channel.as_ref()).map_or("default", String::as_str);
@@ -156,7 +159,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             }
         }
     };
-    let run =
+    let apply_statement =
         |field: &str, before: Value, after: &str, new_state: Map, sql: String, host: &mut Host| {
             let change = Change::new(
                 if before == Value::Null { Action::Create } else { Action::Update },
@@ -169,10 +172,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     client.execute(&format!("{sql};"), None, host)?.unwrap_or_default();
                 if let Some(password) = &args.primary_password {
                     // The client echoes the failed statement, so redact the password.
-                    output.stderr =
-                        output.errors().replace(&literal(password), "'********'").into_bytes();
+                    output.stderr = output
+                        .stderr_text()
+                        .replace(&quote_literal(password), "'********'")
+                        .into_bytes();
                 }
-                output.require("the server rejected the statement").map(drop)
+                output.require_success("the server rejected the statement").map(drop)
             })
         };
     let replica = keywords.replica;
@@ -192,7 +197,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         Mode::ChangePrimary | Mode::ChangeReplication => {
             let status = status(host)?;
-            let settings = settings(args);
+            let settings = requested_settings(args);
             if settings.is_empty() {
                 return Err(ModuleError::failed(format!(
                     "{}: there is nothing to change: no `primary_…` is given",
@@ -200,7 +205,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 )));
             }
             let password = match &args.primary_password {
-                Some(_) if !status.is_empty() => password(args, &client, &status, host),
+                Some(_) if !status.is_empty() => {
+                    current_primary_password(args, &client, &status, host)
+                }
                 _ => None,
             };
             let differing = settings_to_send(&settings, &status, password.as_deref());
@@ -243,7 +250,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             } else {
                 display_name
             };
-            run("primary", before, &display_name, new_state, sql(false), host)?;
+            apply_statement("primary", before, &display_name, new_state, sql(false), host)?;
             Ok(Outcome::new().with("queries", vec![sql(true)]))
         }
         Mode::StartReplica | Mode::StopReplica => {
@@ -291,7 +298,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 status.insert(Value::str(column), Value::str(if start { "Yes" } else { "No" }));
             }
             let state_name = |is_started: bool| if is_started { "started" } else { "stopped" };
-            run(
+            apply_statement(
                 "state",
                 Value::str(state_name(!start)),
                 state_name(start),
@@ -309,14 +316,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 }
                 _ => (format!("RESET {replica}{connection} ALL{channel}"), "Replica reset"),
             };
-            host.record(Change::new(Action::Run, KIND, name).field(
+            host.record_change(Change::new(Action::Run, KIND, name).field(
                 "reset",
                 Value::Null,
                 sql.as_str(),
             ));
             client
                 .execute(&format!("{sql};"), None, host)?
-                .map(|output| output.require("the server rejected the statement"))
+                .map(|output| output.require_success("the server rejected the statement"))
                 .transpose()?;
             Ok(Outcome::new().with("msg", success_message).with("queries", vec![sql]))
         }
@@ -326,7 +333,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Runs a read-only query and returns its first row as a map, with integers parsed; empty if there
 /// is no row.
 fn query_first_row(client: &Client, sql: &str, host: &mut Host) -> Result<Map, ModuleError> {
-    let tables = client.read(sql, host)?;
+    let tables = client.query_tables(sql, host)?;
     let row = tables
         .into_iter()
         .next()
@@ -341,9 +348,14 @@ fn query_first_row(client: &Client, sql: &str, host: &mut Host) -> Result<Map, M
 
 /// Returns the replica's current password for its primary, if the server stores it somewhere
 /// readable.
-fn password(args: &Args, client: &Client, status: &Map, host: &mut Host) -> Option<String> {
+fn current_primary_password(
+    args: &Args,
+    client: &Client,
+    status: &Map,
+    host: &mut Host,
+) -> Option<String> {
     if !client.is_mariadb() {
-        let channel = literal(args.channel.as_deref().unwrap_or_default());
+        let channel = quote_literal(args.channel.as_deref().unwrap_or_default());
         return query_first_value(
             client,
             &format!(
@@ -368,7 +380,7 @@ fn password(args: &Args, client: &Client, status: &Map, host: &mut Host) -> Opti
 
 /// Runs a read-only query and returns its first value; `None` if there is none or the query fails.
 fn query_first_value(client: &Client, sql: &str, host: &mut Host) -> Option<String> {
-    client.read(sql, host).ok()?.first().and_then(Table::single)
+    client.query_tables(sql, host).ok()?.first().and_then(Table::first_value)
 }
 
 /// Returns the password in the text of MariaDB's `master.info`, if the host and user there match
@@ -378,9 +390,9 @@ fn password_from_master_info<'a>(info: &'a str, status: &Map) -> Option<&'a str>
     let matches_status = |column: &str, line: &str| {
         status.get(column).is_some_and(|value| value.to_string() == line)
     };
-    let same = matches_status("Master_Host", lines.next()?)
+    let is_same_primary = matches_status("Master_Host", lines.next()?)
         && matches_status("Master_User", lines.next()?);
-    lines.next().filter(|_| same)
+    lines.next().filter(|_| is_same_primary)
 }
 
 /// Returns a status row as return values. `flag` is true if there is a row; if not, `msg` is
@@ -470,12 +482,12 @@ impl Setting {
 }
 
 /// Returns the `CHANGE MASTER` options that the task sets.
-fn settings(args: &Args) -> Vec<Setting> {
+fn requested_settings(args: &Args) -> Vec<Setting> {
     let mut all = Vec::new();
     let mut text = |name, column, given: &Option<String>| {
         all.extend(given.as_ref().map(|text| Setting {
             name,
-            value: literal(text),
+            value: quote_literal(text),
             status_value: text.clone(),
             column,
         }));
@@ -560,7 +572,7 @@ mod tests {
         let sent_with = |given: &serde_json::Value, status: Map, password: Option<&str>| {
             let args = Args::parse("mysql_replication", Value::from_json(given).as_map().unwrap())
                 .unwrap();
-            settings_to_send(&settings(&args), &status, password)
+            settings_to_send(&requested_settings(&args), &status, password)
                 .iter()
                 .map(|setting| setting.name)
                 .collect::<Vec<_>>()

@@ -1,8 +1,8 @@
 //! The `mysql_user` module: manages MySQL and MariaDB accounts, passwords and privileges.
 
 use super::account::Account;
-use super::steps::steps;
-use super::{Client, PLAIN_MODE, identifier, literal};
+use super::account_update::compute_update;
+use super::{Client, RESET_SQL_MODE, quote_identifier, quote_literal};
 use crate::arguments;
 use contract::module;
 use host::Host;
@@ -106,40 +106,40 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.host_all && args.state == State::Present && args.host != "localhost" {
         return Err(ModuleError::failed("host_all and host cannot be given together"));
     }
-    let mut session_setup = PLAIN_MODE.to_string();
+    let mut session_setup = RESET_SQL_MODE.to_string();
     if !args.sql_log_bin {
         session_setup += "SET SESSION sql_log_bin=0;\n";
     }
     for (name, value) in args.session_vars.iter().flatten() {
         let value = match value.reveal() {
-            Value::Str(text) => literal(text),
+            Value::Str(text) => quote_literal(text),
             other => other.to_string(),
         };
-        session_setup += &format!("SET SESSION {}={value};\n", identifier(&name.to_string()));
+        session_setup += &format!("SET SESSION {}={value};\n", quote_identifier(&name.to_string()));
     }
     if args.force_context {
         session_setup += "USE `mysql`;\n";
     }
-    let mut client = args.login(session_setup, args.check_implicit_admin).open(host)?;
+    let mut client = args.login(session_setup, args.check_implicit_admin).connect(host)?;
     let hosts = account_hosts(args, &client, host)?;
     for account_host in &hosts {
         converge_account(args, account_host, &mut client, host)?;
     }
-    let word = match (args.state, host.changes().first()) {
+    let summary = match (args.state, host.changes().first()) {
         (_, None) => "unchanged",
         (State::Absent, _) => "deleted",
         (State::Present, Some(change)) if change.action == Action::Create => "added",
         (State::Present, _) => "modified",
     };
-    let password = host
+    let password_changed = host
         .changes()
         .iter()
         .flat_map(|change| &change.fields)
         .any(|field| field.name == "password");
     Ok(Outcome::new()
         .with("user", args.name.as_str())
-        .with("msg", format!("User {word}"))
-        .with("password_changed", password))
+        .with("msg", format!("User {summary}"))
+        .with("password_changed", password_changed))
 }
 
 /// Returns the host parts of the accounts to manage: the task's `host`, or with `host_all` all that
@@ -152,9 +152,9 @@ fn account_hosts(
     if !args.host_all {
         return Ok(vec![args.host.to_lowercase()]);
     }
-    let sql = format!("SELECT Host FROM mysql.user WHERE User={}", literal(&args.name));
+    let sql = format!("SELECT Host FROM mysql.user WHERE User={}", quote_literal(&args.name));
     let found: Vec<String> =
-        client.read(&sql, host)?.iter().flat_map(super::Table::column).collect();
+        client.query_tables(&sql, host)?.iter().flat_map(super::Table::first_column).collect();
     if found.is_empty() && args.state == State::Present {
         return Err(Failure::new("host_all parameter cannot be used when adding a user").into());
     }
@@ -163,7 +163,7 @@ fn account_hosts(
 
 /// Returns the quoted account name `'user'@'host'`.
 fn quoted_account(user: &str, account_host: &str) -> String {
-    format!("{}@{}", literal(user), literal(account_host))
+    format!("{}@{}", quote_literal(user), quote_literal(account_host))
 }
 
 /// Reads the user's account for the host `account_host`; `None` if there is none.
@@ -175,14 +175,19 @@ fn read_account(
 ) -> Result<Option<Account>, ModuleError> {
     let sql = format!(
         "SELECT COUNT(*) FROM mysql.user WHERE User={} AND Host={}",
-        literal(&args.name),
-        literal(account_host)
+        quote_literal(&args.name),
+        quote_literal(account_host)
     );
-    if client.read(&sql, host)?.first().and_then(super::Table::single).as_deref() == Some("0") {
+    if client.query_tables(&sql, host)?.first().and_then(super::Table::first_value).as_deref()
+        == Some("0")
+    {
         return Ok(None);
     }
     let account_sql = quoted_account(&args.name, account_host);
-    Ok(Some(parse_account(args, &client.read(&show_account_sql(&account_sql, client), host)?)))
+    Ok(Some(parse_account(
+        args,
+        &client.query_tables(&show_account_sql(&account_sql, client), host)?,
+    )))
 }
 
 /// Returns the SQL that shows an account: `SHOW CREATE USER` and `SHOW GRANTS`. MySQL 8 prints
@@ -199,8 +204,8 @@ fn show_account_sql(account_sql: &str, client: &Client) -> String {
 
 /// Parses the result tables of `SHOW CREATE USER` and `SHOW GRANTS` into an account.
 fn parse_account(args: &Args, tables: &[super::Table]) -> Account {
-    let created = tables.first().and_then(super::Table::single).unwrap_or_default();
-    let grants: Vec<String> = tables.iter().skip(1).flat_map(super::Table::column).collect();
+    let created = tables.first().and_then(super::Table::first_value).unwrap_or_default();
+    let grants: Vec<String> = tables.iter().skip(1).flat_map(super::Table::first_column).collect();
     Account::parse(&created, &grants, args.column_case_sensitive == Some(true))
 }
 
@@ -220,7 +225,7 @@ fn converge_account(
     let account_sql = quoted_account(&args.name, account_host);
     if args.state == State::Absent {
         if let Some(existing) = &existing {
-            require_administrator(args, account_host, existing, None, client, host)?;
+            require_remaining_administrator(args, account_host, existing, None, client, host)?;
             let change = Change::new(Action::Delete, "database user", name.as_str()).field(
                 "state",
                 "present",
@@ -238,41 +243,56 @@ fn converge_account(
         _ => None,
     };
     let args = shared_credential_args.as_ref().unwrap_or(args);
-    let steps = steps(args, &account_sql, existing.as_ref(), client, host)?;
-    if steps.sql.is_empty() {
+    let update = compute_update(args, &account_sql, existing.as_ref(), client, host)?;
+    if update.sql.is_empty() {
         return Ok(());
     }
     if let Some(existing) = &existing {
-        require_administrator(args, account_host, existing, Some(&steps.account), client, host)?;
+        require_remaining_administrator(
+            args,
+            account_host,
+            existing,
+            Some(&update.account),
+            client,
+            host,
+        )?;
     }
     let mut change = Change::new(
         if existing.is_some() { Action::Update } else { Action::Create },
         "database user",
         name.as_str(),
     );
-    for (field, before, after) in steps.fields {
+    for (field, before, after) in update.fields {
         change = change.field(field, before, after);
     }
-    let new_state = serde_json::to_value(&steps.account)
+    let new_state = serde_json::to_value(&update.account)
         .map(|json| Value::from_json(&json))
         .unwrap_or_default();
     host.perform_change(change, new_state, |host| {
         // Read the account back in the same session, because the change may affect the task's own
         // login.
         let after = match client.execute(
-            &format!("{}{}", steps.sql, show_account_sql(&account_sql, client)),
+            &format!("{}{}", update.sql, show_account_sql(&account_sql, client)),
             None,
             host,
         )? {
             Some(output) => Some(parse_account(
                 args,
-                &super::tables(&output.require("the server rejected the statement")?.text()),
+                &super::parse_tables(
+                    &output.require_success("the server rejected the statement")?.stdout_text(),
+                ),
             )),
             None => None,
         };
         *client = client.with_updated_login(&args.name, args.password.as_deref(), host)?;
-        let remaining_differences =
-            super::steps::steps(args, &account_sql, after.as_ref(), client, host)?.fields;
+        let remaining_differences = super::account_update::compute_update(
+            args,
+            &account_sql,
+            after.as_ref(),
+            client,
+            host,
+        )?
+        .fields;
         // Skip the password, whose stored form only the plugin can verify.
         match remaining_differences
             .iter()
@@ -290,7 +310,7 @@ fn converge_account(
 /// Fails if the change would remove the last account that can manage others, because nobody could
 /// grant that right again. Only warns if other administrators remain but the task's own login loses
 /// the right.
-fn require_administrator(
+fn require_remaining_administrator(
     args: &Args,
     account_host: &str,
     existing: &Account,
@@ -303,12 +323,16 @@ fn require_administrator(
     }
     let other_admins = format!(
         "SELECT COUNT(*) FROM mysql.user WHERE Create_user_priv='Y' AND Grant_priv='Y' AND NOT (User={} AND Host={})",
-        literal(&args.name),
-        literal(account_host)
+        quote_literal(&args.name),
+        quote_literal(account_host)
     );
     let mut query_value = |sql: &str| {
         Ok::<_, ModuleError>(
-            client.read(sql, host)?.first().and_then(super::Table::single).unwrap_or_default(),
+            client
+                .query_tables(sql, host)?
+                .first()
+                .and_then(super::Table::first_value)
+                .unwrap_or_default(),
         )
     };
     let (other_admins, current_user) =
@@ -330,7 +354,7 @@ fn require_administrator(
 fn execute_checked(client: &Client, sql: &str, host: &mut Host) -> Result<(), ModuleError> {
     client
         .execute(sql, None, host)?
-        .map(|o| o.require("the server rejected the statement"))
+        .map(|o| o.require_success("the server rejected the statement"))
         .transpose()
         .map(|_| ())
 }
@@ -342,9 +366,9 @@ fn args_with_shared_credentials(
     client: &Client,
     host: &mut Host,
 ) -> Result<Option<Args>, ModuleError> {
-    let sql = format!("SELECT Host FROM mysql.user WHERE User={}", literal(&args.name));
+    let sql = format!("SELECT Host FROM mysql.user WHERE User={}", quote_literal(&args.name));
     let hosts: Vec<String> =
-        client.read(&sql, host)?.iter().flat_map(super::Table::column).collect();
+        client.query_tables(&sql, host)?.iter().flat_map(super::Table::first_column).collect();
     let mut logins = Vec::new();
     for account_host in &hosts {
         logins.extend(

@@ -1,6 +1,6 @@
 //! The `mysql_variables` module: reads and sets server variables.
 
-use super::{PLAIN_MODE, Table, identifier, literal};
+use super::{RESET_SQL_MODE, Table, quote_identifier, quote_literal};
 use crate::arguments;
 use contract::module;
 use host::Host;
@@ -40,7 +40,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || "_.".contains(c)) {
         return Err(ModuleError::failed(format!("invalid variable name \"{name}\"")));
     }
-    let client = args.login(PLAIN_MODE.to_string(), false).open(host)?;
+    let client = args.login(RESET_SQL_MODE.to_string(), false).connect(host)?;
     let read = |kind: &str, host: &mut Host| {
         if let Some(planned) = host.planned_state(kind, name) {
             return Ok(planned.as_str().map(str::to_owned));
@@ -49,13 +49,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             PERSISTED_KIND => (
                 format!(
                     "SELECT VARIABLE_VALUE FROM performance_schema.persisted_variables WHERE VARIABLE_NAME={}",
-                    literal(name)
+                    quote_literal(name)
                 ),
                 0,
             ),
-            _ => (format!("SHOW GLOBAL VARIABLES WHERE Variable_name={}", literal(name)), 1),
+            _ => (format!("SHOW GLOBAL VARIABLES WHERE Variable_name={}", quote_literal(name)), 1),
         };
-        let tables = client.read(&sql, host)?;
+        let tables = client.query_tables(&sql, host)?;
         Ok::<_, ModuleError>(
             tables.first().and_then(|t: &Table| t.rows.first()?.get(column)?.1.clone()),
         )
@@ -87,10 +87,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Mode::PersistOnly => "PERSIST_ONLY",
     };
     let is_numeric = wanted.parse::<i64>().is_ok() || wanted.parse::<f64>().is_ok();
-    let quoted_name = name.split('.').map(identifier).collect::<Vec<_>>().join(".");
+    let quoted_name = name.split('.').map(quote_identifier).collect::<Vec<_>>().join(".");
     let sql = format!(
         "SET {scope} {quoted_name} = {}",
-        if is_numeric { wanted.clone() } else { literal(wanted) }
+        if is_numeric { wanted.clone() } else { quote_literal(wanted) }
     );
     let change = Change::new(Action::Update, RUNNING_KIND, name.as_str()).field(
         "value",
@@ -105,7 +105,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.perform_change(change, new_running, |host| {
         client
             .execute(&format!("{sql};"), None, host)?
-            .map(|o| o.require("the server rejected the statement"))
+            .map(|o| o.require_success("the server rejected the statement"))
             .transpose()
             .map(|_| ())
     })?;
@@ -146,13 +146,13 @@ mod tests {
     #[test]
     fn persist_compares_the_running_and_the_persisted_value() {
         for (running, persisted, changes) in [(200, 200, 0), (200, 100, 1), (100, 200, 1)] {
-            let mut bench = contract::test_support::Bench::new();
+            let mut bench = contract::test_support::ModuleHarness::new();
             let script = format!(
                 "#!/bin/sh\n\
                  case $(cat) in *persisted_variables*) v={persisted};; *) v={running};; esac\n\
                  echo \"<resultset><row><field>$v</field><field>$v</field></row></resultset>\"\n"
             );
-            bench.program("bin/mariadb", script);
+            bench.install_program("bin/mariadb", script);
             let args = serde_json::json!({"variable": "max_connections", "value": "200", "mode": "persist"});
             assert_eq!(bench.plan(&MODULE, args.clone()).changes.len(), changes);
             assert!(bench.plan(&MODULE, args.clone()).changes.is_empty(), "already planned");

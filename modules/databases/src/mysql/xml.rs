@@ -13,17 +13,17 @@ pub(crate) struct Table {
 
 impl Table {
     /// The first value of the first row.
-    pub(crate) fn single(&self) -> Option<String> {
+    pub(crate) fn first_value(&self) -> Option<String> {
         self.rows.first()?.first()?.1.clone()
     }
     /// The first value of each row.
-    pub(crate) fn column(&self) -> Vec<String> {
+    pub(crate) fn first_column(&self) -> Vec<String> {
         self.rows.iter().filter_map(|row| row.first()?.1.clone()).collect()
     }
 }
 
 /// Parses the client's `--xml` output into one table for each result set.
-pub(crate) fn tables(text: &str) -> Vec<Table> {
+pub(crate) fn parse_tables(text: &str) -> Vec<Table> {
     let mut out: Vec<Table> = Vec::new();
     let mut rest = text;
     let mut current_row: VecDeque<(String, Option<String>)> = VecDeque::new();
@@ -77,7 +77,7 @@ mod tests {
     #[test]
     fn parses_client_output() {
         let text = "<?xml version=\"1.0\"?>\n\n<resultset statement=\"select 1 as a, &apos;\" xmlns:xsi=\"x\">\n  <row>\n\t<field name=\"a\">1</field>\n\t<field name=\"b\">x&lt;y &amp;lt;</field>\n\t<field name=\"c\" xsi:nil=\"true\" />\n\t<field name=\"d\"></field>\n  </row>\n</resultset>\n<?xml version=\"1.0\"?>\n<resultset statement=\"show x\" xmlns:xsi=\"x\"></resultset>\n";
-        let found = tables(text);
+        let found = parse_tables(text);
         assert_eq!(found.len(), 2);
         let row: Vec<(&str, Option<&str>)> =
             found[0].rows[0].iter().map(|(k, v)| (k.as_str(), v.as_deref())).collect();

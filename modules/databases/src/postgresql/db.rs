@@ -1,9 +1,9 @@
 //! The `postgresql_db` module: manages PostgreSQL databases.
 
-use super::{Client, comment_on, identifier, literal};
+use super::{Client, comment_on_sql, quote_identifier, quote_literal};
 use crate::arguments;
 use contract::module;
-use host::files::edit::temporary::{into_file, into_folder};
+use host::files::edit::temporary::{dump_to_directory_script, dump_to_file_script};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
@@ -85,9 +85,9 @@ fn read_database(
          d.datcollate AS lc_collate, d.datctype AS lc_ctype, d.datconnlimit AS conn_limit, t.spcname AS tablespace, \
          CASE {provider} WHEN 'i' THEN 'icu' WHEN 'b' THEN 'builtin' ELSE 'libc' END AS locale_provider, {icu} AS icu_locale, pg_catalog.shobj_description(d.oid, 'pg_database') AS comment \
          FROM pg_catalog.pg_database d JOIN pg_catalog.pg_tablespace t ON t.oid = d.dattablespace WHERE d.datname = {}",
-        literal(name)
+        quote_literal(name)
     );
-    client.row(&query, host)
+    client.query_row(&query, host)
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
@@ -115,14 +115,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             ));
         }
     }
-    let client = args.login().open(&args.maintenance_db, host)?;
+    let client = args.login().connect(&args.maintenance_db, host)?;
     let find = |name: &str, host: &mut Host| match host.planned_state("database", name) {
         Some(Value::Null) => Ok(None),
         Some(planned_state) => Ok(Some(planned_state.to_json())),
         None => read_database(name, &client, host),
     };
     let existing = find(&args.name, host)?;
-    let name = identifier(&args.name);
+    let name = quote_identifier(&args.name);
     let mut outcome = Outcome::new();
     let mut sql = Vec::new();
     match args.state {
@@ -132,7 +132,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 if args.force && !force {
                     sql.push(format!(
                         "SELECT pg_catalog.pg_terminate_backend(pid) FROM pg_catalog.pg_stat_activity WHERE datname = {}",
-                        literal(&args.name)
+                        quote_literal(&args.name)
                     ));
                 }
                 sql.push(format!(
@@ -166,7 +166,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 (Some(old), None) => {
                     sql.push(format!(
                         "ALTER DATABASE {name} RENAME TO {}",
-                        identifier(&args.target)
+                        quote_identifier(&args.target)
                     ));
                     let change = Change::new(Action::Update, "database", args.name.as_str()).field(
                         "name",
@@ -209,7 +209,7 @@ fn converge_present(
     host: &mut Host,
     sql: &mut Vec<String>,
 ) -> Result<(), ModuleError> {
-    let name = identifier(&args.name);
+    let name = quote_identifier(&args.name);
     let limit: Option<i64> = match args.conn_limit.trim() {
         "" => None,
         text => Some(
@@ -232,16 +232,16 @@ fn converge_present(
         None => {
             let mut text = format!("CREATE DATABASE {name}");
             if !args.owner.is_empty() {
-                text += &format!(" OWNER {}", super::role(&args.owner));
+                text += &format!(" OWNER {}", super::quote_role(&args.owner));
             }
             if !args.template.is_empty() {
-                text += &format!(" TEMPLATE {}", identifier(&args.template));
+                text += &format!(" TEMPLATE {}", quote_identifier(&args.template));
             }
             change = change.field("state", Value::Null, "present");
             for (field, value, keyword) in
                 creation_settings.iter().filter(|(_, value, _)| !value.is_empty())
             {
-                text += &format!(" {keyword} {}", literal(value));
+                text += &format!(" {keyword} {}", quote_literal(value));
                 change = change.field(field, Value::Null, value.as_str());
                 new_state[*field] = json!(value);
             }
@@ -249,11 +249,11 @@ fn converge_present(
                 [(&args.icu_locale, "ICU_LOCALE"), (&args.locale_provider, "LOCALE_PROVIDER")]
             {
                 if !value.is_empty() {
-                    text += &format!(" {keyword} {}", literal(value));
+                    text += &format!(" {keyword} {}", quote_literal(value));
                 }
             }
             if !args.tablespace.is_empty() {
-                text += &format!(" TABLESPACE {}", identifier(&args.tablespace));
+                text += &format!(" TABLESPACE {}", quote_identifier(&args.tablespace));
             }
             if let Some(limit) = limit {
                 text += &format!(" CONNECTION LIMIT {limit}");
@@ -280,7 +280,10 @@ fn converge_present(
                 }
             }
             if !args.owner.is_empty() && current["owner"] != json!(args.owner) {
-                sql.push(format!("ALTER DATABASE {name} OWNER TO {}", super::role(&args.owner)));
+                sql.push(format!(
+                    "ALTER DATABASE {name} OWNER TO {}",
+                    super::quote_role(&args.owner)
+                ));
                 change =
                     change.field("owner", Value::from_json(&current["owner"]), args.owner.as_str());
             }
@@ -292,7 +295,7 @@ fn converge_present(
             if !args.tablespace.is_empty() && current["tablespace"] != json!(args.tablespace) {
                 sql.push(format!(
                     "ALTER DATABASE {name} SET TABLESPACE {}",
-                    identifier(&args.tablespace)
+                    quote_identifier(&args.tablespace)
                 ));
                 change = change.field(
                     "tablespace",
@@ -316,7 +319,7 @@ fn converge_present(
     if let Some(comment) =
         args.comment.as_ref().filter(|c| new_state["comment"].as_str().unwrap_or_default() != *c)
     {
-        sql.push(comment_on(&format!("DATABASE {name}"), comment));
+        sql.push(comment_on_sql(&format!("DATABASE {name}"), comment));
         change = change.field("comment", Value::from_json(&new_state["comment"]), comment.as_str());
         new_state["comment"] = json!(comment);
     }
@@ -357,7 +360,7 @@ fn dump_or_restore(
 ) -> Result<Outcome, ModuleError> {
     let target = args.target.as_str();
     let split_arguments = |text: &str, name: &str| {
-        host::processes::command::words(text)
+        host::processes::command::split_words(text)
             .map_err(|why| ModuleError::failed(format!("{name}: {why}")))
     };
     let mut options = split_arguments(&args.target_opts, "target_opts")?;
@@ -366,8 +369,8 @@ fn dump_or_restore(
         .into_iter()
         .find(|(end, _)| has_extension(end))
         .map(|(_, program)| program);
-    let dump = args.state == State::Dump;
-    if dump {
+    let is_dump = args.state == State::Dump;
+    if is_dump {
         options.extend(split_arguments(
             args.dump_extra_args.as_deref().unwrap_or_default(),
             "dump_extra_args",
@@ -377,30 +380,31 @@ fn dump_or_restore(
         .into_iter()
         .find(|(end, _)| has_extension(end))
         .map(|(_, name)| name);
-    let program = match (dump, format) {
+    let program = match (is_dump, format) {
         (true, _) => "pg_dump",
         (false, Some(_)) => "pg_restore",
         (false, None) => "psql",
     };
-    let mut line = vec![program.to_string()];
-    line.extend((program == "psql").then(|| "--no-psqlrc".to_string()));
-    line.push(format!("--dbname={}", args.name));
+    let mut base_argv = vec![program.to_string()];
+    base_argv.extend((program == "psql").then(|| "--no-psqlrc".to_string()));
+    base_argv.push(format!("--dbname={}", args.name));
     // With both database and user given, psql ignores words in `target_opts` that are only meant
     // for pg_dump.
-    line.extend((program == "psql").then(|| format!("--username={}", args.login_user)));
-    line.extend(format.map(|name| format!("--format={name}")));
-    line.extend(
+    base_argv.extend((program == "psql").then(|| format!("--username={}", args.login_user)));
+    base_argv.extend(format.map(|name| format!("--format={name}")));
+    base_argv.extend(
         args.session_role
             .as_ref()
             .filter(|_| program != "psql")
             .map(|role| format!("--role={role}")),
     );
-    let atomic_options = if dump { Vec::new() } else { atomic_restore_options(program, &options) };
-    let script = match (dump, compressor, format) {
-        (true, _, Some("directory")) => into_folder("toc.dat"),
-        (true, compressor, _) => {
-            into_file(&compressor.map_or("cat".to_string(), |program| format!("{program} -c")))
-        }
+    let atomic_options =
+        if is_dump { Vec::new() } else { atomic_restore_options(program, &options) };
+    let script = match (is_dump, compressor, format) {
+        (true, _, Some("directory")) => dump_to_directory_script("toc.dat"),
+        (true, compressor, _) => dump_to_file_script(
+            &compressor.map_or("cat".to_string(), |program| format!("{program} -c")),
+        ),
         (false, Some(unpack), _) => format!("{unpack} -dc -- \"$0\" | \"$@\""),
         (false, None, Some("directory")) => "exec \"$@\" \"$0\"".to_string(),
         (false, None, Some(_)) => "exec \"$@\" <\"$0\"".to_string(),
@@ -408,7 +412,8 @@ fn dump_or_restore(
         (false, None, None) => "exec \"$@\" --file=\"$0\"".to_string(),
     };
     let command_line_with = |atomic_options: &[&str]| {
-        line.iter()
+        base_argv
+            .iter()
             .cloned()
             .chain(atomic_options.iter().map(ToString::to_string))
             .chain(options.iter().cloned())
@@ -420,9 +425,10 @@ fn dump_or_restore(
         "command",
         format!("{} {} {target}", args.state.word(), args.name),
     ));
-    let location = if host.is_live() { host.resolve(Path::new(target))? } else { target.into() };
+    let location =
+        if host.is_live() { host.follow_symlink(Path::new(target))? } else { target.into() };
     if host.is_live() && program == "psql" {
-        host.require_whole_dump(
+        host.require_complete_dump(
             &location,
             compressor.map(|program| format!("{program} -dc")).as_deref(),
         )?;
@@ -432,19 +438,19 @@ fn dump_or_restore(
             .map(str::to_string)
             .into_iter()
             .chain(command_line_with(atomic_options));
-        let command: Command = client.program(argv.collect()).whole();
-        host.perform(&command)
+        let command: Command = client.command_with_login(argv.collect()).uninterruptible();
+        host.run_mutating(&command)
     };
     let Some(mut output) = run(&atomic_options, host)? else { return Ok(Outcome::new()) };
-    if !output.success() && output.errors().contains("cannot run inside a transaction block") {
+    if !output.success() && output.stderr_text().contains("cannot run inside a transaction block") {
         // The dump was rolled back because it cannot run in a transaction, e.g. it creates a
         // database. Retry without one.
         let atomic_options: Vec<&str> =
             atomic_options.into_iter().filter(|option| *option != "--single-transaction").collect();
         output = run(&atomic_options, host)?.unwrap_or_default();
     }
-    if !output.success() && !dump {
-        let (stderr, code) = (output.errors(), output.code);
+    if !output.success() && !is_dump {
+        let (stderr, code) = (output.stderr_text(), output.code);
         let message = format!(
             "restoration of the database {} failed: {}",
             args.name,
@@ -452,19 +458,25 @@ fn dump_or_restore(
         );
         return Err(Failure::new(message)
             .with("rc", code)
-            .with("stdout", output.text())
+            .with("stdout", output.stdout_text())
             .with("stderr", stderr)
             .into());
     }
-    let output =
-        output.require(&format!("{} of the database {} failed", args.state.word(), args.name))?;
-    if let Some(errors) = summarize_errors(&output.errors()).filter(|_| !dump) {
+    let output = output.require_success(&format!(
+        "{} of the database {} failed",
+        args.state.word(),
+        args.name
+    ))?;
+    if let Some(errors) = summarize_errors(&output.stderr_text()).filter(|_| !is_dump) {
         host.warn(format!(
             "the restoration of the database {} continued after errors: {errors}",
             args.name
         ));
     }
-    Ok(Outcome::new().with("rc", 0).with("msg", output.text()).with("stderr", output.errors()))
+    Ok(Outcome::new()
+        .with("rc", 0)
+        .with("msg", output.stdout_text())
+        .with("stderr", output.stderr_text()))
 }
 
 /// Returns the first error line in a program's stderr, with the count if there are several; `None`

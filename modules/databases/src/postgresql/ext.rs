@@ -1,6 +1,6 @@
 //! The `postgresql_ext` module: manages the extensions of a database.
 
-use super::{comment_on, identifier, literal};
+use super::{comment_on_sql, quote_identifier, quote_literal};
 use crate::arguments;
 use contract::module;
 use host::Host;
@@ -42,21 +42,21 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     args.refuse_suspicious(&[&args.name])?;
-    let client = args.login().open(&args.login_db, host)?;
+    let client = args.login().connect(&args.login_db, host)?;
     let key = format!("{} {}", args.login_db, args.name);
     let existing = match host.planned_state("database extension", &key) {
         Some(Value::Null) => None,
         Some(planned_state) => Some(planned_state.to_json()),
         None => {
             let query = format!(
-                "SELECT e.extversion AS version, n.nspname AS schema, e.extrelocatable AS moves, pg_catalog.obj_description(e.oid, 'pg_extension') AS comment \
+                "SELECT e.extversion AS version, n.nspname AS schema, e.extrelocatable AS relocatable, pg_catalog.obj_description(e.oid, 'pg_extension') AS comment \
                  FROM pg_catalog.pg_extension e JOIN pg_catalog.pg_namespace n ON n.oid = e.extnamespace WHERE e.extname = {}",
-                literal(&args.name)
+                quote_literal(&args.name)
             );
-            client.row(&query, host)?
+            client.query_row(&query, host)?
         }
     };
-    let name = identifier(&args.name);
+    let name = quote_identifier(&args.name);
     let outcome = Outcome::new().with("ext", args.name.as_str()).with("db", args.login_db.as_str());
     let cascade = if args.cascade { " CASCADE" } else { "" };
     let previous =
@@ -76,9 +76,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let available_query = format!(
         "SELECT default_version AS version FROM pg_catalog.pg_available_extensions WHERE name = {}",
-        literal(&args.name)
+        quote_literal(&args.name)
     );
-    let Some(available) = client.row(&available_query, host)? else {
+    let Some(available) = client.query_row(&available_query, host)? else {
         let failure = Failure::new(format!("Extension {} is not available", args.name))
             .hint("install the package that provides it");
         return Err(host.defer_failure(failure));
@@ -99,14 +99,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let schema = args
             .schema
             .as_ref()
-            .map_or(String::new(), |s| format!(" WITH SCHEMA {}", identifier(s)));
-        let version = wanted.as_ref().map_or(String::new(), |v| format!(" VERSION {}", literal(v)));
+            .map_or(String::new(), |s| format!(" WITH SCHEMA {}", quote_identifier(s)));
+        let version =
+            wanted.as_ref().map_or(String::new(), |v| format!(" VERSION {}", quote_literal(v)));
         sql.push(format!("CREATE EXTENSION {name}{schema}{version}{cascade}"));
         new_state["version"] = json!(wanted.clone().unwrap_or(newest));
         change = change.field("version", Value::Null, Value::from_json(&new_state["version"]));
     } else {
         if let Some(version) = wanted.filter(|v| new_state["version"] != json!(v)) {
-            sql.push(format!("ALTER EXTENSION {name} UPDATE TO {}", literal(&version)));
+            sql.push(format!("ALTER EXTENSION {name} UPDATE TO {}", quote_literal(&version)));
             change =
                 change.field("version", Value::from_json(&new_state["version"]), version.as_str());
             new_state["version"] = json!(version);
@@ -114,9 +115,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         if let Some(schema) = args
             .schema
             .as_ref()
-            .filter(|s| new_state["moves"] == true && new_state["schema"] != json!(s))
+            .filter(|s| new_state["relocatable"] == true && new_state["schema"] != json!(s))
         {
-            sql.push(format!("ALTER EXTENSION {name} SET SCHEMA {}", identifier(schema)));
+            sql.push(format!("ALTER EXTENSION {name} SET SCHEMA {}", quote_identifier(schema)));
             change =
                 change.field("schema", Value::from_json(&new_state["schema"]), schema.as_str());
             new_state["schema"] = json!(schema);
@@ -125,7 +126,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // A new extension has its own comment, so only a different comment is a change.
     let comment_of = |json: &Json| json["comment"].as_str().unwrap_or_default().to_string();
     if let Some(comment) = args.comment.as_ref().filter(|c| comment_of(&new_state) != **c) {
-        sql.push(comment_on(&format!("EXTENSION {name}"), comment));
+        sql.push(comment_on_sql(&format!("EXTENSION {name}"), comment));
         change = change.field("comment", Value::from_json(&new_state["comment"]), comment.as_str());
         new_state["comment"] = json!(comment);
     }

@@ -1,6 +1,6 @@
 //! The `postgresql_membership` module: manages role memberships.
 
-use super::{identifier, literal, revoke_membership_sql};
+use super::{quote_identifier, quote_literal, revoke_membership_sql};
 use crate::arguments;
 use contract::module;
 use host::Host;
@@ -38,33 +38,35 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let all: Vec<&str> = args.groups.iter().chain(&args.target_roles).map(String::as_str).collect();
     args.refuse_suspicious(&all)?;
-    let client = args.login().open(&args.login_db, host)?;
-    let sql_list =
-        |names: &[String]| names.iter().map(|name| literal(name)).collect::<Vec<_>>().join(", ");
+    let client = args.login().connect(&args.login_db, host)?;
+    let sql_list = |names: &[String]| {
+        names.iter().map(|name| quote_literal(name)).collect::<Vec<_>>().join(", ")
+    };
     let text =
         |row: &serde_json::Value, name: &str| row[name].as_str().unwrap_or_default().to_string();
 
     // Existing roles. Changes from earlier in this plan are applied below.
-    let existing_roles = client.rows("SELECT rolname AS name FROM pg_catalog.pg_roles", host)?;
+    let existing_roles =
+        client.query_rows("SELECT rolname AS name FROM pg_catalog.pg_roles", host)?;
     let existing_roles: Vec<String> = existing_roles.iter().map(|row| text(row, "name")).collect();
     let mut outcome = Outcome::new();
     let mut filter_existing = |names: &[String],
                                host: &mut Host|
      -> Result<Vec<String>, ModuleError> {
-        let mut known = Vec::new();
+        let mut existing = Vec::new();
         for name in names {
             let exists = host
                 .planned_state("database role", name)
                 .map_or(existing_roles.contains(name), |role| !matches!(role, Value::Null));
             if exists {
-                known.push(name.clone());
+                existing.push(name.clone());
             } else if args.fail_on_role {
                 return Err(host.defer_failure(Failure::new(format!("Role {name} does not exist"))));
             } else {
                 outcome.warnings.push(format!("Role {name} does not exist, pass"));
             }
         }
-        Ok(known)
+        Ok(existing)
     };
     let (groups, members) =
         (filter_existing(&args.groups, host)?, filter_existing(&args.target_roles, host)?);
@@ -78,21 +80,21 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         sql_list(&members)
     );
     let memberships: Vec<(String, String)> = client
-        .rows(&query, host)?
+        .query_rows(&query, host)?
         .iter()
         .map(|row| (text(row, "group"), text(row, "member")))
         .collect();
     let is_member = |group: &str, member: &str, host: &mut Host| match host
-        .planned_state("database membership", &name(group, member))
+        .planned_state("database membership", &membership_name(group, member))
     {
-        Some(known) => !matches!(known, Value::Null),
+        Some(planned_state) => !matches!(planned_state, Value::Null),
         None => memberships.iter().any(|(g, m)| g == group && m == member),
     };
-    let mut steps: Vec<(String, String, bool)> = Vec::new();
+    let mut changes: Vec<(String, String, bool)> = Vec::new();
     for group in &groups {
         for member in &members {
             if is_member(group, member, host) == (args.state == State::Absent) {
-                steps.push((group.clone(), member.clone(), args.state != State::Absent));
+                changes.push((group.clone(), member.clone(), args.state != State::Absent));
             }
         }
     }
@@ -105,13 +107,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         for group in unlisted_groups {
             let leaving: Vec<&String> =
                 members.iter().filter(|member| is_member(group, member, host)).collect();
-            steps.extend(leaving.into_iter().map(|member| (group.clone(), member.clone(), false)));
+            changes
+                .extend(leaving.into_iter().map(|member| (group.clone(), member.clone(), false)));
         }
     }
     let mut queries = Vec::new();
-    for (group, member, is_grant) in &steps {
+    for (group, member, is_grant) in &changes {
         let sql = match is_grant {
-            true => vec![format!("GRANT {} TO {}", identifier(group), identifier(member))],
+            true => {
+                vec![format!("GRANT {} TO {}", quote_identifier(group), quote_identifier(member))]
+            }
             false => revoke_membership_sql(
                 &client,
                 std::slice::from_ref(group),
@@ -122,17 +127,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let change = Change::new(
             if *is_grant { Action::Create } else { Action::Delete },
             "database membership",
-            name(group, member),
+            membership_name(group, member),
         );
         let new_state = if *is_grant { Value::Bool(true) } else { Value::Null };
         host.perform_change(change, new_state, |host| client.execute(&sql, host))?;
         queries.extend(sql);
     }
-    Ok(build_outcome(args, outcome, &groups, &members, &steps, queries))
+    Ok(build_outcome(args, outcome, &groups, &members, &changes, queries))
 }
 
 /// Returns a membership's name in changes: `MEMBER in GROUP`.
-fn name(group: &str, member: &str) -> String {
+fn membership_name(group: &str, member: &str) -> String {
     format!("{member} in {group}")
 }
 
@@ -143,19 +148,19 @@ fn build_outcome(
     outcome: Outcome,
     groups: &[String],
     members: &[String],
-    steps: &[(String, String, bool)],
+    changes: &[(String, String, bool)],
     queries: Vec<String>,
 ) -> Outcome {
     let members_by_group = |is_grant: bool| {
         let listed_groups = if args.state == State::Exact { &[] } else { groups };
         let mut all: Vec<&String> = listed_groups
             .iter()
-            .chain(steps.iter().filter(|step| step.2 == is_grant).map(|step| &step.0))
+            .chain(changes.iter().filter(|step| step.2 == is_grant).map(|step| &step.0))
             .collect();
         all.sort();
         all.dedup();
         let members_of = |group: &String| {
-            steps
+            changes
                 .iter()
                 .filter(|step| step.0 == *group && step.2 == is_grant)
                 .map(|step| step.1.clone())

@@ -12,7 +12,7 @@ pub mod user;
 
 use host::{Command, Host, Output};
 use protocol::outcome::{Failure, ModuleError};
-use protocol::value::{GAP, Map};
+use protocol::value::{Map, UNKNOWN_PLACEHOLDER};
 use serde_json::Value as Json;
 
 protocol::choices! {
@@ -67,9 +67,11 @@ impl Login {
     /// # Errors
     /// Fails if `psql` is not installed or the server rejects the login. In a plan, an earlier task
     /// may still fix either.
-    pub(crate) fn open(&self, database: &str, host: &mut Host) -> Result<Client, ModuleError> {
+    pub(crate) fn connect(&self, database: &str, host: &mut Host) -> Result<Client, ModuleError> {
         if !host.has_program("psql") {
-            return Err(host.missing_program("psql", "install the package `postgresql-client`"));
+            return Err(
+                host.missing_program_error("psql", "install the package `postgresql-client`")
+            );
         }
         if let Some(role) =
             self.session_role.as_ref().filter(|role| !self.trusts && is_suspicious(role))
@@ -81,17 +83,17 @@ impl Login {
         let mut client = self.client(database);
         client.apply_environment(host);
         // The password may contain the placeholder for a value that is known only after apply.
-        let login_output = match self.password.contains(GAP) {
+        let login_output = match self.password.contains(UNKNOWN_PLACEHOLDER) {
             true => Err(ModuleError::Unknown("the login password".into())),
             false => client.query("SHOW server_version_num;", host),
         };
         let output = match login_output {
-            Err(ModuleError::Unknown(_)) if host.is_guessing() => {
+            Err(ModuleError::Unknown(_)) if host.allows_assumptions() => {
                 Output { code: 1, ..Output::default() }
             }
             output => output?,
         };
-        if !output.success() && host.is_guessing() {
+        if !output.success() && host.allows_assumptions() {
             host.assume_nothing_exists();
             client.is_pending = true;
             return Ok(client);
@@ -101,11 +103,11 @@ impl Login {
             let hint = "with `become_user: postgres`, the PostgreSQL superuser can log in without a password";
             return Err(host.defer_failure(Failure::new(message).hint(hint)));
         }
-        client.version = output.text().trim().parse().unwrap_or(0);
+        client.version = output.stdout_text().trim().parse().unwrap_or(0);
         client.session_setup = self
             .session_role
             .as_ref()
-            .map(|role| format!("SET SESSION ROLE {};\n", identifier(role)))
+            .map(|role| format!("SET SESSION ROLE {};\n", quote_identifier(role)))
             .unwrap_or_default();
         Ok(client)
     }
@@ -158,7 +160,12 @@ impl Login {
 
 /// Returns `psql`'s stderr without its `psql: error: ` prefix.
 fn psql_error_text(output: &Output) -> String {
-    output.errors().trim().trim_start_matches("psql: ").trim_start_matches("error: ").to_string()
+    output
+        .stderr_text()
+        .trim()
+        .trim_start_matches("psql: ")
+        .trim_start_matches("error: ")
+        .to_string()
 }
 
 /// Returns true if a string looks like SQL injection: a quote followed by `--`, by `union` and
@@ -179,7 +186,7 @@ impl Client {
         for (name, value) in &mut self.environment {
             let is_default = [("PGUSER", "postgres"), ("PGPORT", "5432")]
                 .contains(&(name.as_str(), value.as_str()));
-            match host.variable(name) {
+            match host.env_var(name) {
                 Some(from_environment) if is_default => *value = from_environment,
                 Some(from_environment) if name == "PGOPTIONS" => {
                     *value = format!("{value} {from_environment}")
@@ -215,11 +222,15 @@ impl Client {
 
     /// Runs a read-only query, in plans too, and returns its rows as JSON objects. Returns no rows
     /// if the plan assumes a server that does not exist yet.
-    pub(crate) fn rows(&self, query: &str, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
+    pub(crate) fn query_rows(
+        &self,
+        query: &str,
+        host: &mut Host,
+    ) -> Result<Vec<Json>, ModuleError> {
         if self.is_pending {
             return Ok(Vec::new());
         }
-        let output = self.query(&as_json(query), host)?;
+        let output = self.query(&json_rows_sql(query), host)?;
         if !output.success() {
             return Err(host.defer_failure(Failure::new(format!(
                 "the server rejected a query: {}",
@@ -231,8 +242,12 @@ impl Client {
     }
 
     /// Runs a read-only query and returns its first row, if any.
-    pub(crate) fn row(&self, query: &str, host: &mut Host) -> Result<Option<Json>, ModuleError> {
-        Ok(self.rows(query, host)?.into_iter().next())
+    pub(crate) fn query_row(
+        &self,
+        query: &str,
+        host: &mut Host,
+    ) -> Result<Option<Json>, ModuleError> {
+        Ok(self.query_rows(query, host)?.into_iter().next())
     }
 
     /// Runs statements in one transaction, as part of a recorded change. Does nothing in a plan.
@@ -242,7 +257,7 @@ impl Client {
         host: &mut Host,
     ) -> Result<(), ModuleError> {
         let body: String = statements.iter().map(|s| format!("{s};\n")).collect();
-        self.perform(&format!("BEGIN;\n{body}COMMIT;"), host).map(drop)
+        self.execute_sql(&format!("BEGIN;\n{body}COMMIT;"), host).map(drop)
     }
 
     /// Runs statements in one transaction, then returns the first row of `query`. Uses
@@ -254,7 +269,8 @@ impl Client {
         host: &mut Host,
     ) -> Result<Option<Json>, ModuleError> {
         let body: String = statements.iter().map(|s| format!("{s};\n")).collect();
-        let stdout = self.perform(&format!("BEGIN;\n{body}COMMIT;\n{}", as_json(query)), host)?;
+        let stdout =
+            self.execute_sql(&format!("BEGIN;\n{body}COMMIT;\n{}", json_rows_sql(query)), host)?;
         let json: Json = serde_json::from_str(stdout.trim()).unwrap_or_default();
         Ok(json.as_array().and_then(|rows| rows.first()).cloned())
     }
@@ -267,13 +283,13 @@ impl Client {
         host: &mut Host,
     ) -> Result<(), ModuleError> {
         let body: String = statements.iter().map(|s| format!("{s};\n")).collect();
-        self.perform(&body, host).map(drop)
+        self.execute_sql(&body, host).map(drop)
     }
 
     /// Runs SQL that changes something and returns its stdout, or fails with the server's error. In
     /// a plan, runs nothing and returns an empty string.
-    fn perform(&self, sql: &str, host: &mut Host) -> Result<String, ModuleError> {
-        match host.perform(&self.command(sql))? {
+    fn execute_sql(&self, sql: &str, host: &mut Host) -> Result<String, ModuleError> {
+        match host.run_mutating(&self.command(sql))? {
             Some(output) if !output.success() => {
                 let stderr = psql_error_text(&output);
                 let error = stderr.lines().find_map(|line| {
@@ -283,13 +299,13 @@ impl Client {
                     .with("msg", error.unwrap_or(stderr))
                     .into())
             }
-            output => Ok(output.unwrap_or_default().text()),
+            output => Ok(output.unwrap_or_default().stdout_text()),
         }
     }
 
     /// Builds a command for another client program, such as `pg_dump`, with this login in its
     /// environment.
-    pub(crate) fn program(&self, argv: Vec<String>) -> Command {
+    pub(crate) fn command_with_login(&self, argv: Vec<String>) -> Command {
         Command {
             environment: self.environment.clone(),
             cwd: Some("/".into()),
@@ -299,7 +315,7 @@ impl Client {
 }
 
 /// Wraps a query so that it returns all its rows as one JSON array.
-fn as_json(query: &str) -> String {
+fn json_rows_sql(query: &str) -> String {
     format!("SELECT coalesce(json_agg(row_to_json(t)), '[]') FROM ({query}) t;")
 }
 
@@ -316,8 +332,11 @@ pub(crate) fn revoke_membership_sql(
     let quoted_list = |names: &[String], quote_with: fn(&str) -> String| {
         names.iter().map(|name| quote_with(name)).collect::<Vec<_>>().join(", ")
     };
-    let simple_revoke =
-        format!("REVOKE {} FROM {}", quoted_list(groups, identifier), quoted_list(members, role));
+    let simple_revoke = format!(
+        "REVOKE {} FROM {}",
+        quoted_list(groups, quote_identifier),
+        quoted_list(members, quote_role)
+    );
     if client.version < 160_000 {
         return Ok(vec![simple_revoke]);
     }
@@ -325,11 +344,11 @@ pub(crate) fn revoke_membership_sql(
         "SELECT pg_catalog.format('REVOKE %I FROM %I GRANTED BY %I', g.rolname, m.rolname, pg_catalog.pg_get_userbyid(a.grantor)) AS sql \
          FROM pg_catalog.pg_auth_members a JOIN pg_catalog.pg_roles g ON g.oid = a.roleid JOIN pg_catalog.pg_roles m ON m.oid = a.member \
          WHERE g.rolname IN ({}) AND m.rolname IN ({}) ORDER BY 1",
-        quoted_list(groups, literal),
-        quoted_list(members, literal)
+        quoted_list(groups, quote_literal),
+        quoted_list(members, quote_literal)
     );
     let found: Vec<String> = client
-        .rows(&query, host)?
+        .query_rows(&query, host)?
         .iter()
         .filter_map(|row| row["sql"].as_str().map(str::to_string))
         .collect();
@@ -338,20 +357,20 @@ pub(crate) fn revoke_membership_sql(
 }
 
 /// Quotes text as an SQL string literal, dropping NUL characters.
-pub(crate) fn literal(text: &str) -> String {
+pub(crate) fn quote_literal(text: &str) -> String {
     format!("'{}'", text.replace('\0', "").replace('\'', "''"))
 }
 
 /// Quotes a name as an SQL identifier.
-pub(crate) fn identifier(name: &str) -> String {
+pub(crate) fn quote_identifier(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 
 /// Quotes a role's name as an identifier, except for keywords such as `PUBLIC` and `CURRENT_USER`.
-pub(crate) fn role(name: &str) -> String {
+pub(crate) fn quote_role(name: &str) -> String {
     match name.to_uppercase().as_str() {
         word @ ("PUBLIC" | "CURRENT_USER" | "SESSION_USER" | "CURRENT_ROLE") => word.to_string(),
-        _ => identifier(name),
+        _ => quote_identifier(name),
     }
 }
 
@@ -366,8 +385,8 @@ pub(crate) fn unquote_identifier(name: &str) -> String {
 }
 
 /// Returns the `COMMENT ON` statement for an object; an empty text removes the comment.
-pub(crate) fn comment_on(object: &str, text: &str) -> String {
-    format!("COMMENT ON {object} IS {}", literal(text))
+pub(crate) fn comment_on_sql(object: &str, text: &str) -> String {
+    format!("COMMENT ON {object} IS {}", quote_literal(text))
 }
 
 #[cfg(test)]
@@ -376,10 +395,13 @@ mod tests {
 
     #[test]
     fn statement_keywords() {
-        assert_eq!(literal(r"it's \"), r"'it''s \'");
-        assert_eq!(identifier("a\"b"), "\"a\"\"b\"");
-        assert_eq!((role("public").as_str(), role("app").as_str()), ("PUBLIC", "\"app\""));
-        assert_eq!(comment_on("ROLE x", ""), "COMMENT ON ROLE x IS ''");
+        assert_eq!(quote_literal(r"it's \"), r"'it''s \'");
+        assert_eq!(quote_identifier("a\"b"), "\"a\"\"b\"");
+        assert_eq!(
+            (quote_role("public").as_str(), quote_role("app").as_str()),
+            ("PUBLIC", "\"app\"")
+        );
+        assert_eq!(comment_on_sql("ROLE x", ""), "COMMENT ON ROLE x IS ''");
         assert_eq!(
             ["a.b", "\"a.b\"", "\"a\"\"b\"", "\"a\"b\""].map(unquote_identifier),
             ["a.b", "a.b", "a\"b", "\"a\"b\""]
@@ -412,7 +434,7 @@ mod tests {
             ["/run/pg", "db"].map(|place| Some(place.to_owned()))
         );
         let command = login.client("app").command("SELECT 1");
-        assert!(!command.line().contains("secret"));
+        assert!(!command.command_line().contains("secret"));
         let of = |name: &str| {
             command.environment.iter().find(|(n, _)| n == name).map(|(_, v)| v.as_str())
         };

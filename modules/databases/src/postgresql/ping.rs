@@ -23,11 +23,12 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     args.refuse_suspicious(&[args.session_role.as_deref().unwrap_or_default()])?;
-    match args.login().open(&args.login_db, host) {
+    match args.login().connect(&args.login_db, host) {
         Ok(client) => {
             let (major, minor) = (client.version / 10000, client.version % 10000);
             // This is also the first query that runs as `session_role`.
-            let raw = client.row("SELECT pg_catalog.version() AS raw", host)?.unwrap_or_default();
+            let raw =
+                client.query_row("SELECT pg_catalog.version() AS raw", host)?.unwrap_or_default();
             let version = Value::map([
                 ("major", Value::Int(major)),
                 ("minor", Value::Int(minor)),

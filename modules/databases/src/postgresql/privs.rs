@@ -1,6 +1,6 @@
 //! The `postgresql_privs` module: manages privileges on database objects.
 
-use super::{Client, identifier, literal, role};
+use super::{Client, quote_identifier, quote_literal, quote_role};
 use crate::arguments;
 use contract::module;
 use host::Host;
@@ -90,14 +90,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "ALL_IN_SCHEMA can be used only for type: table, sequence, function, procedure",
         ));
     }
-    let client = args.login().open(&args.login_db, host)?;
+    let client = args.login().connect(&args.login_db, host)?;
     let mut missing = Vec::new();
     for name in &roles {
-        let is_keyword_or_planned = role(name) != identifier(name)
+        let is_keyword_or_planned = quote_role(name) != quote_identifier(name)
             || host.planned_state("database role", name).is_some_and(|v| !matches!(v, Value::Null));
-        let query =
-            format!("SELECT 1 AS n FROM pg_catalog.pg_roles WHERE rolname = {}", literal(name));
-        if !is_keyword_or_planned && client.row(&query, host)?.is_none() {
+        let query = format!(
+            "SELECT 1 AS n FROM pg_catalog.pg_roles WHERE rolname = {}",
+            quote_literal(name)
+        );
+        if !is_keyword_or_planned && client.query_row(&query, host)?.is_none() {
             missing.push(name.clone());
         }
     }
@@ -115,7 +117,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let objects = match args.objs.as_deref() {
         None => vec![args.login_db.clone()],
         Some(text) if matches!(args.kind, Kind::Function | Kind::Procedure) => {
-            split_functions(text)
+            split_signatures(text)
         }
         Some(text) => split_commas(text),
     };
@@ -130,7 +132,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Splits a list of function signatures at commas outside parentheses. Inside them, colons between
 /// arguments become commas.
-fn split_functions(text: &str) -> Vec<String> {
+fn split_signatures(text: &str) -> Vec<String> {
     let (mut out, mut depth, mut word) = (Vec::new(), 0, String::new());
     for c in text.chars() {
         match c {
@@ -209,32 +211,34 @@ impl PrivilegeTask<'_> {
                 .collect::<Vec<_>>()
         };
         let Some(text) = &self.args.privs else { return all() };
-        let words = split_commas(&text.to_uppercase());
-        if words.iter().any(|w| matches!(w.as_str(), "ALL" | "ALL PRIVILEGES")) {
+        let requested = split_commas(&text.to_uppercase());
+        if requested.iter().any(|w| matches!(w.as_str(), "ALL" | "ALL PRIVILEGES")) {
             return all();
         }
-        words
+        requested
             .into_iter()
             .map(|w| if w == "TEMP" { "TEMPORARY".into() } else { w.replace('_', " ") })
             .collect()
     }
 
-    /// Returns the SQL query for the task's objects, with the columns `name`, `words` (the name
-    /// quoted for statements) and `acl`.
+    /// Returns the SQL query for the task's objects, with the columns `name`, `quoted_name` (the
+    /// name quoted for statements) and `acl`.
     fn objects_query(&self) -> Result<String, ModuleError> {
         let schema = || {
-            self.schema()
-                .map_or("true".to_string(), |schema| format!("n.nspname = {}", literal(schema)))
+            self.schema().map_or("true".to_string(), |schema| {
+                format!("n.nspname = {}", quote_literal(schema))
+            })
         };
-        let names = |column: &str| {
-            let list: Vec<String> = self.objects.iter().map(|name| literal(name)).collect();
+        let name_filter_for = |column: &str| {
+            let list: Vec<String> = self.objects.iter().map(|name| quote_literal(name)).collect();
             format!("{column} IN ({})", list.join(","))
         };
         let all_in_schema = self.objects.iter().any(|name| name == "ALL_IN_SCHEMA");
-        let class = |kinds: &str, letter: &str| {
-            let name_filter = if all_in_schema { "true".to_string() } else { names("c.relname") };
+        let relation_query = |kinds: &str, letter: &str| {
+            let name_filter =
+                if all_in_schema { "true".to_string() } else { name_filter_for("c.relname") };
             format!(
-                "SELECT c.relname AS name, pg_catalog.format('%I.%I', n.nspname, c.relname) AS words, coalesce(c.relacl, pg_catalog.acldefault('{letter}', c.relowner)) AS acl \
+                "SELECT c.relname AS name, pg_catalog.format('%I.%I', n.nspname, c.relname) AS quoted_name, coalesce(c.relacl, pg_catalog.acldefault('{letter}', c.relowner)) AS acl \
                  FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace \
                  WHERE c.relkind IN ({kinds}) AND {} AND {name_filter}",
                 schema()
@@ -252,13 +256,13 @@ impl PrivilegeTask<'_> {
                 format!("'\"' || pg_catalog.replace({name}, '\"', '\"\"') || '\"'")
             };
             format!(
-                "SELECT {name} AS name, {quoted_name} AS words, {default} AS acl FROM pg_catalog.{table} WHERE {}",
-                names(name)
+                "SELECT {name} AS name, {quoted_name} AS quoted_name, {default} AS acl FROM pg_catalog.{table} WHERE {}",
+                name_filter_for(name)
             )
         };
         Ok(match self.args.kind {
-            Kind::Table => class("'r','v','m','f','p'", "r"),
-            Kind::Sequence => class("'S'", "s"),
+            Kind::Table => relation_query("'r','v','m','f','p'", "r"),
+            Kind::Sequence => relation_query("'S'", "s"),
             Kind::Database => catalog_query("pg_database", "datname", "datacl", "datdba", "d"),
             Kind::Schema => catalog_query("pg_namespace", "nspname", "nspacl", "nspowner", "n"),
             Kind::Language => catalog_query("pg_language", "lanname", "lanacl", "lanowner", "l"),
@@ -273,18 +277,18 @@ impl PrivilegeTask<'_> {
             }
             Kind::Parameter => {
                 let list: Vec<String> =
-                    self.objects.iter().map(|name| format!("({})", literal(name))).collect();
+                    self.objects.iter().map(|name| format!("({})", quote_literal(name))).collect();
                 format!(
-                    "SELECT v.n AS name, v.n AS words, coalesce(p.paracl, pg_catalog.acldefault('p', 10)) AS acl FROM (VALUES {}) v(n) \
+                    "SELECT v.n AS name, v.n AS quoted_name, coalesce(p.paracl, pg_catalog.acldefault('p', 10)) AS acl FROM (VALUES {}) v(n) \
                      LEFT JOIN pg_catalog.pg_parameter_acl p ON p.parname = v.n",
                     list.join(",")
                 )
             }
             Kind::Type => format!(
-                "SELECT t.typname AS name, pg_catalog.format('%I.%I', n.nspname, t.typname) AS words, coalesce(t.typacl, pg_catalog.acldefault('T', t.typowner)) AS acl \
+                "SELECT t.typname AS name, pg_catalog.format('%I.%I', n.nspname, t.typname) AS quoted_name, coalesce(t.typacl, pg_catalog.acldefault('T', t.typowner)) AS acl \
                  FROM pg_catalog.pg_type t JOIN pg_catalog.pg_namespace n ON n.oid = t.typnamespace WHERE {} AND {}",
                 schema(),
-                names("t.typname")
+                name_filter_for("t.typname")
             ),
             Kind::Function | Kind::Procedure => {
                 let kind = if self.args.kind == Kind::Procedure {
@@ -300,15 +304,15 @@ impl PrivilegeTask<'_> {
                 } else {
                     let requested = self.objects.iter().map(|object| {
                         let (name, types) = object.split_once('(').unwrap_or((object, ")"));
-                        let schema_prefix = self
-                            .schema()
-                            .map_or(String::new(), |schema| format!("{}.", identifier(schema)));
+                        let schema_prefix = self.schema().map_or(String::new(), |schema| {
+                            format!("{}.", quote_identifier(schema))
+                        });
                         let function =
-                            format!("{schema_prefix}{}({types}", identifier(name.trim()));
+                            format!("{schema_prefix}{}({types}", quote_identifier(name.trim()));
                         format!(
                             "({}, pg_catalog.to_regprocedure({})::oid)",
-                            literal(object),
-                            literal(&function)
+                            quote_literal(object),
+                            quote_literal(&function)
                         )
                     });
                     let requested = requested.collect::<Vec<_>>().join(",");
@@ -320,15 +324,15 @@ impl PrivilegeTask<'_> {
                     )
                 };
                 format!(
-                    "SELECT {name} AS name, pg_catalog.format('%I.%I(%s)', n.nspname, p.proname, pg_catalog.pg_get_function_identity_arguments(p.oid)) AS words, \
+                    "SELECT {name} AS name, pg_catalog.format('%I.%I(%s)', n.nspname, p.proname, pg_catalog.pg_get_function_identity_arguments(p.oid)) AS quoted_name, \
                      coalesce(p.proacl, pg_catalog.acldefault('f', p.proowner)) AS acl \
                      FROM {from} JOIN pg_catalog.pg_namespace n ON n.oid = p.pronamespace WHERE {kind} AND {}",
                     schema()
                 )
             }
             Kind::Group => format!(
-                "SELECT g.rolname AS name, '\"' || pg_catalog.replace(g.rolname, '\"', '\"\"') || '\"' AS words, NULL::aclitem[] AS acl FROM pg_catalog.pg_roles g WHERE {}",
-                names("g.rolname")
+                "SELECT g.rolname AS name, '\"' || pg_catalog.replace(g.rolname, '\"', '\"\"') || '\"' AS quoted_name, NULL::aclitem[] AS acl FROM pg_catalog.pg_roles g WHERE {}",
+                name_filter_for("g.rolname")
             ),
             Kind::DefaultPrivs => {
                 return Err(ModuleError::failed(
@@ -339,13 +343,14 @@ impl PrivilegeTask<'_> {
     }
 
     /// Returns the names of the task's objects that exist, the same names quoted for statements
-    /// (the column `words`), and their current ACL entries. The column `passes` is the grant
-    /// option.
+    /// (the column `quoted_name`), and their current ACL entries. The column `grantable` is the
+    /// grant option.
     fn read_acls(&self, host: &mut Host) -> Result<ObjectAcls, ModuleError> {
         let query = self.objects_query()?;
-        let mut objects = self
-            .client
-            .rows(&format!("SELECT name, words FROM ({query}) q ORDER BY words"), host)?;
+        let mut objects = self.client.query_rows(
+            &format!("SELECT name, quoted_name FROM ({query}) q ORDER BY quoted_name"),
+            host,
+        )?;
         // Keep the task's order for the objects that it names.
         objects.sort_by_key(|object| {
             self.objects.iter().position(|name| object["name"].as_str() == Some(name))
@@ -355,22 +360,22 @@ impl PrivilegeTask<'_> {
         };
         let entries = match self.args.kind {
             Kind::Group => String::from(
-                "SELECT g.rolname AS name, m.rolname AS role, 'MEMBER' AS privilege, a.admin_option AS passes FROM pg_catalog.pg_auth_members a \
+                "SELECT g.rolname AS name, m.rolname AS role, 'MEMBER' AS privilege, a.admin_option AS grantable FROM pg_catalog.pg_auth_members a \
                  JOIN pg_catalog.pg_roles g ON g.oid = a.roleid JOIN pg_catalog.pg_roles m ON m.oid = a.member",
             ),
             _ => format!(
-                "SELECT q.words AS name, CASE WHEN x.grantee = 0 THEN 'PUBLIC' ELSE pg_catalog.pg_get_userbyid(x.grantee) END AS role, \
-                 x.privilege_type AS privilege, x.is_grantable AS passes FROM ({query}) q, LATERAL pg_catalog.aclexplode(q.acl) x"
+                "SELECT q.quoted_name AS name, CASE WHEN x.grantee = 0 THEN 'PUBLIC' ELSE pg_catalog.pg_get_userbyid(x.grantee) END AS role, \
+                 x.privilege_type AS privilege, x.is_grantable AS grantable FROM ({query}) q, LATERAL pg_catalog.aclexplode(q.acl) x"
             ),
         };
-        let rows = self.client.rows(&entries, host)?;
-        Ok((column("name"), column("words"), entries_of(&rows)))
+        let rows = self.client.query_rows(&entries, host)?;
+        Ok((column("name"), column("quoted_name"), acl_entries(&rows)))
     }
 
     /// Returns a role's name as ACLs list it, resolving `CURRENT_USER` and the like to the login
     /// user.
     fn role_name(&self, name: &str) -> String {
-        match role(name).as_str() {
+        match quote_role(name).as_str() {
             "PUBLIC" => "PUBLIC".into(),
             "CURRENT_USER" | "CURRENT_ROLE" | "SESSION_USER" => self.args.login_user.clone(),
             _ => name.to_string(),
@@ -397,14 +402,14 @@ impl PrivilegeTask<'_> {
         let (mut needed, differences) = self.compare_acls(&privileges, keys, &existing);
         // Return the statement even if nothing has to change.
         needed.0 |= differences.is_empty();
-        let roles: Vec<String> = self.roles.iter().map(|name| role(name)).collect();
+        let roles: Vec<String> = self.roles.iter().map(|name| quote_role(name)).collect();
         let statements = match (kind, self.args.state) {
             (Kind::Group, State::Absent)
                 if !differences.is_empty() && self.client.version >= 160_000 =>
             {
                 super::revoke_membership_sql(self.client, &names, self.roles, host)?
             }
-            _ => statements(self.args, kind, &privileges, &quoted_names, &roles, needed),
+            _ => grant_statements(self.args, kind, &privileges, &quoted_names, &roles, needed),
         };
         if !differences.is_empty() {
             self.apply_and_verify(statements.clone(), &differences, host, |task, host| {
@@ -543,28 +548,29 @@ impl PrivilegeTask<'_> {
     ) -> Result<Vec<String>, ModuleError> {
         let (letter, plural) = object_type;
         let schema = self.schema().filter(|_| letter != 'n');
-        let schema_filter = schema
-            .map_or("d.defaclnamespace = 0".to_string(), |s| format!("n.nspname = {}", literal(s)));
+        let schema_filter = schema.map_or("d.defaclnamespace = 0".to_string(), |s| {
+            format!("n.nspname = {}", quote_literal(s))
+        });
         let query = format!(
             "SELECT {} AS name, CASE WHEN x.grantee = 0 THEN 'PUBLIC' ELSE pg_catalog.pg_get_userbyid(x.grantee) END AS role, \
-             x.privilege_type AS privilege, x.is_grantable AS passes FROM pg_catalog.pg_default_acl d \
+             x.privilege_type AS privilege, x.is_grantable AS grantable FROM pg_catalog.pg_default_acl d \
              LEFT JOIN pg_catalog.pg_namespace n ON n.oid = d.defaclnamespace, LATERAL pg_catalog.aclexplode(d.defaclacl) x \
              WHERE d.defaclobjtype = '{letter}' AND pg_catalog.pg_get_userbyid(d.defaclrole) = {} AND {schema_filter}",
-            literal(plural),
-            literal(target)
+            quote_literal(plural),
+            quote_literal(target)
         );
         let keys = [plural.to_string()];
-        let existing = entries_of(&self.client.rows(&query, host)?);
+        let existing = acl_entries(&self.client.query_rows(&query, host)?);
         let ((grant, revoke_grant_option), differences) =
             self.compare_acls(privileges, &keys, &existing);
         if differences.is_empty() {
             return Ok(Vec::new());
         }
-        let roles = self.roles.iter().map(|name| role(name)).collect::<Vec<_>>().join(", ");
+        let roles = self.roles.iter().map(|name| quote_role(name)).collect::<Vec<_>>().join(", ");
         let schema_filter =
-            schema.map_or(String::new(), |s| format!(" IN SCHEMA {}", identifier(s)));
+            schema.map_or(String::new(), |s| format!(" IN SCHEMA {}", quote_identifier(s)));
         let alter_prefix =
-            format!("ALTER DEFAULT PRIVILEGES FOR ROLE {}{schema_filter}", role(target));
+            format!("ALTER DEFAULT PRIVILEGES FOR ROLE {}{schema_filter}", quote_role(target));
         let list = privileges.join(", ");
         let mut sql = Vec::new();
         if self.args.state == State::Absent {
@@ -581,26 +587,26 @@ impl PrivilegeTask<'_> {
             }));
         }
         self.apply_and_verify(sql.clone(), &differences, host, |task, host| {
-            let existing = entries_of(&task.client.rows(&query, host)?);
+            let existing = acl_entries(&task.client.query_rows(&query, host)?);
             Ok(task.compare_acls(privileges, &keys, &existing).1)
         })?;
         Ok(sql)
     }
 }
 
-/// Converts the rows of an ACL query to entries. The column `passes` is the grant option.
-fn entries_of(rows: &[Json]) -> BTreeSet<AclEntry> {
+/// Converts the rows of an ACL query to entries. The column `grantable` is the grant option.
+fn acl_entries(rows: &[Json]) -> BTreeSet<AclEntry> {
     let text = |row: &Json, key: &str| row[key].as_str().unwrap_or_default().to_string();
     rows.iter()
         .map(|row| {
-            (text(row, "name"), text(row, "role"), text(row, "privilege"), row["passes"] == true)
+            (text(row, "name"), text(row, "role"), text(row, "privilege"), row["grantable"] == true)
         })
         .collect()
 }
 
 /// Returns the GRANT and REVOKE statements, worded as Ansible's module words them. `needed` says
 /// whether to grant, and whether to revoke the grant option.
-fn statements(
+fn grant_statements(
     args: &Args,
     kind: Kind,
     privileges: &[String],
@@ -645,10 +651,10 @@ mod tests {
     #[test]
     fn functions_with_arguments() {
         assert_eq!(
-            split_functions("add(integer:integer), now()"),
+            split_signatures("add(integer:integer), now()"),
             ["add(integer,integer)", "now()"]
         );
-        assert_eq!(split_functions("ALL_IN_SCHEMA"), ["ALL_IN_SCHEMA"]);
+        assert_eq!(split_signatures("ALL_IN_SCHEMA"), ["ALL_IN_SCHEMA"]);
     }
 
     #[test]
@@ -659,8 +665,8 @@ mod tests {
                 && !all_privileges(Kind::Table, 150_000).contains(&"MAINTAIN")
         );
         let rows = [
-            serde_json::json!({"name": "a", "role": "PUBLIC", "privilege": "USAGE", "passes": true}),
+            serde_json::json!({"name": "a", "role": "PUBLIC", "privilege": "USAGE", "grantable": true}),
         ];
-        assert!(entries_of(&rows).contains(&("a".into(), "PUBLIC".into(), "USAGE".into(), true)));
+        assert!(acl_entries(&rows).contains(&("a".into(), "PUBLIC".into(), "USAGE".into(), true)));
     }
 }

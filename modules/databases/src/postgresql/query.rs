@@ -1,8 +1,8 @@
 //! The `postgresql_query` module: runs SQL statements.
 
-use super::{Client, literal};
+use super::{Client, quote_literal};
 use crate::arguments;
-use crate::spaced_words;
+use crate::normalised_sql_words;
 use contract::module;
 use host::Host;
 use protocol::change::{Action, Change};
@@ -50,32 +50,35 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "parameters are mutually exclusive: positional_args|named_args",
         ));
     }
-    let given: Vec<String> = match args.query.reveal() {
+    let raw_queries: Vec<String> = match args.query.reveal() {
         Value::List(list) => list.iter().map(ToString::to_string).collect(),
         other => vec![other.to_string()],
     };
-    let queries =
-        given.iter().map(|query| with_arguments(query, args)).collect::<Result<Vec<_>, _>>()?;
+    let queries = raw_queries
+        .iter()
+        .map(|query| substitute_arguments(query, args))
+        .collect::<Result<Vec<_>, _>>()?;
     for query in &queries {
         reject_meta_commands(query)?;
     }
-    let client = args.login().open(&args.login_db, host)?;
+    let client = args.login().connect(&args.login_db, host)?;
     let mut read_only = queries.iter().all(|query| is_read_only(query));
     let started = Instant::now();
-    let change = || Change::new(Action::Run, "query", given.join("; "));
+    let change = || Change::new(Action::Run, "query", raw_queries.join("; "));
     let mut output = None;
     if read_only {
-        let read_only_output = host.query(&client.command(&script(args, &queries, true)))?;
+        let read_only_output = host.query(&client.command(&build_script(args, &queries, true)))?;
         // The query may call a function that writes. If so, run it as a write.
         read_only = read_only_output.success()
-            || !read_only_output.errors().contains("read-only transaction");
+            || !read_only_output.stderr_text().contains("read-only transaction");
         output = Some(read_only_output).filter(|_| read_only);
     }
     if !read_only {
-        output = host.perform(&client.command(&script(args, &queries, false)))?;
+        output = host.run_mutating(&client.command(&build_script(args, &queries, false)))?;
     }
-    let outcome =
-        Outcome::new().with("query", queries.last().cloned()).with("query_list", given.clone());
+    let outcome = Outcome::new()
+        .with("query", queries.last().cloned())
+        .with("query_list", raw_queries.clone());
     let Some(output) = output else {
         host.record_unpredictable(change());
         let names =
@@ -85,7 +88,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !output.success() {
         let message = format!(
             "Cannot execute SQL '{}': {}",
-            given.join("; "),
+            raw_queries.join("; "),
             super::psql_error_text(&output)
         );
         return Err(if read_only {
@@ -94,9 +97,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Failure::new(message).into()
         });
     }
-    let query_results: Vec<StatementResult> = StatementResult::all(&output.text(), &queries);
+    let query_results: Vec<StatementResult> =
+        StatementResult::parse_all(&output.stdout_text(), &queries);
     let count: i64 = query_results.iter().map(|a| a.count).sum();
-    if query_results.iter().any(StatementResult::changes) {
+    if query_results.iter().any(StatementResult::is_change) {
         host.record_unpredictable(change());
     }
     let time = started.elapsed().as_secs_f64() * 1000.0 / query_results.len().max(1) as f64;
@@ -114,7 +118,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Builds the `psql` script that runs the queries with CSV output, markers between the results and
 /// the column types of each. `read_only` makes the transaction read-only.
-fn script(args: &Args, queries: &[String], read_only: bool) -> String {
+fn build_script(args: &Args, queries: &[String], read_only: bool) -> String {
     let mut out = String::from(
         "\\set QUIET off\n\\pset format csv\n\\pset tuples_only off\n\\pset footer off\n",
     );
@@ -124,13 +128,13 @@ fn script(args: &Args, queries: &[String], read_only: bool) -> String {
         // The script is always UTF-8, so switch back; otherwise the server would misread it.
         out += &format!(
             "SET client_encoding = {};\nSET client_encoding = 'UTF8';\n",
-            literal(encoding)
+            quote_literal(encoding)
         );
     }
     if let Some(path) = &args.search_path {
         out += &format!(
             "SET search_path TO {};\n",
-            path.iter().map(|s| super::identifier(s)).collect::<Vec<_>>().join(", ")
+            path.iter().map(|s| super::quote_identifier(s)).collect::<Vec<_>>().join(", ")
         );
     }
     if read_only {
@@ -163,20 +167,20 @@ struct StatementResult {
 
 impl StatementResult {
     /// Splits the output of the `psql` script into one result for each query.
-    fn all(text: &str, queries: &[String]) -> Vec<StatementResult> {
+    fn parse_all(text: &str, queries: &[String]) -> Vec<StatementResult> {
         let parts: Vec<&str> = text.split(&format!("{RESULT_SEPARATOR}\n")).collect();
         // The parts are a preamble, two for each query, and a trailer.
         let body = parts.get(1..parts.len().saturating_sub(1)).unwrap_or_default();
         let pairs = body.chunks(2).filter(|pair| pair.len() == 2);
         pairs
             .zip(queries)
-            .map(|(pair, query)| StatementResult::read(pair[0], pair[1], is_read_only(query)))
+            .map(|(pair, query)| StatementResult::parse(pair[0], pair[1], is_read_only(query)))
             .collect()
     }
 
     /// Parses one statement's CSV output, typing its values by `types`, the output of `\gdesc`.
     /// `read_only` marks a read-only query, whose output has no command tag.
-    fn read(types: &str, text: &str, read_only: bool) -> StatementResult {
+    fn parse(types: &str, text: &str, read_only: bool) -> StatementResult {
         let types: Vec<String> = parse_csv(types)
             .into_iter()
             .skip(1)
@@ -186,8 +190,8 @@ impl StatementResult {
         // A command that changes rows prints a tag, after its rows if it returns any.
         let (table, tag) = match text.rsplit_once('\n') {
             _ if read_only => (text, None),
-            Some((table, tag)) if is_tag(tag) => (table, Some(tag)),
-            None if is_tag(text) => ("", Some(text)),
+            Some((table, tag)) if is_command_tag(tag) => (table, Some(tag)),
+            None if is_command_tag(text) => ("", Some(text)),
             _ => (text, None),
         };
         let mut rows = parse_csv(table).into_iter();
@@ -221,7 +225,7 @@ impl StatementResult {
     }
 
     /// Returns true if the command may have changed something.
-    fn changes(&self) -> bool {
+    fn is_change(&self) -> bool {
         let word = self.status.split(' ').next().unwrap_or_default();
         match word {
             "SELECT" | "SHOW" | "EXPLAIN" | "VALUES" | "TABLE" => false,
@@ -232,7 +236,7 @@ impl StatementResult {
 }
 
 /// Returns true if a line of output is a command tag, such as `INSERT 0 1`.
-fn is_tag(line: &str) -> bool {
+fn is_command_tag(line: &str) -> bool {
     let mut words = line.split(' ');
     let first = words.next().unwrap_or_default();
     let upper = first.len() > 1 && first.chars().all(|c| c.is_ascii_uppercase());
@@ -291,7 +295,7 @@ fn typed_value(text: &str, kind: &str) -> Value {
         return parse_array(text, element);
     }
     let kind = kind.split('(').next().unwrap_or(kind);
-    let read = match kind {
+    let converted = match kind {
         "smallint" | "integer" | "bigint" | "oid" => number(),
         "real" | "double precision" | "numeric" => float(),
         "interval" => Some(Value::from(python_interval(text))),
@@ -300,7 +304,7 @@ fn typed_value(text: &str, kind: &str) -> Value {
         "json" | "jsonb" => json(),
         _ => None,
     };
-    read.unwrap_or_else(|| Value::str(text))
+    converted.unwrap_or_else(|| Value::str(text))
 }
 
 /// Parses an array literal such as `{1,"a b",NULL,{2,3}}` into a list of values of the type `kind`.
@@ -432,8 +436,10 @@ const SIDE_EFFECT_KEYWORDS: &[&str] = &[
 
 /// Returns true if the statement's text shows it to be read-only.
 fn is_read_only(query: &str) -> bool {
-    let (upper, words) =
-        (query.trim_start_matches(['(', ' ', '\n', '\t']).to_uppercase(), spaced_words(query));
+    let (upper, words) = (
+        query.trim_start_matches(['(', ' ', '\n', '\t']).to_uppercase(),
+        normalised_sql_words(query),
+    );
     let word = upper.split(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default();
     let is_single_statement = !query.trim().trim_end_matches(';').contains(';');
     is_single_statement
@@ -484,7 +490,7 @@ fn reject_meta_commands(query: &str) -> Result<(), ModuleError> {
 }
 
 /// Replaces the placeholders `%s` and `%(name)s` in a query with the task's quoted arguments.
-fn with_arguments(query: &str, args: &Args) -> Result<String, ModuleError> {
+fn substitute_arguments(query: &str, args: &Args) -> Result<String, ModuleError> {
     if args.positional_args.is_none() && args.named_args.is_none() {
         return Ok(query.to_string());
     }
@@ -498,12 +504,12 @@ fn with_arguments(query: &str, args: &Args) -> Result<String, ModuleError> {
             out.push('%');
             rest = tail;
         } else if let Some(tail) = after.strip_prefix('s') {
-            out += &quoted(values.next().ok_or_else(|| sql_error("not enough arguments"))?);
+            out += &sql_literal(values.next().ok_or_else(|| sql_error("not enough arguments"))?);
             rest = tail;
         } else if let Some((name, tail)) =
             after.strip_prefix('(').and_then(|inner| inner.split_once(")s"))
         {
-            out += &quoted(
+            out += &sql_literal(
                 args.named_args
                     .as_ref()
                     .and_then(|map| map.get(name))
@@ -519,10 +525,10 @@ fn with_arguments(query: &str, args: &Args) -> Result<String, ModuleError> {
 
 /// Formats a list as the text of a PostgreSQL array, e.g. `{1, "a b"}`, without SQL quotes around
 /// it.
-fn array(value: &Value) -> String {
+fn array_text(value: &Value) -> String {
     match value.reveal() {
         Value::List(items) => {
-            format!("{{{}}}", items.iter().map(array).collect::<Vec<_>>().join(", "))
+            format!("{{{}}}", items.iter().map(array_text).collect::<Vec<_>>().join(", "))
         }
         Value::Null => "NULL".into(),
         text @ Value::Str(_) => {
@@ -533,15 +539,15 @@ fn array(value: &Value) -> String {
 }
 
 /// Formats a value as an SQL literal; lists become array literals, dictionaries JSON.
-fn quoted(value: &Value) -> String {
+fn sql_literal(value: &Value) -> String {
     match value.reveal() {
         Value::Null => "NULL".into(),
         Value::Bool(truth) => truth.to_string(),
         Value::Int(_) | Value::Float(_) => value.reveal().to_string(),
         // Use a literal, because `ARRAY[…]` would fix the element type.
-        list @ Value::List(_) => literal(&array(list)),
-        Value::Map(_) => literal(&value.to_json().to_string()),
-        other => literal(&other.to_string()),
+        list @ Value::List(_) => quote_literal(&array_text(list)),
+        Value::Map(_) => quote_literal(&value.to_json().to_string()),
+        other => quote_literal(&other.to_string()),
     }
 }
 

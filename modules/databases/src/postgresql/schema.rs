@@ -1,6 +1,6 @@
 //! The `postgresql_schema` module: manages the schemas of a database.
 
-use super::{comment_on, identifier, literal, unquote_identifier};
+use super::{comment_on_sql, quote_identifier, quote_literal, unquote_identifier};
 use crate::arguments;
 use contract::module;
 use host::Host;
@@ -43,7 +43,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         args.comment.as_deref().unwrap_or_default(),
     ])?;
     let args = &Args { name: unquote_identifier(&args.name), ..args.clone() };
-    let client = args.login().open(&args.login_db, host)?;
+    let client = args.login().connect(&args.login_db, host)?;
     let key = format!("{} {}", args.login_db, args.name);
     let existing = match host.planned_state("database schema", &key) {
         Some(Value::Null) => None,
@@ -52,12 +52,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let query = format!(
                 "SELECT pg_catalog.pg_get_userbyid(nspowner) AS owner, pg_catalog.obj_description(oid, 'pg_namespace') AS comment \
                  FROM pg_catalog.pg_namespace WHERE nspname = {}",
-                literal(&args.name)
+                quote_literal(&args.name)
             );
-            client.row(&query, host)?
+            client.query_row(&query, host)?
         }
     };
-    let name = identifier(&args.name);
+    let name = quote_identifier(&args.name);
     let mut sql = Vec::new();
     let mut change = Change::new(
         if existing.is_some() { Action::Update } else { Action::Create },
@@ -85,12 +85,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let clause = if args.owner.is_empty() {
             String::new()
         } else {
-            format!(" AUTHORIZATION {}", super::role(&args.owner))
+            format!(" AUTHORIZATION {}", super::quote_role(&args.owner))
         };
         sql.push(format!("CREATE SCHEMA {name}{clause}"));
         change = change.field("state", Value::Null, "present");
     } else if !args.owner.is_empty() && owner != json!(args.owner) {
-        sql.push(format!("ALTER SCHEMA {name} OWNER TO {}", super::role(&args.owner)));
+        sql.push(format!("ALTER SCHEMA {name} OWNER TO {}", super::quote_role(&args.owner)));
         change = change.field("owner", Value::from_json(&owner), args.owner.as_str());
     }
     if !args.owner.is_empty() {
@@ -99,7 +99,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(comment) =
         args.comment.as_ref().filter(|c| new_state["comment"].as_str().unwrap_or_default() != *c)
     {
-        sql.push(comment_on(&format!("SCHEMA {name}"), comment));
+        sql.push(comment_on_sql(&format!("SCHEMA {name}"), comment));
         change = change.field("comment", Value::from_json(&new_state["comment"]), comment.as_str());
         new_state["comment"] = json!(comment);
     }

@@ -1,6 +1,6 @@
 //! The `postgresql_user` module: manages PostgreSQL roles.
 
-use super::{Client, comment_on, identifier, literal};
+use super::{Client, comment_on_sql, quote_identifier, quote_literal};
 use crate::arguments;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -64,7 +64,7 @@ module! {
 }
 
 /// The keywords of `role_attr_flags`, each with its column in `pg_roles`.
-const FLAGS: &[(&str, &str)] = &[
+const ROLE_FLAGS: &[(&str, &str)] = &[
     ("SUPERUSER", "rolsuper"),
     ("CREATEROLE", "rolcreaterole"),
     ("CREATEUSER", "rolsuper"),
@@ -89,10 +89,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let client = args
         .login()
-        .open(if args.login_db.is_empty() { "postgres" } else { &args.login_db }, host)?;
+        .connect(if args.login_db.is_empty() { "postgres" } else { &args.login_db }, host)?;
     let existing = match host.planned_state("database role", &args.name) {
         Some(Value::Null) => None,
-        Some(known) => Some(known.to_json()),
+        Some(planned_state) => Some(planned_state.to_json()),
         None => read_role(args, &client, host)?,
     };
     let mut queries = Vec::new();
@@ -100,10 +100,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state == State::Absent {
         let exists = existing.is_some();
         if exists && args.fail_on_user {
-            require_administrator(args, existing.as_ref(), None, &client, host)?;
+            require_remaining_superuser(args, existing.as_ref(), None, &client, host)?;
         }
         if exists {
-            let sql = format!("DROP USER {}", identifier(&args.name));
+            let sql = format!("DROP USER {}", quote_identifier(&args.name));
             let change = Change::new(Action::Delete, "database role", args.name.as_str()).field(
                 "state",
                 "present",
@@ -117,7 +117,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                         Ok(())
                     }
                     other => other.map_err(|error| {
-                        error.returning(format!("Unable to remove user {}", args.name))
+                        error.with_msg(format!("Unable to remove user {}", args.name))
                     }),
                 }
             })?;
@@ -130,25 +130,31 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         return Ok(outcome.with("queries", queries).with("user_removed", exists));
     }
-    let steps = plan_steps(args, &flags, existing.as_ref());
-    if !steps.sql.is_empty() {
-        require_administrator(args, existing.as_ref(), Some(&steps.new_state), &client, host)?;
+    let update = compute_update(args, &flags, existing.as_ref());
+    if !update.sql.is_empty() {
+        require_remaining_superuser(
+            args,
+            existing.as_ref(),
+            Some(&update.new_state),
+            &client,
+            host,
+        )?;
         let mut change = Change::new(
             if existing.is_some() { Action::Update } else { Action::Create },
             "database role",
             args.name.as_str(),
         );
-        for (field, before, after) in &steps.fields {
+        for (field, before, after) in &update.fields {
             change = change.field(field, before.clone(), after.clone());
         }
         let query = role_query(args, &client, host)?;
-        host.perform_change(change, Value::from_json(&steps.new_state), |host| {
-            let after = client.execute_and_query(&steps.sql, &query, host)?;
+        host.perform_change(change, Value::from_json(&update.new_state), |host| {
+            let after = client.execute_and_query(&update.sql, &query, host)?;
             let is_hidden = |field: &str| {
                 field == "password"
                     && after.as_ref().is_some_and(|after| after["hidden"] == json!(true))
             };
-            match self::plan_steps(args, &flags, after.as_ref())
+            match self::compute_update(args, &flags, after.as_ref())
                 .fields
                 .iter()
                 .find(|(field, ..)| !is_hidden(field))
@@ -164,7 +170,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     // Redact the password in the returned queries.
     let redacted_sql =
-        steps.sql.iter().map(|sql| match (&args.password, sql.split_once(" PASSWORD ")) {
+        update.sql.iter().map(|sql| match (&args.password, sql.split_once(" PASSWORD ")) {
             (Some(_), Some((before_password, _))) => format!("{before_password} PASSWORD ********"),
             _ => sql.clone(),
         });
@@ -173,7 +179,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Fails if the change would leave no superuser who can log in, because nobody could create
 /// another. Like the server, also refuses to drop the role that the task logs in with.
-fn require_administrator(
+fn require_remaining_superuser(
     args: &Args,
     existing: Option<&Json>,
     after: Option<&Json>,
@@ -185,12 +191,14 @@ fn require_administrator(
     if !existing.is_some_and(is_login_superuser) || after.is_some_and(is_login_superuser) {
         return Ok(());
     }
-    let name = literal(&args.name);
+    let name = quote_literal(&args.name);
     let other_superusers = format!(
         "(SELECT count(*) FROM pg_catalog.pg_roles WHERE rolsuper AND rolcanlogin AND rolname <> {name})"
     );
-    let Some(row) = client
-        .row(&format!("SELECT session_user = {name} AS own, {other_superusers} AS others"), host)?
+    let Some(row) = client.query_row(
+        &format!("SELECT session_user = {name} AS own, {other_superusers} AS others"),
+        host,
+    )?
     else {
         return Ok(());
     };
@@ -213,15 +221,17 @@ fn parse_flags(text: &str) -> Result<Vec<(&'static str, &'static str, bool)>, Mo
     words
         .map(|word| {
             let upper = word.to_uppercase();
-            let parsed = FLAGS.iter().find_map(|(flag, column)| match upper.strip_prefix("NO") {
-                _ if upper == *flag => Some((*flag, *column, true)),
-                Some(rest) if rest == *flag => Some((*flag, *column, false)),
-                _ => None,
-            });
-            let known = FLAGS.iter().map(|(flag, _)| *flag).collect::<Vec<_>>().join(", ");
+            let parsed =
+                ROLE_FLAGS.iter().find_map(|(flag, column)| match upper.strip_prefix("NO") {
+                    _ if upper == *flag => Some((*flag, *column, true)),
+                    Some(rest) if rest == *flag => Some((*flag, *column, false)),
+                    _ => None,
+                });
+            let valid_flags =
+                ROLE_FLAGS.iter().map(|(flag, _)| *flag).collect::<Vec<_>>().join(", ");
             parsed.ok_or_else(|| {
                 Failure::new(format!("Invalid role_attr_flags specified: {word}"))
-                    .hint(format!("valid flags: {known}, each optionally prefixed with NO"))
+                    .hint(format!("valid flags: {valid_flags}, each optionally prefixed with NO"))
                     .into()
             })
         })
@@ -230,38 +240,38 @@ fn parse_flags(text: &str) -> Result<Vec<(&'static str, &'static str, bool)>, Mo
 
 /// Reads the role's attributes from the server; `None` if it does not exist.
 fn read_role(args: &Args, client: &Client, host: &mut Host) -> Result<Option<Json>, ModuleError> {
-    client.row(&role_query(args, client, host)?, host)
+    client.query_row(&role_query(args, client, host)?, host)
 }
 
 /// Returns the SQL query for the role's attributes. It includes the password hash only if that is
 /// to be compared and, as a check on the server shows, may be read. The column `hidden` is true if
-/// reading the hash is denied, and `expires_so` if the role's expiry matches the task.
+/// reading the hash is denied, and `expiry_matches` if the role's expiry matches the task.
 fn role_query(args: &Args, client: &Client, host: &mut Host) -> Result<String, ModuleError> {
     let compare_password = args.password.is_some() && !args.no_password_changes;
     // Only a superuser may read the password hashes.
     let privilege_query =
         "SELECT pg_catalog.has_table_privilege('pg_catalog.pg_authid', 'SELECT') AS may";
     let hidden = compare_password
-        && client.row(privilege_query, host)?.is_none_or(|row| row["may"] != json!(true));
+        && client.query_row(privilege_query, host)?.is_none_or(|row| row["may"] != json!(true));
     let password = match compare_password && !hidden {
         true => "(SELECT a.rolpassword FROM pg_catalog.pg_authid a WHERE a.oid = r.oid)",
         false => "NULL::text",
     };
     let expiry_matches = args.expires.as_ref().map_or("true".to_string(), |expires| {
-        format!("coalesce(r.rolvaliduntil, 'infinity') = {}::timestamptz", literal(expires))
+        format!("coalesce(r.rolvaliduntil, 'infinity') = {}::timestamptz", quote_literal(expires))
     });
     Ok(format!(
         "SELECT r.rolsuper, r.rolinherit, r.rolcreaterole, r.rolcreatedb, r.rolcanlogin, r.rolreplication, r.rolbypassrls, \
-         r.rolconnlimit, r.rolvaliduntil, {expiry_matches} AS expires_so, {password} AS password, {hidden} AS hidden, \
+         r.rolconnlimit, r.rolvaliduntil, {expiry_matches} AS expiry_matches, {password} AS password, {hidden} AS hidden, \
          pg_catalog.shobj_description(r.oid, 'pg_authid') AS comment, \
          (SELECT s.setconfig FROM pg_catalog.pg_db_role_setting s WHERE s.setrole = r.oid AND s.setdatabase = 0) AS config \
          FROM pg_catalog.pg_roles r WHERE r.rolname = {}",
-        literal(&args.name)
+        quote_literal(&args.name)
     ))
 }
 
 /// The statements that update a role, the fields that they change, and the resulting role.
-struct Steps {
+struct RoleUpdate {
     sql: Vec<String>,
     fields: Vec<(String, Value, Value)>,
     new_state: Json,
@@ -269,10 +279,14 @@ struct Steps {
 
 /// Computes, without running it, the SQL that turns the role `existing` into what the task wants,
 /// with the fields that differ and the resulting role. `existing` is a row of `role_query`, in
-/// which `expires_so` is true if the expiry already matches the task.
-fn plan_steps(args: &Args, flags: &[(&str, &str, bool)], existing: Option<&Json>) -> Steps {
-    let name = identifier(&args.name);
-    let mut steps = Steps {
+/// which `expiry_matches` is true if the expiry already matches the task.
+fn compute_update(
+    args: &Args,
+    flags: &[(&str, &str, bool)],
+    existing: Option<&Json>,
+) -> RoleUpdate {
+    let name = quote_identifier(&args.name);
+    let mut update = RoleUpdate {
         sql: Vec::new(),
         fields: Vec::new(),
         new_state: existing.cloned().unwrap_or_else(
@@ -283,40 +297,40 @@ fn plan_steps(args: &Args, flags: &[(&str, &str, bool)], existing: Option<&Json>
     let empty = json!({});
     let current = existing.unwrap_or(&empty);
     if existing.is_none() {
-        steps.fields.push(("state".into(), Value::Null, "present".into()));
+        update.fields.push(("state".into(), Value::Null, "present".into()));
     }
     for (flag, column, enabled) in flags {
         if current[*column] != json!(enabled) {
             clauses.push(format!("{}{flag}", if *enabled { "" } else { "NO" }));
-            steps.fields.push((
+            update.fields.push((
                 flag.to_lowercase(),
                 Value::from_json(&current[*column]),
                 (*enabled).into(),
             ));
-            steps.new_state[*column] = json!(enabled);
+            update.new_state[*column] = json!(enabled);
         }
     }
     if let Some(limit) = args.conn_limit
         && current["rolconnlimit"] != json!(limit)
     {
         clauses.push(format!("CONNECTION LIMIT {limit}"));
-        steps.fields.push((
+        update.fields.push((
             "conn_limit".into(),
             Value::from_json(&current["rolconnlimit"]),
             limit.into(),
         ));
-        steps.new_state["rolconnlimit"] = json!(limit);
+        update.new_state["rolconnlimit"] = json!(limit);
     }
     if let Some(expires) = &args.expires
-        && current["expires_so"] != json!(true)
+        && current["expiry_matches"] != json!(true)
     {
-        clauses.push(format!("VALID UNTIL {}", literal(expires)));
-        steps.fields.push((
+        clauses.push(format!("VALID UNTIL {}", quote_literal(expires)));
+        update.fields.push((
             "expires".into(),
             Value::from_json(&current["rolvaliduntil"]),
             expires.as_str().into(),
         ));
-        steps.new_state["expires_so"] = json!(true);
+        update.new_state["expiry_matches"] = json!(true);
     }
     if let Some(password) = &args.password
         && (existing.is_none()
@@ -327,39 +341,41 @@ fn plan_steps(args: &Args, flags: &[(&str, &str, bool)], existing: Option<&Json>
                     current["password"].as_str().unwrap_or_default(),
                 ))
     {
-        let sql = if password.is_empty() { "NULL".to_string() } else { literal(password) };
+        let sql = if password.is_empty() { "NULL".to_string() } else { quote_literal(password) };
         clauses.push(format!("PASSWORD {sql}"));
-        steps.fields.push((
+        update.fields.push((
             "password".into(),
             Value::from_json(&current["password"]).into_secret(),
             Value::str(password).into_secret(),
         ));
-        steps.new_state["password"] = json!(placeholder_hash(&args.name, password));
+        update.new_state["password"] = json!(placeholder_hash(&args.name, password));
     }
     let with_clause =
         if clauses.is_empty() { String::new() } else { format!(" WITH {}", clauses.join(" ")) };
     match existing {
-        None => steps.sql.push(format!("CREATE USER {name}{with_clause}")),
-        Some(_) if !clauses.is_empty() => steps.sql.push(format!("ALTER USER {name}{with_clause}")),
+        None => update.sql.push(format!("CREATE USER {name}{with_clause}")),
+        Some(_) if !clauses.is_empty() => {
+            update.sql.push(format!("ALTER USER {name}{with_clause}"))
+        }
         Some(_) => {}
     }
     if let Some(comment) = &args.comment
         && current["comment"].as_str().unwrap_or_default() != comment
     {
-        steps.sql.push(comment_on(&format!("ROLE {name}"), comment));
-        steps.fields.push((
+        update.sql.push(comment_on_sql(&format!("ROLE {name}"), comment));
+        update.fields.push((
             "comment".into(),
             Value::from_json(&current["comment"]),
             comment.as_str().into(),
         ));
-        steps.new_state["comment"] = json!(comment);
+        update.new_state["comment"] = json!(comment);
     }
-    add_configuration(args, &name, current, &mut steps);
-    steps
+    add_configuration(args, &name, current, &mut update);
+    update
 }
 
 /// Adds to `update` the `ALTER USER … SET` and `RESET` statements that apply `configuration`.
-fn add_configuration(args: &Args, name: &str, role_row: &Json, steps: &mut Steps) {
+fn add_configuration(args: &Args, name: &str, role_row: &Json, update: &mut RoleUpdate) {
     let lines = role_row["config"].as_array().into_iter().flatten().filter_map(Json::as_str);
     let current: Vec<(String, String)> = lines
         .filter_map(|l| l.split_once('='))
@@ -370,8 +386,8 @@ fn add_configuration(args: &Args, name: &str, role_row: &Json, steps: &mut Steps
         current.iter().find(|(k, _)| k.eq_ignore_ascii_case(key)).map(|(_, v)| v.clone())
     };
     let mut push = |sql: String, key: &str, before: Option<String>, value: Value| {
-        steps.sql.push(sql);
-        steps.fields.push((format!("configuration {key}"), before.into(), value));
+        update.sql.push(sql);
+        update.fields.push((format!("configuration {key}"), before.into(), value));
     };
     for (key, value) in &args.configuration {
         let key = key.to_string();
@@ -379,7 +395,7 @@ fn add_configuration(args: &Args, name: &str, role_row: &Json, steps: &mut Steps
             Value::Bool(truth) => if *truth { "on" } else { "off" }.to_string(),
             other => other.to_string(),
         };
-        let quoted = key.split('.').map(identifier).collect::<Vec<_>>().join(".");
+        let quoted = key.split('.').map(quote_identifier).collect::<Vec<_>>().join(".");
         after.retain(|(k, _)| !k.eq_ignore_ascii_case(&key));
         match (value.reveal(), current_setting(&key)) {
             (Value::Null, None) => {}
@@ -388,8 +404,11 @@ fn add_configuration(args: &Args, name: &str, role_row: &Json, steps: &mut Steps
             }
             (_, Some(before)) if same_setting(&before, &text) => after.push((key, before)),
             (_, before) => {
-                let value =
-                    if args.quote_configuration_values { literal(&text) } else { text.clone() };
+                let value = if args.quote_configuration_values {
+                    quote_literal(&text)
+                } else {
+                    text.clone()
+                };
                 push(
                     format!("ALTER USER {name} SET {quoted} TO {value}"),
                     &key,
@@ -404,7 +423,7 @@ fn add_configuration(args: &Args, name: &str, role_row: &Json, steps: &mut Steps
         for (key, before) in &current {
             if !args.configuration.keys().any(|k| k.to_string().eq_ignore_ascii_case(key)) {
                 push(
-                    format!("ALTER USER {name} RESET {}", identifier(key)),
+                    format!("ALTER USER {name} RESET {}", quote_identifier(key)),
                     key,
                     Some(before.clone()),
                     Value::Null,
@@ -413,7 +432,7 @@ fn add_configuration(args: &Args, name: &str, role_row: &Json, steps: &mut Steps
             }
         }
     }
-    steps.new_state["config"] =
+    update.new_state["config"] =
         json!(after.iter().map(|(k, v)| format!("{k}={v}")).collect::<Vec<_>>());
 }
 
@@ -426,7 +445,7 @@ fn same_setting(stored: &str, wanted: &str) -> bool {
     stored == wanted || normalize(stored) == normalize(wanted)
 }
 
-fn md5_of(user: &str, password: &str) -> String {
+fn md5_password_hash(user: &str, password: &str) -> String {
     let digest = Md5::digest(format!("{password}{user}").as_bytes());
     format!("md5{}", digest.iter().map(|b| format!("{b:02x}")).collect::<String>())
 }
@@ -444,7 +463,7 @@ fn placeholder_hash(user: &str, password: &str) -> String {
     match password {
         "" => String::new(),
         hash if is_hash(hash) => hash.to_string(),
-        plain => md5_of(user, plain),
+        plain => md5_password_hash(user, plain),
     }
 }
 
@@ -455,7 +474,7 @@ fn password_matches(user: &str, password: &str, stored: &str) -> bool {
         return password == stored;
     }
     if stored.starts_with("md5") {
-        return stored == md5_of(user, password);
+        return stored == md5_password_hash(user, password);
     }
     scram_matches(password, stored).unwrap_or(false)
 }
@@ -487,7 +506,7 @@ mod tests {
     fn sql(given: Json, existing: Option<Json>) -> Vec<String> {
         let args =
             Args::parse("postgresql_user", Value::from_json(&given).as_map().unwrap()).unwrap();
-        plan_steps(&args, &parse_flags(&args.role_attr_flags).unwrap(), existing.as_ref()).sql
+        compute_update(&args, &parse_flags(&args.role_attr_flags).unwrap(), existing.as_ref()).sql
     }
 
     #[test]
@@ -498,7 +517,7 @@ mod tests {
             sql(given.clone(), None),
             [r#"CREATE USER "a" WITH CREATEDB NOLOGIN CONNECTION LIMIT 3 PASSWORD 'it''s'"#]
         );
-        let existing = json!({"rolcreatedb": true, "rolcanlogin": false, "rolconnlimit": 3, "password": md5_of("a", "it's")});
+        let existing = json!({"rolcreatedb": true, "rolcanlogin": false, "rolconnlimit": 3, "password": md5_password_hash("a", "it's")});
         assert_eq!(sql(given.clone(), Some(existing.clone())), [""; 0]);
         let given =
             json!({"name": "a", "password": "other", "no_password_changes": true, "comment": "x"});
@@ -526,10 +545,10 @@ mod tests {
             password_matches("app", "secret", scram) && !password_matches("app", "Secret", scram)
         );
         assert!(password_matches("app", scram, scram));
-        assert_eq!(md5_of("app", "secret"), "md56a422f785c9e20873908ce25d1736ae2");
+        assert_eq!(md5_password_hash("app", "secret"), "md56a422f785c9e20873908ce25d1736ae2");
         assert!(
-            password_matches("app", "secret", &md5_of("app", "secret"))
-                && !password_matches("other", "secret", &md5_of("app", "secret"))
+            password_matches("app", "secret", &md5_password_hash("app", "secret"))
+                && !password_matches("other", "secret", &md5_password_hash("app", "secret"))
         );
         assert!(password_matches("app", "", "") && !password_matches("app", "x", ""));
     }

@@ -3,10 +3,10 @@
 //!
 //! Source: <https://www.rabbitmq.com/docs/management#http-api>.
 
-use super::text;
+use super::string_property;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use host::clients::docker::escaped;
+use host::clients::docker::url_encode;
 use host::clients::http::Request;
 use host::{Command, Host};
 use protocol::outcome::{Failure, ModuleError};
@@ -83,7 +83,7 @@ impl Broker {
             return Ok(Broker::ManagementApi(Box::new(api)));
         }
         if !host.has_program("rabbitmqctl") {
-            return Err(host.missing_program(
+            return Err(host.missing_program_error(
                 "rabbitmqctl",
                 "install the package `rabbitmq-server`, or set `login_host` to use the management API",
             ));
@@ -128,13 +128,16 @@ impl Broker {
                     options.iter().copied().chain(["--formatter=json"]).collect();
                 let output = host.query(&rabbitmqctl(node, verb, &options, operands))?;
                 if !output.success() {
-                    let output_text =
-                        if output.stderr.is_empty() { output.text() } else { output.errors() };
+                    let output_text = if output.stderr.is_empty() {
+                        output.stdout_text()
+                    } else {
+                        output.stderr_text()
+                    };
                     let message =
                         format!("the broker {node} failed to run `{verb}`: {}", output_text.trim());
                     return Err(host.defer_failure(Failure::new(message).with("rc", output.code)));
                 }
-                parse_listing(&output.text()).map_err(|why| {
+                parse_listing(&output.stdout_text()).map_err(|why| {
                     ModuleError::failed(format!("`rabbitmqctl {verb}` did not return JSON: {why}"))
                 })?
             }
@@ -151,7 +154,7 @@ impl Broker {
     ) -> Result<bool, ModuleError> {
         match self {
             Broker::Rabbitmqctl(node) => Ok(host
-                .query(&with_password(
+                .query(&with_password_on_stdin(
                     rabbitmqctl(node, "authenticate_user", &[], &[user]),
                     password,
                 ))?
@@ -163,7 +166,7 @@ impl Broker {
     }
 
     /// Returns true if the task logs in to the management API as this user.
-    pub(super) fn is_login(&self, user: &str) -> bool {
+    pub(super) fn is_login_user(&self, user: &str) -> bool {
         matches!(self, Broker::ManagementApi(request) if request.login.as_ref().is_some_and(|(login_user, _)| login_user == user))
     }
 
@@ -194,7 +197,7 @@ impl Broker {
             }
             // Later requests need the new password.
             if let Operation::SetPassword(user, password) = operation
-                && broker.is_login(user)
+                && broker.is_login_user(user)
             {
                 broker = broker.with_password(password);
             }
@@ -222,7 +225,7 @@ impl Operation<'_> {
             ),
             Operation::ClearPolicy { vhost, name } => run("clear_policy", &["-p", vhost], &[name]),
             Operation::AddUser(name, password) => {
-                let add = with_password(run("add_user", &[], &[name]), password);
+                let add = with_password_on_stdin(run("add_user", &[], &[name]), password);
                 return [add]
                     .into_iter()
                     .chain(password.is_empty().then(|| run("clear_password", &[], &[name])))
@@ -231,7 +234,7 @@ impl Operation<'_> {
             Operation::DeleteUser(name) => run("delete_user", &[], &[name]),
             Operation::SetPassword(name, "") => run("clear_password", &[], &[name]),
             Operation::SetPassword(name, password) => {
-                with_password(run("change_password", &[], &[name]), password)
+                with_password_on_stdin(run("change_password", &[], &[name]), password)
             }
             Operation::SetTags(name, tags) => run(
                 "set_user_tags",
@@ -289,7 +292,7 @@ impl Operation<'_> {
             Operation::SetPassword(name, password) => {
                 let mut body = password_body(password);
                 body["tags"] = json!(
-                    tags(&Value::from_json(&api_get(base_request, &["users", name], host)?))
+                    user_tags(&Value::from_json(&api_get(base_request, &["users", name], host)?))
                         .join(",")
                 );
                 api_write(base_request, "PUT", &["users", name], Some(body), host)
@@ -353,7 +356,7 @@ fn rabbitmqctl(node: &str, verb: &str, options: &[&str], operands: &[&str]) -> C
 }
 
 /// Passes the password to the command on stdin, which keeps it out of the process list.
-fn with_password(command: Command, password: &str) -> Command {
+fn with_password_on_stdin(command: Command, password: &str) -> Command {
     Command { stdin: Some(format!("{password}\n").into_bytes()), ..command }
 }
 
@@ -364,10 +367,10 @@ fn password_body(password: &str) -> Json {
 }
 
 /// Returns the tags of a listed user. Older brokers list them as one comma-separated string.
-pub(super) fn tags(user: &Value) -> Vec<String> {
+pub(super) fn user_tags(user: &Value) -> Vec<String> {
     match user.get("tags").and_then(Value::as_list) {
         Some(list) => list.iter().map(ToString::to_string).collect(),
-        None => text(user, "tags")
+        None => string_property(user, "tags")
             .split(',')
             .filter(|tag| !tag.is_empty())
             .map(str::to_string)
@@ -389,7 +392,7 @@ fn password_matches(user: &Json, password: &str) -> bool {
 }
 
 fn request(base_request: &Request, method: &str, path: &[&str], body: Option<Json>) -> Request {
-    let path: Vec<String> = path.iter().map(|part| escaped(part)).collect();
+    let path: Vec<String> = path.iter().map(|part| url_encode(part)).collect();
     Request {
         url: format!("{}/api/{}", base_request.url, path.join("/")),
         method: method.into(),
@@ -443,7 +446,7 @@ fn api_failure(base_request: &Request, status: Option<u16>, json: &Json) -> Fail
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, Server, merged};
+    use contract::test_support::{ModuleHarness, Server, merge_arguments};
 
     #[test]
     fn users_via_the_management_api() {
@@ -460,22 +463,25 @@ mod tests {
         ]);
         let port = server.url.rsplit(':').next().unwrap();
         let args = |more: Json| {
-            merged(
+            merge_arguments(
                 json!({"user": "joe", "login_host": "127.0.0.1", "login_port": port, "login_user": "admin", "login_password": "pw",
                 "update_password": "always", "password": "secret", "tags": "management"}),
                 &more,
             )
         };
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         assert_eq!(bench.assert_converges(&super::super::user::MODULE, args(json!({}))).1, []);
         let planned = bench
             .run(false, &super::super::user::MODULE, args(json!({"password": "other"})))
             .changes;
         assert_eq!(planned[0].fields[0].name, "password");
-        assert!(server.seen().iter().all(|request| request.starts_with("GET ")), "a plan wrote");
+        assert!(
+            server.requests().iter().all(|request| request.starts_with("GET ")),
+            "a plan wrote"
+        );
         bench.run(true, &super::super::user::MODULE, args(json!({"tags": "monitoring"})));
         let put = server
-            .seen()
+            .requests()
             .into_iter()
             .find(|request| request.starts_with("PUT /api/users/joe "))
             .unwrap();
@@ -508,9 +514,9 @@ mod tests {
         let port = server.url.rsplit(':').next().unwrap();
         let args = json!({"user": "joe", "login_host": "127.0.0.1", "login_port": port, "login_user": "joe", "login_password": "old",
             "update_password": "always", "password": "new", "tags": "administrator"});
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.run(true, &super::super::user::MODULE, args.clone()).result.expect("it works");
-        let seen = server.seen();
+        let seen = server.requests();
         let put =
             seen.iter().position(|request| request.starts_with("PUT ")).expect("another password");
         let (old, new) = (STANDARD.encode("joe:old"), STANDARD.encode("joe:new"));
@@ -520,7 +526,10 @@ mod tests {
         );
         assert!(seen.len() > put + 1, "it is looked at afterwards");
         // A login cannot remove its own administrator tag.
-        let output = bench.failure(&super::super::user::MODULE, merged(args, &json!({"tags": []})));
+        let output = bench.expect_failure(
+            &super::super::user::MODULE,
+            merge_arguments(args, &json!({"tags": []})),
+        );
         assert!(output.contains("would no longer be an administrator"), "{output}");
     }
 }

@@ -68,21 +68,21 @@ fn converge_setting(
     operation: Operation<'_>,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    host.settle(setting, wanted, observe, |host, _| {
+    host.converge_setting_with(setting, wanted, observe, |host, _| {
         broker.execute(&[operation], host).map(|()| Vec::new())
     })
     .map(drop)
 }
 
 /// Returns a property of a listed item as a string.
-fn text(item: &Value, name: &str) -> String {
+fn string_property(item: &Value, name: &str) -> String {
     item.get(name).map(ToString::to_string).unwrap_or_default()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged};
+    use contract::test_support::{ModuleHarness, merge_arguments};
     use serde_json::json;
     use std::io::{BufRead, BufReader};
     use std::process::{Command, Stdio};
@@ -98,20 +98,20 @@ done"#;
 
     #[test]
     fn brokers_are_reached_by_tls_with_certificates() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("api/vhosts", "HTTP/1.0 200 OK\r\n\r\n[{\"name\": \"/\", \"tracing\": false}]");
         bench.write("api/policies/%2F", "HTTP/1.0 200 OK\r\n\r\n[]");
-        let folder = bench.path("");
+        let directory = bench.path("");
         let made = Command::new("sh")
             .args(["-ec", CERTIFICATES])
-            .current_dir(&folder)
+            .current_dir(&directory)
             .output()
             .expect("it runs");
         assert!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
         let words = "s_server -accept 0 -HTTP -cert server.pem -key server.key -CAfile ca.pem -Verify 1 -verify_return_error";
         let mut server = Command::new("openssl")
             .args(words.split(' '))
-            .current_dir(&folder)
+            .current_dir(&directory)
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
             .spawn()
@@ -128,7 +128,7 @@ done"#;
         let login = json!({"login_host": "127.0.0.1", "login_port": port, "login_protocol": "https", "login_user": "admin", "login_password": "pw",
             "ca_cert": "/scratch/ca.pem", "client_cert": "/scratch/client.pem", "client_key": "/scratch/client.key"});
         let with = |more: serde_json::Value, but: &str| {
-            let mut args = merged(login.clone(), &more);
+            let mut args = merge_arguments(login.clone(), &more);
             args.as_object_mut().unwrap().retain(|name, _| name != but);
             args
         };

@@ -47,7 +47,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let Some(program) = candidate_paths.into_iter().find(|program| host.has_program(program))
     else {
         return Err(
-            host.missing_program("rabbitmq-plugins", "install the package `rabbitmq-server`")
+            host.missing_program_error("rabbitmq-plugins", "install the package `rabbitmq-server`")
         );
     };
     let currently_enabled = enabled_plugins(&program, host)?;
@@ -81,13 +81,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let argv =
             [program.as_str(), verb, &broker].into_iter().chain(names.iter().map(String::as_str));
         let old_state = if new_state == "enabled" { "disabled" } else { "enabled" };
-        let steps: Vec<_> = names
+        let transitions: Vec<_> = names
             .iter()
             .map(|name| (name.clone(), Value::str(old_state), Value::str(new_state)))
             .collect();
-        host.converge_together(
+        host.converge_batch(
             (KIND, "state"),
-            &steps,
+            &transitions,
             &Command::new(argv),
             &format!("cannot {verb} plugins"),
         )?;
@@ -100,7 +100,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 fn enabled_plugins(program: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let output =
         host.query(&Command::new([program, "list", "--silent", "--enabled", "--minimal"]))?;
-    let text = output.require("cannot list the plugins")?.text();
+    let text = output.require_success("cannot list the plugins")?.stdout_text();
     let mut names: Vec<String> =
         text.lines().map(str::trim).filter(|name| !name.is_empty()).map(str::to_string).collect();
     for (setting, state) in host.overlay().states_of(KIND) {
@@ -114,7 +114,7 @@ fn enabled_plugins(program: &str, host: &mut Host) -> Result<Vec<String>, Module
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged};
+    use contract::test_support::{ModuleHarness, merge_arguments};
     use serde_json::json;
 
     /// A mock `rabbitmq-plugins` that stores the enabled plugins in a file.
@@ -130,11 +130,12 @@ done
 
     #[test]
     fn plugins_are_added_or_replace_others() {
-        let mut bench = Bench::new();
-        bench.program("sbin/rabbitmq-plugins", PLUGINS);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("sbin/rabbitmq-plugins", PLUGINS);
         bench.write("sbin/enabled", "old\n");
-        let args =
-            |more: serde_json::Value| merged(json!({"names": "new", "prefix": "/scratch"}), &more);
+        let args = |more: serde_json::Value| {
+            merge_arguments(json!({"names": "new", "prefix": "/scratch"}), &more)
+        };
         assert_eq!(
             bench
                 .assert_converges(

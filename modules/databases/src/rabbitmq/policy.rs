@@ -1,6 +1,6 @@
 //! The `rabbitmq_policy` module: manages RabbitMQ policies.
 
-use super::{Broker, Listing, Operation, State, converge_setting, text, with_tls_files};
+use super::{Broker, Listing, Operation, State, converge_setting, string_property, with_tls_files};
 use contract::module;
 use host::Host;
 use host::system::settings::Setting;
@@ -62,7 +62,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let all = broker.list(Listing::Policies(vhost), host)?;
         Ok(all
             .iter()
-            .find(|policy| text(policy, "name") == name)
+            .find(|policy| string_property(policy, "name") == name)
             .map_or(Value::Null, policy_from_listing))
     };
     let (wanted, operation) = match (args.state, &args.pattern, &args.tags) {
@@ -78,7 +78,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 priority,
                 definition: definition.to_json(),
             };
-            (policy(pattern, apply_to, priority, definition), operation)
+            (policy_value(pattern, apply_to, priority, definition), operation)
         }
         _ => {
             return Err(ModuleError::failed(
@@ -96,7 +96,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Builds the map by which the wanted and the current policy are compared.
-fn policy(pattern: &str, apply_to: &str, priority: &str, definition: Value) -> Value {
+fn policy_value(pattern: &str, apply_to: &str, priority: &str, definition: Value) -> Value {
     let texts = [("pattern", pattern), ("apply_to", apply_to), ("priority", priority)];
     Value::map(
         texts
@@ -114,5 +114,10 @@ fn policy_from_listing(item: &Value) -> Value {
             .map_or_else(|_| Value::str(inner), |json| Value::from_json(&json)),
         other => other.cloned().unwrap_or_default(),
     };
-    policy(&text(item, "pattern"), &text(item, "apply-to"), &text(item, "priority"), definition)
+    policy_value(
+        &string_property(item, "pattern"),
+        &string_property(item, "apply-to"),
+        &string_property(item, "priority"),
+        definition,
+    )
 }

@@ -1,7 +1,7 @@
 //! The `rabbitmq_user` module: manages RabbitMQ users and their permissions.
 
-use super::broker::tags;
-use super::{Broker, Listing, Operation, State, text};
+use super::broker::user_tags;
+use super::{Broker, Listing, Operation, State, string_property};
 use contract::module;
 use host::Host;
 use host::files::edit::lines;
@@ -90,19 +90,19 @@ struct Account {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // `rabbitmqctl` reads the password as a single line.
-    args.password.iter().try_for_each(|text| lines::one(text).map(drop))?;
+    args.password.iter().try_for_each(|text| lines::require_single_line(text).map(drop))?;
     let broker = &Broker::for_task(&args.node, args.management_api(), host)?;
     let name = args.user.as_str();
-    let shown_name = broker.resource_name(name);
+    let display_name = broker.resource_name(name);
     let outcome = Outcome::new().with("user", name).with("state", args.state.word());
-    let existing = match host.planned_state(KIND, &shown_name) {
+    let existing = match host.planned_state(KIND, &display_name) {
         Some(planned_state) => serde_json::from_value(planned_state.to_json()).ok(),
         None => read_account(broker, name, host)?,
     };
-    host.declare(KIND, &shown_name, args.state == State::Absent);
+    host.declare_resource(KIND, &display_name, args.state == State::Absent);
     if args.state == State::Absent {
         if existing.is_some() {
-            let change = Change::new(Action::Delete, KIND, shown_name).field(
+            let change = Change::new(Action::Delete, KIND, display_name).field(
                 "state",
                 "present",
                 Value::Null,
@@ -117,7 +117,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (action, before) = match existing {
         Some(account) if !args.force => (Action::Update, Some(account)),
         // Deleting the login user would make it impossible to create that user again.
-        Some(account) if broker.is_login(name) => {
+        Some(account) if broker.is_login_user(name) => {
             host.warn(format!(
                 "{name} is this task's login user, so it is updated instead of recreated"
             ));
@@ -129,7 +129,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         None => (Action::Create, None),
     };
-    let mut change = Change::new(action, KIND, shown_name);
+    let mut change = Change::new(action, KIND, display_name);
     let password = args.password.as_deref().unwrap_or_default();
     match &before {
         None => {
@@ -152,7 +152,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let before = before.unwrap_or_default();
     let wanted = desired_account(args, &before)?;
     let is_administrator = |account: &Account| account.tags.contains("administrator");
-    if broker.is_login(name) && is_administrator(&before) && !is_administrator(&wanted) {
+    if broker.is_login_user(name) && is_administrator(&before) && !is_administrator(&wanted) {
         let message = format!(
             "{name} is this task's login user and would no longer be an administrator, so further requests as that user would fail"
         );
@@ -185,7 +185,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         broker.execute(&operations, host)?;
         let login_changed =
             operations.iter().any(|operation| matches!(operation, Operation::SetPassword(..)))
-                && broker.is_login(name);
+                && broker.is_login_user(name);
         let updated_broker =
             if login_changed { broker.with_password(password) } else { broker.clone() };
         match read_account(&updated_broker, name, host)? {
@@ -213,22 +213,25 @@ fn read_account(
 ) -> Result<Option<Account>, ModuleError> {
     let users = broker.list(Listing::Users, host)?;
     // `rabbitmqctl` and the management API use different keys for the user name.
-    let Some(user) =
-        users.iter().find(|user| ["user", "name"].iter().any(|key| text(user, key) == name))
+    let Some(user) = users
+        .iter()
+        .find(|user| ["user", "name"].iter().any(|key| string_property(user, key) == name))
     else {
         return Ok(None);
     };
-    let mut account = Account { tags: tags(user).into_iter().collect(), ..Account::default() };
+    let mut account = Account { tags: user_tags(user).into_iter().collect(), ..Account::default() };
     for item in broker.list(Listing::Permissions(name), host)? {
         account.permissions.insert(
-            text(&item, "vhost"),
-            ["configure", "write", "read"].map(|field| text(&item, field)),
+            string_property(&item, "vhost"),
+            ["configure", "write", "read"].map(|field| string_property(&item, field)),
         );
     }
     for item in broker.list(Listing::TopicPermissions(name), host)? {
-        let exchanges = account.topics.entry(text(&item, "vhost")).or_default();
-        exchanges
-            .insert(text(&item, "exchange"), ["write", "read"].map(|field| text(&item, field)));
+        let exchanges = account.topics.entry(string_property(&item, "vhost")).or_default();
+        exchanges.insert(
+            string_property(&item, "exchange"),
+            ["write", "read"].map(|field| string_property(&item, field)),
+        );
     }
     Ok(Some(account))
 }
@@ -236,7 +239,7 @@ fn read_account(
 /// Returns the account as the task wants it, keeping from `before` the permissions that the task
 /// does not replace.
 fn desired_account(args: &Args, before: &Account) -> Result<Account, ModuleError> {
-    let given = |map: &Map, field: &str, fallback: &str| {
+    let field_or = |map: &Map, field: &str, fallback: &str| {
         map.get(field).map_or_else(|| fallback.to_string(), ToString::to_string)
     };
     let mut wanted = Account {
@@ -249,7 +252,7 @@ fn desired_account(args: &Args, before: &Account) -> Result<Account, ModuleError
     } else {
         wanted.permissions.clear();
         for map in &args.permissions {
-            let vhost = given(map, "vhost", "/");
+            let vhost = field_or(map, "vhost", "/");
             if wanted.permissions.contains_key(&vhost) {
                 return Err(ModuleError::failed(format!(
                     "permissions: the vhost {vhost} is listed twice"
@@ -257,17 +260,18 @@ fn desired_account(args: &Args, before: &Account) -> Result<Account, ModuleError
             }
             wanted.permissions.insert(
                 vhost,
-                ["configure_priv", "write_priv", "read_priv"].map(|field| given(map, field, "^$")),
+                ["configure_priv", "write_priv", "read_priv"]
+                    .map(|field| field_or(map, field, "^$")),
             );
         }
     }
     if !args.topic_permissions.is_empty() {
         wanted.topics.clear();
         for map in &args.topic_permissions {
-            let exchanges = wanted.topics.entry(given(map, "vhost", "/")).or_default();
+            let exchanges = wanted.topics.entry(field_or(map, "vhost", "/")).or_default();
             exchanges.insert(
-                given(map, "exchange", "amq.topic"),
-                ["write_priv", "read_priv"].map(|field| given(map, field, "^$")),
+                field_or(map, "exchange", "amq.topic"),
+                ["write_priv", "read_priv"].map(|field| field_or(map, field, "^$")),
             );
         }
     }
@@ -303,7 +307,7 @@ fn permission_operations<'a>(
     }
     for (vhost, exchanges) in &wanted.topics {
         for (exchange, patterns) in exchanges {
-            if before.topics.get(vhost).and_then(|planned_state| planned_state.get(exchange))
+            if before.topics.get(vhost).and_then(|old_exchanges| old_exchanges.get(exchange))
                 != Some(patterns)
             {
                 operations.push(Operation::SetTopicPermissions(vhost, name, exchange, patterns));

@@ -1,6 +1,6 @@
 //! The `rabbitmq_vhost` module: manages RabbitMQ virtual hosts.
 
-use super::{Broker, Listing, Operation, State, converge_setting, text, with_tls_files};
+use super::{Broker, Listing, Operation, State, converge_setting, string_property, with_tls_files};
 use contract::module;
 use host::Host;
 use host::system::settings::Setting;
@@ -40,7 +40,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let setting = |field| Setting { kind: "rabbitmq vhost", name: &display_name, field };
     let find_vhost = |host: &mut Host| {
         let all = broker.list(Listing::Vhosts, host)?;
-        Ok::<_, ModuleError>(all.into_iter().find(|vhost| text(vhost, "name") == name))
+        Ok::<_, ModuleError>(all.into_iter().find(|vhost| string_property(vhost, "name") == name))
     };
     let exists =
         |host: &mut Host| Ok(find_vhost(host)?.map_or(Value::Null, |_| Value::str("present")));

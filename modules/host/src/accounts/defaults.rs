@@ -28,7 +28,7 @@ impl Accounts<'_> {
         // BusyBox's `adduser` always creates a group.
         let has_own_group = !has_program("useradd")
             || self
-                .login_setting("USERGROUPS_ENAB")?
+                .login_defs_setting("USERGROUPS_ENAB")?
                 .is_some_and(|value| value.eq_ignore_ascii_case("yes"));
         Ok(UserDefaults {
             home_base: setting("HOME").unwrap_or_else(|| "/home".into()),
@@ -41,7 +41,7 @@ impl Accounts<'_> {
 
     /// Returns the value of a setting in `/etc/login.defs`. If it is set more than once, the last
     /// line wins.
-    pub(super) fn login_setting(&mut self, name: &str) -> Result<Option<String>, ModuleError> {
+    pub(super) fn login_defs_setting(&mut self, name: &str) -> Result<Option<String>, ModuleError> {
         let value = |line: &str| {
             let mut words = line.split_whitespace();
             words.next().filter(|first| *first == name).and(words.next()).map(str::to_owned)

@@ -1,7 +1,7 @@
 //! Creates, modifies and removes groups.
 
 use super::{Accounts, GROUP, did_not_converge, has_program, parse_group};
-use crate::overlay::makers::HostObject;
+use crate::overlay::creators::HostObject;
 use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
@@ -69,13 +69,14 @@ impl Accounts<'_> {
         name: &str,
         desired: &DesiredGroup,
     ) -> Result<Group, ModuleError> {
-        self.host.declare(GROUP, name, false);
+        self.host.declare_resource(GROUP, name, false);
         let Some(found) = self.group(name)?.filter(|g| g.name == name) else {
             return self.create_group(name, desired);
         };
         let Some(gid) = desired.gid.filter(|g| found.gid != Some(*g)) else { return Ok(found) };
         self.require_unused_id(GROUP, name, desired.gid, desired.non_unique)?;
-        self.host.record(Change::new(Action::Update, GROUP, name).field("gid", found.gid, gid));
+        self.host
+            .record_change(Change::new(Action::Update, GROUP, name).field("gid", found.gid, gid));
         let program =
             if desired.local && has_program("lgroupmod") { "lgroupmod" } else { "groupmod" };
         let mut argv = vec![program.to_string(), "-g".into(), gid.to_string()];
@@ -93,7 +94,7 @@ impl Accounts<'_> {
             Change::new(Action::Create, GROUP, name).field("gid", Value::Null, gid),
             HostObject::Group(name),
         );
-        self.host.record(change);
+        self.host.record_change(change);
         let program = ["lgroupadd", "groupadd", "addgroup"]
             .into_iter()
             .skip(usize::from(!desired.local))
@@ -130,12 +131,12 @@ impl Accounts<'_> {
 
     /// Removes the group if it exists.
     pub fn remove_group(&mut self, name: &str, desired: &DesiredGroup) -> Result<(), ModuleError> {
-        self.host.declare(GROUP, name, true);
+        self.host.declare_resource(GROUP, name, true);
         let Some(found) = self.group(name)?.filter(|g| g.name == name) else { return Ok(()) };
         if !desired.force && has_program("groupdel") {
             self.require_not_primary_group(&found)?;
         }
-        self.host.record(Change::new(Action::Delete, GROUP, name).field(
+        self.host.record_change(Change::new(Action::Delete, GROUP, name).field(
             "gid",
             found.gid,
             Value::Null,

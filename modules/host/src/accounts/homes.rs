@@ -1,9 +1,9 @@
 //! Creates users' home directories, and predicts them in plans.
 
 use super::{Accounts, DesiredUser, User};
-use crate::files::{Content, Desired, Entry, FileKind, Mode};
+use crate::files::{Content, DesiredPath, Entry, FileKind, Mode};
 use crate::large_content::LargeContent;
-use crate::overlay::{Node, NodeKind, Supposed};
+use crate::overlay::{AssumedAttributes, Node, NodeKind};
 use protocol::outcome::ModuleError;
 use std::path::{Path, PathBuf};
 
@@ -16,13 +16,15 @@ impl Accounts<'_> {
         desired: &DesiredUser,
         default_skeleton: &str,
     ) -> Result<(), ModuleError> {
-        let home = self.host.files().followed(Path::new(&user.entry.home))?;
+        let home = self.host.files().resolve_symlinks(Path::new(&user.entry.home))?;
         if self.host.files().stat_resolved(&home)?.is_some() {
             return Ok(());
         }
         let group = self.primary_group_of(user);
-        let (uid, gid) =
-            (self.host.names().owner(&user.entry.name)?, self.host.names().owning_group(&group)?);
+        let (uid, gid) = (
+            self.host.account_lookup().require_uid(&user.entry.name)?,
+            self.host.account_lookup().require_gid(&group)?,
+        );
         let mode = self.home_mode(desired)?;
         let node = Node {
             kind: NodeKind::Directory,
@@ -36,7 +38,8 @@ impl Accounts<'_> {
         if let Some(creator) = self.host.overlay().plausible_creator_of(&home).map(str::to_owned) {
             // An earlier task may create the directory, and `useradd` does not modify an existing
             // home. Its mode, owner and group are therefore only assumed.
-            let assumed = Some(Supposed { by: creator, mode: true, owner: true, group: true });
+            let assumed =
+                Some(AssumedAttributes { by: creator, mode: true, owner: true, group: true });
             self.host.overlay().nodes.insert(home, Some(Node { supposed: assumed, ..node }));
             return Ok(());
         }
@@ -48,11 +51,11 @@ impl Accounts<'_> {
                 );
             }
         }
-        self.host.overlay().put(home.clone(), node.clone());
+        self.host.overlay().insert(home.clone(), node.clone());
         let skeleton = self
             .host
             .files()
-            .followed(Path::new(desired.skeleton.as_deref().unwrap_or(default_skeleton)))?;
+            .resolve_symlinks(Path::new(desired.skeleton.as_deref().unwrap_or(default_skeleton)))?;
         self.predict_copy(&skeleton, &home, &node)
     }
 
@@ -66,10 +69,10 @@ impl Accounts<'_> {
         {
             return Ok(());
         }
-        for name in self.host.files().names(from)?.unwrap_or_default() {
+        for name in self.host.files().entry_names(from)?.unwrap_or_default() {
             let (source, target) = (from.join(&name), to.join(&name));
             let Some(stat) = self.host.files().stat_resolved(&source)? else { continue };
-            let unknown_cause = self.host.overlay().open.get(&source).cloned();
+            let unknown_cause = self.host.overlay().unknown_content.get(&source).cloned();
             let kind = match stat.kind {
                 FileKind::Directory => NodeKind::Directory,
                 FileKind::Link => NodeKind::Link(stat.target.unwrap_or_default()),
@@ -83,8 +86,11 @@ impl Accounts<'_> {
             };
             self.host
                 .overlay()
-                .put(target.clone(), Node { kind, mode: stat.mode, ..owner.clone() });
-            self.host.overlay().open.extend(unknown_cause.map(|why| (target.clone(), why)));
+                .insert(target.clone(), Node { kind, mode: stat.mode, ..owner.clone() });
+            self.host
+                .overlay()
+                .unknown_content
+                .extend(unknown_cause.map(|why| (target.clone(), why)));
             self.predict_copy(&source, &target, owner)?;
         }
         Ok(())
@@ -93,17 +99,21 @@ impl Accounts<'_> {
     /// Returns the mode of a new home directory, based on the task's umask or `/etc/login.defs`.
     fn home_mode(&mut self, desired: &DesiredUser) -> Result<u32, ModuleError> {
         let octal = |text: String| u32::from_str_radix(text.trim(), 8).ok();
-        let umask =
-            desired.umask.clone().or(self.login_setting("UMASK")?).and_then(octal).unwrap_or(0o022);
+        let umask = desired
+            .umask
+            .clone()
+            .or(self.login_defs_setting("UMASK")?)
+            .and_then(octal)
+            .unwrap_or(0o022);
         Ok(self
-            .login_setting("HOME_MODE")?
+            .login_defs_setting("HOME_MODE")?
             .filter(|_| desired.umask.is_none())
             .and_then(octal)
             .unwrap_or(0o777 & !umask))
     }
 
     /// Creates a user's missing home directory and populates it from the skeleton.
-    pub(super) fn restore_home(
+    pub(super) fn create_missing_home(
         &mut self,
         user: &User,
         desired: &DesiredUser,
@@ -119,53 +129,57 @@ impl Accounts<'_> {
         if let Some(parent) = home.parent() {
             self.host.files().converge(
                 parent,
-                &Desired { entry: Some(Entry::Directory), follow: true, ..Desired::default() },
+                &DesiredPath {
+                    entry: Some(Entry::Directory),
+                    follow: true,
+                    ..DesiredPath::default()
+                },
             )?;
         }
         let owner = if user.planned { user.entry.name.clone() } else { user.entry.uid.to_string() };
         let group = self.primary_group_of(user);
-        let owned = |entry: Entry, mode: Option<u32>| Desired {
+        let desired_for = |entry: Entry, mode: Option<u32>| DesiredPath {
             entry: Some(entry),
             owner: Some(owner.clone()),
             group: Some(group.clone()),
             mode: mode.map(Mode::Bits),
-            ..Desired::default()
+            ..DesiredPath::default()
         };
         let skeleton = PathBuf::from(desired.skeleton.as_deref().unwrap_or("/etc/skel"));
-        self.host.files().converge(&home, &owned(Entry::Directory, Some(mode)))?;
-        self.fill_home(&skeleton, &home, &owned)
+        self.host.files().converge(&home, &desired_for(Entry::Directory, Some(mode)))?;
+        self.copy_skeleton(&skeleton, &home, &desired_for)
     }
 
     /// Recursively copies the skeleton directory `from` into `to`. `desired_for` supplies each
     /// entry's owner and mode.
-    fn fill_home(
+    fn copy_skeleton(
         &mut self,
         from: &Path,
         to: &Path,
-        owned: &dyn Fn(Entry, Option<u32>) -> Desired,
+        desired_for: &dyn Fn(Entry, Option<u32>) -> DesiredPath,
     ) -> Result<(), ModuleError> {
         if self.host.files().stat_followed(from)?.is_none_or(|s| s.kind != FileKind::Directory) {
             return Ok(());
         }
-        for name in self.host.files().names(from)?.unwrap_or_default() {
+        for name in self.host.files().entry_names(from)?.unwrap_or_default() {
             let (source, target) = (from.join(&name), to.join(&name));
             let Some(stat) = self.host.files().stat(&source)? else { continue };
             match stat.kind {
                 FileKind::Directory => {
                     self.host
                         .files()
-                        .converge(&target, &owned(Entry::Directory, Some(stat.mode)))?;
-                    self.fill_home(&source, &target, owned)?;
+                        .converge(&target, &desired_for(Entry::Directory, Some(stat.mode)))?;
+                    self.copy_skeleton(&source, &target, desired_for)?;
                 }
                 FileKind::Link => {
                     let link = stat.target.unwrap_or_default();
-                    self.host.files().converge(&target, &owned(Entry::Link(link), None))?;
+                    self.host.files().converge(&target, &desired_for(Entry::Link(link), None))?;
                 }
                 FileKind::File => {
                     let content = self.host.files().read(&source)?.unwrap_or_default();
                     self.host.files().converge(
                         &target,
-                        &owned(Entry::File(Content::of(content)), Some(stat.mode)),
+                        &desired_for(Entry::File(Content::of(content)), Some(stat.mode)),
                     )?;
                 }
                 _ => {}

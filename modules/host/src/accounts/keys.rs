@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 /// The desired SSH key pair of a user.
 #[derive(Debug, Clone)]
-pub struct KeyPair {
+pub struct DesiredKeyPair {
     /// The path of the private key, absolute or relative to the home directory.
     pub file: PathBuf,
     /// The key type, such as `rsa` or `ed25519`.
@@ -26,7 +26,7 @@ pub struct KeyPair {
 
 /// A user's SSH key. The public key and fingerprint are known only once the key exists.
 #[derive(Debug, Clone, Default)]
-pub struct KeyFound {
+pub struct SshKeyInfo {
     /// The path of the private key.
     pub file: PathBuf,
     /// The public key, as one line.
@@ -37,7 +37,11 @@ pub struct KeyFound {
 
 impl Accounts<'_> {
     /// Ensures that the user has an SSH key.
-    pub fn converge_key(&mut self, user: &User, key: &KeyPair) -> Result<KeyFound, ModuleError> {
+    pub fn converge_key(
+        &mut self,
+        user: &User,
+        key: &DesiredKeyPair,
+    ) -> Result<SshKeyInfo, ModuleError> {
         let file = Path::new(&user.entry.home).join(&key.file);
         let public = PathBuf::from(format!("{}.pub", file.display()));
         self.host.files().refuse_unsafe_symlink(&file)?;
@@ -49,13 +53,15 @@ impl Accounts<'_> {
                 ));
                 return Err(failure.hint("`force: true` replaces it").into());
             }
-            self.host.record(Change::new(Action::Create, "ssh_key", file.to_string_lossy()).field(
-                "type",
-                Value::Null,
-                key.kind.as_str(),
-            ));
+            self.host.record_change(
+                Change::new(Action::Create, "ssh_key", file.to_string_lossy()).field(
+                    "type",
+                    Value::Null,
+                    key.kind.as_str(),
+                ),
+            );
             if !self.host.is_live() {
-                return Ok(KeyFound { file, ..KeyFound::default() });
+                return Ok(SshKeyInfo { file, ..SshKeyInfo::default() });
             }
             self.generate_key_pair(user, key, &file)?;
         }
@@ -68,8 +74,9 @@ impl Accounts<'_> {
             .host
             .query(&Command::new(["ssh-keygen", "-l", "-f", &public.to_string_lossy()]))
             .ok();
-        let fingerprint = output.filter(|o| o.success()).map(|o| o.text().trim().to_string());
-        Ok(KeyFound { file, public: text, fingerprint })
+        let fingerprint =
+            output.filter(|o| o.success()).map(|o| o.stdout_text().trim().to_string());
+        Ok(SshKeyInfo { file, public: text, fingerprint })
     }
 
     /// Generates the key pair at `file` with `ssh-keygen`, creating its directory if needed, and
@@ -77,7 +84,7 @@ impl Accounts<'_> {
     fn generate_key_pair(
         &mut self,
         user: &User,
-        key: &KeyPair,
+        key: &DesiredKeyPair,
         file: &Path,
     ) -> Result<(), ModuleError> {
         let failed = |failed_path: &Path, e: std::io::Error| {
@@ -144,7 +151,7 @@ mod tests {
             ..User::default()
         };
         let passphrase = Some("open sesame".to_string());
-        let key = KeyPair {
+        let key = DesiredKeyPair {
             file: file.clone(),
             kind: "ed25519".into(),
             bits: 0,
@@ -152,7 +159,7 @@ mod tests {
             passphrase,
             force: false,
         };
-        bench.host.begin(true, Vec::new());
+        bench.host.begin_module_run(true, Vec::new());
         bench.host.accounts().converge_key(&user, &key).expect("a key");
         let opens = |with: &str| {
             bench.host.query(&Command::new([

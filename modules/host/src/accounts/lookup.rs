@@ -4,15 +4,18 @@
 //! In a statically linked binary, NSS loads the host's plugins and may crash. Accounts from other
 //! sources (LDAP, SSSD) are looked up with the host's `getent`.
 
+use crate::overlay::creators::HostObject;
 pub use crate::overlay::is_absent;
-use crate::overlay::makers::HostObject;
 use crate::{Command, Host};
 use protocol::outcome::{Failure, ModuleError};
-use protocol::value::{GAP, Value};
+use protocol::value::{UNKNOWN_PLACEHOLDER, Value};
 use std::path::{Path, PathBuf};
 
+#[doc(hidden)]
+pub use crate::compat::accounts_lookup::*;
+
 /// Resolves a host's account names and IDs, including accounts that the plan would create.
-pub struct Names<'a> {
+pub struct AccountResolver<'a> {
     host: &'a mut Host,
 }
 
@@ -28,68 +31,68 @@ struct Account {
 
 /// Selects the user or the group database.
 #[derive(Debug, Clone, Copy, PartialEq)]
-enum Kind {
+enum AccountKind {
     User,
     Group,
 }
 
-impl Kind {
+impl AccountKind {
     fn label(self) -> &'static str {
-        if self == Kind::User { "user" } else { "group" }
+        if self == AccountKind::User { "user" } else { "group" }
     }
     fn database(self) -> &'static str {
-        if self == Kind::User { "passwd" } else { "group" }
+        if self == AccountKind::User { "passwd" } else { "group" }
     }
     /// Returns the overlay's kind for accounts that do not exist yet, but that an earlier task of
     /// the plan may create.
     fn pending_kind(self) -> &'static str {
-        if self == Kind::User { "awaited user" } else { "awaited group" }
+        if self == AccountKind::User { "awaited user" } else { "awaited group" }
     }
     fn parse(self, line: &str) -> Option<Account> {
         let fields: Vec<&str> = line.split(':').collect();
         let id = fields.get(2)?.parse().ok()?;
         let name = fields.first().filter(|name| !name.is_empty())?.to_string();
         match self {
-            Kind::User => Some(Account {
+            AccountKind::User => Some(Account {
                 name,
                 id,
                 group: fields.get(3)?.parse().ok()?,
                 home: fields.get(5).map(PathBuf::from),
             }),
-            Kind::Group => Some(Account { name, id, group: id, home: None }),
+            AccountKind::Group => Some(Account { name, id, group: id, home: None }),
         }
     }
 }
 
-impl<'a> Names<'a> {
+impl<'a> AccountResolver<'a> {
     /// Creates a resolver for the accounts of `host`.
-    pub fn of(host: &'a mut Host) -> Names<'a> {
-        Names { host }
+    pub fn of(host: &'a mut Host) -> AccountResolver<'a> {
+        AccountResolver { host }
     }
 
     /// Resolves a user name or number to a UID. Returns `None` if the user does not exist.
     pub fn user_id(&mut self, user: &str) -> Result<Option<u32>, ModuleError> {
-        self.id(Kind::User, user)
+        self.resolve_id(AccountKind::User, user)
     }
 
     /// Resolves a group name or number to a GID. Returns `None` if the group does not exist.
     pub fn group_id(&mut self, group: &str) -> Result<Option<u32>, ModuleError> {
-        self.id(Kind::Group, group)
+        self.resolve_id(AccountKind::Group, group)
     }
 
     /// Returns the name for a UID, or the UID as a string if no user has it.
     pub fn user_name(&mut self, uid: u32) -> Result<String, ModuleError> {
-        self.name(Kind::User, uid)
+        self.resolve_name(AccountKind::User, uid)
     }
 
     /// Returns the name for a GID, or the GID as a string if no group has it.
     pub fn group_name(&mut self, gid: u32) -> Result<String, ModuleError> {
-        self.name(Kind::Group, gid)
+        self.resolve_name(AccountKind::Group, gid)
     }
 
     /// Returns a user's home directory, or `None` if the user does not exist.
     pub fn home(&mut self, user: &str) -> Result<Option<PathBuf>, ModuleError> {
-        if let Some(state) = self.planned(Kind::User, user) {
+        if let Some(state) = self.planned_state(AccountKind::User, user) {
             if is_absent(state) {
                 return Ok(None);
             }
@@ -97,50 +100,53 @@ impl<'a> Names<'a> {
                 return Ok(Some(PathBuf::from(home)));
             }
         }
-        Ok(self.find(Kind::User, user)?.and_then(|account| account.home))
+        Ok(self.find(AccountKind::User, user)?.and_then(|account| account.home))
     }
 
     /// Returns the GID of the user's primary group.
     pub fn primary_group(&mut self, user: &str) -> Result<Option<u32>, ModuleError> {
-        Ok(self.find(Kind::User, user)?.map(|account| account.group))
+        Ok(self.find(AccountKind::User, user)?.map(|account| account.group))
     }
 
-    /// Resolves a task's `owner` to a UID.
+    /// Resolves a task's `require_uid` to a UID.
     ///
     /// # Errors
     /// Fails if the user does not exist.
-    pub fn owner(&mut self, user: &str) -> Result<u32, ModuleError> {
-        self.user_id(user)?.map_or_else(|| self.missing_account_id(Kind::User, user), Ok)
+    pub fn require_uid(&mut self, user: &str) -> Result<u32, ModuleError> {
+        self.user_id(user)?.map_or_else(|| self.missing_account_id(AccountKind::User, user), Ok)
     }
 
     /// Resolves a task's `group` to a GID.
     ///
     /// # Errors
     /// Fails if the group does not exist.
-    pub fn owning_group(&mut self, group: &str) -> Result<u32, ModuleError> {
-        self.group_id(group)?.map_or_else(|| self.missing_account_id(Kind::Group, group), Ok)
+    pub fn require_gid(&mut self, group: &str) -> Result<u32, ModuleError> {
+        self.group_id(group)?.map_or_else(|| self.missing_account_id(AccountKind::Group, group), Ok)
     }
 
     /// Handles an account that the host lacks. In a plan where its name is unknown or an earlier
     /// task may create it, returns a placeholder ID or `ModuleError::Unknown`; otherwise fails.
-    fn missing_account_id(&mut self, kind: Kind, name: &str) -> Result<u32, ModuleError> {
+    fn missing_account_id(&mut self, kind: AccountKind, name: &str) -> Result<u32, ModuleError> {
         // In a plan, the name itself may be known only after apply.
-        if !self.host.live && name.contains(GAP) {
+        if !self.host.live && name.contains(UNKNOWN_PLACEHOLDER) {
             self.host.overlay.set_state(kind.pending_kind(), name, Value::Null);
             return Ok(placeholder_id(name));
         }
         let label = kind.label();
-        let object =
-            if kind == Kind::User { HostObject::User(name) } else { HostObject::Group(name) };
+        let object = if kind == AccountKind::User {
+            HostObject::User(name)
+        } else {
+            HostObject::Group(name)
+        };
         match self.host.overlay.provider_of(object).map(str::to_owned).filter(|_| !self.host.live) {
-            Some(_) if self.host.is_guessing() => {
+            Some(_) if self.host.allows_assumptions() => {
                 self.host.overlay.set_state(kind.pending_kind(), name, Value::Null);
                 Ok(placeholder_id(name))
             }
-            Some(what) => {
-                Err(ModuleError::Unknown(format!("the {label} `{name}` may be created by {what}")))
-            }
-            None => Err(Names::account_not_found(label, name)),
+            Some(creator) => Err(ModuleError::Unknown(format!(
+                "the {label} `{name}` may be created by {creator}"
+            ))),
+            None => Err(AccountResolver::account_not_found(label, name)),
         }
     }
 
@@ -156,18 +162,18 @@ impl<'a> Names<'a> {
 
     /// Returns the account's state in the plan's overlay, or `None` if it has none or this is an
     /// apply.
-    fn planned(&self, kind: Kind, name: &str) -> Option<&Value> {
+    fn planned_state(&self, kind: AccountKind, name: &str) -> Option<&Value> {
         if self.host.live { None } else { self.host.overlay.state(kind.label(), name) }
     }
 
     /// Resolves an account's name or number to its ID, looking at the plan's overlay first. An
     /// account that the plan creates without an ID gets a placeholder.
-    fn id(&mut self, kind: Kind, name: &str) -> Result<Option<u32>, ModuleError> {
-        let state = self.planned(kind, name).cloned();
+    fn resolve_id(&mut self, kind: AccountKind, name: &str) -> Result<Option<u32>, ModuleError> {
+        let state = self.planned_state(kind, name).cloned();
         if state.as_ref().is_some_and(is_absent) {
             return Ok(None);
         }
-        let key = if kind == Kind::User { "uid" } else { "gid" };
+        let key = if kind == AccountKind::User { "uid" } else { "gid" };
         let declared = state
             .as_ref()
             .and_then(|s| s.get(key))
@@ -184,20 +190,20 @@ impl<'a> Names<'a> {
 
     /// Returns the cached name for an ID, looking it up on first use. An ID without an account is
     /// returned as text.
-    fn name(&mut self, kind: Kind, id: u32) -> Result<String, ModuleError> {
-        if let Some(known) = self.host.cached_account_name(kind.database(), id) {
-            return Ok(known);
+    fn resolve_name(&mut self, kind: AccountKind, id: u32) -> Result<String, ModuleError> {
+        if let Some(cached) = self.host.cached_account_name(kind.database(), id) {
+            return Ok(cached);
         }
-        let name = self.look_up(kind, id)?;
+        let name = self.look_up_name(kind, id)?;
         self.host.cache_account_name(kind.database(), id, &name);
         Ok(name)
     }
 
     /// Resolves an ID to a name through the plan's overlay, the local files and `getent`, in that
     /// order. Falls back to the ID as text.
-    fn look_up(&mut self, kind: Kind, id: u32) -> Result<String, ModuleError> {
+    fn look_up_name(&mut self, kind: AccountKind, id: u32) -> Result<String, ModuleError> {
         let text = id.to_string();
-        let key = if kind == Kind::User { "uid" } else { "gid" };
+        let key = if kind == AccountKind::User { "uid" } else { "gid" };
         let planned = |(name, state): (&str, &Value)| {
             let has_id = state.get(key).and_then(Value::as_int) == Some(id.into())
                 || placeholder_id(name) == id;
@@ -225,7 +231,7 @@ impl<'a> Names<'a> {
 
     /// Finds an account by name in the local files and then, unless the name is a number, through
     /// `getent`.
-    fn find(&mut self, kind: Kind, name: &str) -> Result<Option<Account>, ModuleError> {
+    fn find(&mut self, kind: AccountKind, name: &str) -> Result<Option<Account>, ModuleError> {
         let found = self.find_in_files(kind, |line| line.split(':').next() == Some(name))?;
         if found.is_some() || name.parse::<u32>().is_ok() {
             Ok(found)
@@ -237,7 +243,7 @@ impl<'a> Names<'a> {
     /// Returns the first account in `/etc/passwd` or `/etc/group` whose line `is_match` accepts.
     fn find_in_files(
         &mut self,
-        kind: Kind,
+        kind: AccountKind,
         is_match: impl Fn(&str) -> bool,
     ) -> Result<Option<Account>, ModuleError> {
         let path = Path::new("/etc").join(kind.database());
@@ -249,7 +255,11 @@ impl<'a> Names<'a> {
     }
 
     /// Looks up an account with `getent`, if NSS has sources other than the local files.
-    fn find_with_getent(&mut self, kind: Kind, key: &str) -> Result<Option<Account>, ModuleError> {
+    fn find_with_getent(
+        &mut self,
+        kind: AccountKind,
+        key: &str,
+    ) -> Result<Option<Account>, ModuleError> {
         let services =
             self.host.files().read_if_exists(Path::new("/etc/nsswitch.conf"))?.unwrap_or_default();
         if key.starts_with('-')
@@ -262,7 +272,7 @@ impl<'a> Names<'a> {
             return Ok(None);
         };
         Ok(if output.success() {
-            output.text().lines().find_map(|line| kind.parse(line))
+            output.stdout_text().lines().find_map(|line| kind.parse(line))
         } else {
             None
         })
@@ -280,24 +290,24 @@ fn placeholder_id(name: &str) -> u32 {
 
 /// Returns true if `/etc/nsswitch.conf` lists a source for `database` that requires an NSS plugin.
 fn has_plugin_sources(text: &str, database: &str) -> bool {
-    let known = ["files", "compat", "systemd", "db"];
+    let builtin_sources = ["files", "compat", "systemd", "db"];
     text.lines()
         .filter_map(|line| line.split('#').next()?.split_once(':'))
         .filter(|(name, _)| name.trim() == database)
         .flat_map(|(_, sources)| sources.split_whitespace())
         .any(|source| {
-            !source.starts_with('[') && !source.ends_with(']') && !known.contains(&source)
+            !source.starts_with('[') && !source.ends_with(']') && !builtin_sources.contains(&source)
         })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Blobs;
+    use crate::BlobSource;
     use crate::large_content::LargeContent;
 
     struct Nothing;
-    impl Blobs for Nothing {
+    impl BlobSource for Nothing {
         fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
             Err(ModuleError::failed(hash))
         }
@@ -305,13 +315,16 @@ mod tests {
 
     #[test]
     fn reads_the_databases() {
-        let user = Kind::User.parse("www:x:33:34:web:/var/www:/bin/sh").expect("a user");
+        let user = AccountKind::User.parse("www:x:33:34:web:/var/www:/bin/sh").expect("a user");
         assert_eq!(
             user,
             Account { name: "www".into(), id: 33, group: 34, home: Some("/var/www".into()) }
         );
-        assert_eq!(Kind::Group.parse("adm:x:4:me,you").map(|g| g.id), Some(4));
-        assert_eq!((Kind::User.parse("+@nis::::::"), Kind::User.parse("")), (None, None));
+        assert_eq!(AccountKind::Group.parse("adm:x:4:me,you").map(|g| g.id), Some(4));
+        assert_eq!(
+            (AccountKind::User.parse("+@nis::::::"), AccountKind::User.parse("")),
+            (None, None)
+        );
     }
 
     #[test]
@@ -326,14 +339,14 @@ mod tests {
     fn resolves_root_and_ids_and_refuses_unknown_names() {
         let mut host = Host::new(Box::new(Nothing));
         for live in [false, true] {
-            host.begin(live, Vec::new());
-            let mut names = host.names();
+            host.begin_module_run(live, Vec::new());
+            let mut names = host.account_lookup();
             assert_eq!(names.user_id("root").expect("readable"), Some(0));
             assert_eq!(names.user_id("4711").expect("readable"), Some(4711));
             assert_eq!(names.user_name(0).expect("readable"), "root");
             assert_eq!(names.user_name(4_000_000_001).expect("readable"), "4000000001");
             assert_eq!(names.home("root").expect("readable"), Some("/root".into()));
-            let Err(ModuleError::Failed(failure)) = names.owner("no-such-user") else {
+            let Err(ModuleError::Failed(failure)) = names.require_uid("no-such-user") else {
                 panic!("found a stranger")
             };
             assert_eq!(failure.message, "there is no user `no-such-user` on this host");
@@ -347,17 +360,20 @@ mod tests {
         host.overlay().set_state("group", "known", Value::map([("gid", Value::Int(4711))]));
         host.overlay().set_state("user", "root", Value::map([("state", Value::str("absent"))]));
         assert_eq!(host.expand_home("~new/x"), std::path::Path::new("/home/new/x"));
-        assert_eq!(host.path_names().homes, [("new".to_string(), "/home/new".to_string())]);
-        let mut names = host.names();
-        let uid = names.owner("new").expect("planned");
+        assert_eq!(
+            host.path_expansion_context().homes,
+            [("new".to_string(), "/home/new".to_string())]
+        );
+        let mut names = host.account_lookup();
+        let uid = names.require_uid("new").expect("planned");
         assert_eq!(names.user_name(uid).expect("readable"), "new");
         assert_eq!(names.home("new").expect("readable"), Some("/home/new".into()));
-        assert_eq!(names.owning_group("known").expect("planned"), 4711);
+        assert_eq!(names.require_gid("known").expect("planned"), 4711);
         assert_eq!(names.group_name(4711).expect("readable"), "known");
         assert_eq!(names.user_id("root").expect("readable"), None);
-        host.begin(true, Vec::new());
+        host.begin_module_run(true, Vec::new());
         assert_eq!(
-            host.names().user_id("new").expect("readable"),
+            host.account_lookup().user_id("new").expect("readable"),
             None,
             "a live run sees the host alone"
         );
@@ -366,7 +382,10 @@ mod tests {
     #[test]
     fn unknown_account_may_come_from_an_earlier_command() {
         let mut host = Host::new(Box::new(Nothing));
-        host.execute(&Command::new(["sh", "-c", "install-it"])).expect("planned");
-        assert!(matches!(host.names().owner("no-such-user"), Err(ModuleError::Unknown(_))));
+        host.run_and_record(&Command::new(["sh", "-c", "install-it"])).expect("planned");
+        assert!(matches!(
+            host.account_lookup().require_uid("no-such-user"),
+            Err(ModuleError::Unknown(_))
+        ));
     }
 }

@@ -12,11 +12,14 @@ mod users;
 use super::{Command, Host};
 pub use crate::formats::passwd::{GroupEntry, PasswdEntry, parse_group, parse_passwd};
 pub use groups::{DesiredGroup, Group};
-pub use keys::{KeyFound, KeyPair};
+pub use keys::{DesiredKeyPair, SshKeyInfo};
 pub use protocol::arguments::home_of;
 use protocol::outcome::{Failure, ModuleError};
 use std::path::Path;
 pub use users::{Ageing, DesiredUser, User};
+
+#[doc(hidden)]
+pub use crate::compat::accounts::*;
 
 /// Manages the users and groups of a host.
 pub struct Accounts<'a> {
@@ -57,10 +60,11 @@ pub struct ShadowEntry {
 /// Parses a user's entry from the contents of `/etc/shadow`.
 pub(crate) fn parse_shadow(text: &str, user: &str) -> Option<ShadowEntry> {
     let line = text.lines().find(|l| l.split(':').next() == Some(user))?;
-    let f: Vec<&str> = line.split(':').collect();
-    let days = |field: usize| f.get(field).and_then(|d| d.parse().ok()).filter(|d: &i64| *d >= 0);
+    let fields: Vec<&str> = line.split(':').collect();
+    let days =
+        |field: usize| fields.get(field).and_then(|d| d.parse().ok()).filter(|d: &i64| *d >= 0);
     Some(ShadowEntry {
-        hash: f.get(1)?.to_string(),
+        hash: fields.get(1)?.to_string(),
         least: days(3),
         most: days(4),
         warn: days(5),
@@ -90,7 +94,7 @@ impl Accounts<'_> {
             return None;
         }
         let output = self.host.query(&Command::new(["getent", database, key])).ok()?;
-        output.success().then(|| output.text())
+        output.success().then(|| output.stdout_text())
     }
 
     /// Runs an account program such as `useradd`, except in a plan. Fails with the message
@@ -101,8 +105,8 @@ impl Accounts<'_> {
         stdin: Option<Vec<u8>>,
         error_context: &str,
     ) -> Result<(), ModuleError> {
-        match self.host.perform(&Command { stdin, ..Command::new(argv).whole() })? {
-            Some(output) => output.require(error_context).map(|_| ()),
+        match self.host.run_mutating(&Command { stdin, ..Command::new(argv).uninterruptible() })? {
+            Some(output) => output.require_success(error_context).map(|_| ()),
             None => Ok(()),
         }
     }

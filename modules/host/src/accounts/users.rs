@@ -9,8 +9,8 @@ use super::{
 };
 use crate::Command;
 use crate::files::edit::lines;
-use crate::overlay::makers::HostObject;
-use differences::{ChangeTool, Difference, date, expiry_in_days};
+use crate::overlay::creators::HostObject;
+use differences::{ChangeTool, Difference, expiry_in_days, format_date};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
@@ -96,7 +96,7 @@ impl Accounts<'_> {
     /// Looks up a user by name.
     pub fn user(&mut self, name: &str) -> Result<Option<User>, ModuleError> {
         if let Some(state) = self.host.planned_state(USER, name) {
-            return Ok(from_value(name, &state));
+            return Ok(from_overlay_state(name, &state));
         }
         let mut users = parse_passwd(&self.read_text("/etc/passwd")?);
         if !users.iter().any(|u| u.name == name) {
@@ -129,9 +129,9 @@ impl Accounts<'_> {
             .into_iter()
             .flatten()
         {
-            lines::field(text, |c| c == ':')?;
+            lines::require_single_field(text, |c| c == ':')?;
         }
-        self.host.declare(USER, name, false);
+        self.host.declare_resource(USER, name, false);
         let is_busybox = busybox::is_busybox_host();
         if is_busybox && let Some(shell) = &desired.shell {
             self.warn_if_shell_is_unlisted(shell)?;
@@ -145,21 +145,21 @@ impl Accounts<'_> {
         }
         let differences = self.differences(&user, desired)?;
         if differences.is_empty() {
-            self.restore_home(&user, desired)?;
+            self.create_missing_home(&user, desired)?;
             return Ok(user);
         }
         let mut change = Change::new(Action::Update, USER, name);
         for d in &differences {
             change = change.field(d.name, d.before.clone(), d.after.clone());
         }
-        self.host.record(change);
-        self.modify(&user, desired, &differences)?;
+        self.host.record_change(change);
+        self.modify_user(&user, desired, &differences)?;
         let user = if self.host.is_live() {
             self.verify_user(name, desired)?
         } else {
-            self.predict(name, user, desired)
+            self.predict_user(name, user, desired)
         };
-        self.restore_home(&user, desired)?;
+        self.create_missing_home(&user, desired)?;
         Ok(user)
     }
 
@@ -179,7 +179,7 @@ impl Accounts<'_> {
 
     /// Applies the differences to an existing user with `usermod`, `chage` and `chpasswd`, or their
     /// libuser variants.
-    fn modify(
+    fn modify_user(
         &mut self,
         user: &User,
         desired: &DesiredUser,
@@ -285,11 +285,11 @@ impl Accounts<'_> {
     ///
     /// A missing group is an error, unless an earlier task in the plan may create it. In that case,
     /// the plan either assumes that the group exists or reports the result as unknown.
-    fn group_argument(&mut self, group: &str) -> Result<(String, Option<u32>), ModuleError> {
+    fn resolve_group(&mut self, group: &str) -> Result<(String, Option<u32>), ModuleError> {
         match self.group(group)? {
             Some(found) => Ok((found.name, found.gid)),
             None => match self.host.pending_creator(HostObject::Group(group)) {
-                Some(_) if self.host.is_guessing() => Ok((group.to_string(), None)),
+                Some(_) if self.host.allows_assumptions() => Ok((group.to_string(), None)),
                 Some(why) => Err(ModuleError::Unknown(format!("the group {group} ({why})"))),
                 None => Err(Failure::new(format!("Group {group} does not exist"))
                     .hint("create it first, with the module `group`")
@@ -303,7 +303,7 @@ impl Accounts<'_> {
     fn create_user(&mut self, name: &str, desired: &DesiredUser) -> Result<User, ModuleError> {
         self.require_valid_name(USER, name)?;
         self.require_unused_id(USER, name, desired.uid, desired.non_unique)?;
-        let group = desired.group.as_deref().map(|g| self.group_argument(g)).transpose()?;
+        let group = desired.group.as_deref().map(|g| self.resolve_group(g)).transpose()?;
         let groups = match &desired.groups {
             Some(groups) => {
                 self.wanted_groups(&User { planned: true, ..User::default() }, desired, groups)?
@@ -339,9 +339,9 @@ impl Accounts<'_> {
             change = change.field("password", Value::Null, Value::str(password).into_secret());
         }
         let change = self.host.unknown_if_package_provides(change, HostObject::User(name));
-        self.host.record(change);
+        self.host.record_change(change);
         let uses_same_name_group = group.is_none() && self.group(name)?.is_some();
-        let argv = self.useradd(
+        let argv = self.useradd_argv(
             name,
             desired,
             group.map(|g| g.0).or(uses_same_name_group.then(|| name.to_string())),
@@ -389,7 +389,7 @@ impl Accounts<'_> {
                 ..PasswdEntry::default()
             };
             let group = desired.group.clone().or(shared_group).unwrap_or_else(|| name.to_owned());
-            let user = self.predict(
+            let user = self.predict_user(
                 name,
                 User { entry, ..new_user },
                 &DesiredUser { group: Some(group), ..desired.clone() },
@@ -407,7 +407,7 @@ impl Accounts<'_> {
     fn new_shadow_entry(&mut self, desired: &DesiredUser) -> Result<ShadowEntry, ModuleError> {
         let mut days = |name: &str| -> Result<Option<i64>, ModuleError> {
             Ok(self
-                .login_setting(name)?
+                .login_defs_setting(name)?
                 .and_then(|days| days.parse().ok())
                 .filter(|days| *days >= 0 && !desired.system))
         };
@@ -447,11 +447,11 @@ impl Accounts<'_> {
                     || matches!(d.name, "groups" | "password_expire_account_disable")
             })
             .collect();
-        self.modify(&user, desired, &differences)
+        self.modify_user(&user, desired, &differences)
     }
 
     /// Builds the command line that creates the user: `useradd`, `luseradd` or BusyBox's `adduser`.
-    fn useradd(
+    fn useradd_argv(
         &self,
         name: &str,
         desired: &DesiredUser,
@@ -508,7 +508,7 @@ impl Accounts<'_> {
                 .expires
                 .and_then(expiry_in_days)
                 .into_iter()
-                .flat_map(|days| ["-e".to_string(), date(days)]),
+                .flat_map(|days| ["-e".to_string(), format_date(days)]),
         );
         argv.push(name.into());
         argv
@@ -516,7 +516,7 @@ impl Accounts<'_> {
 
     /// Predicts the user's state after `desired` is applied, stores that state in the overlay, and
     /// returns it.
-    fn predict(&mut self, name: &str, mut user: User, desired: &DesiredUser) -> User {
+    fn predict_user(&mut self, name: &str, mut user: User, desired: &DesiredUser) -> User {
         let group = desired.group.clone().unwrap_or_else(|| self.primary_group_of(&user));
         if desired.group.is_some() {
             let gid = self.group(&group).ok().flatten().and_then(|found| found.gid);
@@ -557,7 +557,7 @@ impl Accounts<'_> {
         ] {
             *current = wanted.map_or(*current, |w| Some(w).filter(|d| *d >= 0));
         }
-        self.host.overlay().set_state(USER, name, to_value(&user, &group));
+        self.host.overlay().set_state(USER, name, to_overlay_state(&user, &group));
         user
     }
 
@@ -565,29 +565,29 @@ impl Accounts<'_> {
     pub fn remove_user(
         &mut self,
         name: &str,
-        with_home: bool,
+        remove_home: bool,
         force: bool,
         local: bool,
     ) -> Result<(), ModuleError> {
-        self.host.declare(USER, name, true);
+        self.host.declare_resource(USER, name, true);
         let Some(user) = self.user(name)? else { return Ok(()) };
         let home = PathBuf::from(&user.entry.home);
         // Unless forced, `userdel` keeps a home directory that belongs to another user.
         let owner = self.host.files().stat(&home).ok().flatten().map(|stat| stat.uid);
         let keeps_home =
             !force && owner.is_some_and(|owner| owner != user.entry.uid) && !user.planned;
-        if with_home && keeps_home {
+        if remove_home && keeps_home {
             self.host
                 .warn(format!("{} was not removed: it does not belong to {name}", home.display()));
-        } else if with_home {
+        } else if remove_home {
             self.host.files().require_no_mounts(&home)?;
         }
         let mut change =
             Change::new(Action::Delete, USER, name).field("uid", user.entry.uid, Value::Null);
-        if with_home && !keeps_home {
+        if remove_home && !keeps_home {
             change = change.field("home", user.entry.home.as_str(), Value::Null);
         }
-        self.host.record(change);
+        self.host.record_change(change);
         let busybox = !has_program("userdel");
         let local = local && has_program("luserdel");
         let program = match (local, busybox) {
@@ -597,12 +597,12 @@ impl Accounts<'_> {
         };
         let mut argv: Vec<String> = vec![program.into()];
         argv.extend((force && program == "userdel").then(|| "-f".to_string()));
-        argv.extend(with_home.then(|| if busybox { "--remove-home" } else { "-r" }.to_string()));
+        argv.extend(remove_home.then(|| if busybox { "--remove-home" } else { "-r" }.to_string()));
         argv.push(name.into());
-        match self.host.perform(&Command::new(argv).whole())? {
+        match self.host.run_mutating(&Command::new(argv).uninterruptible())? {
             // `userdel` exits with 12 if there was no home directory to remove.
             Some(output) if output.code != 12 => {
-                output.require(&format!("cannot remove the user {name}")).map(|_| ())?
+                output.require_success(&format!("cannot remove the user {name}")).map(|_| ())?
             }
             _ => {}
         }
@@ -611,7 +611,7 @@ impl Accounts<'_> {
             self.predict_own_group_removed(name)?;
         } else if self.user(name)?.is_some() {
             return Err(did_not_converge("user", name, &["state".into()]));
-        } else if with_home && !keeps_home && self.host.files().stat(&home)?.is_some() {
+        } else if remove_home && !keeps_home && self.host.files().stat(&home)?.is_some() {
             let failure = Failure::new(format!(
                 "the user {name} was removed, but the home directory {} still exists",
                 home.display()
@@ -631,9 +631,9 @@ fn without_lock_prefix(hash: &str) -> &str {
 
 /// Converts a user to its state in the plan's overlay. IDs that the system has yet to choose are
 /// null.
-fn to_value(user: &User, group: &str) -> Value {
+fn to_overlay_state(user: &User, group: &str) -> Value {
     let PasswdEntry { uid, gid, comment, home, shell, .. } = &user.entry;
-    let number = |planned: bool, n: u32| if planned { Value::Null } else { n.into() };
+    let id_value = |is_unknown: bool, n: u32| if is_unknown { Value::Null } else { n.into() };
     let shadow = |s: &ShadowEntry| {
         let days = [
             ("least", s.least),
@@ -649,8 +649,8 @@ fn to_value(user: &User, group: &str) -> Value {
         )
     };
     Value::map([
-        ("uid", number(user.planned, *uid)),
-        ("gid", number(user.planned_group, *gid)),
+        ("uid", id_value(user.planned, *uid)),
+        ("gid", id_value(user.planned_group, *gid)),
         ("group", group.into()),
         ("comment", comment.as_str().into()),
         ("home", home.as_str().into()),
@@ -661,7 +661,7 @@ fn to_value(user: &User, group: &str) -> Value {
 }
 
 /// Rebuilds a user from its state in the overlay. Returns `None` if the user was removed.
-fn from_value(name: &str, state: &Value) -> Option<User> {
+fn from_overlay_state(name: &str, state: &Value) -> Option<User> {
     let map = state.as_map()?;
     let text = |key: &str| map.get(key).and_then(Value::as_str).unwrap_or_default().to_string();
     let number = |key: &str| map.get(key).and_then(Value::as_int);

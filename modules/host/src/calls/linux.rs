@@ -94,7 +94,7 @@ pub(crate) fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
     ) {
         // `/proc` is not mounted, for example in a chroot.
         Err(error) if error.kind() == io::ErrorKind::NotFound => set_mode_without_proc(path, mode),
-        done => done,
+        result => result,
     }
 }
 
@@ -251,8 +251,8 @@ mod tests {
 
     #[test]
     fn modes_are_set_where_proc_is_not_mounted() {
-        let folder = tempfile::tempdir().unwrap();
-        let [file, below, link] = ["file", "below", "link"].map(|name| folder.path().join(name));
+        let directory = tempfile::tempdir().unwrap();
+        let [file, below, link] = ["file", "below", "link"].map(|name| directory.path().join(name));
         fs::write(&file, "").unwrap();
         fs::create_dir(&below).unwrap();
         std::os::unix::fs::symlink(&file, &link).unwrap();

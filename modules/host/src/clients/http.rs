@@ -10,10 +10,10 @@ mod retry;
 mod tls;
 mod unix_socket;
 
-pub use connections::Connections;
+pub use connections::ConnectionPool;
 pub use environment::matches_no_proxy;
-pub use redirects::{joined, may_forward_credentials};
-pub use retry::pause as pause_before_retry;
+pub use redirects::{join_url, may_forward_credentials};
+pub use retry::retry_delay as pause_before_retry;
 pub use tls::{tls_handshake, verify_certificate_chain};
 
 use crate::Host;
@@ -29,10 +29,10 @@ use ureq::http::{Request as HttpRequest, Uri};
 pub use crate::compat::clients_http::*;
 
 /// The default maximum response size in bytes.
-const LIMIT: u64 = 64 << 30;
+const MAX_RESPONSE_BYTES: u64 = 64 << 30;
 /// The redirect policy of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Redirects {
+pub enum RedirectPolicy {
     /// Follows all redirects, as HTTP specifies.
     All,
     /// Behaves like Python's `urllib`: a modifying request is never resent.
@@ -61,7 +61,7 @@ pub struct Request {
     /// If true, the proxy environment variables are honoured.
     pub use_proxy: bool,
     /// The redirect policy.
-    pub redirects: Redirects,
+    pub redirects: RedirectPolicy,
     /// The user name and password.
     pub login: Option<(String, String)>,
     /// If true, the credentials are sent preemptively. Otherwise they are sent only after a
@@ -91,7 +91,7 @@ pub struct Request {
     pub limit: u64,
     /// A pool of connections to reuse. Only for read-only requests, because a request on a pooled
     /// connection may be sent twice.
-    pub connections: Option<Connections>,
+    pub connections: Option<ConnectionPool>,
 }
 
 impl Request {
@@ -106,7 +106,7 @@ impl Request {
             patience: Duration::MAX,
             validate_certs: true,
             use_proxy: true,
-            redirects: Redirects::All,
+            redirects: RedirectPolicy::All,
             login: None,
             eager_login: true,
             ca_path: None,
@@ -119,7 +119,7 @@ impl Request {
             environment: Vec::new(),
             proxy: None,
             server_name: None,
-            limit: LIMIT,
+            limit: MAX_RESPONSE_BYTES,
             connections: None,
         }
     }
@@ -192,13 +192,13 @@ impl Host {
                 return Err(ModuleError::Unknown(format!(
                     "the response to {} {}",
                     request.method,
-                    without_password(&request.url)
+                    without_credentials(&request.url)
                 )));
             }
             self.require_approval()?;
         }
         let request = Request { environment: self.programs.environment.clone(), ..request.clone() };
-        (self.http)(&request)
+        (self.http_client)(&request)
             .map_err(|error| self.defer_failure(Failure::new(error.to_string()).with("status", -1)))
     }
 
@@ -208,7 +208,7 @@ impl Host {
     /// # Errors
     /// See [`Host::fetch`].
     pub fn send_read_only(&mut self, request: &Request) -> Result<Response, ModuleError> {
-        for tries in 0.. {
+        for retries in 0.. {
             let timeout =
                 self.time_left().map_or(request.timeout, |left| left.min(request.timeout));
             let request = Request {
@@ -216,16 +216,16 @@ impl Host {
                 environment: self.programs.environment.clone(),
                 ..request.clone()
             };
-            let response = (self.http)(&request).map_err(|error| {
+            let response = (self.http_client)(&request).map_err(|error| {
                 let hint = format!(
                     "the request went to {}: is that the right server, and is it running?",
-                    server_of(&request.url)
+                    url_origin(&request.url)
                 );
                 self.defer_failure(Failure::new(error.to_string()).hint(hint).with("status", -1))
             })?;
-            match retry::pause(&request.method, &response, tries) {
+            match retry::retry_delay(&request.method, &response, retries) {
                 Some(pause) if self.time_left().is_none_or(|left| left > pause) => {
-                    self.pause(pause)?
+                    self.sleep(pause)?
                 }
                 _ => return Ok(response),
             }
@@ -251,7 +251,7 @@ impl Host {
     /// # Errors
     /// Fails like [`Host::fetch`], and if the status is not 200.
     pub fn download(&mut self, url: &str) -> Result<LargeContent, ModuleError> {
-        self.download_from(url, true)
+        self.download_with_tls_option(url, true)
     }
 
     /// Downloads the content at a URL, with a timeout of five minutes and any credentials from
@@ -259,7 +259,7 @@ impl Host {
     ///
     /// # Errors
     /// See [`Host::download`].
-    pub fn download_from(
+    pub fn download_with_tls_option(
         &mut self,
         url: &str,
         validate_certs: bool,
@@ -275,7 +275,7 @@ impl Host {
             Some(status) => {
                 let failure = Failure::new(format!(
                     "Failed to download {}: {status} {}",
-                    without_password(url),
+                    without_credentials(url),
                     response.reason
                 ));
                 Err(self.defer_failure(failure.with("status_code", i64::from(status))))
@@ -301,7 +301,7 @@ impl Host {
 }
 
 /// Removes any credentials from a URL, for use in messages.
-pub fn without_password(url: &str) -> String {
+pub fn without_credentials(url: &str) -> String {
     let Some((scheme, rest)) = url.split_once("://") else {
         return url.to_string();
     };
@@ -313,8 +313,8 @@ pub fn without_password(url: &str) -> String {
 }
 
 /// Returns the scheme, host and port of a URL, without credentials.
-fn server_of(url: &str) -> String {
-    let url = without_password(url);
+fn url_origin(url: &str) -> String {
+    let url = without_credentials(url);
     let start = url.find("://").map_or(0, |at| at + 3);
     let end = url[start..].find(['/', '?', '#']).map_or(url.len(), |at| start + at);
     url[..end].to_owned()
@@ -326,7 +326,7 @@ fn percent_decode(path: &str) -> String {
 }
 
 /// A function that sends a request, such as [`send_request`].
-pub(crate) type Client = fn(&Request) -> Result<Response, HttpError>;
+pub(crate) type SendRequestFn = fn(&Request) -> Result<Response, HttpError>;
 
 /// The reason why a request produced no response.
 #[derive(Debug, thiserror::Error)]
@@ -396,35 +396,42 @@ fn certificate_problem(message: &str) -> Option<String> {
 ///
 /// # Errors
 /// Fails if the URL is invalid, the server is unreachable, or the response cannot be read.
-pub fn ask(request: &Request) -> Result<Response, HttpError> {
-    let login = request.login.clone().or_else(|| login_in(&request.url));
+pub fn send_request(request: &Request) -> Result<Response, HttpError> {
+    let login = request.login.clone().or_else(|| url_credentials(&request.url));
     let Some((user, password)) = login else {
-        let Some((user, password)) = environment::netrc(request) else {
-            return send(request, None);
+        let Some((user, password)) = environment::netrc_credentials(request) else {
+            return send_following_redirects(request, None);
         };
         let mut request = request.clone();
         request.headers.retain(|(name, _)| !name.eq_ignore_ascii_case("authorization"));
-        return send(&request, Some(authentication::basic_authorization(&user, &password)));
+        return send_following_redirects(
+            &request,
+            Some(authentication::basic_authorization(&user, &password)),
+        );
     };
-    let first = send(
+    let first_response = send_following_redirects(
         request,
         request.eager_login.then(|| authentication::basic_authorization(&user, &password)),
     )?;
-    let url_without_password = without_password(&request.url);
+    let url_without_password = without_credentials(&request.url);
     // Do not send the password after a redirect to another origin.
-    let may_authenticate = redirects::may_forward_credentials(&url_without_password, &first.url)
-        && !(first.url != url_without_password
-            && request.unredirected.iter().any(|name| name.eq_ignore_ascii_case("authorization")));
-    if first.status != Some(401) || !may_authenticate {
-        return Ok(first);
+    let may_authenticate =
+        redirects::may_forward_credentials(&url_without_password, &first_response.url)
+            && !(first_response.url != url_without_password
+                && request
+                    .unredirected
+                    .iter()
+                    .any(|name| name.eq_ignore_ascii_case("authorization")));
+    if first_response.status != Some(401) || !may_authenticate {
+        return Ok(first_response);
     }
-    let challenges: Vec<&str> = first
+    let challenges: Vec<&str> = first_response
         .headers
         .iter()
         .filter(|(name, _)| name == "www-authenticate")
         .map(|(_, value)| value.as_str())
         .collect();
-    let target = format!("/{}", first.url.splitn(4, '/').nth(3).unwrap_or_default());
+    let target = format!("/{}", first_response.url.splitn(4, '/').nth(3).unwrap_or_default());
     match authentication::answer_challenge(
         &challenges,
         (&user, &password),
@@ -432,16 +439,22 @@ pub fn ask(request: &Request) -> Result<Response, HttpError> {
         &target,
     ) {
         Some(authorization) if !(request.eager_login && authorization.starts_with("Basic")) => {
-            send(&Request { url: first.url.clone(), ..request.clone() }, Some(authorization))
+            send_following_redirects(
+                &Request { url: first_response.url.clone(), ..request.clone() },
+                Some(authorization),
+            )
         }
-        _ => Ok(first),
+        _ => Ok(first_response),
     }
 }
 
 /// Sends a request with an optional `Authorization` value, and follows redirects within the
 /// request's timeout.
-fn send(request: &Request, authorization: Option<String>) -> Result<Response, HttpError> {
-    let mut request = Request { url: without_password(&request.url), ..request.clone() };
+fn send_following_redirects(
+    request: &Request,
+    authorization: Option<String>,
+) -> Result<Response, HttpError> {
+    let mut request = Request { url: without_credentials(&request.url), ..request.clone() };
     request.headers.splice(0..0, authorization.map(|value| ("Authorization".to_owned(), value)));
     let deadline = Instant::now() + request.timeout;
     for _ in 0..=redirects::MAX_REDIRECTS {
@@ -450,7 +463,7 @@ fn send(request: &Request, authorization: Option<String>) -> Result<Response, Ht
         // The path and the query are left out because webhooks and signed URLs keep their secrets
         // there.
         let status = response.as_ref().ok().and_then(|response| response.status);
-        tracing::debug!(method = request.method, server = server_of(&request.url), ?status, elapsed = ?started.elapsed(), "HTTP request");
+        tracing::debug!(method = request.method, server = url_origin(&request.url), ?status, elapsed = ?started.elapsed(), "HTTP request");
         let response = response?;
         match redirects::next_request(
             &request,
@@ -472,7 +485,7 @@ fn send(request: &Request, authorization: Option<String>) -> Result<Response, Ht
 fn exchange(request: &Request) -> Result<Response, HttpError> {
     let uri: Uri =
         request.url.parse().map_err(|e| format!("{:?} is not a valid URL: {e}", request.url))?;
-    let proxy = environment::proxy(request, &uri)?;
+    let proxy = environment::select_proxy(request, &uri)?;
     let proxied = proxy.as_ref().and_then(|proxy| proxy::ProxiedRequest::of(&uri, proxy));
     let proxy = proxy.filter(|_| proxied.is_none());
     let pool = request
@@ -510,7 +523,7 @@ fn exchange(request: &Request) -> Result<Response, HttpError> {
         .map(|(n, v)| (n.as_str().to_string(), String::from_utf8_lossy(v.as_bytes()).into_owned()));
     let mut response = Response {
         status: Some(http_response.status().as_u16()),
-        reason: client.phrase.recorded().unwrap_or_else(|| {
+        reason: client.reason_phrase.recorded().unwrap_or_else(|| {
             http_response.status().canonical_reason().unwrap_or_default().to_string()
         }),
         url: request.url.clone(),
@@ -546,7 +559,7 @@ fn gunzip(body: &[u8], limit: u64) -> std::io::Result<LargeContent> {
 }
 
 /// Extracts the user name and password from a URL.
-pub fn login_in(url: &str) -> Option<(String, String)> {
+pub fn url_credentials(url: &str) -> Option<(String, String)> {
     let rest = url.split_once("://")?.1;
     let authority = &rest[..rest.find(['/', '?', '#']).unwrap_or(rest.len())];
     let (user, password) = authority.rsplit_once('@')?.0.split_once(':')?;

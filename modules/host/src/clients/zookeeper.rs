@@ -25,7 +25,7 @@ const MAX_REMOVAL_DEPTH: usize = 1000;
 /// unbounded tree.
 const MAX_REMOVAL_NODES: usize = 200_000;
 const NO_NODE: i32 = -101;
-const EXISTS: i32 = -110;
+const NODE_EXISTS: i32 = -110;
 
 /// A znode's data and metadata.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -52,13 +52,13 @@ pub trait Stream: Read + Write {
 /// trickling in.
 struct Connection {
     stream: TcpStream,
-    end: Instant,
+    deadline: Instant,
 }
 
 impl Connection {
     /// Returns the time until the deadline as a socket timeout, or `TimedOut` if it has passed.
     fn time_left(&self) -> std::io::Result<Option<Duration>> {
-        let left = self.end.saturating_duration_since(Instant::now());
+        let left = self.deadline.saturating_duration_since(Instant::now());
         if left.is_zero() { Err(std::io::ErrorKind::TimedOut.into()) } else { Ok(Some(left)) }
     }
 }
@@ -82,7 +82,7 @@ impl Write for Connection {
 
 impl Stream for Connection {
     fn begin(&mut self, timeout: Duration) {
-        self.end = Instant::now() + timeout;
+        self.deadline = Instant::now() + timeout;
     }
 }
 
@@ -109,23 +109,24 @@ impl Host {
         login: Option<(&str, &str)>,
         timeout: Duration,
     ) -> Result<Session, ModuleError> {
-        let end = Instant::now() + self.time_left().map_or(timeout, |left| left.min(timeout));
-        let mut why = String::from("no server was specified");
+        let deadline = Instant::now() + self.time_left().map_or(timeout, |left| left.min(timeout));
+        let mut last_error = String::from("no server was specified");
         // An apply retries, because servers may still be starting. A plan tries each server once.
         loop {
             for (name, port) in servers {
                 match Session::open(name, *port, login) {
                     Ok(session) => return Ok(session),
-                    Err(error) => why = format!("{name}:{port}: {error}"),
+                    Err(error) => last_error = format!("{name}:{port}: {error}"),
                 }
             }
-            if !self.is_live() || Instant::now() >= end {
+            if !self.is_live() || Instant::now() >= deadline {
                 break;
             }
-            self.pause(Duration::from_millis(500))?;
+            self.sleep(Duration::from_millis(500))?;
         }
-        Err(self
-            .defer_failure(Failure::new(format!("no ZooKeeper server accepted a session: {why}"))))
+        Err(self.defer_failure(Failure::new(format!(
+            "no ZooKeeper server accepted a session: {last_error}"
+        ))))
     }
 }
 
@@ -133,14 +134,15 @@ impl Session {
     /// Connects to one server, starts a session and, if `login` is given, authenticates with that
     /// scheme and credential.
     fn open(name: &str, port: u16, login: Option<(&str, &str)>) -> Result<Session, SessionError> {
-        let mut last = std::io::Error::other("the host name could not be resolved");
+        let mut last_error = std::io::Error::other("the host name could not be resolved");
         for address in (name, port).to_socket_addrs()? {
             match TcpStream::connect_timeout(&address, REPLY_TIMEOUT) {
                 Ok(stream) => {
-                    let mut session = Session::over(Connection { stream, end: Instant::now() });
-                    let mut hello = RecordWriter::default();
-                    hello.int(0).long(0).int(10_000).long(0).buffer(&[0; 16]);
-                    session.send(&hello.0)?;
+                    let mut session =
+                        Session::from_stream(Connection { stream, deadline: Instant::now() });
+                    let mut connect_request = RecordWriter::default();
+                    connect_request.int(0).long(0).int(10_000).long(0).buffer(&[0; 16]);
+                    session.send(&connect_request.0)?;
                     session.receive()?;
                     if let Some((scheme, credential)) = login {
                         let mut record = RecordWriter::default();
@@ -150,14 +152,14 @@ impl Session {
                     }
                     return Ok(session);
                 }
-                Err(error) => last = error,
+                Err(error) => last_error = error,
             }
         }
-        Err(last.into())
+        Err(last_error.into())
     }
 
     /// Creates a session over an open stream.
-    pub fn over(stream: impl Stream + 'static) -> Session {
+    pub fn from_stream(stream: impl Stream + 'static) -> Session {
         Session { stream: Box::new(stream), xid: 0 }
     }
 
@@ -166,10 +168,10 @@ impl Session {
     /// # Errors
     /// Fails if the server returns an error or disconnects.
     pub fn read(&mut self, path: &str) -> Result<Option<Node>, ModuleError> {
-        let answer = self
+        let reply = self
             .send_request(4, path, |record| _ = record.byte(0))
-            .map_err(|t| operation_error("read", path, &t))?;
-        let Some(bytes) = answer else { return Ok(None) };
+            .map_err(|error| operation_error("read", path, &error))?;
+        let Some(bytes) = reply else { return Ok(None) };
         let mut fields = RecordReader(&bytes);
         let node = (|| Some(Node { data: fields.buffer()?, stat: fields.stat()? }))();
         node.ok_or_else(|| operation_error("read", path, &SessionError::InvalidReply)).map(Some)
@@ -180,10 +182,10 @@ impl Session {
     /// # Errors
     /// Fails if the server returns an error or disconnects.
     pub fn children(&mut self, path: &str) -> Result<Option<Vec<String>>, ModuleError> {
-        let answer = self
+        let reply = self
             .send_request(8, path, |record| _ = record.byte(0))
-            .map_err(|t| operation_error("list", path, &t))?;
-        let Some(bytes) = answer else { return Ok(None) };
+            .map_err(|error| operation_error("list", path, &error))?;
+        let Some(bytes) = reply else { return Ok(None) };
         let mut fields = RecordReader(&bytes);
         let names = (|| {
             let count = fields.int()?;
@@ -227,9 +229,7 @@ impl Session {
         let result = self.send_request(1, path, |record| {
             record.buffer(data).int(1).int(31).text("world").text("anyone").int(0);
         });
-        result
-            .map(|answer| answer.is_some())
-            .map_err(|error| operation_error("create", path, &error))
+        result.map(|reply| reply.is_some()).map_err(|error| operation_error("create", path, &error))
     }
 
     /// Replaces a node's data.
@@ -244,34 +244,38 @@ impl Session {
 
     /// Removes a node and, if `recursive` is true, its descendants.
     pub fn remove(&mut self, path: &str, recursive: bool) -> Result<(), ModuleError> {
-        self.remove_at(path, recursive.then_some(MAX_REMOVAL_DEPTH), &mut MAX_REMOVAL_NODES.clone())
+        self.remove_with_limits(
+            path,
+            recursive.then_some(MAX_REMOVAL_DEPTH),
+            &mut MAX_REMOVAL_NODES.clone(),
+        )
     }
 
     /// Removes a node and, if `max_depth` is `Some`, its descendants to at most that depth. Fails
     /// if the tree is deeper, or has more descendants than `remaining_nodes`.
-    fn remove_at(
+    fn remove_with_limits(
         &mut self,
         path: &str,
-        levels: Option<usize>,
-        left: &mut usize,
+        max_depth: Option<usize>,
+        remaining_nodes: &mut usize,
     ) -> Result<(), ModuleError> {
-        if let Some(levels) = levels {
+        if let Some(max_depth) = max_depth {
             let names = self.children(path)?.unwrap_or_default();
-            if levels == 0 && !names.is_empty() {
+            if max_depth == 0 && !names.is_empty() {
                 return Err(operation_error(
                     "remove",
                     path,
                     &SessionError::Refused("the nodes are nested too deeply"),
                 ));
             }
-            *left = left.checked_sub(names.len()).ok_or_else(|| {
+            *remaining_nodes = remaining_nodes.checked_sub(names.len()).ok_or_else(|| {
                 operation_error("remove", path, &SessionError::Refused("there are too many nodes beneath it for one task: remove some of them first"))
             })?;
             for name in names {
-                self.remove_at(
+                self.remove_with_limits(
                     &format!("{}/{name}", path.trim_end_matches('/')),
-                    Some(levels - 1),
-                    left,
+                    Some(max_depth - 1),
+                    remaining_nodes,
                 )?;
             }
         }
@@ -368,7 +372,7 @@ fn operation_error(action: &str, path: &str, error: &SessionError) -> ModuleErro
 fn describe_error_code(code: i32) -> &'static str {
     match code {
         NO_NODE => "no such node",
-        EXISTS => "it already exists",
+        NODE_EXISTS => "it already exists",
         -4 => "the server lost its connection to the ensemble",
         -102 => "permission denied (see `auth_credential`)",
         -103 => "it was modified concurrently",

@@ -14,7 +14,7 @@
 
 use super::streams::Streams;
 use super::{
-    Command, CommandContext, Output, Running, detach_session, into_output, program_path,
+    Command, CommandContext, Output, RunningProgram, detach_session, into_output, program_path,
     set_environment,
 };
 use protocol::outcome::ModuleError;
@@ -84,7 +84,7 @@ impl ForkServer {
         }
         drop((jobs_end, stdout_writer, stderr_writer));
         socket.write_all(format!("{job}\n").as_bytes())?;
-        let pid = Some(read_number(&socket)?).filter(|pid| *pid > 1).and_then(Pid::from_raw);
+        let pid = Some(read_i32(&socket)?).filter(|pid| *pid > 1).and_then(Pid::from_raw);
         Ok(ForkedJob { pid: pid.ok_or(io::ErrorKind::InvalidData)?, socket, stdout, stderr })
     }
 }
@@ -111,24 +111,28 @@ impl ForkedJob {
             // With this lock, `ChildProcesses::shut_down` either sees the job or prevents it from
             // starting.
             let mut running = children.running();
-            if children.are_ended() {
+            if children.is_shutting_down() {
                 return Err(ModuleError::failed(format!(
                     "`{name}` was not run because the connection to this host ended"
                 )));
             }
-            *running = Some(Running { group: pid, whole: false });
+            *running = Some(RunningProgram { process_group: pid, is_uninterruptible: false });
         }
-        let wait_result = Streams::of_pipes(stdout, stderr).and_then(|mut streams| {
+        let wait_result = Streams::from_pipes(stdout, stderr).and_then(|mut streams| {
             (&socket).write_all(&[0])?;
             socket.set_nonblocking(true)?;
             // The server writes the status with one call, so it is never read in part.
-            let try_wait = || match read_number(&socket) {
+            let try_wait = || match read_i32(&socket) {
                 Ok(status) => Ok(Some(ExitStatus::from_raw(status))),
                 Err(e) if e.kind() == io::ErrorKind::WouldBlock => Ok(None),
                 Err(_) => Err(io::Error::other("the process that started it has been killed")),
             };
-            let wait_result =
-                streams.watch_until(Some(socket.as_fd()), try_wait, context.deadline, children)?;
+            let wait_result = streams.capture_until_exit_with(
+                Some(socket.as_fd()),
+                try_wait,
+                context.deadline,
+                children,
+            )?;
             Ok((wait_result, streams))
         });
         if wait_result.is_err() {
@@ -152,7 +156,7 @@ fn set_timeouts(socket: &UnixStream, context: &CommandContext<'_>) -> io::Result
     socket.set_write_timeout(Some(timeout))
 }
 
-fn read_number(mut socket: &UnixStream) -> io::Result<i32> {
+fn read_i32(mut socket: &UnixStream) -> io::Result<i32> {
     let mut bytes = [0; 4];
     socket.read_exact(&mut bytes)?;
     Ok(i32::from_be_bytes(bytes))

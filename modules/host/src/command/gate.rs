@@ -5,7 +5,7 @@
 //! because apt closes all but the standard streams for its hooks. Stdin is not used, because any
 //! other reader of it would block forever. If this process exits, the gate stays closed.
 
-use super::unbreakable::{self, StartedProgram};
+use super::uninterruptible::{self, StartedProgram};
 use super::{Command, CommandContext, Output, io_error_message};
 use protocol::outcome::ModuleError;
 use rustix::io::{FdFlags, fcntl_dupfd_cloexec, fcntl_setfd};
@@ -20,9 +20,9 @@ const MIN_INHERITED_FD: i32 = 100;
 /// Pauses a program until the agent approves its changes. A hook in the program reports them on one
 /// pipe, and waits for approval on the other.
 #[derive(Debug)]
-pub(crate) struct Gate {
+pub(crate) struct ApprovalGate {
     report: PipeReader,
-    answer: PipeWriter,
+    approval: PipeWriter,
     /// The pipe ends that the program inherits: its hook writes to the first and reads from the
     /// second.
     inherited: [OwnedFd; 2],
@@ -42,27 +42,27 @@ pub(crate) enum GateOutcome {
 /// A program that is waiting at its gate, or has exited before reaching it.
 pub(crate) struct PausedProgram {
     started: StartedProgram,
-    answer: PipeWriter,
+    approval: PipeWriter,
     /// The hook's report of what the program is about to do, or `None` if the program has exited.
     pub(crate) report: Option<String>,
 }
 
-impl Gate {
+impl ApprovalGate {
     /// Creates the pipes. Returns `None` if a hook would be unable to find them.
-    pub(crate) fn new() -> Option<Gate> {
+    pub(crate) fn new() -> Option<ApprovalGate> {
         Path::new("/proc/self/fd").is_dir().then_some(())?;
-        let ((report, report_writer), (answer_reader, answer)) =
+        let ((report, report_writer), (approval_reader, approval)) =
             (io::pipe().ok()?, io::pipe().ok()?);
         let inherited = [
             fcntl_dupfd_cloexec(report_writer, MIN_INHERITED_FD).ok()?,
-            fcntl_dupfd_cloexec(answer_reader, MIN_INHERITED_FD).ok()?,
+            fcntl_dupfd_cloexec(approval_reader, MIN_INHERITED_FD).ok()?,
         ];
-        Some(Gate { report, answer, inherited })
+        Some(ApprovalGate { report, approval, inherited })
     }
 
     /// Returns the hook's shell command. It reports the output of `report_command`, which must
     /// contain no empty lines, and succeeds if the gate is opened.
-    pub(crate) fn script(&self, report_command: &str) -> String {
+    pub(crate) fn hook_script(&self, report_command: &str) -> String {
         let [report_writer, answer_reader] =
             self.inherited.each_ref().map(|end| format!("/proc/$PPID/fd/{}", end.as_raw_fd()));
         format!(
@@ -76,24 +76,24 @@ impl Gate {
         command: &Command,
         context: &CommandContext<'_>,
     ) -> Result<PausedProgram, ModuleError> {
-        let Gate { mut report, answer, inherited } = self;
+        let ApprovalGate { mut report, approval, inherited } = self;
         let status_error = |e: io::Error| {
             ModuleError::failed(format!(
                 "cannot read the status of `{}`: {}",
-                command.line(),
+                command.command_line(),
                 io_error_message(&e)
             ))
         };
-        super::scope::enter();
+        super::systemd_scope::enter();
         inherited
             .iter()
             .try_for_each(|end| fcntl_setfd(end, FdFlags::empty()))
             .map_err(|e| status_error(e.into()))?;
-        let mut started = unbreakable::start(command, context)?;
+        let mut started = uninterruptible::start(command, context)?;
         drop(inherited);
         let received = read_report(&mut started, &mut report);
         context.children.unregister();
-        let mut paused = PausedProgram { started, answer, report: None };
+        let mut paused = PausedProgram { started, approval, report: None };
         match received {
             Ok(received) => paused.report = received,
             Err(e) => {
@@ -131,13 +131,13 @@ impl PausedProgram {
         command: &Command,
         context: &CommandContext<'_>,
     ) -> Result<(GateOutcome, Output), ModuleError> {
-        let PausedProgram { started, mut answer, report } = self;
+        let PausedProgram { started, mut approval, report } = self;
         // Register the program before opening the gate, so that `ChildProcesses::shut_down` either
         // waits for it or keeps the gate closed.
         started.register_as_running(context.children);
-        let is_shutting_down = context.children.are_ended();
-        let has_passed = is_approved && !is_shutting_down && answer.write_all(b"\n").is_ok();
-        drop(answer);
+        let is_shutting_down = context.children.is_shutting_down();
+        let has_passed = is_approved && !is_shutting_down && approval.write_all(b"\n").is_ok();
+        drop(approval);
         let output = started.finish(command, context, None)?;
         match report {
             Some(_) if has_passed => Ok((GateOutcome::Passed, output)),
@@ -153,22 +153,23 @@ impl PausedProgram {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::command::Children;
+    use crate::command::ChildProcesses;
 
     /// Runs `program`, in which `$0` is the hook, and lets `opens` decide at the gate. Returns the
     /// hook's report, the outcome and the output.
     fn run_gated(
         program: &str,
         report_command: &str,
-        opens: impl FnOnce(&Children) -> bool,
+        opens: impl FnOnce(&ChildProcesses) -> bool,
     ) -> Option<(Option<String>, GateOutcome, String)> {
-        let (gate, children) = (Gate::new().expect("pipes"), Children::default());
+        let (gate, children) = (ApprovalGate::new().expect("pipes"), ChildProcesses::default());
         let context = CommandContext { environment: &[], deadline: None, children: &children };
-        let command = Command::new(["sh", "-c", program, &gate.script(report_command)]).whole();
+        let command = Command::new(["sh", "-c", program, &gate.hook_script(report_command)])
+            .uninterruptible();
         let waiting = gate.start(&command, &context).expect("starts");
         let report = waiting.report.clone();
         let (passage, output) = waiting.finish(opens(&children), &command, &context).ok()?;
-        Some((report, passage, output.text()))
+        Some((report, passage, output.stdout_text()))
     }
 
     const PROGRAM: &str = r#"cat; echo before; sh -c "$0" && echo after; true"#;
@@ -211,10 +212,10 @@ mod tests {
 
     #[test]
     fn the_gate_stays_shut_once_the_connection_has_ended() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let file = folder.path().join("done");
+        let directory = tempfile::tempdir().expect("a directory");
+        let file = directory.path().join("done");
         let program = format!(r#"sh -c "$0" && touch {}"#, file.display());
-        assert_eq!(run_gated(&program, "seq 2", |children| !children.end()), None);
+        assert_eq!(run_gated(&program, "seq 2", |children| !children.shut_down()), None);
         assert!(!file.exists());
     }
 }

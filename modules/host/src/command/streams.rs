@@ -1,7 +1,7 @@
 //! Watches a program's output and exit together, so that everything it wrote before exiting is
 //! captured, however busy the host is.
 
-use super::{Children, MAX_OUTPUT_BYTES, TERMINATION_GRACE};
+use super::{ChildProcesses, MAX_OUTPUT_BYTES, TERMINATION_GRACE};
 use crate::calls::open_pidfd;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
@@ -21,35 +21,35 @@ const MAX_CONSECUTIVE_READS: usize = 16;
 /// A program's stdout or stderr, with the output captured from it.
 #[derive(Default)]
 pub(super) struct Stream {
-    from: Option<File>,
+    pipe: Option<File>,
     pub(super) captured: Vec<u8>,
     /// True if the output was truncated.
-    pub(super) cut: bool,
+    pub(super) is_truncated: bool,
 }
 
 impl Stream {
     /// Wraps a pipe and makes it non-blocking.
     fn of(pipe: Option<impl Into<OwnedFd>>) -> io::Result<Stream> {
-        let from = pipe.map(|pipe| File::from(pipe.into()));
-        if let Some(from) = &from {
-            fcntl_setfl(from, fcntl_getfl(from)? | OFlags::NONBLOCK)?;
+        let file = pipe.map(|pipe| File::from(pipe.into()));
+        if let Some(file) = &file {
+            fcntl_setfl(file, fcntl_getfl(file)? | OFlags::NONBLOCK)?;
         }
-        Ok(Stream { from, ..Stream::default() })
+        Ok(Stream { pipe: file, ..Stream::default() })
     }
 
     /// Reads what is available without blocking, keeping at most `MAX_OUTPUT_BYTES` bytes in all.
     fn read(&mut self, buffer: &mut [u8]) {
         for _ in 0..MAX_CONSECUTIVE_READS {
-            let Some(from) = &mut self.from else { return };
-            match from.read(buffer) {
+            let Some(pipe) = &mut self.pipe else { return };
+            match pipe.read(buffer) {
                 Ok(length @ 1..) => {
                     let bytes_to_keep = length.min(MAX_OUTPUT_BYTES - self.captured.len());
                     self.captured.extend_from_slice(&buffer[..bytes_to_keep]);
-                    self.cut |= bytes_to_keep < length;
+                    self.is_truncated |= bytes_to_keep < length;
                 }
                 Err(e) if e.kind() == io::ErrorKind::Interrupted => {}
                 Err(e) if e.kind() == io::ErrorKind::WouldBlock => return,
-                Ok(0) | Err(_) => self.from = None,
+                Ok(0) | Err(_) => self.pipe = None,
             }
         }
     }
@@ -57,11 +57,11 @@ impl Stream {
     /// Hands the pipe to a background thread that discards further output, so that a daemon holding
     /// it does not stall.
     fn discard_in_background(&mut self) {
-        if let Some(mut from) = self.from.take() {
+        if let Some(mut pipe) = self.pipe.take() {
             std::thread::spawn(move || {
-                let set_blocking = fcntl_getfl(&from)
-                    .and_then(|flags| fcntl_setfl(&from, flags - OFlags::NONBLOCK));
-                set_blocking.is_ok().then(|| io::copy(&mut from, &mut io::sink()))
+                let set_blocking = fcntl_getfl(&pipe)
+                    .and_then(|flags| fcntl_setfl(&pipe, flags - OFlags::NONBLOCK));
+                set_blocking.is_ok().then(|| io::copy(&mut pipe, &mut io::sink()))
             });
         }
     }
@@ -85,7 +85,7 @@ impl Streams {
     }
 
     /// Takes the stdout and stderr pipes of a process that is not a child of this one.
-    pub(super) fn of_pipes(out: PipeReader, err: PipeReader) -> io::Result<Streams> {
+    pub(super) fn from_pipes(out: PipeReader, err: PipeReader) -> io::Result<Streams> {
         Ok(Streams {
             out: Stream::of(Some(out))?,
             err: Stream::of(Some(err))?,
@@ -96,26 +96,31 @@ impl Streams {
     /// Collects output until the program exits, killing it after `deadline`, and then until its
     /// streams close, unless a daemon keeps them open. Returns the exit status and whether the
     /// program timed out.
-    pub(super) fn watch(
+    pub(super) fn capture_until_exit(
         &mut self,
         child: &mut Child,
         deadline: Option<Instant>,
-        children: &Children,
+        children: &ChildProcesses,
     ) -> io::Result<(ExitStatus, bool)> {
         let exit_fd = open_pidfd(child.id());
-        self.watch_until(exit_fd.as_ref().map(AsFd::as_fd), || child.try_wait(), deadline, children)
+        self.capture_until_exit_with(
+            exit_fd.as_ref().map(AsFd::as_fd),
+            || child.try_wait(),
+            deadline,
+            children,
+        )
     }
 
     /// Like `capture_until_exit`, for any process. `try_wait` returns its exit status once it has
     /// exited, and `exit_fd`, if there is one, then becomes readable.
-    pub(super) fn watch_until(
+    pub(super) fn capture_until_exit_with(
         &mut self,
         exit_fd: Option<BorrowedFd<'_>>,
         mut try_wait: impl FnMut() -> io::Result<Option<ExitStatus>>,
         deadline: Option<Instant>,
-        children: &Children,
+        children: &ChildProcesses,
     ) -> io::Result<(ExitStatus, bool)> {
-        let mut pause =
+        let mut poll_interval =
             if exit_fd.is_some() { Duration::from_secs(60) } else { Duration::from_micros(500) };
         let mut terminated_at: Option<Instant> = None;
         let status = loop {
@@ -126,15 +131,16 @@ impl Streams {
             if let Some(status) = status {
                 break status;
             }
-            let next = match terminated_at {
+            let next_signal_at = match terminated_at {
                 None => deadline,
                 Some(signalled_at) => Some(signalled_at + TERMINATION_GRACE),
             };
-            let time_left = next
-                .map_or(pause, |next| next.saturating_duration_since(Instant::now()).min(pause));
+            let time_left = next_signal_at.map_or(poll_interval, |next| {
+                next.saturating_duration_since(Instant::now()).min(poll_interval)
+            });
             self.wait(exit_fd, time_left)?;
             if exit_fd.is_none() {
-                pause = (pause * 2).min(Duration::from_millis(20));
+                poll_interval = (poll_interval * 2).min(Duration::from_millis(20));
             }
             match terminated_at {
                 None if deadline.is_some_and(|deadline| Instant::now() >= deadline) => {
@@ -151,7 +157,7 @@ impl Streams {
             children.signal(Signal::KILL);
         }
         let exited_at = Instant::now();
-        while self.are_open()
+        while self.is_any_open()
             && exited_at.elapsed() < TERMINATION_GRACE
             && self.wait(None, TRAILING_OUTPUT_TIMEOUT)?
         {
@@ -167,23 +173,25 @@ impl Streams {
         self.err.read(&mut self.buffer);
     }
 
-    fn are_open(&self) -> bool {
-        self.out.from.is_some() || self.err.from.is_some()
+    fn is_any_open(&self) -> bool {
+        self.out.pipe.is_some() || self.err.pipe.is_some()
     }
 
     /// Waits until there is output to read or the program exits. Returns false on timeout.
-    fn wait(&self, exit_fd: Option<BorrowedFd<'_>>, time: Duration) -> io::Result<bool> {
+    fn wait(&self, exit_fd: Option<BorrowedFd<'_>>, timeout: Duration) -> io::Result<bool> {
         let streams = [&self.out, &self.err]
             .into_iter()
-            .filter_map(|stream| stream.from.as_ref())
+            .filter_map(|stream| stream.pipe.as_ref())
             .map(AsFd::as_fd);
         let mut poll_fds: Vec<PollFd<'_>> = streams
             .chain(exit_fd.as_ref().map(AsFd::as_fd))
             .map(|fd| PollFd::from_borrowed_fd(fd, PollFlags::IN))
             .collect();
-        let time =
-            Timespec { tv_sec: time.as_secs().cast_signed(), tv_nsec: time.subsec_nanos().into() };
-        match poll(&mut poll_fds, Some(&time)) {
+        let timeout = Timespec {
+            tv_sec: timeout.as_secs().cast_signed(),
+            tv_nsec: timeout.subsec_nanos().into(),
+        };
+        match poll(&mut poll_fds, Some(&timeout)) {
             Ok(ready) => Ok(ready > 0),
             Err(rustix::io::Errno::INTR) => Ok(true),
             Err(e) => Err(e.into()),

@@ -9,7 +9,7 @@ fn run_command(command: &Command) -> Result<Output, ModuleError> {
         &CommandContext {
             environment: &[("T".into(), "task".into())],
             deadline: None,
-            children: &Children::default(),
+            children: &ChildProcesses::default(),
         },
     )
 }
@@ -35,7 +35,7 @@ fn reports_exit_status() {
     ] {
         let output = run_command(&sh(script)).expect("runs");
         assert_eq!(
-            (output.code, output.text().as_str(), output.errors().as_str()),
+            (output.code, output.stdout_text().as_str(), output.stderr_text().as_str()),
             (code, stdout, stderr),
             "{script}"
         );
@@ -45,14 +45,14 @@ fn reports_exit_status() {
 #[test]
 fn programs_of_modules_are_found_whatever_path_a_task_sets() {
     let environment = [("PATH".to_string(), "/nowhere".to_string())];
-    let around = CommandContext {
+    let context = CommandContext {
         environment: &environment,
         deadline: None,
-        children: &Children::default(),
+        children: &ChildProcesses::default(),
     };
     let command = Command::new(["sh", "-c", "printf %s \"$PATH\""]);
-    assert_eq!(run(&command, &around).expect("found").text(), "/nowhere");
-    assert!(failure(run(&Command { of_task: true, ..command }, &around)).contains("not found"));
+    assert_eq!(run(&command, &context).expect("found").stdout_text(), "/nowhere");
+    assert!(failure(run(&Command { of_task: true, ..command }, &context)).contains("not found"));
 }
 
 #[test]
@@ -63,17 +63,18 @@ fn takes_input_environment_and_directory() {
         environment: vec![("T".into(), "own".into())],
         ..sh("cat; printf ' %s %s' \"$T\" \"$PWD\"")
     };
-    assert_eq!(run_command(&command).expect("runs").text(), "in own /");
+    assert_eq!(run_command(&command).expect("runs").stdout_text(), "in own /");
 }
 
 #[test]
 fn transfers_large_input_and_output_without_deadlock() {
-    let much = vec![b'x'; 3 << 20];
-    let command = Command { stdin: Some(much.clone()), ..sh("cat; head -c 1000000 /dev/zero >&2") };
+    let large_input = vec![b'x'; 3 << 20];
+    let command =
+        Command { stdin: Some(large_input.clone()), ..sh("cat; head -c 1000000 /dev/zero >&2") };
     let output = run_command(&command).expect("runs");
     assert_eq!(
         (output.stdout.len(), output.stderr.len(), output.cut),
-        (much.len(), 1_000_000, false)
+        (large_input.len(), 1_000_000, false)
     );
 }
 
@@ -107,7 +108,7 @@ fn does_not_wait_for_a_daemon_left_behind() {
     let started = Instant::now();
     let output = run_command(&sh("sleep 5 & head -c 60000 /dev/zero; echo started")).expect("runs");
     assert_eq!(
-        (output.stdout.len(), output.text().ends_with("started\n")),
+        (output.stdout.len(), output.stdout_text().ends_with("started\n")),
         (60_008, true),
         "all that was written by its end"
     );
@@ -116,29 +117,29 @@ fn does_not_wait_for_a_daemon_left_behind() {
 
 #[test]
 fn another_thread_can_kill_it() {
-    let children = Arc::new(Children::default());
+    let children = Arc::new(ChildProcesses::default());
     let other = Arc::clone(&children);
     let ender = std::thread::spawn(move || {
         std::thread::sleep(Duration::from_millis(200));
-        other.end();
+        other.shut_down();
     });
-    let around = CommandContext { environment: &[], deadline: None, children: &children };
-    assert!(failure(run(&sh("sleep 60"), &around)).contains("connection to this host ended"));
+    let context = CommandContext { environment: &[], deadline: None, children: &children };
+    assert!(failure(run(&sh("sleep 60"), &context)).contains("connection to this host ended"));
     ender.join().expect("ends");
-    assert!(failure(run(&sh("true"), &around)).contains("was not run"));
+    assert!(failure(run(&sh("true"), &context)).contains("was not run"));
 }
 
 #[test]
 fn searches_sbin_directories() {
     let all = "/usr/local/bin:/usr/bin:/bin:/usr/local/sbin:/usr/sbin:/sbin";
-    for (own, expected) in [
+    for (inherited_path, expected) in [
         ("", all),
         (
             "/opt/x:/bin:/usr/bin",
             "/opt/x:/bin:/usr/bin:/usr/local/bin:/usr/local/sbin:/usr/sbin:/sbin",
         ),
     ] {
-        assert_eq!(search_path(own.into()), expected);
+        assert_eq!(with_standard_directories(inherited_path.into()), expected);
     }
 }
 
@@ -147,7 +148,7 @@ fn dies_with_its_parent() {
     // The parent-death signal is sent when the spawning thread exits, just as when the whole
     // process does.
     let start = || {
-        let children = Children::default();
+        let children = ChildProcesses::default();
         spawn(
             &sh("sleep 60"),
             &CommandContext { environment: &[], deadline: None, children: &children },
@@ -185,10 +186,18 @@ fn quotes_and_splits_as_a_shell() {
         ("", vec![]),
         ("it\"'\"s", vec!["it's"]),
     ] {
-        let found = words(line).expect("complete");
+        let found = split_words(line).expect("complete");
         assert_eq!(found, split);
-        assert_eq!(words(&Command::new(found.clone()).line()).expect("quoted"), found);
+        assert_eq!(
+            split_words(&Command::new(found.clone()).command_line()).expect("quoted"),
+            found
+        );
     }
-    assert!(words("a 'b").is_err() && words("a \\").is_err() && words("\"").is_err());
-    assert_eq!(Command::new(["echo", "it's", "", "/a-b"]).line(), r"echo 'it'\''s' '' /a-b");
+    assert!(
+        split_words("a 'b").is_err() && split_words("a \\").is_err() && split_words("\"").is_err()
+    );
+    assert_eq!(
+        Command::new(["echo", "it's", "", "/a-b"]).command_line(),
+        r"echo 'it'\''s' '' /a-b"
+    );
 }

@@ -1,7 +1,7 @@
 //! Facts about disks: block devices with their partitions, links and holders, and LVM.
 
 use super::sysfs::Device;
-use super::{Facts, line, put};
+use super::{Facts, insert_fact, read_trimmed};
 use protocol::value::{Map, Value};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -23,14 +23,14 @@ pub(super) fn gather(facts: &mut Facts) {
         .map(|(kind, directory)| (kind, links_by_device(Path::new(directory))))
         .collect();
     let block = Device::at("/sys/block");
-    let names = block.names_in(".");
-    links.insert("masters", masters(&block, &names));
-    put(facts, "devices", devices(&block, &names, &links));
+    let names = block.list_directory(".");
+    links.insert("masters", masters_by_device(&block, &names));
+    insert_fact(facts, "devices", devices_fact(&block, &names, &links));
     let list = |names: &Vec<String>| Value::list(names.iter().map(Value::str));
     let by_kind = links.iter().map(|(kind, names)| {
         (*kind, Value::map(names.iter().map(|(device, names)| (device, list(names)))))
     });
-    put(facts, "device_links", Value::map(by_kind));
+    insert_fact(facts, "device_links", Value::map(by_kind));
 }
 
 /// Returns the names of the symlinks in a directory, grouped by target device.
@@ -49,11 +49,11 @@ fn links_by_device(directory: &Path) -> BTreeMap<String, Vec<String>> {
 }
 
 /// Maps each block device to the RAID or device mapper devices that are built on it.
-fn masters(block: &Device, names: &[String]) -> BTreeMap<String, Vec<String>> {
+fn masters_by_device(block: &Device, names: &[String]) -> BTreeMap<String, Vec<String>> {
     let mut found: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for master in names {
-        for part in block.names_in(&format!("{master}/slaves")) {
-            found.entry(part).or_default().push(master.clone());
+        for member in block.list_directory(&format!("{master}/slaves")) {
+            found.entry(member).or_default().push(master.clone());
         }
     }
     found
@@ -68,7 +68,7 @@ fn links_of(links: &Links, device: &str) -> Value {
     )
 }
 
-fn devices(block: &Device, names: &[String], links: &Links) -> Map {
+fn devices_fact(block: &Device, names: &[String], links: &Links) -> Map {
     // Skip memory-only devices, which are not hardware. Virtual devices backed by files or other
     // disks are kept.
     let is_virtual = |name: &str| {
@@ -80,45 +80,49 @@ fn devices(block: &Device, names: &[String], links: &Links) -> Map {
     names
         .iter()
         .filter(|name| !is_virtual(name))
-        .map(|name| (Value::str(name), device_fact(&block.below(name), name, links).into()))
+        .map(|name| (Value::str(name), device_fact(&block.subdirectory(name), name, links).into()))
         .collect()
 }
 
 /// Builds the entry of the `devices` fact for one block device from its sysfs directory.
 fn device_fact(directory: &Device, name: &str, links: &Links) -> Map {
-    let text = |file: &str| directory.line(file);
-    let sectors: u64 = directory.number("size").unwrap_or(0);
+    let text = |file: &str| directory.attribute(file);
+    let sectors: u64 = directory.numeric_attribute("size").unwrap_or(0);
     let mut device = Map::default();
-    put(&mut device, "virtual", 1);
-    put(&mut device, "links", links_of(links, name));
+    insert_fact(&mut device, "virtual", 1);
+    insert_fact(&mut device, "links", links_of(links, name));
     for (fact, file) in [
         ("vendor", "device/vendor"),
         ("model", "device/model"),
         ("sas_address", "device/sas_address"),
         ("sas_device_handle", "device/sas_device_handle"),
     ] {
-        put(&mut device, fact, text(file));
+        insert_fact(&mut device, fact, text(file));
     }
     for (fact, file) in [("serial", "device/serial"), ("wwn", "device/wwid")] {
         if let Some(value) = text(file) {
-            put(&mut device, fact, value);
+            insert_fact(&mut device, fact, value);
         }
     }
-    put(&mut device, "removable", text("removable"));
-    put(&mut device, "support_discard", text("queue/discard_granularity"));
-    put(&mut device, "rotational", text("queue/rotational"));
-    put(&mut device, "scheduler_mode", scheduler(&text("queue/scheduler").unwrap_or_default()));
-    put(&mut device, "sectors", sectors);
-    put(&mut device, "sectorsize", text("queue/logical_block_size"));
-    put(&mut device, "size", format_size(sectors * 512));
-    put(&mut device, "host", "");
-    put(&mut device, "holders", holders(directory));
-    put(&mut device, "partitions", partitions(directory, name, links));
+    insert_fact(&mut device, "removable", text("removable"));
+    insert_fact(&mut device, "support_discard", text("queue/discard_granularity"));
+    insert_fact(&mut device, "rotational", text("queue/rotational"));
+    insert_fact(
+        &mut device,
+        "scheduler_mode",
+        active_scheduler(&text("queue/scheduler").unwrap_or_default()),
+    );
+    insert_fact(&mut device, "sectors", sectors);
+    insert_fact(&mut device, "sectorsize", text("queue/logical_block_size"));
+    insert_fact(&mut device, "size", format_size(sectors * 512));
+    insert_fact(&mut device, "host", "");
+    insert_fact(&mut device, "holders", holders(directory));
+    insert_fact(&mut device, "partitions", partitions(directory, name, links));
     device
 }
 
 /// Returns the active scheduler, which is the bracketed one in `none [mq-deadline]`.
-fn scheduler(text: &str) -> &str {
+fn active_scheduler(text: &str) -> &str {
     text.split_once('[').and_then(|(_, rest)| rest.split_once(']')).map_or("", |(name, _)| name)
 }
 
@@ -126,29 +130,33 @@ fn scheduler(text: &str) -> &str {
 /// name.
 fn holders(device: &Device) -> Vec<String> {
     let name = |holder: String| {
-        let mapper_name = line(Path::new("/sys/block").join(&holder).join("dm/name"));
+        let mapper_name = read_trimmed(Path::new("/sys/block").join(&holder).join("dm/name"));
         mapper_name.filter(|_| holder.starts_with("dm-")).unwrap_or(holder)
     };
-    device.names_in("holders").into_iter().map(name).collect()
+    device.list_directory("holders").into_iter().map(name).collect()
 }
 
 fn partitions(device: &Device, name: &str, links: &Links) -> Map {
-    let mut names = device.names_in(".");
-    names.retain(|n| n.starts_with(name) && device.line(&format!("{n}/partition")).is_some());
+    let mut names = device.list_directory(".");
+    names.retain(|n| n.starts_with(name) && device.attribute(&format!("{n}/partition")).is_some());
     let uuids = |part: &str| {
         links.get("uuids").and_then(|l| l.get(part)).and_then(|names| names.first()).cloned()
     };
     let partition_fact = |part: String| {
-        let directory = device.below(&part);
-        let number = |file: &str| directory.number::<u64>(file).unwrap_or(0);
+        let directory = device.subdirectory(&part);
+        let number = |file: &str| directory.numeric_attribute::<u64>(file).unwrap_or(0);
         let mut map = Map::default();
-        put(&mut map, "links", links_of(links, &part));
-        put(&mut map, "start", number("start").to_string());
-        put(&mut map, "sectors", number("size"));
-        put(&mut map, "sectorsize", device.number::<i64>("queue/logical_block_size"));
-        put(&mut map, "size", format_size(number("size") * 512));
-        put(&mut map, "uuid", uuids(&part));
-        put(&mut map, "holders", holders(&directory));
+        insert_fact(&mut map, "links", links_of(links, &part));
+        insert_fact(&mut map, "start", number("start").to_string());
+        insert_fact(&mut map, "sectors", number("size"));
+        insert_fact(
+            &mut map,
+            "sectorsize",
+            device.numeric_attribute::<i64>("queue/logical_block_size"),
+        );
+        insert_fact(&mut map, "size", format_size(number("size") * 512));
+        insert_fact(&mut map, "uuid", uuids(&part));
+        insert_fact(&mut map, "holders", holders(&directory));
         (Value::str(&part), map.into())
     };
     names.into_iter().map(partition_fact).collect()
@@ -187,7 +195,7 @@ mod tests {
 
     #[test]
     fn disk_with_partitions_and_holders() {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         for (file, text) in [
             ("sda/size", "4096\n"),
             ("sda/queue/logical_block_size", "512\n"),
@@ -199,13 +207,17 @@ mod tests {
             ("sda/sda_other/size", "1\n"),
             ("md9/slaves/sda1", ""),
         ] {
-            let path = folder.path().join(file);
+            let path = directory.path().join(file);
             std::fs::create_dir_all(path.parent().unwrap()).unwrap();
             std::fs::write(path, text).unwrap();
         }
-        let block = Device::at(folder.path());
-        let names = block.names_in(".");
-        let devices = devices(&block, &names, &Links::from([("masters", masters(&block, &names))]));
+        let block = Device::at(directory.path());
+        let names = block.list_directory(".");
+        let devices = devices_fact(
+            &block,
+            &names,
+            &Links::from([("masters", masters_by_device(&block, &names))]),
+        );
         let fact_text = |fact: &str| {
             devices.get("sda").and_then(|disk| disk.get(fact)).map(Value::to_string).unwrap()
         };
@@ -219,12 +231,15 @@ mod tests {
 
     #[test]
     fn links_and_schedulers() {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         for (name, target) in [("a\\x20b", "../../sda1"), ("c", "../../sda1"), ("d", "../../sdb")] {
-            std::os::unix::fs::symlink(target, folder.path().join(name)).unwrap();
+            std::os::unix::fs::symlink(target, directory.path().join(name)).unwrap();
         }
-        let links = links_by_device(folder.path());
+        let links = links_by_device(directory.path());
         assert_eq!((links["sda1"].join("|"), links["sdb"].join("|")), ("a b|c".into(), "d".into()));
-        assert_eq!((scheduler("none [mq-deadline] kyber"), scheduler("none")), ("mq-deadline", ""));
+        assert_eq!(
+            (active_scheduler("none [mq-deadline] kyber"), active_scheduler("none")),
+            ("mq-deadline", "")
+        );
     }
 }

@@ -1,21 +1,21 @@
 //! Hardware facts: processors, memory, mounts, disks and DMI.
 
 use super::sysfs::Device;
-use super::{Facts, disks, mounted, put, read};
+use super::{Facts, disks, insert_fact, mount_facts, read_or_empty};
 use protocol::value::Value;
 use std::collections::{HashMap, HashSet};
 
 pub(super) fn gather(facts: &mut Facts) {
-    let allowed = std::thread::available_parallelism().map_or(1, usize::from);
-    for (name, value) in processors(&read("/proc/cpuinfo"), allowed) {
-        put(facts, name, value);
+    let usable_cpus = std::thread::available_parallelism().map_or(1, usize::from);
+    for (name, value) in parse_cpuinfo(&read_or_empty("/proc/cpuinfo"), usable_cpus) {
+        insert_fact(facts, name, value);
     }
-    memory(facts, &read("/proc/meminfo"));
-    put(facts, "mounts", mounted::gather());
+    add_memory_facts(facts, &read_or_empty("/proc/meminfo"));
+    insert_fact(facts, "mounts", mount_facts::gather());
     disks::gather(facts);
     dmi_facts(facts);
-    let uptime = read("/proc/uptime");
-    put(
+    let uptime = read_or_empty("/proc/uptime");
+    insert_fact(
         facts,
         "uptime_seconds",
         uptime.split('.').next().and_then(|s| s.parse::<i64>().ok()).unwrap_or_default(),
@@ -24,7 +24,7 @@ pub(super) fn gather(facts: &mut Facts) {
 
 /// Parses `/proc/cpuinfo` into the processor facts. `usable_cpus` is how many processors this
 /// process may use.
-fn processors(cpuinfo: &str, allowed: usize) -> Vec<(&'static str, Value)> {
+fn parse_cpuinfo(cpuinfo: &str, usable_cpus: usize) -> Vec<(&'static str, Value)> {
     let mut processor_list = Vec::new();
     let mut sockets = HashSet::new();
     let (mut cores, mut siblings, mut vcpus) = (1, 1, 0);
@@ -60,12 +60,12 @@ fn processors(cpuinfo: &str, allowed: usize) -> Vec<(&'static str, Value)> {
         ("processor_cores", cores.into()),
         ("processor_threads_per_core", threads.into()),
         ("processor_vcpus", (threads * count * cores).into()),
-        ("processor_nproc", allowed.into()),
+        ("processor_nproc", usable_cpus.into()),
         ("flags", Value::list(flags)),
     ]
 }
 
-fn memory(facts: &mut Facts, meminfo: &str) {
+fn add_memory_facts(facts: &mut Facts, meminfo: &str) {
     let kib: HashMap<&str, i64> = meminfo
         .lines()
         .filter_map(|l| l.split_once(':'))
@@ -78,13 +78,13 @@ fn memory(facts: &mut Facts, meminfo: &str) {
         ("swaptotal_mb", "SwapTotal"),
         ("swapfree_mb", "SwapFree"),
     ] {
-        put(facts, name, mib(key));
+        insert_fact(facts, name, mib(key));
     }
     let free_without_caches = mib("MemFree") + mib("Cached") + mib("Buffers");
     let numbers =
         |pairs: &[(&str, i64)]| Value::map(pairs.iter().map(|(k, v)| (*k, Value::Int(*v))));
     let (total, free) = (mib("MemTotal"), mib("MemFree"));
-    put(
+    insert_fact(
         facts,
         "memory_mb",
         Value::map([
@@ -128,9 +128,13 @@ fn dmi_facts(facts: &mut Facts) {
         ("product_version", "product_version"),
         ("system_vendor", "sys_vendor"),
     ] {
-        put(facts, name, dmi.line(file).unwrap_or_else(|| "NA".into()));
+        insert_fact(facts, name, dmi.attribute(file).unwrap_or_else(|| "NA".into()));
     }
-    put(facts, "form_factor", dmi.line("chassis_type").map_or("NA", |number| form_factor(&number)));
+    insert_fact(
+        facts,
+        "form_factor",
+        dmi.attribute("chassis_type").map_or("NA", |number| form_factor(&number)),
+    );
 }
 
 /// Returns the name of a chassis type, by its number in SMBIOS (DMTF DSP0134, "System Enclosure or
@@ -159,7 +163,7 @@ mod tests {
     fn processor_facts() {
         let info = "processor\t: 0\nvendor_id\t: GenuineIntel\nmodel name\t: X\nphysical id\t: 0\nsiblings\t: 4\ncpu cores\t: 2\nflags\t\t: fpu vme\n\nprocessor\t: 1\nvendor_id\t: GenuineIntel\nmodel name\t: X\nphysical id\t: 0\nsiblings\t: 4\ncpu cores\t: 2\n";
         let found: HashMap<_, _> =
-            processors(info, 2).into_iter().map(|(k, v)| (k, v.to_string())).collect();
+            parse_cpuinfo(info, 2).into_iter().map(|(k, v)| (k, v.to_string())).collect();
         assert_eq!(found["processor"], "['0', 'GenuineIntel', 'X', '1', 'GenuineIntel', 'X']");
         assert_eq!(
             (
@@ -175,7 +179,7 @@ mod tests {
     #[test]
     fn memory_facts() {
         let mut facts = Facts::default();
-        memory(
+        add_memory_facts(
             &mut facts,
             "MemTotal:       4096 kB\nMemFree:        1024 kB\nBuffers: 1024 kB\nCached: 1024 kB\nSwapTotal: 0 kB\n",
         );

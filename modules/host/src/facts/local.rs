@@ -13,7 +13,7 @@ impl Host {
     pub(super) fn local_facts(&mut self, directory: &Path) -> Result<Map, ModuleError> {
         let mut found = Map::default();
         // A directory that is missing or unreadable has no facts.
-        let names = self.files().names(directory).ok().flatten().unwrap_or_default();
+        let names = self.files().entry_names(directory).ok().flatten().unwrap_or_default();
         for file in names
             .iter()
             .map(|name| directory.join(name))
@@ -45,21 +45,22 @@ impl Host {
     /// Reads or runs a fact file and returns its value. The error is Ansible's message.
     fn local_fact(&mut self, file: &Path) -> Result<Value, String> {
         use std::os::unix::fs::PermissionsExt;
-        let shown = file.display();
-        let metadata = std::fs::metadata(file)
-            .map_err(|e| format!("Could not stat fact ({shown}): {}", python_os_error(&e, file)))?;
+        let display_path = file.display();
+        let metadata = std::fs::metadata(file).map_err(|e| {
+            format!("Could not stat fact ({display_path}): {}", python_os_error(&e, file))
+        })?;
         let text = match metadata.permissions().mode() & 0o111 {
-            0 => super::read(file),
+            0 => super::read_or_empty(file),
             _ => match self.query(&Command::new([file.to_string_lossy()])) {
-                Ok(output) if output.success() => output.text(),
+                Ok(output) if output.success() => output.stdout_text(),
                 Ok(output) => {
                     return Err(format!(
-                        "Failure executing fact script ({shown}), rc: {}, err: {}",
+                        "Failure executing fact script ({display_path}), rc: {}, err: {}",
                         output.code,
-                        output.errors()
+                        output.stderr_text()
                     ));
                 }
-                Err(_) => return Err(format!("Could not execute fact script ({shown})")),
+                Err(_) => return Err(format!("Could not execute fact script ({display_path})")),
             },
         };
         parse_fact(&text, file)
@@ -68,15 +69,15 @@ impl Host {
 
 /// Parses the content or output of a fact file as JSON or INI. The error is Ansible's message.
 fn parse_fact(text: &str, file: &Path) -> Result<Value, String> {
-    let shown = file.display();
+    let display_path = file.display();
     if let Ok(json) = serde_json::from_str::<serde_json::Value>(text) {
         return Ok(Value::from_json(&json));
     }
-    let sections = Ini::read(text).ok_or_else(|| {
-        format!("error loading facts as JSON or ini - please check content: {shown}")
+    let sections = Ini::parse(text).ok_or_else(|| {
+        format!("error loading facts as JSON or ini - please check content: {display_path}")
     })?;
     sections.facts().map_err(|why| {
-        format!("error loading facts as ini - please check content: {shown} ({why})")
+        format!("error loading facts as ini - please check content: {display_path} ({why})")
     })
 }
 
@@ -94,7 +95,7 @@ struct Ini(Vec<(String, Vec<(String, String)>)>);
 impl Ini {
     /// Parses INI text. Returns `None` if a line is neither a section, an entry within one, nor the
     /// continuation of an entry.
-    fn read(text: &str) -> Option<Ini> {
+    fn parse(text: &str) -> Option<Ini> {
         let mut sections: Vec<(String, Vec<(String, String)>)> =
             vec![("DEFAULT".into(), Vec::new())];
         let mut current = None;
@@ -107,9 +108,9 @@ impl Ini {
                 value.push('\n');
                 value.push_str(line.text);
             } else if let Some(name) = line.section() {
-                let known = sections.iter().position(|(n, _)| n == name);
-                current = Some(known.unwrap_or(sections.len()));
-                if known.is_none() {
+                let existing_index = sections.iter().position(|(n, _)| n == name);
+                current = Some(existing_index.unwrap_or(sections.len()));
+                if existing_index.is_none() {
                     sections.push((name.to_owned(), Vec::new()));
                 }
             } else {
@@ -124,14 +125,14 @@ impl Ini {
     /// Returns every section, merged with the defaults and with `%(name)s` expanded. Fails on
     /// invalid interpolation.
     fn facts(&self) -> Result<Value, String> {
-        let common = self.0.first().map(|(_, entries)| entries.clone()).unwrap_or_default();
+        let defaults = self.0.first().map(|(_, entries)| entries.clone()).unwrap_or_default();
         let mut facts = Map::default();
         for (name, section_entries) in self.0.iter().skip(1) {
-            let mut all: indexmap::IndexMap<String, String> = common.iter().cloned().collect();
-            all.extend(section_entries.iter().cloned());
+            let mut merged: indexmap::IndexMap<String, String> = defaults.iter().cloned().collect();
+            merged.extend(section_entries.iter().cloned());
             let mut entries = Map::default();
-            for (key, value) in &all {
-                entries.insert(Value::str(key), interpolate(value, &all, 0)?.into());
+            for (key, value) in &merged {
+                entries.insert(Value::str(key), interpolate(value, &merged, 0)?.into());
             }
             facts.insert(Value::str(name), entries.into());
         }
@@ -143,7 +144,7 @@ impl Ini {
 /// deep.
 fn interpolate(
     value: &str,
-    all: &indexmap::IndexMap<String, String>,
+    entries: &indexmap::IndexMap<String, String>,
     depth: usize,
 ) -> Result<String, String> {
     let (mut out, mut rest) = (String::new(), value);
@@ -160,9 +161,9 @@ fn interpolate(
                 false => format!("'%' must be followed by '%' or '(', found: '%{tail}'"),
             });
         };
-        let found = all.get(&name.to_lowercase()).filter(|_| depth < 10);
+        let found = entries.get(&name.to_lowercase()).filter(|_| depth < 10);
         let found = found.ok_or_else(|| format!("Bad value substitution: `{name}`"))?;
-        out.push_str(&interpolate(found, all, depth + 1)?);
+        out.push_str(&interpolate(found, entries, depth + 1)?);
         rest = after;
     }
     out.push_str(rest);
@@ -175,7 +176,7 @@ mod tests {
 
     #[test]
     fn ini_as_python_reads_it() {
-        let facts = |text: &str| Ini::read(text).map(|ini| ini.facts().map(|v| v.to_string()));
+        let facts = |text: &str| Ini::parse(text).map(|ini| ini.facts().map(|v| v.to_string()));
         let good = |text: &str, wanted: &str| {
             assert_eq!(facts(text), Some(Ok(wanted.to_owned())), "{text}")
         };

@@ -1,7 +1,7 @@
 //! LVM facts, gathered with the LVM tools.
 
 use super::super::{Command, Host};
-use super::{Facts, put};
+use super::{Facts, insert_fact};
 use protocol::value::{Map, Value};
 
 /// The output options shared by `vgs`, `lvs` and `pvs`.
@@ -10,29 +10,30 @@ const REPORT_OPTIONS: [&str; 4] = ["--noheadings", "--nosuffix", "--units=g", "-
 impl Host {
     pub(super) fn lvm_facts(&mut self, facts: &mut Facts) {
         let can_query = rustix::process::geteuid().is_root() && self.has_program("vgs");
-        let table = |host: &mut Host, tool: &str, columns: &str| -> Option<Vec<Vec<String>>> {
-            let mut words = vec![tool];
-            words.extend(REPORT_OPTIONS);
-            words.extend(["-o", columns]);
-            let output =
-                host.query(&Command::new(words)).ok().filter(super::super::Output::success)?;
-            Some(
-                output
-                    .text()
-                    .lines()
-                    .map(|l| l.trim().split(',').map(str::to_owned).collect())
-                    .collect(),
-            )
-        };
+        let query_table =
+            |host: &mut Host, tool: &str, columns: &str| -> Option<Vec<Vec<String>>> {
+                let mut argv = vec![tool];
+                argv.extend(REPORT_OPTIONS);
+                argv.extend(["-o", columns]);
+                let output =
+                    host.query(&Command::new(argv)).ok().filter(super::super::Output::success)?;
+                Some(
+                    output
+                        .stdout_text()
+                        .lines()
+                        .map(|l| l.trim().split(',').map(str::to_owned).collect())
+                        .collect(),
+                )
+            };
         let found = if can_query {
-            table(self, "vgs", "vg_name,pv_count,lv_count,vg_size,vg_free")
+            query_table(self, "vgs", "vg_name,pv_count,lv_count,vg_size,vg_free")
         } else {
             None
         };
-        let Some(groups) = found else { return put(facts, "lvm", "N/A") };
-        let volumes = table(self, "lvs", "lv_name,vg_name,lv_size").unwrap_or_default();
-        let disks = table(self, "pvs", "pv_name,vg_name,pv_size,pv_free").unwrap_or_default();
-        put(facts, "lvm", lvm_fact(&groups, &volumes, &disks));
+        let Some(groups) = found else { return insert_fact(facts, "lvm", "N/A") };
+        let volumes = query_table(self, "lvs", "lv_name,vg_name,lv_size").unwrap_or_default();
+        let disks = query_table(self, "pvs", "pv_name,vg_name,pv_size,pv_free").unwrap_or_default();
+        insert_fact(facts, "lvm", lvm_fact(&groups, &volumes, &disks));
     }
 }
 

@@ -4,7 +4,7 @@ mod disks;
 mod hardware;
 mod local;
 mod lvm;
-pub mod mounted;
+pub mod mount_facts;
 mod network;
 mod platform;
 mod python;
@@ -15,11 +15,14 @@ mod virtualization;
 use super::Host;
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
-pub use python::DISCOVERED;
+pub use python::INTERPRETER_FACT;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
-pub use subsets::Choice;
+pub use subsets::FactSelection;
+
+#[doc(hidden)]
+pub use crate::compat::facts::*;
 
 /// A group of facts that is gathered together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,30 +34,30 @@ pub enum Subset {
     Virtual,
 }
 
-const ALL: [Subset; 4] = [Subset::Min, Subset::Hardware, Subset::Network, Subset::Virtual];
+const ALL_SUBSETS: [Subset; 4] = [Subset::Min, Subset::Hardware, Subset::Network, Subset::Virtual];
 
 /// The `gather_subset` names of whole subsets.
-const GROUPS: [&str; 4] = ["min", "hardware", "network", "virtual"];
+const SUBSET_NAMES: [&str; 4] = ["min", "hardware", "network", "virtual"];
 
 impl Subset {
     /// Returns the subsets that `gather_subset` selects.
     ///
     /// # Errors
     /// Fails on the first unknown name.
-    pub fn chosen(names: &[String]) -> Result<Vec<Subset>, String> {
+    pub fn from_gather_subset(names: &[String]) -> Result<Vec<Subset>, String> {
         let (mut wanted, mut excluded, mut explicit) = (Vec::new(), Vec::new(), Vec::new());
         for name in names {
             let (is_negated, name) =
                 name.strip_prefix('!').map_or((false, name.as_str()), |n| (true, n));
             let subsets: &[Subset] = match name {
                 // `!all` keeps `min`; only `!min` excludes it.
-                "all" if is_negated => &ALL[1..],
-                "all" => &ALL,
+                "all" if is_negated => &ALL_SUBSETS[1..],
+                "all" => &ALL_SUBSETS,
                 _ => {
                     let subset = Subset::subset_of(name)
                         .ok_or_else(|| format!("there are no facts called `{name}`"))?;
                     // Excluding one fact does not exclude the rest of its subset.
-                    if is_negated && !GROUPS.contains(&name) {
+                    if is_negated && !SUBSET_NAMES.contains(&name) {
                         continue;
                     }
                     &[subset]
@@ -69,10 +72,10 @@ impl Subset {
             }
         }
         if names.is_empty() {
-            wanted.extend(ALL);
+            wanted.extend(ALL_SUBSETS);
         }
         wanted.push(Subset::Min);
-        Ok(ALL
+        Ok(ALL_SUBSETS
             .into_iter()
             .filter(|s| wanted.contains(s) && (explicit.contains(s) || !excluded.contains(s)))
             .collect())
@@ -80,26 +83,27 @@ impl Subset {
 
     /// Returns the parts of the `min` subset that `gather_subset` lists individually alongside
     /// `!min`, or `None` if it does not restrict `min` that way.
-    pub fn parts(names: &[String]) -> Option<Vec<&str>> {
+    pub fn selected_min_parts(names: &[String]) -> Option<Vec<&str>> {
         let excludes_min = names.iter().any(|name| name == "!min");
-        let single = |name: &&str| *name != "min" && Subset::subset_of(name) == Some(Subset::Min);
-        let parts: Vec<&str> = names.iter().map(String::as_str).filter(single).collect();
+        let is_min_part =
+            |name: &&str| *name != "min" && Subset::subset_of(name) == Some(Subset::Min);
+        let parts: Vec<&str> = names.iter().map(String::as_str).filter(is_min_part).collect();
         (excludes_min && !parts.is_empty() && !names.iter().any(|name| name == "min"))
             .then_some(parts)
     }
 
     /// Returns true if a fact of the `min` subset belongs to `part`, or to a part that it depends
     /// on.
-    pub fn is_part(fact: &str, part: &str) -> bool {
+    pub fn is_fact_in_part(fact: &str, part: &str) -> bool {
         subsets::prerequisites(part)
             .iter()
             .chain([&part])
-            .any(|part| Subset::belongs_to_subset(fact, part))
+            .any(|part| Subset::is_fact_directly_in_part(fact, part))
     }
 
     /// Returns true if a fact belongs to the `gather_subset` name `part` itself, ignoring its
     /// dependencies.
-    fn belongs_to_subset(fact: &str, part: &str) -> bool {
+    fn is_fact_directly_in_part(fact: &str, part: &str) -> bool {
         let prefixes: &[&str] = match part {
             "caps" => &["system_capabilities"],
             "chroot" => &["is_chroot"],
@@ -200,12 +204,12 @@ impl Subset {
 /// Facts, keyed by name without the `ansible_` prefix.
 pub(super) type Facts = Map;
 
-fn put(facts: &mut Facts, name: &str, value: impl Into<Value>) {
+fn insert_fact(facts: &mut Facts, name: &str, value: impl Into<Value>) {
     facts.insert(Value::str(name), value.into());
 }
 
 /// Reads an open file to its end as text.
-fn text_of(file: File) -> Option<String> {
+fn read_to_text(file: File) -> Option<String> {
     let mut bytes = Vec::with_capacity(4096);
     // A bare `File` would first query its size, which is meaningless for the kernel's virtual
     // files.
@@ -217,18 +221,22 @@ fn text_of(file: File) -> Option<String> {
 }
 
 /// Reads a file as text. Returns an empty string if it is unreadable.
-fn read(path: impl AsRef<Path>) -> String {
-    File::open(path).ok().and_then(text_of).unwrap_or_default()
+fn read_or_empty(path: impl AsRef<Path>) -> String {
+    File::open(path).ok().and_then(read_to_text).unwrap_or_default()
 }
 
 /// Returns a file's trimmed text, or `None` if it is unreadable or empty.
-fn line(path: impl AsRef<Path>) -> Option<String> {
-    Some(read(path).trim().to_owned()).filter(|text| !text.is_empty())
+fn read_trimmed(path: impl AsRef<Path>) -> Option<String> {
+    Some(read_or_empty(path).trim().to_owned()).filter(|text| !text.is_empty())
 }
 
 impl Host {
     /// Gathers the facts of these subsets, keyed by name without the `ansible_` prefix.
-    pub fn facts(&mut self, subsets: &[Subset], fact_path: &Path) -> Result<Map, ModuleError> {
+    pub fn gather_facts(
+        &mut self,
+        subsets: &[Subset],
+        fact_path: &Path,
+    ) -> Result<Map, ModuleError> {
         let mut facts = Facts::default();
         for subset in subsets {
             match subset {
@@ -244,7 +252,7 @@ impl Host {
                     self.user_facts(&mut facts);
                     self.clock_facts(&mut facts);
                     let local = self.local_facts(fact_path)?;
-                    put(&mut facts, "local", local);
+                    insert_fact(&mut facts, "local", local);
                     self.python_facts(&mut facts);
                 }
                 Subset::Hardware => {
@@ -261,38 +269,38 @@ impl Host {
     fn user_facts(&mut self, facts: &mut Facts) {
         use rustix::process::{getegid, geteuid, getgid, getuid};
         let ids = [("real_user_id", getuid().as_raw()), ("effective_user_id", geteuid().as_raw())];
-        ids.into_iter().for_each(|(name, id)| put(facts, name, id));
-        put(facts, "real_group_id", getgid().as_raw());
-        put(facts, "effective_group_id", getegid().as_raw());
+        ids.into_iter().for_each(|(name, id)| insert_fact(facts, name, id));
+        insert_fact(facts, "real_group_id", getgid().as_raw());
+        insert_fact(facts, "effective_group_id", getegid().as_raw());
         let uid = getuid().as_raw();
-        let users = super::accounts::parse_passwd(&read("/etc/passwd"));
+        let users = super::accounts::parse_passwd(&read_or_empty("/etc/passwd"));
         let user = users.into_iter().find(|u| u.uid == uid).unwrap_or_default();
         let id = if user.name.is_empty() {
-            self.variable("USER").unwrap_or_else(|| uid.to_string())
+            self.env_var("USER").unwrap_or_else(|| uid.to_string())
         } else {
             user.name
         };
-        put(facts, "user_id", id);
-        put(facts, "user_uid", uid);
-        put(facts, "user_gid", getgid().as_raw());
+        insert_fact(facts, "user_id", id);
+        insert_fact(facts, "user_uid", uid);
+        insert_fact(facts, "user_gid", getgid().as_raw());
         for (name, value) in
             [("user_gecos", user.comment), ("user_dir", user.home), ("user_shell", user.shell)]
         {
-            put(facts, name, value);
+            insert_fact(facts, name, value);
         }
         let mut environment: Map = std::env::vars_os()
             .map(|(k, v)| (Value::str(k.to_string_lossy()), Value::str(v.to_string_lossy())))
             .collect();
         environment
             .extend(self.programs.environment.iter().map(|(k, v)| (Value::str(k), Value::str(v))));
-        put(facts, "env", environment);
+        insert_fact(facts, "env", environment);
     }
 
     fn clock_facts(&mut self, facts: &mut Facts) {
         let (utc_offset, zone) = self.time_zone();
         let now =
             std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
-        put(facts, "date_time", platform::date_time(now, utc_offset, &zone));
+        insert_fact(facts, "date_time", platform::date_time_fact(now, utc_offset, &zone));
     }
 }
 
@@ -303,10 +311,10 @@ mod tests {
     #[test]
     fn subsets() {
         let chosen = |names: &[&str]| {
-            Subset::chosen(&names.iter().map(|n| n.to_string()).collect::<Vec<_>>())
+            Subset::from_gather_subset(&names.iter().map(|n| n.to_string()).collect::<Vec<_>>())
         };
-        assert_eq!(chosen(&[]).unwrap(), ALL);
-        assert_eq!(chosen(&["all"]).unwrap(), ALL);
+        assert_eq!(chosen(&[]).unwrap(), ALL_SUBSETS);
+        assert_eq!(chosen(&["all"]).unwrap(), ALL_SUBSETS);
         assert_eq!(chosen(&["!all"]).unwrap(), [Subset::Min]);
         assert_eq!(chosen(&["!all", "!min", "network"]).unwrap(), [Subset::Network]);
         assert_eq!(
@@ -326,7 +334,7 @@ mod tests {
     #[test]
     fn individual_parts_of_the_min_subset() {
         let parts = |names: &[&str]| {
-            Subset::parts(&names.iter().map(|n| n.to_string()).collect::<Vec<_>>())
+            Subset::selected_min_parts(&names.iter().map(|n| n.to_string()).collect::<Vec<_>>())
                 .map(|parts| parts.join(" "))
         };
         assert_eq!(parts(&["!all", "!min", "pkg_mgr", "network"]).as_deref(), Some("pkg_mgr"));
@@ -342,7 +350,7 @@ mod tests {
             ("system_capabilities", "platform", false),
             ("os_family", "service_mgr", true),
         ] {
-            assert_eq!(Subset::is_part(fact, part), belongs, "{fact} {part}");
+            assert_eq!(Subset::is_fact_in_part(fact, part), belongs, "{fact} {part}");
         }
     }
 }

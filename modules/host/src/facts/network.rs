@@ -1,7 +1,7 @@
 //! Facts about network interfaces, addresses and routes, from netlink and `/sys/class/net`.
 
 use super::sysfs::Device;
-use super::{Facts, put, read};
+use super::{Facts, insert_fact, read_or_empty};
 use crate::calls::route_netlink_request;
 use protocol::value::{Map, Value};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -10,7 +10,7 @@ use std::path::Path;
 /// One address of one interface.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Address {
-    index: u32,
+    interface_index: u32,
     label: Option<String>,
     address: IpAddr,
     prefix: u8,
@@ -27,7 +27,7 @@ struct Route {
 }
 
 pub(super) fn gather(facts: &mut Facts) {
-    let addresses = addresses().unwrap_or_default();
+    let addresses = query_addresses().unwrap_or_default();
     let mut names: Vec<String> = std::fs::read_dir("/sys/class/net")
         .into_iter()
         .flatten()
@@ -36,25 +36,32 @@ pub(super) fn gather(facts: &mut Facts) {
         .collect();
     names.retain(|n| Path::new("/sys/class/net").join(n).is_dir());
     names.sort();
-    let routes = [default_v4(&read("/proc/net/route")), default_v6(&read("/proc/net/ipv6_route"))];
+    let routes = [
+        default_ipv4_route(&read_or_empty("/proc/net/route")),
+        default_ipv6_route(&read_or_empty("/proc/net/ipv6_route")),
+    ];
     for (fact, route) in ["default_ipv4", "default_ipv6"].into_iter().zip(routes) {
-        put(facts, fact, route.map(|r| default_fact(&r, &addresses)).unwrap_or_default());
+        insert_fact(
+            facts,
+            fact,
+            route.map(|r| default_route_fact(&r, &addresses)).unwrap_or_default(),
+        );
     }
-    let listed = |v4: bool| -> Vec<String> {
+    let non_loopback_addresses = |v4: bool| -> Vec<String> {
         let wanted = |a: &&Address| a.address.is_ipv4() == v4 && !a.address.is_loopback();
         addresses.iter().filter(wanted).map(|a| a.address.to_string()).collect()
     };
-    put(facts, "all_ipv4_addresses", listed(true));
-    put(facts, "all_ipv6_addresses", listed(false));
-    put(
+    insert_fact(facts, "all_ipv4_addresses", non_loopback_addresses(true));
+    insert_fact(facts, "all_ipv6_addresses", non_loopback_addresses(false));
+    insert_fact(
         facts,
         "locally_reachable_ips",
-        locally_reachable_ips(&addresses, &read("/proc/net/fib_trie")),
+        locally_reachable_ips(&addresses, &read_or_empty("/proc/net/fib_trie")),
     );
     for name in &names {
-        put(facts, &name.replace(['-', '.', ':'], "_"), interface(name, &addresses));
+        insert_fact(facts, &name.replace(['-', '.', ':'], "_"), interface_fact(name, &addresses));
     }
-    put(facts, "interfaces", names);
+    insert_fact(facts, "interfaces", names);
 }
 
 /// Builds the `locally_reachable_ips` fact: the host's own addresses, and the ranges that the
@@ -66,16 +73,16 @@ fn locally_reachable_ips(addresses: &[Address], routes: &str) -> Value {
         .collect();
     let mut v6: Vec<String> =
         addresses.iter().filter(|a| a.address.is_ipv6()).map(|a| a.address.to_string()).collect();
-    let mut all: Vec<String> = Vec::new();
+    let mut v4_entries: Vec<String> = Vec::new();
     v4.sort();
     v4.dedup();
-    all.extend(v4.iter().map(Ipv4Addr::to_string));
-    all.extend(local_ranges(routes));
-    all.sort();
-    all.dedup();
+    v4_entries.extend(v4.iter().map(Ipv4Addr::to_string));
+    v4_entries.extend(local_ranges(routes));
+    v4_entries.sort();
+    v4_entries.dedup();
     v6.sort();
     v6.dedup();
-    Value::map([("ipv4", Value::from(all)), ("ipv6", Value::from(v6))])
+    Value::map([("ipv4", Value::from(v4_entries)), ("ipv6", Value::from(v6))])
 }
 
 /// Extracts the local address ranges from `/proc/net/fib_trie`. Each is a `/x host|link LOCAL` line
@@ -97,10 +104,10 @@ fn local_ranges(routes: &str) -> Vec<String> {
     found
 }
 
-fn kind_of(device: &Device) -> &'static str {
-    match device.line("type").as_deref() {
-        _ if device.below("bridge").exists() => "bridge",
-        _ if device.below("bonding").exists() => "bonding",
+fn interface_type(device: &Device) -> &'static str {
+    match device.attribute("type").as_deref() {
+        _ if device.subdirectory("bridge").exists() => "bridge",
+        _ if device.subdirectory("bonding").exists() => "bonding",
         Some("1") => "ether",
         Some("32") => "infiniband",
         Some("512") => "ppp",
@@ -110,48 +117,52 @@ fn kind_of(device: &Device) -> &'static str {
     }
 }
 
-fn interface(name: &str, addresses: &[Address]) -> Map {
+fn interface_fact(name: &str, addresses: &[Address]) -> Map {
     let directory = Path::new("/sys/class/net").join(name);
     let device = Device::at(&directory);
-    let kind = kind_of(&device);
+    let kind = interface_type(&device);
     let mut map = Map::default();
-    put(&mut map, "device", name);
-    if let Some(mac) = device.line("address").filter(|m| m != "00:00:00:00:00:00") {
-        put(&mut map, "macaddress", mac);
+    insert_fact(&mut map, "device", name);
+    if let Some(mac) = device.attribute("address").filter(|m| m != "00:00:00:00:00:00") {
+        insert_fact(&mut map, "macaddress", mac);
     }
-    put(&mut map, "mtu", device.number::<i64>("mtu"));
-    put(&mut map, "active", device.line("operstate").is_some_and(|s| s != "down"));
-    put(&mut map, "type", kind);
+    insert_fact(&mut map, "mtu", device.numeric_attribute::<i64>("mtu"));
+    insert_fact(&mut map, "active", device.attribute("operstate").is_some_and(|s| s != "down"));
+    insert_fact(&mut map, "type", kind);
     if kind == "bridge" {
-        put(&mut map, "interfaces", device.names_in("brif"));
-        put(&mut map, "id", device.line("bridge/bridge_id").unwrap_or_default());
-        put(&mut map, "stp", device.line("bridge/stp_state").as_deref() == Some("1"));
+        insert_fact(&mut map, "interfaces", device.list_directory("brif"));
+        insert_fact(&mut map, "id", device.attribute("bridge/bridge_id").unwrap_or_default());
+        insert_fact(&mut map, "stp", device.attribute("bridge/stp_state").as_deref() == Some("1"));
     }
     if let Ok(card) = std::fs::read_link(directory.join("device")) {
-        put(&mut map, "pciid", card.file_name().unwrap_or_default().to_string_lossy().into_owned());
+        insert_fact(
+            &mut map,
+            "pciid",
+            card.file_name().unwrap_or_default().to_string_lossy().into_owned(),
+        );
     }
     let flags = device
-        .line("flags")
+        .attribute("flags")
         .and_then(|f| u32::from_str_radix(f.trim_start_matches("0x"), 16).ok())
         .unwrap_or(0);
-    put(&mut map, "promisc", flags & 0x100 != 0);
-    if let Some(speed) = device.number::<i64>("speed") {
-        put(&mut map, "speed", speed);
+    insert_fact(&mut map, "promisc", flags & 0x100 != 0);
+    if let Some(speed) = device.numeric_attribute::<i64>("speed") {
+        insert_fact(&mut map, "speed", speed);
     }
     if let Some(module) = std::fs::read_link(directory.join("device/driver/module"))
         .ok()
         .and_then(|l| l.file_name().map(|n| n.to_string_lossy().into_owned()))
     {
-        put(&mut map, "module", module);
+        insert_fact(&mut map, "module", module);
     }
-    let index = device.number("ifindex");
+    let index = device.numeric_attribute("ifindex");
     let interface_addresses: Vec<&Address> =
-        addresses.iter().filter(|a| Some(a.index) == index).collect();
-    let v4: Vec<Map> = interface_addresses.iter().filter_map(|a| ipv4(a)).collect();
+        addresses.iter().filter(|a| Some(a.interface_index) == index).collect();
+    let v4: Vec<Map> = interface_addresses.iter().filter_map(|a| ipv4_fact(a)).collect();
     if let Some((first, rest)) = v4.split_first() {
-        put(&mut map, "ipv4", first.clone());
+        insert_fact(&mut map, "ipv4", first.clone());
         if !rest.is_empty() {
-            put(
+            insert_fact(
                 &mut map,
                 "ipv4_secondaries",
                 rest.iter().cloned().map(Value::from).collect::<Vec<_>>(),
@@ -161,28 +172,28 @@ fn interface(name: &str, addresses: &[Address]) -> Map {
     let v6: Vec<Value> = interface_addresses
         .iter()
         .filter(|a| a.address.is_ipv6())
-        .map(|a| ipv6(a).into())
+        .map(|a| ipv6_fact(a).into())
         .collect();
     if !v6.is_empty() {
-        put(&mut map, "ipv6", v6);
+        insert_fact(&mut map, "ipv6", v6);
     }
     map
 }
 
-fn ipv4(address: &Address) -> Option<Map> {
+fn ipv4_fact(address: &Address) -> Option<Map> {
     let IpAddr::V4(ip) = address.address else { return None };
     let mask =
         Ipv4Addr::from(u32::MAX.checked_shl(32 - u32::from(address.prefix.min(32))).unwrap_or(0));
     let mut map = Map::default();
-    put(&mut map, "address", ip.to_string());
-    put(&mut map, "broadcast", address.broadcast.map_or(String::new(), |b| b.to_string()));
-    put(&mut map, "netmask", mask.to_string());
-    put(&mut map, "network", Ipv4Addr::from(u32::from(ip) & u32::from(mask)).to_string());
-    put(&mut map, "prefix", address.prefix.to_string());
+    insert_fact(&mut map, "address", ip.to_string());
+    insert_fact(&mut map, "broadcast", address.broadcast.map_or(String::new(), |b| b.to_string()));
+    insert_fact(&mut map, "netmask", mask.to_string());
+    insert_fact(&mut map, "network", Ipv4Addr::from(u32::from(ip) & u32::from(mask)).to_string());
+    insert_fact(&mut map, "prefix", address.prefix.to_string());
     Some(map)
 }
 
-fn ipv6(address: &Address) -> Map {
+fn ipv6_fact(address: &Address) -> Map {
     let scope = match address.scope {
         0 => "global",
         200 => "site",
@@ -191,63 +202,65 @@ fn ipv6(address: &Address) -> Map {
         _ => "nowhere",
     };
     let mut map = Map::default();
-    put(&mut map, "address", address.address.to_string());
-    put(&mut map, "prefix", address.prefix.to_string());
-    put(&mut map, "scope", scope);
+    insert_fact(&mut map, "address", address.address.to_string());
+    insert_fact(&mut map, "prefix", address.prefix.to_string());
+    insert_fact(&mut map, "scope", scope);
     map
 }
 
 /// Builds the `default_ipv4` or `default_ipv6` fact from a default route and its interface's
 /// address.
-fn default_fact(route: &Route, addresses: &[Address]) -> Map {
+fn default_route_fact(route: &Route, addresses: &[Address]) -> Map {
     let device = Device::at(Path::new("/sys/class/net").join(&route.interface));
-    let index = device.number("ifindex");
+    let index = device.numeric_attribute("ifindex");
     let mut map = Map::default();
-    put(&mut map, "gateway", route.gateway.to_string());
-    put(&mut map, "interface", route.interface.as_str());
+    insert_fact(&mut map, "gateway", route.gateway.to_string());
+    insert_fact(&mut map, "interface", route.interface.as_str());
     let matches_route = |a: &&Address| {
-        Some(a.index) == index && a.address.is_ipv4() == route.gateway.is_ipv4() && a.scope == 0
+        Some(a.interface_index) == index
+            && a.address.is_ipv4() == route.gateway.is_ipv4()
+            && a.scope == 0
     };
     if let Some(source_address) = addresses.iter().find(matches_route) {
-        map.extend(ipv4(source_address).unwrap_or_else(|| ipv6(source_address)));
+        map.extend(ipv4_fact(source_address).unwrap_or_else(|| ipv6_fact(source_address)));
     }
-    put(&mut map, "macaddress", device.line("address"));
-    put(&mut map, "mtu", device.number::<i64>("mtu"));
-    put(&mut map, "type", kind_of(&device));
+    insert_fact(&mut map, "macaddress", device.attribute("address"));
+    insert_fact(&mut map, "mtu", device.numeric_attribute::<i64>("mtu"));
+    insert_fact(&mut map, "type", interface_type(&device));
     if route.gateway.is_ipv4() {
-        put(&mut map, "alias", route.interface.as_str());
+        insert_fact(&mut map, "alias", route.interface.as_str());
     }
     map
 }
 
 /// Returns the IPv4 default route with the lowest metric from the text of /proc/net/route
 /// (destination and mask 0, little-endian hex).
-fn default_v4(text: &str) -> Option<Route> {
+fn default_ipv4_route(text: &str) -> Option<Route> {
     let route = |l: &str| {
-        let f: Vec<&str> = l.split_whitespace().collect();
-        let number = |i: usize| u32::from_str_radix(f.get(i)?, 16).ok();
+        let fields: Vec<&str> = l.split_whitespace().collect();
+        let number = |i: usize| u32::from_str_radix(fields.get(i)?, 16).ok();
         let up_with_gateway = number(3)? & 3 == 3;
         (up_with_gateway && number(1)? == 0 && number(7)? == 0).then_some(())?;
         let gateway = Ipv4Addr::from(number(2)?.swap_bytes());
         Some(Route {
-            interface: f[0].to_string(),
+            interface: fields[0].to_string(),
             gateway: gateway.into(),
-            metric: f.get(6)?.parse().ok()?,
+            metric: fields.get(6)?.parse().ok()?,
         })
     };
     text.lines().skip(1).filter_map(route).min_by_key(|r| r.metric)
 }
 
 /// Returns the IPv6 default route with the lowest metric from the text of /proc/net/ipv6_route.
-fn default_v6(text: &str) -> Option<Route> {
+fn default_ipv6_route(text: &str) -> Option<Route> {
     let route = |l: &str| {
-        let f: Vec<&str> = l.split_whitespace().collect();
-        let gateway = u128::from_str_radix(f.get(4)?, 16).ok()?;
-        let flags = u32::from_str_radix(f.get(8)?, 16).ok()?;
-        (f[1] == "00" && gateway != 0 && flags & 3 == 3).then_some(())?;
-        let metric = u32::from_str_radix(f.get(5)?, 16).ok()?;
+        let fields: Vec<&str> = l.split_whitespace().collect();
+        let gateway = u128::from_str_radix(fields.get(4)?, 16).ok()?;
+        let flags = u32::from_str_radix(fields.get(8)?, 16).ok()?;
+        (fields[1] == "00" && gateway != 0 && flags & 3 == 3).then_some(())?;
+        let metric = u32::from_str_radix(fields.get(5)?, 16).ok()?;
         Some(Route {
-            interface: f.get(9)?.to_string(),
+            interface: fields.get(9)?.to_string(),
             gateway: Ipv6Addr::from(gateway).into(),
             metric,
         })
@@ -262,7 +275,7 @@ const NLMSG_DONE: u16 = 3;
 const DUMP_REQUEST_FLAGS: u16 = 0x301;
 
 /// Queries the kernel for all interface addresses (rtnetlink(7)).
-fn addresses() -> std::io::Result<Vec<Address>> {
+fn query_addresses() -> std::io::Result<Vec<Address>> {
     let mut request = Vec::new();
     request.extend(24u32.to_ne_bytes());
     request.extend(RTM_GETADDR.to_ne_bytes());
@@ -307,19 +320,26 @@ fn parse_address(message: &[u8]) -> Option<Address> {
     while let (Some(length), Some(kind)) = (u16_at(attributes, 0), u16_at(attributes, 2)) {
         let data = attributes.get(4..usize::from(length))?;
         match kind {
-            1 => address = ip(data),
-            2 => local = ip(data),
+            1 => address = parse_ip(data),
+            2 => local = parse_ip(data),
             3 => label = Some(String::from_utf8_lossy(data).trim_end_matches('\0').to_string()),
-            4 => broadcast = ip(data),
+            4 => broadcast = parse_ip(data),
             _ => {}
         }
         attributes = attributes.get(usize::from(length).next_multiple_of(4)..).unwrap_or_default();
     }
     let broadcast = broadcast.and_then(|b| if let IpAddr::V4(b) = b { Some(b) } else { None });
-    Some(Address { index, label, address: local.or(address)?, prefix, broadcast, scope })
+    Some(Address {
+        interface_index: index,
+        label,
+        address: local.or(address)?,
+        prefix,
+        broadcast,
+        scope,
+    })
 }
 
-fn ip(data: &[u8]) -> Option<IpAddr> {
+fn parse_ip(data: &[u8]) -> Option<IpAddr> {
     match data.len() {
         4 => <[u8; 4]>::try_from(data).ok().map(IpAddr::from),
         16 => <[u8; 16]>::try_from(data).ok().map(IpAddr::from),
@@ -333,7 +353,7 @@ mod tests {
 
     #[test]
     fn routes() {
-        let v4 = default_v4(
+        let v4 = default_ipv4_route(
             "Iface\tDestination\tGateway\tFlags\tRefCnt\tUse\tMetric\tMask\tMTU\tWindow\tIRTT\nwlan0\t00000000\t0202A8C0\t0003\t0\t0\t600\t00000000\t0\t0\t0\neth0\t00000000\t0101A8C0\t0003\t0\t0\t100\t00000000\t0\t0\t0\neth0\t0001A8C0\t00000000\t0001\t0\t0\t100\t00FFFFFF\t0\t0\t0\n",
         );
         assert_eq!(
@@ -345,7 +365,7 @@ mod tests {
             })
         );
         let zero = "0".repeat(32);
-        let v6 = default_v6(&format!(
+        let v6 = default_ipv6_route(&format!(
             "{zero} 00 {zero} 00 fe800000000000000000000000000001 00000400 00000001 00000000 00450003     eth0\n{zero} 00 {zero} 00 {zero} ffffffff 00000001 00000000 00200200       lo\n"
         ));
         assert_eq!(
@@ -374,10 +394,10 @@ mod tests {
         }
         let address = parse_address(&message).unwrap();
         assert_eq!(
-            (address.index, address.label.as_deref(), address.prefix),
+            (address.interface_index, address.label.as_deref(), address.prefix),
             (5, Some("eth0"), 24)
         );
-        let map = Value::from(ipv4(&address).unwrap());
+        let map = Value::from(ipv4_fact(&address).unwrap());
         assert_eq!(
             map.to_string(),
             "{'address': '10.0.0.9', 'broadcast': '10.0.0.255', 'netmask': '255.255.255.0', 'network': '10.0.0.0', 'prefix': '24'}"
@@ -386,6 +406,6 @@ mod tests {
 
     #[test]
     fn loopback_exists() {
-        assert!(addresses().unwrap().iter().any(|a| a.address.is_loopback()));
+        assert!(query_addresses().unwrap().iter().any(|a| a.address.is_loopback()));
     }
 }

@@ -1,9 +1,9 @@
 //! Platform facts: distribution, kernel, host names, clock, init system, package manager and SSH
 //! host keys.
 
-use super::{Facts, line, put, read};
-use crate::packages::Manager;
-use crate::processes::environment::Moment;
+use super::{Facts, insert_fact, read_or_empty, read_trimmed};
+use crate::packages::PackageManager;
+use crate::processes::environment::CivilTime;
 use crate::services::systemd::Scope;
 use crate::{Command, Host};
 use protocol::value::{Map, Value};
@@ -25,44 +25,54 @@ impl crate::Host {
 }
 
 pub(super) fn gather(facts: &mut Facts) {
-    kernel(facts);
-    let release = parse_os_release(&read("/etc/os-release"));
-    for (name, value) in distribution(&release, line("/etc/debian_version").as_deref()) {
-        put(facts, name, value);
+    kernel_facts(facts);
+    let release = parse_os_release(&read_or_empty("/etc/os-release"));
+    for (name, value) in
+        distribution_facts(&release, read_trimmed("/etc/debian_version").as_deref())
+    {
+        insert_fact(facts, name, value);
     }
-    lsb(facts, &release);
-    services(facts);
+    lsb_facts(facts, &release);
+    system_manager_facts(facts);
     host_key_facts(facts);
-    dns(facts);
-    let cmdline = read("/proc/cmdline");
-    put(facts, "cmdline", command_line(&cmdline, false));
-    put(facts, "proc_cmdline", command_line(&cmdline, true));
-    put(facts, "fips", line("/proc/sys/crypto/fips_enabled").as_deref() == Some("1"));
+    dns_facts(facts);
+    let cmdline = read_or_empty("/proc/cmdline");
+    insert_fact(facts, "cmdline", parse_kernel_cmdline(&cmdline, false));
+    insert_fact(facts, "proc_cmdline", parse_kernel_cmdline(&cmdline, true));
+    insert_fact(
+        facts,
+        "fips",
+        read_trimmed("/proc/sys/crypto/fips_enabled").as_deref() == Some("1"),
+    );
     let selinux = Path::new(SELINUX_ENFORCE_PATH);
     let status = if selinux.exists() { "enabled" } else { "disabled" };
-    let mode = match line(selinux).as_deref() {
+    let mode = match read_trimmed(selinux).as_deref() {
         Some("1") => "enforcing",
         Some(_) => "permissive",
         None => "disabled",
     };
     let mut map = Map::default();
-    put(&mut map, "status", status);
+    insert_fact(&mut map, "status", status);
     if status == "enabled" {
-        put(&mut map, "mode", mode);
+        insert_fact(&mut map, "mode", mode);
     }
-    put(facts, "selinux", map);
-    put(facts, "selinux_python_present", false);
+    insert_fact(facts, "selinux", map);
+    insert_fact(facts, "selinux_python_present", false);
     let apparmor =
         if Path::new("/sys/kernel/security/apparmor").exists() { "enabled" } else { "disabled" };
-    put(facts, "apparmor", Value::map([("status", Value::str(apparmor))]));
-    put(facts, "fibre_channel_wwn", fibre_channel());
-    put(facts, "hostnqn", line("/etc/nvme/hostnqn").unwrap_or_default());
-    put(facts, "iscsi_iqn", iscsi_initiator_name(&read("/etc/iscsi/initiatorname.iscsi")));
-    capabilities(facts, &read("/proc/self/status"));
-    let loads = read("/proc/loadavg");
+    insert_fact(facts, "apparmor", Value::map([("status", Value::str(apparmor))]));
+    insert_fact(facts, "fibre_channel_wwn", fibre_channel_wwns());
+    insert_fact(facts, "hostnqn", read_trimmed("/etc/nvme/hostnqn").unwrap_or_default());
+    insert_fact(
+        facts,
+        "iscsi_iqn",
+        iscsi_initiator_name(&read_or_empty("/etc/iscsi/initiatorname.iscsi")),
+    );
+    capability_facts(facts, &read_or_empty("/proc/self/status"));
+    let loads = read_or_empty("/proc/loadavg");
     let loads: Vec<f64> = loads.split_whitespace().filter_map(|w| w.parse().ok()).collect();
     if let [one, five, fifteen, ..] = loads.as_slice() {
-        put(
+        insert_fact(
             facts,
             "loadavg",
             Value::map([
@@ -74,9 +84,10 @@ pub(super) fn gather(facts: &mut Facts) {
     }
 }
 
-fn fibre_channel() -> Vec<String> {
+fn fibre_channel_wwns() -> Vec<String> {
     let hosts = std::fs::read_dir("/sys/class/fc_host").into_iter().flatten().flatten();
-    let mut names: Vec<String> = hosts.filter_map(|h| line(h.path().join("port_name"))).collect();
+    let mut names: Vec<String> =
+        hosts.filter_map(|h| read_trimmed(h.path().join("port_name"))).collect();
     names.iter_mut().for_each(|name| *name = name.trim_start_matches("0x").to_owned());
     names.sort();
     names
@@ -138,7 +149,7 @@ const CAPABILITIES: [&str; 41] = [
 
 /// Adds the capability facts of this process, in the format of capsh(1) as Ansible splits it: `ep`
 /// followed by the missing capabilities, or just `ep` if most are missing.
-fn capabilities(facts: &mut Facts, status: &str) {
+fn capability_facts(facts: &mut Facts, status: &str) {
     let Some(mask) = status
         .lines()
         .find_map(|l| l.strip_prefix("CapEff:"))
@@ -160,30 +171,34 @@ fn capabilities(facts: &mut Facts, status: &str) {
         }
         _ => vec!["ep".to_owned()],
     };
-    put(facts, "system_capabilities_enforced", if missing.is_empty() { "False" } else { "True" });
-    put(facts, "system_capabilities", list);
+    insert_fact(
+        facts,
+        "system_capabilities_enforced",
+        if missing.is_empty() { "False" } else { "True" },
+    );
+    insert_fact(facts, "system_capabilities", list);
 }
 
-fn kernel(facts: &mut Facts) {
+fn kernel_facts(facts: &mut Facts) {
     let uname = rustix::system::uname();
     let text = |s: &std::ffi::CStr| s.to_string_lossy().into_owned();
     let (machine, nodename) = (text(uname.machine()), text(uname.nodename()));
-    put(facts, "system", text(uname.sysname()));
-    put(facts, "kernel", text(uname.release()));
-    put(facts, "kernel_version", text(uname.version()));
-    put(facts, "machine", machine.as_str());
+    insert_fact(facts, "system", text(uname.sysname()));
+    insert_fact(facts, "kernel", text(uname.release()));
+    insert_fact(facts, "kernel_version", text(uname.version()));
+    insert_fact(facts, "machine", machine.as_str());
     let bits = userspace_bits();
-    put(facts, "userspace_bits", bits);
+    insert_fact(facts, "userspace_bits", bits);
     let (architecture, userspace) = architecture(&machine, bits);
-    put(facts, "architecture", architecture);
+    insert_fact(facts, "architecture", architecture);
     if let Some(userspace) = userspace {
-        put(facts, "userspace_architecture", userspace);
+        insert_fact(facts, "userspace_architecture", userspace);
     }
-    put(facts, "hostname", nodename.split('.').next().unwrap_or_default());
-    put_fqdn(facts, &fqdn_from_hosts_file(&nodename, &read("/etc/hosts")));
-    put(facts, "nodename", nodename);
-    let id = line("/var/lib/dbus/machine-id").or_else(|| line("/etc/machine-id"));
-    put(facts, "machine_id", id);
+    insert_fact(facts, "hostname", nodename.split('.').next().unwrap_or_default());
+    set_fqdn_facts(facts, &fqdn_from_hosts_file(&nodename, &read_or_empty("/etc/hosts")));
+    insert_fact(facts, "nodename", nodename);
+    let id = read_trimmed("/var/lib/dbus/machine-id").or_else(|| read_trimmed("/etc/machine-id"));
+    insert_fact(facts, "machine_id", id);
 }
 
 /// Returns the word size of the host's userspace. A 64-bit kernel can run a 32-bit installation,
@@ -212,9 +227,9 @@ fn architecture<'a>(machine: &'a str, bits: &str) -> (&'a str, Option<&'static s
 }
 
 /// Sets the `fqdn` and `domain` facts from the host's full name.
-fn put_fqdn(facts: &mut Facts, full_name: &str) {
-    put(facts, "domain", full_name.split_once('.').map_or("", |(_, domain)| domain));
-    put(facts, "fqdn", full_name);
+fn set_fqdn_facts(facts: &mut Facts, full_name: &str) {
+    insert_fact(facts, "domain", full_name.split_once('.').map_or("", |(_, domain)| domain));
+    insert_fact(facts, "fqdn", full_name);
 }
 
 /// Returns the host's FQDN from `/etc/hosts`: the first name with a dot on the host's line, in any
@@ -241,10 +256,10 @@ fn names_on_hosts_line<'a>(name: &str, hosts: &'a str) -> Vec<&'a str> {
 /// Returns true if `/etc/hosts` contains the name, and the resolver reads that file first and stops
 /// at a match (nsswitch.conf(5)).
 fn is_resolved_by_hosts_file(name: &str, hosts: &str, nsswitch: &str) -> bool {
-    let listed = nsswitch
+    let hosts_line = nsswitch
         .lines()
         .find_map(|line| line.split('#').next()?.trim_start().strip_prefix("hosts:"));
-    let mut sources = listed.unwrap_or_default().split_whitespace();
+    let mut sources = hosts_line.unwrap_or_default().split_whitespace();
     sources.next() == Some("files")
         && !sources.next().is_some_and(|action| action.starts_with('['))
         && !names_on_hosts_line(name, hosts).is_empty()
@@ -303,19 +318,21 @@ const DISTRIBUTIONS: [(&str, &str, &str); 32] = [
 
 /// Builds the `distribution*` and `os_family` facts from the fields of `/etc/os-release` and the
 /// contents of `/etc/debian_version`.
-pub(super) fn distribution(
+pub(super) fn distribution_facts(
     release: &HashMap<String, String>,
     debian_version: Option<&str>,
 ) -> Vec<(&'static str, Value)> {
     let field = |name: &str| release.get(name).map_or("", String::as_str);
     let id = field("ID");
-    let known = DISTRIBUTIONS.iter().find(|(i, ..)| i.eq_ignore_ascii_case(id));
-    let name = known.map_or_else(|| field("NAME").to_string(), |(_, name, _)| name.to_string());
+    let known_distribution = DISTRIBUTIONS.iter().find(|(i, ..)| i.eq_ignore_ascii_case(id));
+    let name = known_distribution
+        .map_or_else(|| field("NAME").to_string(), |(_, name, _)| name.to_string());
     let related = field("ID_LIKE")
         .split_whitespace()
         .find_map(|related_id| DISTRIBUTIONS.iter().find(|(i, ..)| *i == related_id));
-    let family =
-        known.or(related).map_or_else(|| name.clone(), |(_, _, family)| family.to_string());
+    let family = known_distribution
+        .or(related)
+        .map_or_else(|| name.clone(), |(_, _, family)| family.to_string());
     // UOS Server is based on RPM, although it has the ID of the Debian-based desktop edition.
     let family = if field("PLATFORM_ID").starts_with("platform:uel") {
         "RedHat".to_string()
@@ -347,7 +364,7 @@ pub(super) fn distribution(
         ("distribution_cpe_name", release.get("CPE_NAME").cloned().into()),
         ("distribution_file_parsed", true.into()),
         ("distribution_file_path", "/etc/os-release".into()),
-        ("distribution_file_variety", known.map_or(id, |(_, name, _)| name).into()),
+        ("distribution_file_variety", known_distribution.map_or(id, |(_, name, _)| name).into()),
     ];
     if let (Some(minor), "debian") = (parts.next(), id) {
         facts.push(("distribution_minor_version", minor.into()));
@@ -355,39 +372,42 @@ pub(super) fn distribution(
     facts
 }
 
-fn lsb(facts: &mut Facts, release: &HashMap<String, String>) {
-    let lsb_release = parse_os_release(&read("/etc/lsb-release"));
+fn lsb_facts(facts: &mut Facts, release: &HashMap<String, String>) {
+    let lsb_release = parse_os_release(&read_or_empty("/etc/lsb-release"));
     // As in Ansible, these facts require `lsb_release` or `/etc/lsb-release`.
     if lsb_release.is_empty()
         && !["/usr/bin/lsb_release", "/bin/lsb_release"]
             .iter()
             .any(|path| std::path::Path::new(path).exists())
     {
-        return put(facts, "lsb", Map::default());
+        return insert_fact(facts, "lsb", Map::default());
     }
-    let known = DISTRIBUTIONS.iter().find(|(id, ..)| release.get("ID").is_some_and(|i| i == id));
+    let known_distribution =
+        DISTRIBUTIONS.iter().find(|(id, ..)| release.get("ID").is_some_and(|i| i == id));
     let mut map = Map::default();
-    let first = |a: &str, b: &str| lsb_release.get(a).or_else(|| release.get(b)).cloned();
+    let lookup = |lsb_key: &str, os_release_key: &str| {
+        lsb_release.get(lsb_key).or_else(|| release.get(os_release_key)).cloned()
+    };
     for (name, value) in [
         (
             "id",
             lsb_release
                 .get("DISTRIB_ID")
                 .cloned()
-                .or_else(|| known.map(|(_, name, _)| name.to_string())),
+                .or_else(|| known_distribution.map(|(_, name, _)| name.to_string())),
         ),
-        ("release", first("DISTRIB_RELEASE", "VERSION_ID")),
-        ("codename", first("DISTRIB_CODENAME", "VERSION_CODENAME")),
-        ("description", first("DISTRIB_DESCRIPTION", "PRETTY_NAME")),
+        ("release", lookup("DISTRIB_RELEASE", "VERSION_ID")),
+        ("codename", lookup("DISTRIB_CODENAME", "VERSION_CODENAME")),
+        ("description", lookup("DISTRIB_DESCRIPTION", "PRETTY_NAME")),
     ] {
         if let Some(value) = value {
             if name == "release" {
-                put(&mut map, "major_release", value.split('.').next().unwrap_or_default());
+                insert_fact(&mut map, "major_release", value.split('.').next().unwrap_or_default());
             }
-            put(&mut map, name, value);
+            insert_fact(&mut map, name, value);
         }
     }
-    put(facts, "lsb", map);
+    insert_fact(facts, "lsb", map);
 }
 
 impl Host {
@@ -401,7 +421,11 @@ impl Host {
         else {
             return;
         };
-        if is_resolved_by_hosts_file(name, &read("/etc/hosts"), &read("/etc/nsswitch.conf")) {
+        if is_resolved_by_hosts_file(
+            name,
+            &read_or_empty("/etc/hosts"),
+            &read_or_empty("/etc/nsswitch.conf"),
+        ) {
             return;
         }
         let output = self.query(&Command {
@@ -411,12 +435,12 @@ impl Host {
         let text = output
             .ok()
             .filter(crate::Output::success)
-            .map(|output| output.text())
+            .map(|output| output.stdout_text())
             .unwrap_or_default();
         let mut names = text.split_whitespace().skip(1);
         if let Some(fqdn) = names.find(|name| name.contains('.') && !name.starts_with("localhost"))
         {
-            put_fqdn(facts, fqdn);
+            set_fqdn_facts(facts, fqdn);
         }
     }
 
@@ -432,7 +456,7 @@ impl Host {
             None => {
                 let text = self
                     .query(&Command::new(["systemctl", "--version"]))
-                    .map(|output| output.text())
+                    .map(|output| output.stdout_text())
                     .unwrap_or_default();
                 let mut lines = text.lines();
                 let version = lines
@@ -447,7 +471,7 @@ impl Host {
             .next()
             .and_then(|number| number.parse::<i64>().ok());
         if let Some(number) = number {
-            put(
+            insert_fact(
                 facts,
                 "systemd",
                 Value::map([("version", Value::from(number)), ("features", Value::from(features))]),
@@ -457,9 +481,9 @@ impl Host {
 }
 
 /// Adds the `service_mgr`, `pkg_mgr` and `is_chroot` facts.
-fn services(facts: &mut Facts) {
-    let first = line("/proc/1/comm").unwrap_or_default();
-    let manager = match first.as_str() {
+fn system_manager_facts(facts: &mut Facts) {
+    let init_name = read_trimmed("/proc/1/comm").unwrap_or_default();
+    let manager = match init_name.as_str() {
         _ if Path::new("/run/systemd/system").is_dir() => "systemd",
         _ if Path::new("/run/openrc").is_dir() || Path::new("/sbin/openrc").exists() => "openrc",
         "runit" | "runit-init" => "runit",
@@ -469,16 +493,15 @@ fn services(facts: &mut Facts) {
         _ if Path::new("/etc/init.d").is_dir() => "sysvinit",
         _ => "service",
     };
-    put(facts, "service_mgr", manager);
-    put(facts, "pkg_mgr", Manager::detect().map_or("unknown", Manager::name));
-    let root = |path: &str| {
+    insert_fact(facts, "service_mgr", manager);
+    insert_fact(facts, "pkg_mgr", PackageManager::detect().map_or("unknown", PackageManager::name));
+    let file_id = |path: &str| {
         std::fs::metadata(path).ok().map(|m| {
             (std::os::unix::fs::MetadataExt::dev(&m), std::os::unix::fs::MetadataExt::ino(&m))
         })
     };
-    let is_chroot =
-        matches!((root("/"), root("/proc/1/root/.")), (Some(own), Some(first)) if own != first);
-    put(facts, "is_chroot", is_chroot);
+    let is_chroot = matches!((file_id("/"), file_id("/proc/1/root/.")), (Some(own_root), Some(init_root)) if own_root != init_root);
+    insert_fact(facts, "is_chroot", is_chroot);
 }
 
 /// Adds the facts for the public SSH host keys, from the first directory that has any.
@@ -486,11 +509,11 @@ fn host_key_facts(facts: &mut Facts) {
     for directory in ["/etc/ssh", "/etc/openssh", "/etc"] {
         let mut found = false;
         for kind in ["dsa", "rsa", "ecdsa", "ed25519"] {
-            let text = read(Path::new(directory).join(format!("ssh_host_{kind}_key.pub")));
+            let text = read_or_empty(Path::new(directory).join(format!("ssh_host_{kind}_key.pub")));
             let mut words = text.split_whitespace();
             if let (Some(name), Some(key)) = (words.next(), words.next()) {
-                put(facts, &format!("ssh_host_key_{kind}_public"), key);
-                put(facts, &format!("ssh_host_key_{kind}_public_keytype"), name);
+                insert_fact(facts, &format!("ssh_host_key_{kind}_public"), key);
+                insert_fact(facts, &format!("ssh_host_key_{kind}_public_keytype"), name);
                 found = true;
             }
         }
@@ -500,19 +523,19 @@ fn host_key_facts(facts: &mut Facts) {
     }
 }
 
-fn dns(facts: &mut Facts) {
+fn dns_facts(facts: &mut Facts) {
     let mut dns = Map::default();
     let mut servers = Vec::new();
-    for line in read("/etc/resolv.conf").lines() {
+    for line in read_or_empty("/etc/resolv.conf").lines() {
         let mut words = line.split_whitespace();
         match words.next() {
             Some("nameserver") => servers.extend(words.map(str::to_string)),
-            Some("domain") => put(&mut dns, "domain", words.next()),
+            Some("domain") => insert_fact(&mut dns, "domain", words.next()),
             Some("search") => {
-                put(&mut dns, "search", words.map(str::to_string).collect::<Vec<_>>())
+                insert_fact(&mut dns, "search", words.map(str::to_string).collect::<Vec<_>>())
             }
             Some("sortlist") => {
-                put(&mut dns, "sortlist", words.map(str::to_string).collect::<Vec<_>>())
+                insert_fact(&mut dns, "sortlist", words.map(str::to_string).collect::<Vec<_>>())
             }
             Some("options") => {
                 let option = |w: &str| {
@@ -520,20 +543,20 @@ fn dns(facts: &mut Facts) {
                         (k.to_string(), Value::str(v))
                     })
                 };
-                put(&mut dns, "options", Value::map(words.map(option)));
+                insert_fact(&mut dns, "options", Value::map(words.map(option)));
             }
             _ => {}
         }
     }
     if !servers.is_empty() {
-        put(&mut dns, "nameservers", servers);
+        insert_fact(&mut dns, "nameservers", servers);
     }
-    put(facts, "dns", dns);
+    insert_fact(facts, "dns", dns);
 }
 
 /// Parses the kernel command line. A repeated parameter becomes a list if `keep_repeats` is true;
 /// otherwise its last value wins.
-fn command_line(text: &str, keep_repeats: bool) -> Map {
+fn parse_kernel_cmdline(text: &str, keep_repeats: bool) -> Map {
     let mut map = Map::default();
     for word in text.split_whitespace() {
         let (key, value) =
@@ -552,45 +575,49 @@ fn command_line(text: &str, keep_repeats: bool) -> Map {
 
 /// Builds the `date_time` fact for `now`, the time since 1970, in the zone named `zone`, which is
 /// `utc_offset` minutes ahead of UTC.
-pub(super) fn date_time(now: Duration, utc_offset: i64, zone: &str) -> Map {
+pub(super) fn date_time_fact(now: Duration, utc_offset: i64, zone: &str) -> Map {
     const DAYS: [&str; 7] =
         ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
-    let local = Moment::at(now, utc_offset);
-    let utc = Moment::at(now, 0);
+    let local = CivilTime::from_unix_time(now, utc_offset);
+    let utc = CivilTime::from_unix_time(now, 0);
     let mut map = Map::default();
     let two_digits = |n: u32| format!("{n:02}");
-    put(&mut map, "year", local.year.to_string());
-    put(&mut map, "month", two_digits(local.month));
-    put(&mut map, "weekday", DAYS[local.weekday as usize % 7]);
-    put(&mut map, "weekday_number", local.weekday.to_string());
+    insert_fact(&mut map, "year", local.year.to_string());
+    insert_fact(&mut map, "month", two_digits(local.month));
+    insert_fact(&mut map, "weekday", DAYS[local.weekday as usize % 7]);
+    insert_fact(&mut map, "weekday_number", local.weekday.to_string());
     // Weeks start on Monday, as with `%W` in `strftime`.
-    put(&mut map, "weeknumber", two_digits((local.yearday + 6 - (local.weekday + 6) % 7) / 7));
-    put(&mut map, "day", two_digits(local.day));
-    put(&mut map, "hour", two_digits(local.hour));
-    put(&mut map, "minute", two_digits(local.minute));
-    put(&mut map, "second", two_digits(local.second));
-    put(&mut map, "epoch", now.as_secs().to_string());
-    put(&mut map, "epoch_int", now.as_secs().to_string());
-    let stamp = local.stamp();
+    insert_fact(
+        &mut map,
+        "weeknumber",
+        two_digits((local.yearday + 6 - (local.weekday + 6) % 7) / 7),
+    );
+    insert_fact(&mut map, "day", two_digits(local.day));
+    insert_fact(&mut map, "hour", two_digits(local.hour));
+    insert_fact(&mut map, "minute", two_digits(local.minute));
+    insert_fact(&mut map, "second", two_digits(local.second));
+    insert_fact(&mut map, "epoch", now.as_secs().to_string());
+    insert_fact(&mut map, "epoch_int", now.as_secs().to_string());
+    let stamp = local.format_timestamp();
     let (date, time) = (&stamp[..10], &stamp[11..]);
-    put(&mut map, "date", date);
-    put(&mut map, "time", &time[..8]);
-    let utc_stamp = utc.stamp().replace(' ', "T");
-    put(&mut map, "iso8601_micro", format!("{utc_stamp}Z"));
-    put(&mut map, "iso8601", format!("{}Z", &utc_stamp[..19]));
-    put(
+    insert_fact(&mut map, "date", date);
+    insert_fact(&mut map, "time", &time[..8]);
+    let utc_stamp = utc.format_timestamp().replace(' ', "T");
+    insert_fact(&mut map, "iso8601_micro", format!("{utc_stamp}Z"));
+    insert_fact(&mut map, "iso8601", format!("{}Z", &utc_stamp[..19]));
+    insert_fact(
         &mut map,
         "iso8601_basic",
         format!("{}T{}", date.replace('-', ""), time.replace([':', '.'], "")),
     );
-    put(
+    insert_fact(
         &mut map,
         "iso8601_basic_short",
         format!("{}T{}", date.replace('-', ""), time[..8].replace(':', "")),
     );
-    put(&mut map, "tz", zone);
-    put(&mut map, "tz_dst", zone);
-    put(
+    insert_fact(&mut map, "tz", zone);
+    insert_fact(&mut map, "tz_dst", zone);
+    insert_fact(
         &mut map,
         "tz_offset",
         format!(

@@ -1,7 +1,7 @@
 //! Facts about the host's Python, if it has one. The agent itself does not need Python.
 
 use super::super::{Command, Host};
-use super::{Facts, put};
+use super::{Facts, insert_fact};
 use protocol::value::Value;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ const PROBE_SCRIPT: &str = "import sys;v=sys.version_info;s=next(filter(None,(f.
 print('\\t'.join([sys.executable,sys.implementation.name,str(s and s.origin)]+[str(x) for x in v]))";
 
 /// The fact that names the interpreter for running Python modules.
-pub const DISCOVERED: &str = "discovered_interpreter_python";
+pub const INTERPRETER_FACT: &str = "discovered_interpreter_python";
 
 /// The major version to report if Python is missing: the one that distributions install.
 const DEFAULT_MAJOR_VERSION: i64 = 3;
@@ -26,7 +26,7 @@ impl Host {
         else {
             // Ansible always has Python on the host, so playbooks use this fact unconditionally to
             // choose names such as `python3-docker`.
-            return put(
+            return insert_fact(
                 facts,
                 "python",
                 Value::map([(
@@ -39,7 +39,7 @@ impl Host {
         // interpreter does.
         let cache = ProbeCache {
             file: cache_file(),
-            python: format!(
+            key: format!(
                 "{python} {} {} {}.{}",
                 metadata.ino(),
                 metadata.size(),
@@ -52,14 +52,18 @@ impl Host {
                 .query(&Command::new([python, "-I", "-S", "-c", PROBE_SCRIPT]))
                 .ok()
                 .filter(super::super::Output::success)?;
-            let line = output.text().trim().to_string();
+            let line = output.stdout_text().trim().to_string();
             cache.store(&line);
             Some(line)
         });
         if let Some((version, python)) = line.and_then(|line| parse_probe_output(&line)) {
-            put(facts, "python_version", version);
-            put(facts, DISCOVERED, python.get("executable").cloned().unwrap_or_default());
-            put(facts, "python", python);
+            insert_fact(facts, "python_version", version);
+            insert_fact(
+                facts,
+                INTERPRETER_FACT,
+                python.get("executable").cloned().unwrap_or_default(),
+            );
+            insert_fact(facts, "python", python);
         }
     }
 }
@@ -75,7 +79,7 @@ fn cache_file() -> Option<PathBuf> {
 struct ProbeCache {
     file: Option<PathBuf>,
     /// The cache key, which identifies the interpreter.
-    python: String,
+    key: String,
 }
 
 impl ProbeCache {
@@ -83,7 +87,7 @@ impl ProbeCache {
     /// `_ssl` module is missing.
     fn read(&self) -> Option<String> {
         let text = std::fs::read_to_string(self.file.as_ref()?).ok()?;
-        let line = text.strip_prefix(&self.python)?.strip_prefix('\n')?.to_string();
+        let line = text.strip_prefix(&self.key)?.strip_prefix('\n')?.to_string();
         // The `_ssl` module may come from a separate package, and so disappear independently.
         let ssl = line.split('\t').nth(2)?;
         (Path::new(ssl).exists() || ssl == "built-in").then_some(line)
@@ -93,9 +97,9 @@ impl ProbeCache {
     /// then simply runs again.
     fn store(&self, line: &str) {
         if let Some(file) = &self.file {
-            let new = file.with_extension(std::process::id().to_string());
-            let _ = std::fs::write(&new, format!("{}\n{line}", self.python))
-                .and_then(|()| std::fs::rename(&new, file));
+            let temporary_file = file.with_extension(std::process::id().to_string());
+            let _ = std::fs::write(&temporary_file, format!("{}\n{line}", self.key))
+                .and_then(|()| std::fs::rename(&temporary_file, file));
         }
     }
 }
@@ -139,13 +143,13 @@ mod tests {
 
     #[test]
     fn result_is_cached_until_the_interpreter_changes() {
-        let folder = tempfile::tempdir().unwrap();
-        let ssl = folder.path().join("_ssl.so");
+        let directory = tempfile::tempdir().unwrap();
+        let ssl = directory.path().join("_ssl.so");
         std::fs::write(&ssl, "").unwrap();
         let line = format!("/usr/bin/python3\tcpython\t{}\t3", ssl.display());
         let of = |python: &str| ProbeCache {
-            file: Some(folder.path().join("python")),
-            python: python.into(),
+            file: Some(directory.path().join("python")),
+            key: python.into(),
         };
         assert_eq!(of("one").read(), None);
         of("one").store(&line);

@@ -21,23 +21,23 @@ pub(super) fn prerequisites(name: &str) -> &'static [&'static str] {
 
 /// The selection of facts that `gather_subset` describes.
 #[derive(Debug, Clone)]
-pub struct Choice {
+pub struct FactSelection {
     wanted: Vec<Subset>,
     /// The selected parts of the `min` subset, or `None` for all of them.
-    parts: Option<Vec<String>>,
+    min_parts: Option<Vec<String>>,
     excluded: Vec<String>,
     /// The parts of the `min` subset that other selected facts depend on.
     dependencies: Vec<&'static str>,
 }
 
-impl Choice {
+impl FactSelection {
     /// Parses the entries of `gather_subset`.
     ///
     /// # Errors
     /// Fails on the first unknown name.
-    pub fn of(names: &[String]) -> Result<Choice, String> {
-        let wanted = Subset::chosen(names)?;
-        let parts = Subset::parts(names)
+    pub fn of(names: &[String]) -> Result<FactSelection, String> {
+        let wanted = Subset::from_gather_subset(names)?;
+        let parts = Subset::selected_min_parts(names)
             .map(|parts| parts.into_iter().map(str::to_owned).collect::<Vec<_>>());
         // Including a name explicitly overrides its exclusion.
         let excluded = names
@@ -45,7 +45,7 @@ impl Choice {
             .filter_map(|name| name.strip_prefix('!'))
             .filter(|name| !names.iter().any(|other| other == name));
         let excluded: Vec<String> = excluded
-            .filter(|name| *name != "all" && !super::GROUPS.contains(name))
+            .filter(|name| *name != "all" && !super::SUBSET_NAMES.contains(name))
             .map(str::to_owned)
             .collect();
         let is_selected = |name: &str| match (name, &parts) {
@@ -61,12 +61,12 @@ impl Choice {
             .filter(|(name, _)| is_selected(name))
             .flat_map(|(_, required_parts)| required_parts.iter().copied())
             .collect();
-        Ok(Choice { wanted, parts, excluded, dependencies })
+        Ok(FactSelection { wanted, min_parts: parts, excluded, dependencies })
     }
 
     /// Returns the subsets to gather. Filter their facts with [`FactSelection::includes`].
-    pub fn groups(&self) -> Vec<Subset> {
-        super::ALL
+    pub fn subsets(&self) -> Vec<Subset> {
+        super::ALL_SUBSETS
             .into_iter()
             .filter(|subset| {
                 self.wanted.contains(subset)
@@ -76,18 +76,18 @@ impl Choice {
     }
 
     /// Returns true if a fact of the given subset is selected.
-    pub fn holds(&self, group: Subset, fact: &str) -> bool {
-        let is_min_subset = group == Subset::Min;
-        let provides_fact = |part: &str| Subset::belongs_to_subset(fact, part);
-        let is_wanted = match &self.parts {
+    pub fn includes(&self, subset: Subset, fact: &str) -> bool {
+        let is_min_subset = subset == Subset::Min;
+        let provides_fact = |part: &str| Subset::is_fact_directly_in_part(fact, part);
+        let is_wanted = match &self.min_parts {
             Some(parts) if is_min_subset => parts.iter().any(|part| provides_fact(part)),
-            _ => self.wanted.contains(&group),
+            _ => self.wanted.contains(&subset),
         };
         // Facts of another subset may have the same prefix.
         let is_excluded = self
             .excluded
             .iter()
-            .any(|part| Subset::subset_of(part) == Some(group) && provides_fact(part));
+            .any(|part| Subset::subset_of(part) == Some(subset) && provides_fact(part));
         is_wanted && !is_excluded
             || is_min_subset && self.dependencies.iter().any(|part| provides_fact(part))
     }
@@ -142,14 +142,14 @@ mod tests {
             ("!min", ""),
         ] {
             let names: Vec<String> = names.split(' ').map(str::to_owned).collect();
-            let choice = Choice::of(&names).expect("known names");
-            let groups = choice.groups();
+            let choice = FactSelection::of(&names).expect("known names");
+            let groups = choice.subsets();
             let held = FACTS
                 .iter()
-                .filter(|(group, fact)| groups.contains(group) && choice.holds(*group, fact))
+                .filter(|(group, fact)| groups.contains(group) && choice.includes(*group, fact))
                 .map(|(_, fact)| *fact);
             assert_eq!(held.collect::<Vec<_>>().join(" "), reported, "{names:?}");
         }
-        assert!(Choice::of(&["!dat_time".to_owned()]).is_err());
+        assert!(FactSelection::of(&["!dat_time".to_owned()]).is_err());
     }
 }

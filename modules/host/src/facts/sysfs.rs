@@ -1,6 +1,6 @@
 //! Reads device attributes from sysfs, where each attribute is a one-line file.
 
-use super::text_of;
+use super::read_to_text;
 use rustix::fs::{Dir, Mode, OFlags, open, openat};
 use std::os::fd::OwnedFd;
 use std::path::Path;
@@ -22,7 +22,7 @@ impl Device {
     }
 
     /// Opens a subdirectory, such as a partition's.
-    pub(super) fn below(&self, name: &str) -> Device {
+    pub(super) fn subdirectory(&self, name: &str) -> Device {
         Device(self.open(name, OFlags::DIRECTORY))
     }
 
@@ -32,18 +32,18 @@ impl Device {
     }
 
     /// Returns an attribute's trimmed text, or `None` if it is unreadable or empty.
-    pub(super) fn line(&self, name: &str) -> Option<String> {
-        let text = text_of(self.open(name, OFlags::empty())?.into())?;
+    pub(super) fn attribute(&self, name: &str) -> Option<String> {
+        let text = read_to_text(self.open(name, OFlags::empty())?.into())?;
         Some(text.trim().to_owned()).filter(|text| !text.is_empty())
     }
 
     /// Parses an attribute as a decimal number.
-    pub(super) fn number<T: std::str::FromStr>(&self, name: &str) -> Option<T> {
-        self.line(name)?.parse().ok()
+    pub(super) fn numeric_attribute<T: std::str::FromStr>(&self, name: &str) -> Option<T> {
+        self.attribute(name)?.parse().ok()
     }
 
     /// Returns the sorted entry names of a subdirectory, or of this directory for `.`.
-    pub(super) fn names_in(&self, directory: &str) -> Vec<String> {
+    pub(super) fn list_directory(&self, directory: &str) -> Vec<String> {
         let entries = self
             .open(directory, OFlags::DIRECTORY)
             .and_then(|directory| Dir::new(directory).ok())
@@ -64,28 +64,28 @@ mod tests {
 
     #[test]
     fn attributes_are_read_below_a_folder_that_may_be_missing() {
-        let folder = tempfile::tempdir().unwrap();
-        std::fs::create_dir(folder.path().join("queue")).unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::create_dir(directory.path().join("queue")).unwrap();
         for (name, text) in
             [("size", &b"42\n"[..]), ("empty", b"\n"), ("queue/model", b" A\xff \n")]
         {
-            std::fs::write(folder.path().join(name), text).unwrap();
+            std::fs::write(directory.path().join(name), text).unwrap();
         }
-        let device = Device::at(folder.path());
+        let device = Device::at(directory.path());
         assert_eq!(
             (
-                device.number("size"),
-                device.line("empty"),
-                device.line("queue"),
-                device.line("none")
+                device.numeric_attribute("size"),
+                device.attribute("empty"),
+                device.attribute("queue"),
+                device.attribute("none")
             ),
             (Some(42), None, None, None)
         );
-        assert_eq!(device.below("queue").line("model").as_deref(), Some("A\u{fffd}"));
-        assert_eq!(device.names_in("."), ["empty", "queue", "size"]);
-        let missing = device.below("size");
+        assert_eq!(device.subdirectory("queue").attribute("model").as_deref(), Some("A\u{fffd}"));
+        assert_eq!(device.list_directory("."), ["empty", "queue", "size"]);
+        let missing = device.subdirectory("size");
         assert_eq!(
-            (missing.exists(), missing.line("size"), missing.names_in(".").len()),
+            (missing.exists(), missing.attribute("size"), missing.list_directory(".").len()),
             (false, None, 0)
         );
     }

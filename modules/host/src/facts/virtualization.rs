@@ -1,18 +1,18 @@
 //! Virtualisation facts: the container or hypervisor that the host runs in or provides.
 
-use super::{Facts, line, put, read};
+use super::{Facts, insert_fact, read_or_empty, read_trimmed};
 use std::path::Path;
 
 pub(super) fn gather(facts: &mut Facts) {
     let (kind, role) = detect();
-    put(facts, "virtualization_type", kind);
-    put(facts, "virtualization_role", role);
+    insert_fact(facts, "virtualization_type", kind);
+    insert_fact(facts, "virtualization_role", role);
     let mut guest = if role == "guest" { vec![kind] } else { vec![] };
     if ["docker", "podman", "lxc"].contains(&kind) {
         guest.push("container");
     }
     // A machine can be both a guest and a hypervisor.
-    let modules = read("/proc/modules");
+    let modules = read_or_empty("/proc/modules");
     let is_module_loaded = |name: &str| modules.lines().any(|l| l.split(' ').next() == Some(name));
     let mut host = if role == "host" { vec![kind] } else { vec![] };
     for (is_detected, kind) in [
@@ -23,19 +23,19 @@ pub(super) fn gather(facts: &mut Facts) {
             host.push(kind);
         }
     }
-    put(facts, "virtualization_tech_guest", guest);
-    put(facts, "virtualization_tech_host", host);
+    insert_fact(facts, "virtualization_tech_guest", guest);
+    insert_fact(facts, "virtualization_tech_host", host);
 }
 
 /// Returns the virtualisation type and role, such as `("docker", "guest")`, looking for containers
 /// first.
 fn detect() -> (&'static str, &'static str) {
-    let environment = read("/proc/1/environ");
+    let environment = read_or_empty("/proc/1/environ");
     let from_environment = environment
         .split('\0')
         .find_map(|e| e.strip_prefix("container="))
         .map(str::to_string)
-        .or_else(|| line("/run/systemd/container"));
+        .or_else(|| read_trimmed("/run/systemd/container"));
     match from_environment.as_deref() {
         Some("lxc") | Some("lxc-libvirt") => return ("lxc", "guest"),
         Some("podman") => return ("podman", "guest"),
@@ -49,12 +49,12 @@ fn detect() -> (&'static str, &'static str) {
     if Path::new("/run/.containerenv").exists() {
         return ("podman", "guest");
     }
-    let dmi = |name: &str| line(format!("/sys/class/dmi/id/{name}")).unwrap_or_default();
+    let dmi = |name: &str| read_trimmed(format!("/sys/class/dmi/id/{name}")).unwrap_or_default();
     detect_from_hardware(
         &dmi("sys_vendor"),
         &dmi("product_name"),
         &dmi("bios_vendor"),
-        &read("/proc/cpuinfo"),
+        &read_or_empty("/proc/cpuinfo"),
     )
 }
 

@@ -1,12 +1,12 @@
 //! Support for the `backup` and `validate` options of modules that write files.
 
-use super::system::{self, Attributes, failed};
-use super::{Desired, FileKind, Files, Stat};
+use super::system::{self, Attributes, io_failure};
+use super::{DesiredPath, FileKind, Files, Stat};
 use crate::Host;
-use crate::command::{Command, words};
-use crate::formats::calendar::Moment;
+use crate::command::{Command, split_words};
+use crate::formats::calendar::CivilTime;
 use crate::overlay::{Node, NodeKind};
-use crate::state_files::private_folder::PrivateFolder;
+use crate::state_files::private_directory::PrivateDirectory;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::fs::OpenOptions;
@@ -18,18 +18,19 @@ use std::time::SystemTime;
 impl Host {
     /// Converts a backup's path to a return value. It is unknown in a plan, because the name
     /// includes the time and process ID of the apply.
-    pub fn copy_name(&self, copy: &Path) -> Value {
+    pub fn backup_file_value(&self, backup: &Path) -> Value {
         if self.is_live() {
-            copy.display().to_string().into()
+            backup.display().to_string().into()
         } else {
             Value::unknown("the name of the backup file")
         }
     }
 
     /// Adds the return value `backup_file` if a backup was made.
-    pub fn with_copy(&self, outcome: Outcome, copy: Option<PathBuf>) -> Outcome {
-        copy.into_iter()
-            .fold(outcome, |outcome, copy| outcome.with("backup_file", self.copy_name(&copy)))
+    pub fn with_backup_file(&self, outcome: Outcome, backup: Option<PathBuf>) -> Outcome {
+        backup.into_iter().fold(outcome, |outcome, backup| {
+            outcome.with("backup_file", self.backup_file_value(&backup))
+        })
     }
 }
 
@@ -40,9 +41,9 @@ impl Files<'_> {
     /// # Errors
     /// Fails if `path` is not a file or cannot be copied.
     pub fn backup(&mut self, path: &Path) -> Result<PathBuf, ModuleError> {
-        let at = self.resolve(path, true)?;
+        let resolved = self.resolve(path, true)?;
         let Some(stat) =
-            self.stat_resolved_or_unknown(&at)?.filter(|stat| stat.kind == FileKind::File)
+            self.stat_resolved_or_unknown(&resolved)?.filter(|stat| stat.kind == FileKind::File)
         else {
             return Err(ModuleError::failed(format!(
                 "cannot back up {}: it is not a file",
@@ -51,10 +52,10 @@ impl Files<'_> {
         };
         let now =
             SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
-        let mut name = at.file_name().unwrap_or_default().to_os_string();
+        let mut name = resolved.file_name().unwrap_or_default().to_os_string();
         name.push(format!(".{}.{}~", std::process::id(), backup_timestamp(now)));
-        let copy = at.with_file_name(name);
-        let content = self.read_large(&at)?.unwrap_or_default();
+        let backup_path = resolved.with_file_name(name);
+        let content = self.read_large(&resolved)?.unwrap_or_default();
         let (uid, gid, mode) = (stat.uid, stat.gid, stat.mode);
         let mut attributes = Attributes {
             uid,
@@ -64,16 +65,16 @@ impl Files<'_> {
             in_place: false,
             flags: None,
         };
-        self.adjust_for_unprivileged_user(&at, &mut attributes, &Desired::default());
+        self.adjust_for_unprivileged_user(&resolved, &mut attributes, &DesiredPath::default());
         if self.host.live {
             self.host.require_approval()?;
-            let is_secret = self.host.secret || self.host.holds_secret(&at);
+            let is_secret = self.host.secret || self.host.holds_secret(&resolved);
             let was_secret = std::mem::replace(&mut self.host.secret, is_secret);
-            let watched = self.host.before_path_change(&copy, true, false);
+            let watched = self.host.before_path_change(&backup_path, true, false);
             self.host.secret = was_secret;
-            let result = system::replace(&copy, &at, &content, &attributes);
+            let result = system::replace(&backup_path, &resolved, &content, &attributes);
             self.host.after_path_change(watched);
-            result.map_err(|e| failed("back up", path, &e))?;
+            result.map_err(|e| io_failure("back up", path, &e))?;
         } else {
             let Attributes { uid, gid, mode, .. } = attributes;
             let node = Node {
@@ -85,9 +86,9 @@ impl Files<'_> {
                 flags: None,
                 supposed: None,
             };
-            self.host.overlay.put(copy.clone(), node);
+            self.host.overlay.insert(backup_path.clone(), node);
         }
-        Ok(copy)
+        Ok(backup_path)
     }
 
     /// Returns the mode for a copy that omits the file's ACL. With an ACL, the group bits are the
@@ -95,8 +96,8 @@ impl Files<'_> {
     ///
     /// # Errors
     /// Fails on an I/O error.
-    pub fn plain_mode(&mut self, path: &Path, stat: &Stat) -> Result<u32, ModuleError> {
-        const GROUP: u16 = 4;
+    pub fn mode_without_acl(&mut self, path: &Path, stat: &Stat) -> Result<u32, ModuleError> {
+        const ACL_GROUP_OBJ: u16 = 4;
         let mode = stat.mode;
         if stat.kind == FileKind::Link {
             return Ok(mode);
@@ -108,7 +109,7 @@ impl Files<'_> {
             .get(4..)
             .unwrap_or_default()
             .chunks_exact(8)
-            .find(|entry| u16::from_le_bytes([entry[0], entry[1]]) == GROUP);
+            .find(|entry| u16::from_le_bytes([entry[0], entry[1]]) == ACL_GROUP_OBJ);
         Ok(group.map_or(mode, |entry| mode & !0o070 | mode & u32::from(entry[2] & 7) << 3))
     }
 
@@ -116,14 +117,18 @@ impl Files<'_> {
     ///
     /// # Errors
     /// Fails on an I/O error.
-    pub fn place(&mut self, path: &Path, content: &[u8]) -> Result<(), ModuleError> {
-        let at = self.resolve(path, true)?;
-        let before = self.stat_resolved(&at)?;
-        let attributes =
-            self.attributes(&at, &Desired::default(), before.as_ref(), FileKind::File)?;
+    pub fn write_unrecorded(&mut self, path: &Path, content: &[u8]) -> Result<(), ModuleError> {
+        let resolved = self.resolve(path, true)?;
+        let before = self.stat_resolved(&resolved)?;
+        let attributes = self.final_attributes(
+            &resolved,
+            &DesiredPath::default(),
+            before.as_ref(),
+            FileKind::File,
+        )?;
         self.host.require_approval()?;
-        self.host.before_path_change(&at, true, false);
-        system::write(&at, content, &attributes).map_err(|e| failed("write", path, &e))
+        self.host.before_path_change(&resolved, true, false);
+        system::write(&resolved, content, &attributes).map_err(|e| io_failure("write", path, &e))
     }
 
     /// Writes `content` to a private temporary file and runs `validate` with `%s` replaced by its
@@ -141,10 +146,10 @@ impl Files<'_> {
             .with("msg", format!("validate must contain %s: {validate}"))
             .into());
         }
-        let argv = words(validate).map_err(|why| {
+        let argv = split_words(validate).map_err(|why| {
             ModuleError::failed(format!("Invalid command syntax of `validate`: {why}: {validate}"))
         })?;
-        let directory = PrivateFolder::new()?;
+        let directory = PrivateDirectory::new()?;
         let file = directory.path().join("validate");
         let written = OpenOptions::new()
             .write(true)
@@ -152,13 +157,12 @@ impl Files<'_> {
             .mode(0o600)
             .open(&file)
             .and_then(|mut new| new.write_all(content));
-        written.map_err(|e| failed("write", &file, &e))?;
+        written.map_err(|e| io_failure("write", &file, &e))?;
         let file_path = file.display().to_string();
         let command = Command::new(argv.iter().map(|word| word.replace("%s", &file_path)));
-        let result = self
-            .host
-            .query(&command)
-            .and_then(|output| output.require(&format!("`{validate}` rejected the new content")));
+        let result = self.host.query(&command).and_then(|output| {
+            output.require_success(&format!("`{validate}` rejected the new content"))
+        });
         if !self.host.live && !self.host.overlay.is_pristine() {
             return Ok(());
         }
@@ -168,8 +172,8 @@ impl Files<'_> {
 
 /// Formats seconds since 1970 as, for example, `2026-01-31@23:59:59`.
 fn backup_timestamp(seconds: u64) -> String {
-    let Moment { year, month, day, hour, minute, second, .. } =
-        Moment::at(std::time::Duration::from_secs(seconds), 0);
+    let CivilTime { year, month, day, hour, minute, second, .. } =
+        CivilTime::from_unix_time(std::time::Duration::from_secs(seconds), 0);
     format!("{year:04}-{month:02}-{day:02}@{hour:02}:{minute:02}:{second:02}")
 }
 

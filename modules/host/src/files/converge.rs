@@ -5,9 +5,9 @@ mod attributes;
 mod content;
 mod steps;
 
-use crate::files::content::wanted::shown_path;
+use crate::files::content::desired::display_path;
 use crate::files::perform::StepAction;
-use crate::files::{Desired, Entry, Files};
+use crate::files::{DesiredPath, Entry, Files};
 use crate::large_content::MAX_IN_MEMORY_BYTES;
 use protocol::arguments::FromValue;
 use protocol::outcome::{Failure, ModuleError};
@@ -20,15 +20,15 @@ impl Files<'_> {
     /// # Errors
     /// Fails on an I/O error, or with "did not converge" if something still differs after the
     /// change.
-    pub fn converge(&mut self, path: &Path, desired: &Desired) -> Result<bool, ModuleError> {
-        let steps = self.steps(path, desired)?;
+    pub fn converge(&mut self, path: &Path, desired: &DesiredPath) -> Result<bool, ModuleError> {
+        let steps = self.steps_to_converge(path, desired)?;
         let differs = !steps.is_empty();
         self.host.track_path(path, desired)?;
         let has_large_content = steps.iter().any(
             |step| matches!(&step.operation, StepAction::Write(written) if written.size() > MAX_IN_MEMORY_BYTES as u64),
         );
-        if let Some((kind, absent)) = desired.entry.as_ref().and_then(Entry::declared) {
-            self.host.declare(kind, shown_path(path), absent);
+        if let Some((kind, absent)) = desired.entry.as_ref().and_then(Entry::declared_resource) {
+            self.host.declare_resource(kind, display_path(path), absent);
         }
         if matches!(desired.entry, Some(Entry::File(_))) && (desired.secret || self.host.secret) {
             self.host.mark_as_secret(path);
@@ -37,45 +37,46 @@ impl Files<'_> {
             let follow = desired.follow
                 && !matches!(desired.entry, Some(Entry::Absent | Entry::Link(_) | Entry::Hard(_)));
             self.check_foreign_symlink(path, follow, &steps)?;
-            self.host.approve(steps.iter().map(|step| &step.change))?;
+            self.host.check_changes(steps.iter().map(|step| &step.change))?;
         }
-        let parents = if matches!(desired.entry, Some(Entry::Directory)) {
+        let parent_count = if matches!(desired.entry, Some(Entry::Directory)) {
             steps.len().saturating_sub(1)
         } else {
             0
         };
-        for (number, step) in steps.into_iter().enumerate() {
+        for (index, step) in steps.into_iter().enumerate() {
             let creator = self.possible_creator(&step);
             // Keep an assumed parent out of the overlay, so that later tasks still allow for the
             // unknown entries that it may contain.
-            let is_assumed_parent = number < parents && self.is_assumed(&step.at)?;
+            let is_assumed_parent = index < parent_count && self.is_assumed(&step.resolved)?;
             if !is_assumed_parent {
-                self.perform(&step)?;
+                self.perform_step(&step)?;
             }
-            self.host.track_path_change(&step.at, &step.change);
+            self.host.track_path_change(&step.resolved, &step.change);
             let change = match creator {
                 Some(creator) => self.with_unknown_old_values(&step, creator),
                 None => step.change,
             };
             if !self.host.live {
-                self.declare_attributes(&step.at, desired);
+                self.mark_attributes_known(&step.resolved, desired);
             }
             self.host.record_unchecked(change);
         }
         if !differs && let Some(change) = self.possible_content_change(path, desired)? {
-            self.host.record(change);
+            self.host.record_change(change);
         }
         if differs && self.host.live {
             // Do not re-read large content that was just written.
-            let attributes = has_large_content.then(|| Desired { entry: None, ..desired.clone() });
-            self.require_converged(path, attributes.as_ref().unwrap_or(desired))?;
+            let attributes_only =
+                has_large_content.then(|| DesiredPath { entry: None, ..desired.clone() });
+            self.require_converged(path, attributes_only.as_ref().unwrap_or(desired))?;
         }
         Ok(differs)
     }
 
     /// Fails if `path` still differs from `desired` after it was changed.
-    fn require_converged(&mut self, path: &Path, desired: &Desired) -> Result<(), ModuleError> {
-        let steps = self.steps(path, desired)?;
+    fn require_converged(&mut self, path: &Path, desired: &DesiredPath) -> Result<(), ModuleError> {
+        let steps = self.steps_to_converge(path, desired)?;
         // Some file systems store times with a resolution of one or two seconds.
         let is_within_tolerance = |field: &protocol::change::Field| match (
             f64::from_value(&field.before),

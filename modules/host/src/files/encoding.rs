@@ -1,7 +1,7 @@
 //! Converts text to and from encodings other than UTF-8, using Python's encoding names.
 
 use crate::{Command, Host};
-pub use protocol::byte_text::{legible, lossless, readable, restored};
+pub use protocol::byte_text::{decode_lossless, display_if_text, escape_for_display, to_raw_bytes};
 
 #[doc(hidden)]
 pub use crate::compat::files_encoding::*;
@@ -40,7 +40,9 @@ impl Encoding {
             "mac-roman" => Encoding::Other("macintosh".into()),
             _ => match label.strip_prefix("utf-").and_then(|rest| rest.split_once('-')) {
                 // Python's `utf-16-le` is iconv's `UTF-16LE`.
-                Some((bits, end @ ("le" | "be"))) => Encoding::Other(format!("utf-{bits}{end}")),
+                Some((bits, endianness @ ("le" | "be"))) => {
+                    Encoding::Other(format!("utf-{bits}{endianness}"))
+                }
                 _ => Encoding::Other(label),
             },
         }
@@ -56,15 +58,15 @@ fn convert_with_iconv(
     to: &str,
     host: &mut Host,
 ) -> Result<Vec<u8>, EncodingError> {
-    let mut iconv = |words: &[&str], text: &[u8]| {
-        let argv = std::iter::once("iconv").chain(words.iter().copied());
+    let mut iconv = |arguments: &[&str], text: &[u8]| {
+        let argv = std::iter::once("iconv").chain(arguments.iter().copied());
         let environment = vec![("LC_ALL".to_string(), "C".to_string())];
         host.query(&Command { environment, stdin: Some(text.to_vec()), ..Command::new(argv) })
             .map_err(|_| EncodingError::Helpless)
     };
     // Process arguments are visible to all users on the host, so pass the value only if it really
     // is an encoding name.
-    let supported = iconv(&["-l"], b"")?.text().to_ascii_lowercase();
+    let supported = iconv(&["-l"], b"")?.stdout_text().to_ascii_lowercase();
     let encoding = if from == "utf-8" { to } else { from };
     if !supported.split_whitespace().any(|name| name.trim_matches(['/', ',']) == encoding) {
         return Err(EncodingError::Unknown);
@@ -78,13 +80,17 @@ fn convert_with_iconv(
     }
 }
 
-/// Encodes `text` in the encoding `name`, and returns it in the form of `lossless`, so that it can
-/// be compared with or inserted into a file read that way.
+/// Encodes `text` in the encoding `name`, and returns it in the form of `decode_lossless`, so that
+/// it can be compared with or inserted into a file read that way.
 ///
 /// # Errors
 /// See [`encode`].
-pub fn among(text: &str, name: &str, host: &mut Host) -> Result<String, EncodingError> {
-    encode(text, name, host).map(|bytes| lossless(&bytes))
+pub fn encode_to_lossless_text(
+    text: &str,
+    name: &str,
+    host: &mut Host,
+) -> Result<String, EncodingError> {
+    encode(text, name, host).map(|bytes| decode_lossless(&bytes))
 }
 
 /// Returns the module failure for an encoding error in reading or writing `path`.

@@ -15,17 +15,20 @@ mod syncing;
 mod system;
 mod view;
 
+#[doc(hidden)]
+pub use crate::compat::files::*;
+
 #[cfg(test)]
 mod tests;
 
 use super::Host;
 use crate::large_content::LargeContent;
-pub use crate::overlay::guesses::{Assumption, Guesses};
-pub use attributes::flags::Flags;
-pub use attributes::flags::names as attribute_names;
-pub use content::fingerprint::Stamp;
+pub use crate::overlay::assumptions::{Assumption, AssumptionLog};
+pub use attributes::flags::ChattrFlags;
+pub use attributes::flags::letters_to_names as attribute_names;
+pub use content::desired::display_path;
 use content::read_cache::ReadCache;
-pub use content::wanted::shown_path;
+pub use content::stamp::FileStamp;
 use std::path::PathBuf;
 pub use syncing::{sync_directories, sync_new_files};
 pub(crate) use system::open as open_for_reading;
@@ -79,7 +82,7 @@ pub enum FileKind {
 
 impl FileKind {
     /// Returns the name used in messages, changes and results.
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             FileKind::File => "file",
             FileKind::Directory => "directory",
@@ -95,7 +98,7 @@ impl FileKind {
 /// The desired state of a path. An attribute that is `None` is left unchanged, or gets the system
 /// default on a new entry.
 #[derive(Debug, Clone, Default)]
-pub struct Desired {
+pub struct DesiredPath {
     /// The desired type and content. `None` keeps the existing entry and only sets its attributes.
     pub entry: Option<Entry>,
     /// The owner, by name or UID.
@@ -105,7 +108,7 @@ pub struct Desired {
     /// The permissions, octal (`0644`) or symbolic (`u=rw,g=r`).
     pub mode: Option<Mode>,
     /// The `chattr` attributes. Symlinks have none.
-    pub flags: Option<Flags>,
+    pub flags: Option<ChattrFlags>,
     /// If true, attributes apply to a symlink's target instead of the link itself. Most modules
     /// default to true.
     pub follow: bool,
@@ -141,7 +144,7 @@ impl Entry {
     /// Returns the resource kind that this entry declares, and whether the resource is to be
     /// absent. Parent directories are not declared, since they are treated like existing ones.
     /// Neither is a hard link, which does not own its content.
-    fn declared(&self) -> Option<(&'static str, bool)> {
+    fn declared_resource(&self) -> Option<(&'static str, bool)> {
         match self {
             Entry::File(_) => Some(("file", false)),
             Entry::Directory => Some(("directory", false)),
@@ -180,7 +183,7 @@ pub enum Mode {
 
 impl Mode {
     /// Formats the mode as a task would write it: `0644`, or the symbolic text.
-    pub fn shown(&self) -> String {
+    pub fn to_text(&self) -> String {
         match self {
             Mode::Bits(bits) => format!("{bits:04o}"),
             Mode::Symbolic(text) => text.clone(),

@@ -1,9 +1,9 @@
 //! Executes the steps of a file change, on the host or in the plan's overlay.
 
 use super::remove::remove;
-use super::system::{self, Attributes, UnnamedFile, failed};
-use super::{Files, Flags};
-use crate::files::content::wanted::Written;
+use super::system::{self, Attributes, UnnamedFile, io_failure};
+use super::{ChattrFlags, Files};
+use crate::files::content::desired::DesiredContent;
 use crate::large_content::LargeContent;
 use crate::overlay::{Node, NodeKind, OverlayEntry};
 use protocol::change::Change;
@@ -12,16 +12,16 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 /// One difference: the change that a plan shows, and the action that resolves it.
-pub(super) struct Step {
+pub(super) struct FileStep {
     /// The resolved path, without symlinks.
-    pub(super) at: PathBuf,
+    pub(super) resolved: PathBuf,
     pub(super) change: Change,
     pub(super) operation: StepAction,
     pub(super) attributes: Attributes,
 }
 
 pub(super) enum StepAction {
-    Write(Written),
+    Write(DesiredContent),
     MakeDirectory,
     MakeLink(PathBuf),
     MakeHardLink(PathBuf),
@@ -51,42 +51,43 @@ enum PreparedContent {
 
 impl Files<'_> {
     /// Carries out one step on the host or, in a plan, stores its effect in the overlay.
-    pub(super) fn perform(&mut self, step: &Step) -> Result<(), ModuleError> {
-        let Step { at, operation, attributes, .. } = step;
+    pub(super) fn perform_step(&mut self, step: &FileStep) -> Result<(), ModuleError> {
+        let FileStep { resolved, operation, attributes, .. } = step;
         if !self.host.live {
             return self.apply_to_overlay(step);
         }
         // Fetch the content before taking the write lock, which others wait for.
-        let new = match operation {
-            StepAction::Write(Written::Here(bytes)) => PreparedContent::Bytes(bytes.clone()),
-            StepAction::Write(Written::Sent { hash, .. }) => {
-                self.fetch_content(at, hash, attributes)?
+        let content = match operation {
+            StepAction::Write(DesiredContent::Here(bytes)) => PreparedContent::Bytes(bytes.clone()),
+            StepAction::Write(DesiredContent::Sent { hash, .. }) => {
+                self.fetch_content(resolved, hash, attributes)?
             }
             _ => PreparedContent::Bytes(LargeContent::default()),
         };
         self.host.back_up_if_lockout_risk(&step.change);
         let children = self.host.children();
-        let _writing = children.write()?;
+        let _writing = children.begin_file_write()?;
         self.host.persist_before_first_change();
         let sets_content = !matches!(operation, StepAction::SetAttributes { .. });
-        let watched = self.host.before_path_change(at, sets_content, attributes.flags.is_some());
+        let watched =
+            self.host.before_path_change(resolved, sets_content, attributes.flags.is_some());
         let result = match operation {
-            StepAction::Write(_) => match new {
-                PreparedContent::Bytes(bytes) => system::write(at, &bytes, attributes),
-                PreparedContent::UnnamedFile(file) => file.move_into_place(at, attributes),
+            StepAction::Write(_) => match content {
+                PreparedContent::Bytes(bytes) => system::write(resolved, &bytes, attributes),
+                PreparedContent::UnnamedFile(file) => file.move_into_place(resolved, attributes),
             },
-            StepAction::MakeDirectory => system::make_directory(at, attributes),
-            StepAction::MakeLink(target) => system::make_link(at, target)
-                .and_then(|()| system::set_attributes(at, attributes, true)),
-            StepAction::MakeHardLink(from) => system::make_hard_link(at, from)
-                .and_then(|()| system::set_attributes(at, attributes, false)),
+            StepAction::MakeDirectory => system::make_directory(resolved, attributes),
+            StepAction::MakeLink(target) => system::make_link(resolved, target)
+                .and_then(|()| system::set_attributes(resolved, attributes, true)),
+            StepAction::MakeHardLink(from) => system::make_hard_link(resolved, from)
+                .and_then(|()| system::set_attributes(resolved, attributes, false)),
             StepAction::SetAttributes { is_link } => {
-                system::set_attributes(at, attributes, *is_link)
+                system::set_attributes(resolved, attributes, *is_link)
             }
-            StepAction::Remove => remove(at),
+            StepAction::Remove => remove(resolved),
         };
         self.host.after_path_change(watched);
-        result.map_err(|e| failed(operation.description(), at, &e))
+        result.map_err(|e| io_failure(operation.description(), resolved, &e))
     }
 
     /// Fetches large content from the controller straight into an unnamed file on the target's
@@ -94,36 +95,38 @@ impl Files<'_> {
     /// files or the write is in place.
     fn fetch_content(
         &mut self,
-        at: &Path,
+        resolved: &Path,
         hash: &str,
         attributes: &Attributes,
     ) -> Result<PreparedContent, ModuleError> {
         // An in-place write has to read the content again.
-        let Some(mut file) = UnnamedFile::new(at).filter(|_| !attributes.in_place) else {
-            return self.host.content(hash).map(PreparedContent::Bytes);
+        let Some(mut file) = UnnamedFile::new(resolved).filter(|_| !attributes.in_place) else {
+            return self.host.fetch_content(hash).map(PreparedContent::Bytes);
         };
-        self.host.content_into(hash, &mut file)?.map_err(|e| failed("write", at, &e))?;
+        self.host
+            .fetch_content_into(hash, &mut file)?
+            .map_err(|e| io_failure("write", resolved, &e))?;
         Ok(PreparedContent::UnnamedFile(file))
     }
 
     /// Stores a step's effect in the plan's overlay, after checking that the apply could carry it
     /// out.
-    fn apply_to_overlay(&mut self, step: &Step) -> Result<(), ModuleError> {
-        let Step { at, operation, attributes, .. } = step;
-        let before = self.stat_resolved(at)?;
+    fn apply_to_overlay(&mut self, step: &FileStep) -> Result<(), ModuleError> {
+        let FileStep { resolved, operation, attributes, .. } = step;
+        let before = self.stat_resolved(resolved)?;
         self.require_step_permitted(step, before.as_ref())?;
         let must_exist = matches!(operation, StepAction::SetAttributes { .. });
-        let (existing_kind, flags) = match self.host.overlay.lookup(at) {
+        let (existing_kind, flags) = match self.host.overlay.lookup(resolved) {
             OverlayEntry::Present(node) if must_exist => (node.kind.clone(), node.flags),
             _ => (NodeKind::Kept, None),
         };
         let kind = match operation {
             StepAction::Remove => {
-                self.host.overlay.remove(at);
+                self.host.overlay.remove(resolved);
                 return Ok(());
             }
-            StepAction::Write(Written::Here(bytes)) => NodeKind::File(bytes.clone()),
-            StepAction::Write(Written::Sent { hash, size }) => {
+            StepAction::Write(DesiredContent::Here(bytes)) => NodeKind::File(bytes.clone()),
+            StepAction::Write(DesiredContent::Sent { hash, size }) => {
                 NodeKind::Sent { hash: hash.clone(), size: *size }
             }
             StepAction::MakeDirectory => NodeKind::Directory,
@@ -141,18 +144,23 @@ impl Files<'_> {
         let before = before.filter(|_| must_exist);
         let times = before.as_ref().map_or((now, now), |b| (b.times.0, b.times.1));
         let times = (attributes.times.0.unwrap_or(times.0), attributes.times.1.unwrap_or(times.1));
-        let set = |wanted: Flags| {
-            wanted.apply(before.as_ref().and_then(|stat| self.flags(at, stat)).unwrap_or_default())
+        let apply_flags = |wanted: ChattrFlags| {
+            wanted.apply(
+                before
+                    .as_ref()
+                    .and_then(|stat| self.attribute_bits(resolved, stat))
+                    .unwrap_or_default(),
+            )
         };
-        let flags = attributes.flags.map(set).or(flags);
+        let flags = attributes.flags.map(apply_flags).or(flags);
         let Attributes { uid, gid, mode, .. } = *attributes;
         // Symlinks have no permissions of their own.
         let mode = if matches!(kind, NodeKind::Link(_)) { 0o777 } else { mode };
-        let assumed = if replaces_nothing { None } else { self.assumed_attributes(at) };
+        let assumed = if replaces_nothing { None } else { self.assumed_attributes(resolved) };
         let node = Node { kind, mode, uid, gid, times, flags, supposed: assumed };
         match must_exist {
-            true => self.host.overlay.set_attributes(at.clone(), node),
-            false => self.host.overlay.put(at.clone(), node),
+            true => self.host.overlay.set_attributes(resolved.clone(), node),
+            false => self.host.overlay.insert(resolved.clone(), node),
         }
         Ok(())
     }

@@ -2,5 +2,5 @@
 
 pub(super) mod assumptions;
 pub(super) mod directory_cache;
-pub(super) mod expected;
-pub(super) mod permitted;
+pub(super) mod permissions;
+pub(super) mod uncertain_files;

@@ -19,15 +19,17 @@ impl Files<'_> {
     /// # Errors
     /// The error names the mount point.
     pub fn require_no_mounts(&mut self, path: &Path) -> Result<(), ModuleError> {
-        let at = self.resolve(path, false)?;
-        let mounts = self.host.mounts_within(&at);
+        let resolved = self.resolve(path, false)?;
+        let mounts = self.host.mounts_within(&resolved);
         let Some(first) = mounts.first() else { return Ok(()) };
-        let shown = path.display();
-        let message = match (mounts.len(), *first == at) {
-            (_, true) => format!("cannot remove {shown}: something is mounted there"),
-            (1, _) => format!("cannot remove {shown}: {} is mounted below it", first.display()),
+        let display_path = path.display();
+        let message = match (mounts.len(), *first == resolved) {
+            (_, true) => format!("cannot remove {display_path}: something is mounted there"),
+            (1, _) => {
+                format!("cannot remove {display_path}: {} is mounted below it", first.display())
+            }
             (count, _) => format!(
-                "cannot remove {shown}: {} and {} more are mounted below it",
+                "cannot remove {display_path}: {} and {} more are mounted below it",
                 first.display(),
                 count - 1
             ),
@@ -73,8 +75,8 @@ pub(super) fn first_immutable_path(directory: &Path) -> Option<PathBuf> {
     if is_immutable_or_append_only(directory) {
         return directories.pop();
     }
-    while let Some(folder) = directories.pop() {
-        for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+    while let Some(directory) = directories.pop() {
+        for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
             let path = entry.path();
             if is_immutable_or_append_only(&path) {
                 return Some(path);

@@ -2,7 +2,7 @@
 //! privileges that they lack.
 
 use super::Files;
-use super::perform::Step;
+use super::perform::FileStep;
 use protocol::change::{Action, Field};
 use protocol::outcome::{Failure, ModuleError};
 use std::path::{Path, PathBuf};
@@ -23,7 +23,7 @@ pub struct ForeignLink {
 impl Files<'_> {
     /// Rejects a symlink in a directory such as `/tmp` unless it belongs to this user or the
     /// directory's owner, like the kernel's `fs.protected_symlinks`.
-    pub(super) fn require_trusted(&self, link: &Path, uid: u32) -> Result<(), ModuleError> {
+    pub(super) fn require_trusted_symlink(&self, link: &Path, uid: u32) -> Result<(), ModuleError> {
         if uid == rustix::process::geteuid().as_raw() {
             return Ok(());
         }
@@ -45,9 +45,9 @@ impl Files<'_> {
 
     /// Returns true if the path itself is a symlink that `require_trusted_symlink` rejects.
     pub(super) fn is_untrusted_symlink(&self, path: &Path) -> Result<bool, ModuleError> {
-        let at = self.resolve(path, false)?;
-        Ok(self.stat_resolved(&at)?.is_some_and(|stat| {
-            stat.target.is_some() && self.require_trusted(&at, stat.uid).is_err()
+        let resolved = self.resolve(path, false)?;
+        Ok(self.stat_resolved(&resolved)?.is_some_and(|stat| {
+            stat.target.is_some() && self.require_trusted_symlink(&resolved, stat.uid).is_err()
         }))
     }
 
@@ -66,8 +66,10 @@ impl Files<'_> {
         for (link, uid) in links.into_iter().filter(|(_, uid)| ![0, effective_uid].contains(uid)) {
             let target = self.resolve(&link, true)?;
             // The owner of a directory can already put anything in it.
-            let is_owned_by_link_owner = |at: &Path| {
-                Ok::<_, ModuleError>(self.stat_resolved(at)?.is_some_and(|stat| stat.uid == uid))
+            let is_owned_by_link_owner = |resolved: &Path| {
+                Ok::<_, ModuleError>(
+                    self.stat_resolved(resolved)?.is_some_and(|stat| stat.uid == uid),
+                )
             };
             if !is_owned_by_link_owner(&target)?
                 && !target.parent().map_or(Ok(false), is_owned_by_link_owner)?
@@ -99,7 +101,7 @@ impl Files<'_> {
         else {
             return Ok(());
         };
-        let user = self.host.names().user_name(uid)?;
+        let user = self.host.account_lookup().user_name(uid)?;
         let message = format!(
             "will not follow {} to {}: the link is owned by {user}, but its target belongs to another user",
             link.display(),
@@ -116,9 +118,9 @@ impl Files<'_> {
         &mut self,
         path: &Path,
         follow: bool,
-        steps: &[Step],
+        steps: &[FileStep],
     ) -> Result<(), ModuleError> {
-        let sets_permissions = |step: &Step| {
+        let sets_permissions = |step: &FileStep| {
             let is_permission_field =
                 |field: &Field| matches!(field.name.as_str(), "owner" | "group" | "mode");
             step.change.action == Action::Create
@@ -140,7 +142,7 @@ impl Files<'_> {
         else {
             return Ok(());
         };
-        let user = self.host.names().user_name(uid)?;
+        let user = self.host.account_lookup().user_name(uid)?;
         let text = format!(
             "{} is a link owned by {user} that points to {}, which that user does not own",
             link.display(),

@@ -20,22 +20,23 @@ struct NewFiles {
     created_count: usize,
     /// The devices that have unsynced files, keyed by device number, each with a directory on that
     /// device.
-    disks: BTreeMap<u64, PathBuf>,
+    devices: BTreeMap<u64, PathBuf>,
 }
 
 static UNSYNCED_FILES: Mutex<NewFiles> =
-    Mutex::new(NewFiles { created_count: 0, disks: BTreeMap::new() });
+    Mutex::new(NewFiles { created_count: 0, devices: BTreeMap::new() });
 
 /// Returns true if the fsync of a written file may be deferred to `sync_new_files`, and registers
 /// its device for that. Deferring is allowed if the file replaces nothing and this module run has
 /// created more than `MAX_INDIVIDUAL_SYNCS` files.
 pub(super) fn may_defer_sync(path: &Path, written: &fs::Metadata) -> bool {
     let is_new = fs::symlink_metadata(path).is_err_and(|e| e.kind() == io::ErrorKind::NotFound);
-    let mut new = UNSYNCED_FILES.lock().unwrap_or_else(PoisonError::into_inner);
-    new.created_count += usize::from(is_new);
-    let is_deferred = is_new && new.created_count > MAX_INDIVIDUAL_SYNCS;
+    let mut unsynced = UNSYNCED_FILES.lock().unwrap_or_else(PoisonError::into_inner);
+    unsynced.created_count += usize::from(is_new);
+    let is_deferred = is_new && unsynced.created_count > MAX_INDIVIDUAL_SYNCS;
     if is_deferred {
-        new.disks
+        unsynced
+            .devices
             .entry(written.dev())
             .or_insert_with(|| path.parent().unwrap_or(Path::new("/")).to_path_buf());
     }
@@ -47,8 +48,9 @@ pub(super) fn may_defer_sync(path: &Path, written: &fs::Metadata) -> bool {
 /// # Errors
 /// Fails if a file system cannot be synced.
 pub fn sync_new_files() -> io::Result<()> {
-    let new = std::mem::take(&mut *UNSYNCED_FILES.lock().unwrap_or_else(PoisonError::into_inner));
-    new.disks.values().try_for_each(|directory| match File::open(directory) {
+    let unsynced =
+        std::mem::take(&mut *UNSYNCED_FILES.lock().unwrap_or_else(PoisonError::into_inner));
+    unsynced.devices.values().try_for_each(|directory| match File::open(directory) {
         Ok(directory) => calls::sync_file_system(&directory),
         // The directory has since been removed, along with its new files.
         Err(_) => Ok(()),
@@ -73,8 +75,8 @@ pub fn sync_directories() {
     for directory in
         std::mem::take(&mut *UNSYNCED_DIRECTORIES.lock().unwrap_or_else(PoisonError::into_inner))
     {
-        if let Ok(open) = File::open(directory) {
-            let _ = open.sync_all();
+        if let Ok(handle) = File::open(directory) {
+            let _ = handle.sync_all();
         }
     }
 }
@@ -85,12 +87,12 @@ mod tests {
 
     #[test]
     fn only_large_batches_defer_syncing() {
-        let folder = tempfile::tempdir().unwrap();
-        let there = folder.path().join("there");
+        let directory = tempfile::tempdir().unwrap();
+        let there = directory.path().join("there");
         fs::write(&there, "x").unwrap();
         let written = fs::metadata(&there).unwrap();
         let waits =
-            |number: usize| may_defer_sync(&folder.path().join(number.to_string()), &written);
+            |number: usize| may_defer_sync(&directory.path().join(number.to_string()), &written);
         assert!(!(0..MAX_INDIVIDUAL_SYNCS).any(waits) && waits(MAX_INDIVIDUAL_SYNCS));
         assert!(
             !may_defer_sync(&there, &written),

@@ -1,7 +1,7 @@
 //! Low-level file operations on the real file system: plain reads, and crash-safe atomic writes.
 
 use super::syncing::{may_defer_sync, sync_later};
-use super::{FileKind, Flags, Stat};
+use super::{ChattrFlags, FileKind, Stat};
 use crate::calls;
 use crate::command::io_error_message;
 use crate::state_files::leftovers;
@@ -28,14 +28,14 @@ pub(super) struct Attributes {
     /// If true, the file may be written in place when it cannot be replaced atomically.
     pub(super) in_place: bool,
     /// The `chattr` attributes.
-    pub(super) flags: Option<Flags>,
+    pub(super) flags: Option<ChattrFlags>,
 }
 
 /// Builds the error for a failed file operation, with the action, the OS error and a hint.
-pub(super) fn failed(action: &str, path: &Path, error: &io::Error) -> ModuleError {
+pub(super) fn io_failure(action: &str, path: &Path, error: &io::Error) -> ModuleError {
     let failure = Failure::new(format!(
         "cannot {action} {}: {}",
-        super::shown_path(path),
+        super::display_path(path),
         io_error_message(error)
     ));
     let hint = match error.kind() {
@@ -133,7 +133,7 @@ pub(super) fn umask() -> u32 {
 const WRITEBACK_CHUNK_BYTES: u64 = 16 << 20;
 
 /// A private temporary file, open for writing. It is removed on drop unless it has been renamed.
-pub(super) struct Temporary {
+pub(super) struct TemporaryFile {
     pub(super) path: PathBuf,
     pub(super) file: File,
     is_persisted: bool,
@@ -141,30 +141,30 @@ pub(super) struct Temporary {
     _registration: TempFileRegistration,
 }
 
-impl Temporary {
+impl TemporaryFile {
     /// Creates a temporary file in `directory`, with a name derived from `name`.
-    pub(super) fn create_in(directory: &Path, name: &str) -> io::Result<Temporary> {
+    pub(super) fn create_in(directory: &Path, name: &str) -> io::Result<TemporaryFile> {
         let create = |path: &Path| {
             OpenOptions::new().write(true).read(true).create_new(true).mode(0o600).open(path)
         };
         let (path, file, registration) = create_unique(directory, name, create)?;
-        Ok(Temporary { path, file, is_persisted: false, _registration: registration })
+        Ok(TemporaryFile { path, file, is_persisted: false, _registration: registration })
     }
 
     /// Links an unnamed file into `directory` under a hidden temporary name derived from `name`.
     /// Copies the file if it cannot be linked.
-    fn link_unnamed(mut file: File, directory: &Path, name: &str) -> io::Result<Temporary> {
+    fn link_unnamed(mut file: File, directory: &Path, name: &str) -> io::Result<TemporaryFile> {
         use rustix::fs::{AtFlags, CWD, linkat};
         let by_handle = format!("/proc/self/fd/{}", std::os::fd::AsRawFd::as_raw_fd(&file));
         match create_unique(directory, name, |path| {
             Ok(linkat(CWD, &by_handle, CWD, path, AtFlags::SYMLINK_FOLLOW)?)
         }) {
             Ok((path, (), registration)) => {
-                Ok(Temporary { path, file, is_persisted: false, _registration: registration })
+                Ok(TemporaryFile { path, file, is_persisted: false, _registration: registration })
             }
             // Linking can fail, for example in a chroot without `/proc`.
             Err(_) => {
-                let mut copy = Temporary::create_in(directory, name)?;
+                let mut copy = TemporaryFile::create_in(directory, name)?;
                 file.rewind()?;
                 io::copy(&mut file, &mut copy.file)?;
                 Ok(copy)
@@ -180,7 +180,7 @@ impl Temporary {
     }
 }
 
-impl Drop for Temporary {
+impl Drop for TemporaryFile {
     fn drop(&mut self) {
         if !self.is_persisted {
             // There is no way to recover if the removal fails.
@@ -264,7 +264,7 @@ pub(super) fn replace(
     attributes: &Attributes,
 ) -> io::Result<()> {
     let (directory, name) = split_path(path);
-    let mut temporary = Temporary::create_in(directory, &name)?;
+    let mut temporary = TemporaryFile::create_in(directory, &name)?;
     temporary.file.write_all(content)?;
     move_into_place(temporary, path, reference, attributes)
 }
@@ -293,7 +293,7 @@ impl UnnamedFile {
         refuse_device(path)?;
         let (directory, name) = split_path(path);
         move_into_place(
-            Temporary::link_unnamed(self.file, directory, &name)?,
+            TemporaryFile::link_unnamed(self.file, directory, &name)?,
             path,
             path,
             attributes,
@@ -332,7 +332,7 @@ fn split_path(path: &Path) -> (&Path, String) {
 /// Gives a written temporary file its owner, mode, times and the ACL of `reference`, syncs it
 /// unless that can be deferred, renames it to `path`, and sets its `chattr` attributes.
 fn move_into_place(
-    temporary: Temporary,
+    temporary: TemporaryFile,
     path: &Path,
     reference: &Path,
     attributes: &Attributes,
@@ -351,7 +351,7 @@ fn move_into_place(
     temporary.rename(path)?;
     sync_later(split_path(path).0);
     // Set the attributes last, because an immutable file cannot be replaced or renamed.
-    attributes.flags.map_or(Ok(()), |flags| flags.set(path))
+    attributes.flags.map_or(Ok(()), |flags| flags.apply_to_path(path))
 }
 
 fn refuse_device(path: &Path) -> io::Result<()> {
@@ -416,11 +416,11 @@ fn set_times(file: &File, (accessed, modified): (Option<f64>, Option<f64>)) -> i
         return Ok(());
     }
     let mut times = fs::FileTimes::new();
-    if let Some(at) = accessed {
-        times = times.set_accessed(to_system_time(at));
+    if let Some(seconds) = accessed {
+        times = times.set_accessed(to_system_time(seconds));
     }
-    if let Some(at) = modified {
-        times = times.set_modified(to_system_time(at));
+    if let Some(seconds) = modified {
+        times = times.set_modified(to_system_time(seconds));
     }
     file.set_times(times)
 }
@@ -429,12 +429,12 @@ fn set_times(file: &File, (accessed, modified): (Option<f64>, Option<f64>)) -> i
 /// out of range.
 fn to_system_time(seconds: f64) -> SystemTime {
     let distance = Duration::try_from_secs_f64(seconds.abs()).unwrap_or_default();
-    let at = if seconds < 0.0 {
+    let time = if seconds < 0.0 {
         SystemTime::UNIX_EPOCH.checked_sub(distance)
     } else {
         SystemTime::UNIX_EPOCH.checked_add(distance)
     };
-    at.unwrap_or(SystemTime::UNIX_EPOCH)
+    time.unwrap_or(SystemTime::UNIX_EPOCH)
 }
 
 /// Creates a directory with the given attributes.
@@ -498,8 +498,8 @@ pub(super) fn set_attributes(
     attributes: &Attributes,
     is_link: bool,
 ) -> io::Result<()> {
-    let now = fs::symlink_metadata(path)?;
-    if (now.uid(), now.gid()) != (attributes.uid, attributes.gid) {
+    let current = fs::symlink_metadata(path)?;
+    if (current.uid(), current.gid()) != (attributes.uid, attributes.gid) {
         std::os::unix::fs::lchown(path, Some(attributes.uid), Some(attributes.gid))?;
     }
     // Set the mode after the owner, because `chown` clears the setuid and setgid bits.
@@ -508,7 +508,7 @@ pub(super) fn set_attributes(
     }
     let (accessed, modified) = attributes.times;
     if accessed.is_some() || modified.is_some() {
-        let to_timespec = |at: Option<f64>| match at {
+        let to_timespec = |time: Option<f64>| match time {
             Some(seconds) => rustix::fs::Timespec {
                 tv_sec: seconds.floor() as i64,
                 tv_nsec: ((seconds - seconds.floor()) * 1e9) as _,
@@ -537,5 +537,5 @@ pub(super) fn set_attributes(
             other => other?,
         }
     }
-    attributes.flags.map_or(Ok(()), |flags| flags.set(path))
+    attributes.flags.map_or(Ok(()), |flags| flags.apply_to_path(path))
 }

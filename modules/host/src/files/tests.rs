@@ -2,7 +2,7 @@
 //! an apply.
 
 use super::*;
-use crate::{Blobs, Command};
+use crate::{BlobSource, Command};
 use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
@@ -10,10 +10,10 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 use std::path::Path;
 use std::{fs, io};
 
-struct Nothing;
-impl Blobs for Nothing {
+struct HelloBlobs;
+impl BlobSource for HelloBlobs {
     fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
-        if hash == HELLO {
+        if hash == HELLO_HASH {
             Ok("hello".into())
         } else {
             Err(ModuleError::failed(format!("no {hash}")))
@@ -21,11 +21,11 @@ impl Blobs for Nothing {
     }
 }
 
-const HELLO: &str = "ea8f163db38682925e4491c5e58d4bb3506ef8c14eb78a86e908c5624a67200f";
+const HELLO_HASH: &str = "ea8f163db38682925e4491c5e58d4bb3506ef8c14eb78a86e908c5624a67200f";
 
 fn host(live: bool) -> Host {
-    let mut host = Host::new(Box::new(Nothing));
-    host.begin(live, Vec::new());
+    let mut host = Host::new(Box::new(HelloBlobs));
+    host.begin_module_run(live, Vec::new());
     host
 }
 
@@ -39,49 +39,57 @@ fn scratch() -> tempfile::TempDir {
     tempfile::tempdir().expect("a temporary directory")
 }
 
-fn file(content: &str) -> Desired {
-    Desired { entry: Some(Entry::File(Content::of(content))), follow: true, ..Desired::default() }
+fn file(content: &str) -> DesiredPath {
+    DesiredPath {
+        entry: Some(Entry::File(Content::of(content))),
+        follow: true,
+        ..DesiredPath::default()
+    }
 }
 
-fn entry(entry: Entry) -> Desired {
-    Desired { entry: Some(entry), follow: true, ..Desired::default() }
+fn entry(entry: Entry) -> DesiredPath {
+    DesiredPath { entry: Some(entry), follow: true, ..DesiredPath::default() }
 }
 
-fn message<T: std::fmt::Debug>(result: Result<T, ModuleError>) -> String {
+fn failure_message<T: std::fmt::Debug>(result: Result<T, ModuleError>) -> String {
     match result {
         Err(ModuleError::Failed(failure)) => failure.message,
         other => panic!("no failure: {other:?}"),
     }
 }
 
-fn names(change: &Change) -> Vec<&str> {
+fn changed_fields(change: &Change) -> Vec<&str> {
     change.fields.iter().map(|f| f.name.as_str()).collect()
 }
 
 /// Plans and then applies, asserts that both agree and are idempotent, and returns the changes.
-fn plan_and_apply(path: &Path, desired: &Desired) -> Vec<Change> {
+fn plan_and_apply(path: &Path, desired: &DesiredPath) -> Vec<Change> {
     let mut plan = host(false);
-    let before = tree(path.parent().expect("in a directory"));
+    let before = snapshot_tree(path.parent().expect("in a directory"));
     let planned = plan.files().converge(path, desired).expect("plans");
-    assert_eq!(tree(path.parent().expect("in a directory")), before, "a plan changes nothing");
-    let changes = plan.finish();
+    assert_eq!(
+        snapshot_tree(path.parent().expect("in a directory")),
+        before,
+        "a plan changes nothing"
+    );
+    let changes = plan.finish_module_run();
     assert!(
         !plan.files().converge(path, desired).expect("plans again"),
         "what is planned is seen: {:?}",
-        plan.finish()
+        plan.finish_module_run()
     );
     let mut live = host(true);
     assert_eq!(live.files().converge(path, desired).expect("applies"), planned);
-    assert_eq!(live.finish(), changes, "plan and apply agree");
+    assert_eq!(live.finish_module_run(), changes, "plan and apply agree");
     assert!(
         !live.files().converge(path, desired).expect("applies again"),
         "nothing is left: {:?}",
-        live.finish()
+        live.finish_module_run()
     );
     changes
 }
 
-fn tree(dir: &Path) -> Vec<String> {
+fn snapshot_tree(dir: &Path) -> Vec<String> {
     let mut all = Vec::new();
     for entry in fs::read_dir(dir).expect("a directory").map(|e| e.expect("an entry").path()) {
         let meta = fs::symlink_metadata(&entry).expect("there");
@@ -94,7 +102,7 @@ fn tree(dir: &Path) -> Vec<String> {
             meta.modified()
         ));
         if meta.is_dir() {
-            all.extend(tree(&entry));
+            all.extend(snapshot_tree(&entry));
         }
     }
     all.sort();
@@ -105,13 +113,14 @@ fn tree(dir: &Path) -> Vec<String> {
 fn file_is_created_changed_and_removed() {
     let dir = scratch();
     let path = dir.path().join("f");
-    let made = plan_and_apply(&path, &Desired { mode: Some(Mode::Bits(0o640)), ..file("one\n") });
+    let made =
+        plan_and_apply(&path, &DesiredPath { mode: Some(Mode::Bits(0o640)), ..file("one\n") });
     assert_eq!((made[0].action, made[0].kind.as_str()), (Action::Create, "file"));
-    assert_eq!(names(&made[0]), ["state", "content", "mode", "owner", "group"]);
+    assert_eq!(changed_fields(&made[0]), ["state", "content", "mode", "owner", "group"]);
     assert_eq!(made[0].fields[1].after, Value::str("one\n"));
     assert_eq!(made[0].fields[2].after, Value::str("0640"));
     let changed = plan_and_apply(&path, &file("two\n"));
-    assert_eq!(names(&changed[0]), ["content"]);
+    assert_eq!(changed_fields(&changed[0]), ["content"]);
     assert_eq!(changed[0].fields[0].before, Value::str("one\n"));
     assert_eq!(
         fs::metadata(&path).expect("there").mode() & 0o7777,
@@ -120,18 +129,18 @@ fn file_is_created_changed_and_removed() {
     );
     let attributes = plan_and_apply(
         &path,
-        &Desired {
+        &DesiredPath {
             mode: Some(Mode::Symbolic("u+x,o=r".into())),
             follow: true,
-            ..Desired::default()
+            ..DesiredPath::default()
         },
     );
     assert_eq!(
-        (names(&attributes[0]), &attributes[0].fields[0].after),
+        (changed_fields(&attributes[0]), &attributes[0].fields[0].after),
         (vec!["mode"], &Value::str("0744"))
     );
     let gone = plan_and_apply(&path, &entry(Entry::Absent));
-    assert_eq!((gone[0].action, names(&gone[0])), (Action::Delete, vec!["state"]));
+    assert_eq!((gone[0].action, changed_fields(&gone[0])), (Action::Delete, vec!["state"]));
     assert!(!path.exists());
     assert_eq!(fs::read_dir(dir.path()).expect("there").count(), 0, "no temporary file stays");
 }
@@ -154,8 +163,9 @@ fn a_device_is_not_replaced() {
     }
     made.expect("a device");
     for desired in [file("text"), entry(Entry::Link("elsewhere".into()))] {
-        let why =
-            message(host(true).files().converge(&path, &Desired { follow: false, ..desired }));
+        let why = failure_message(
+            host(true).files().converge(&path, &DesiredPath { follow: false, ..desired }),
+        );
         assert!(why.contains("device"), "{why}");
     }
     assert!(std::os::unix::fs::FileTypeExt::is_char_device(
@@ -167,12 +177,17 @@ fn a_device_is_not_replaced() {
 fn content_by_hash_is_fetched_only_when_it_differs() {
     let dir = scratch();
     let path = dir.path().join("f");
-    assert_eq!(plan_and_apply(&path, &entry(Entry::File(Content::Blob(HELLO.into())))).len(), 1);
+    assert_eq!(
+        plan_and_apply(&path, &entry(Entry::File(Content::Blob(HELLO_HASH.into())))).len(),
+        1
+    );
     assert_eq!(fs::read_to_string(&path).expect("written"), "hello");
     let other = "0".repeat(64);
     assert!(
-        message(host(false).files().converge(&path, &entry(Entry::File(Content::Blob(other)))))
-            .starts_with("no 000")
+        failure_message(
+            host(false).files().converge(&path, &entry(Entry::File(Content::Blob(other))))
+        )
+        .starts_with("no 000")
     );
 }
 
@@ -180,17 +195,19 @@ fn content_by_hash_is_fetched_only_when_it_differs() {
 fn secret_and_binary_content_show_as_digests() {
     let dir = scratch();
     let path = dir.path().join("f");
-    let shown = |changes: Vec<Change>| {
+    let reported_content = |changes: Vec<Change>| {
         changes[0].fields.iter().find(|f| f.name == "content").expect("content").after.clone()
     };
-    let secret = shown(plan_and_apply(&path, &Desired { secret: true, ..file("hello") }));
+    let secret =
+        reported_content(plan_and_apply(&path, &DesiredPath { secret: true, ..file("hello") }));
     assert!(secret.has_secret() && !format!("{secret:?}").contains("hello"));
-    let binary = shown(plan_and_apply(&path, &entry(Entry::File(Content::of(vec![0xff, 0])))));
+    let binary =
+        reported_content(plan_and_apply(&path, &entry(Entry::File(Content::of(vec![0xff, 0])))));
     assert!(
         binary.to_string().starts_with("blake3:") && binary.to_string().ends_with(" (2 bytes)"),
         "{binary}"
     );
-    let large = shown(plan_and_apply(&path, &file(&"x".repeat(300 << 10))));
+    let large = reported_content(plan_and_apply(&path, &file(&"x".repeat(300 << 10))));
     assert!(large.to_string().ends_with(" (307200 bytes)"), "{large}");
 }
 
@@ -201,11 +218,11 @@ fn former_secret_content_stays_hidden() {
     for live in [false, true] {
         let mut host = host(live);
         host.files()
-            .converge(&path, &Desired { secret: true, ..file("old password") })
+            .converge(&path, &DesiredPath { secret: true, ..file("old password") })
             .expect("written");
-        host.finish();
+        host.finish_module_run();
         host.files().converge(&path, &file("plain")).expect("written");
-        let shown = format!("{:?}", host.finish());
+        let shown = format!("{:?}", host.finish_module_run());
         assert!(
             shown.contains("blake3") && !shown.contains("password") && !shown.contains("plain"),
             "{shown}"
@@ -217,14 +234,16 @@ fn former_secret_content_stays_hidden() {
 fn directories_are_created_with_parents() {
     let dir = scratch();
     let path = dir.path().join("a/b/c");
-    let desired =
-        Desired { mode: Some(Mode::Symbolic("u=rwx,g=rx,o=".into())), ..entry(Entry::Directory) };
+    let desired = DesiredPath {
+        mode: Some(Mode::Symbolic("u=rwx,g=rx,o=".into())),
+        ..entry(Entry::Directory)
+    };
     let mut plan = host(false);
     plan.files().converge(&path, &desired).expect("plans");
-    let planned = plan.finish();
+    let planned = plan.finish_module_run();
     let mut live = host(true);
     live.files().converge(&path, &desired).expect("applies");
-    assert_eq!(live.finish(), planned);
+    assert_eq!(live.finish_module_run(), planned);
     let paths: Vec<_> = planned.iter().map(|c| c.name.clone()).collect();
     let expected: Vec<_> =
         ["a", "a/b", "a/b/c"].iter().map(|p| dir.path().join(p).display().to_string()).collect();
@@ -259,36 +278,36 @@ fn links_are_created_retargeted_and_followed() {
     fs::write(&real, "x").expect("written");
     let made = plan_and_apply(&link, &entry(Entry::Link("real".into())));
     assert_eq!(
-        (made[0].kind.as_str(), names(&made[0])[..2].to_vec()),
+        (made[0].kind.as_str(), changed_fields(&made[0])[..2].to_vec()),
         ("link", vec!["state", "target"])
     );
     plan_and_apply(&link, &file("through"));
     assert_eq!(fs::read_to_string(&real).expect("there"), "through");
     assert!(link.is_symlink());
-    let turned = plan_and_apply(&link, &entry(Entry::Link("gone".into())));
+    let retargeted = plan_and_apply(&link, &entry(Entry::Link("gone".into())));
     assert_eq!(
-        (names(&turned[0]), &turned[0].fields[0].before),
+        (changed_fields(&retargeted[0]), &retargeted[0].fields[0].before),
         (vec!["target"], &Value::str("real"))
     );
     plan_and_apply(&link, &file("where it leads"));
     assert_eq!(fs::read_to_string(dir.path().join("gone")).expect("there"), "where it leads");
-    plan_and_apply(&link, &Desired { follow: false, ..file("in its place") });
+    plan_and_apply(&link, &DesiredPath { follow: false, ..file("in its place") });
     assert!(!link.is_symlink());
     let hard = dir.path().join("hard");
     let made = plan_and_apply(&hard, &entry(Entry::Hard(real.clone())));
-    assert_eq!(names(&made[0]), ["state", "target"]);
+    assert_eq!(changed_fields(&made[0]), ["state", "target"]);
     assert_eq!(
         fs::metadata(&hard).expect("there").ino(),
         fs::metadata(&real).expect("there").ino()
     );
     symlink("loop", dir.path().join("loop")).expect("made");
     assert!(
-        message(host(true).files().stat_followed(&dir.path().join("loop")))
+        failure_message(host(true).files().stat_followed(&dir.path().join("loop")))
             .contains("too many links")
     );
     fs::create_dir(dir.path().join("full")).expect("made");
     fs::write(dir.path().join("full/x"), "x").expect("written");
-    let refused = message(
+    let refused = failure_message(
         host(true).files().converge(&dir.path().join("full"), &entry(Entry::Link("real".into()))),
     );
     assert!(refused.contains("not empty"), "{refused}");
@@ -299,58 +318,71 @@ fn times_are_set_once() {
     let dir = scratch();
     let path = dir.path().join("f");
     let changes =
-        plan_and_apply(&path, &Desired { times: (None, Some(1_000_000_000.5)), ..file("x") });
-    assert!(names(&changes[0]).contains(&"modified"));
+        plan_and_apply(&path, &DesiredPath { times: (None, Some(1_000_000_000.5)), ..file("x") });
+    assert!(changed_fields(&changes[0]).contains(&"modified"));
     let stat = host(true).files().stat(&path).expect("there").expect("there");
     assert!((stat.times.1 - 1_000_000_000.5).abs() < 1e-6);
-    let attributes = Desired { times: (Some(5.0), Some(6.0)), follow: true, ..Desired::default() };
-    assert_eq!(names(&plan_and_apply(&path, &attributes)[0]), ["accessed", "modified"]);
+    let attributes =
+        DesiredPath { times: (Some(5.0), Some(6.0)), follow: true, ..DesiredPath::default() };
+    assert_eq!(changed_fields(&plan_and_apply(&path, &attributes)[0]), ["accessed", "modified"]);
 }
 
 #[test]
 fn a_plan_sees_what_it_wrote() {
     let dir = scratch();
-    let (at, mut plan) = (dir.path().join("conf"), host(false));
-    fs::create_dir(&at).expect("made");
-    fs::write(at.join("old"), "old").expect("written");
+    let (conf_directory, mut plan) = (dir.path().join("conf"), host(false));
+    fs::create_dir(&conf_directory).expect("made");
+    fs::write(conf_directory.join("old"), "old").expect("written");
     let mut files = plan.files();
-    files.converge(&at.join("sub/deep"), &entry(Entry::Directory)).expect("plans");
-    files.converge(&at.join("sub/deep/f"), &file("new")).expect("plans");
-    files.converge(&at.join("link"), &entry(Entry::Link("sub/deep".into()))).expect("plans");
-    files.converge(&at.join("old"), &entry(Entry::Absent)).expect("plans");
-    assert_eq!(files.read(&at.join("link/f")).expect("read"), Some(b"new".to_vec()));
-    assert_eq!(files.read(&at.join("sub/deep/../deep/f")).expect("read"), Some(b"new".to_vec()));
-    assert_eq!(files.list(&at).expect("listed"), Some(vec!["link".to_string(), "sub".to_string()]));
-    assert_eq!(files.stat(&at.join("old")).expect("looked"), None);
+    files.converge(&conf_directory.join("sub/deep"), &entry(Entry::Directory)).expect("plans");
+    files.converge(&conf_directory.join("sub/deep/f"), &file("new")).expect("plans");
+    files
+        .converge(&conf_directory.join("link"), &entry(Entry::Link("sub/deep".into())))
+        .expect("plans");
+    files.converge(&conf_directory.join("old"), &entry(Entry::Absent)).expect("plans");
+    assert_eq!(files.read(&conf_directory.join("link/f")).expect("read"), Some(b"new".to_vec()));
     assert_eq!(
-        files.digest(&at.join("link/f"), "md5").expect("read").as_deref(),
+        files.read(&conf_directory.join("sub/deep/../deep/f")).expect("read"),
+        Some(b"new".to_vec())
+    );
+    assert_eq!(
+        files.list(&conf_directory).expect("listed"),
+        Some(vec!["link".to_string(), "sub".to_string()])
+    );
+    assert_eq!(files.stat(&conf_directory.join("old")).expect("looked"), None);
+    assert_eq!(
+        files.digest(&conf_directory.join("link/f"), "md5").expect("read").as_deref(),
         Some("22af645d1859cb5ca6da0c484f1f37ea")
     );
-    files.converge(&at, &entry(Entry::Absent)).expect("plans");
-    assert_eq!(files.stat(&at.join("sub/deep/f")).expect("looked"), None);
-    files.converge(&at, &entry(Entry::Directory)).expect("plans");
-    assert_eq!(files.list(&at).expect("listed"), Some(vec![]), "a recreated directory is empty");
-    let bytes = plan.take_overlay();
+    files.converge(&conf_directory, &entry(Entry::Absent)).expect("plans");
+    assert_eq!(files.stat(&conf_directory.join("sub/deep/f")).expect("looked"), None);
+    files.converge(&conf_directory, &entry(Entry::Directory)).expect("plans");
+    assert_eq!(
+        files.list(&conf_directory).expect("listed"),
+        Some(vec![]),
+        "a recreated directory is empty"
+    );
+    let bytes = plan.export_overlay();
     let mut other = host(false);
-    other.put_overlay(&bytes).expect("travels");
-    assert_eq!(other.files().list(&at).expect("listed"), Some(vec![]));
-    assert_eq!(fs::read_to_string(at.join("old")).expect("untouched"), "old");
+    other.import_overlay(&bytes).expect("travels");
+    assert_eq!(other.files().list(&conf_directory).expect("listed"), Some(vec![]));
+    assert_eq!(fs::read_to_string(conf_directory.join("old")).expect("untouched"), "old");
 }
 
 #[test]
 fn missing_paths_are_unknown_after_a_command() {
     let dir = scratch();
-    let (there, missing) = (dir.path().join("there"), dir.path().join("missing"));
-    fs::write(&there, "x").expect("written");
+    let (existing, missing) = (dir.path().join("there"), dir.path().join("missing"));
+    fs::write(&existing, "x").expect("written");
     let mut plan = host(false);
     assert_eq!(plan.files().stat(&missing).expect("known"), None);
-    assert!(plan.execute(&Command::new(["make", "it"])).expect("planned").is_none());
+    assert!(plan.run_and_record(&Command::new(["make", "it"])).expect("planned").is_none());
     let Err(ModuleError::Unknown(why)) = plan.files().stat(&missing) else { panic!("known") };
     assert!(why.contains("may be created by `make it`"), "{why}");
     assert!(matches!(plan.files().converge(&missing, &file("x")), Err(ModuleError::Unknown(_))));
-    assert!(plan.files().stat(&there).expect("known").is_some());
-    plan.files().converge(&there, &entry(Entry::Absent)).expect("planned");
-    assert_eq!(plan.files().stat(&there).expect("removed since"), None);
+    assert!(plan.files().stat(&existing).expect("known").is_some());
+    plan.files().converge(&existing, &entry(Entry::Absent)).expect("planned");
+    assert_eq!(plan.files().stat(&existing).expect("removed since"), None);
 }
 
 #[test]
@@ -369,20 +401,20 @@ fn errors_state_the_cause() {
             ("f/g", entry(Entry::Directory), "/f is a file"),
             (
                 "no",
-                Desired { mode: Some(Mode::Bits(0o600)), ..Desired::default() },
+                DesiredPath { mode: Some(Mode::Bits(0o600)), ..DesiredPath::default() },
                 "it does not exist",
             ),
             (
                 "f",
-                Desired { owner: Some("no-such-user".into()), ..Desired::default() },
+                DesiredPath { owner: Some("no-such-user".into()), ..DesiredPath::default() },
                 "there is no user `no-such-user`",
             ),
             ("h", entry(Entry::Hard("/no/such".into())), "that file does not exist"),
         ] {
-            let found = message(files.converge(&dir.path().join(name), &desired));
+            let found = failure_message(files.converge(&dir.path().join(name), &desired));
             assert!(found.contains(expected), "{found}");
         }
-        assert!(host.finish().is_empty(), "what failed is no change");
+        assert!(host.finish_module_run().is_empty(), "what failed is no change");
     }
 }
 
@@ -405,7 +437,7 @@ fn a_full_disk_keeps_the_old_file() {
     }
     let path = dir.path().join("f");
     fs::write(&path, "old").expect("written");
-    let found = message(host(true).files().converge(&path, &file(&"x".repeat(1 << 20))));
+    let found = failure_message(host(true).files().converge(&path, &file(&"x".repeat(1 << 20))));
     let (kept, left) =
         (fs::read_to_string(&path), fs::read_dir(dir.path()).map(|entries| entries.count()));
     let unmounted = std::process::Command::new("umount").arg(dir.path()).status();
@@ -414,14 +446,16 @@ fn a_full_disk_keeps_the_old_file() {
     assert!(unmounted.is_ok_and(|status| status.success()));
 }
 
-const KILLED: &str = "ENGINE_TEST_KILLED_WRITER";
+const WRITER_PATH_VARIABLE: &str = "ENGINE_TEST_KILLED_WRITER";
 
 #[test]
 #[ignore = "it writes for ever: `a_write_killed_at_any_moment_leaves_old_or_new` runs and kills it"]
 fn writes_for_ever() {
-    let path = PathBuf::from(std::env::var_os(KILLED).expect("started by the other test"));
+    let path =
+        PathBuf::from(std::env::var_os(WRITER_PATH_VARIABLE).expect("started by the other test"));
     for letter in ["a", "b"].into_iter().cycle() {
-        let desired = Desired { mode: Some(Mode::Bits(0o640)), ..file(&letter.repeat(300_000)) };
+        let desired =
+            DesiredPath { mode: Some(Mode::Bits(0o640)), ..file(&letter.repeat(300_000)) };
         host(true).files().converge(&path, &desired).expect("written");
     }
 }
@@ -434,7 +468,7 @@ fn a_write_killed_at_any_moment_leaves_old_or_new() {
     for round in 0..12 {
         let mut writer = std::process::Command::new(&this)
             .args(["--exact", "files::tests::writes_for_ever", "--ignored"])
-            .env(KILLED, &path)
+            .env(WRITER_PATH_VARIABLE, &path)
             .stdout(std::process::Stdio::null())
             .spawn()
             .expect("started");
@@ -462,7 +496,7 @@ fn leftovers_of_a_killed_write_do_not_interfere() {
     let dir = scratch();
     let path = dir.path().join("f");
     fs::write(&path, "old").expect("written");
-    let left = system::Temporary::create_in(dir.path(), "f").expect("made");
+    let left = system::TemporaryFile::create_in(dir.path(), "f").expect("made");
     assert_eq!(fs::metadata(&left.path).expect("there").mode() & 0o7777, 0o600);
     std::mem::forget(left);
     assert_eq!(fs::read_to_string(&path).expect("there"), "old");
@@ -478,13 +512,14 @@ fn backs_up_and_validates() -> io::Result<()> {
     let copy = live.files().backup(&path).expect("copied");
     assert_eq!(fs::read_to_string(&copy)?, "old");
     assert!(copy.display().to_string().ends_with('~'));
-    assert!(live.finish().is_empty());
+    assert!(live.finish_module_run().is_empty());
     for live in [false, true] {
         let mut host = host(live);
         host.files().validate(b"good\n", "grep -q good %s").expect("valid");
-        let refused = message(host.files().validate(b"bad\n", "sh -c 'echo wrong: $0; exit 4' %s"));
+        let refused =
+            failure_message(host.files().validate(b"bad\n", "sh -c 'echo wrong: $0; exit 4' %s"));
         assert!(refused.contains("rejected the new content: exit code 4: wrong: "), "{refused}");
-        assert!(message(host.files().validate(b"", "true")).contains("must contain %s"));
+        assert!(failure_message(host.files().validate(b"", "true")).contains("must contain %s"));
     }
     let mut plan = host(false);
     plan.files().converge(&path, &entry(Entry::Absent)).expect("planned");

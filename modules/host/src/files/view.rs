@@ -1,11 +1,11 @@
 //! Reads files as this run sees them: the real file system, with a plan's in-memory overlay on top.
 
-use super::system::{self, failed};
+use super::system::{self, io_failure};
 use super::{FileKind, Files, ReadCache, Stat};
 use crate::formats::digest;
 use crate::large_content::{LargeContent, MAX_IN_MEMORY_BYTES};
-use crate::overlay::guesses::Assumption;
-use crate::overlay::makers::HostObject;
+use crate::overlay::assumptions::Assumption;
+use crate::overlay::creators::HostObject;
 use crate::overlay::{Node, NodeKind, OverlayEntry};
 use protocol::outcome::ModuleError;
 use std::ffi::OsString;
@@ -18,7 +18,7 @@ const MAX_SYMLINKS: usize = 40;
 impl Files<'_> {
     /// Returns true if this user cannot stat a path, for lack of permission on one of its parent
     /// directories.
-    pub fn is_closed(&self, path: &Path) -> bool {
+    pub fn is_inaccessible(&self, path: &Path) -> bool {
         system::stat(path).is_err_and(|error| error.kind() == std::io::ErrorKind::PermissionDenied)
     }
 
@@ -29,8 +29,8 @@ impl Files<'_> {
     /// Fails on an I/O error. In a plan, returns `ModuleError::Unknown` if the path is missing but
     /// an earlier task may create it.
     pub fn stat(&mut self, path: &Path) -> Result<Option<Stat>, ModuleError> {
-        let at = self.resolve(path, false)?;
-        self.stat_resolved_or_unknown(&at)
+        let resolved = self.resolve(path, false)?;
+        self.stat_resolved_or_unknown(&resolved)
     }
 
     /// Returns the metadata of `path`, following symlinks. Returns `None` if it does not exist, or
@@ -38,12 +38,12 @@ impl Files<'_> {
     pub fn stat_followed(&mut self, path: &Path) -> Result<Option<Stat>, ModuleError> {
         match self.resolve(path, true) {
             Err(_) if self.is_untrusted_symlink(path)? => Ok(None),
-            at => self.stat_resolved_or_unknown(&at?),
+            resolved => self.stat_resolved_or_unknown(&resolved?),
         }
     }
 
     /// Resolves all symlinks in `path`, whether or not its target exists.
-    pub fn followed(&mut self, path: &Path) -> Result<PathBuf, ModuleError> {
+    pub fn resolve_symlinks(&mut self, path: &Path) -> Result<PathBuf, ModuleError> {
         self.resolve(path, true)
     }
 
@@ -55,82 +55,96 @@ impl Files<'_> {
     /// Like `read`, but for a file that may be large.
     pub fn read_large(&mut self, path: &Path) -> Result<Option<LargeContent>, ModuleError> {
         match self.stat_followed(path)? {
-            Some(stat) => self.content_of(path, &stat).map(Some),
+            Some(stat) => self.read_content(path, &stat).map(Some),
             // Report an untrusted symlink as an error instead of a missing file.
             None => self.resolve(path, true).map(|_| None),
         }
     }
 
     /// Reads at most `max_bytes` bytes of a file, starting at `offset`. Follows symlinks.
-    pub fn part(&mut self, path: &Path, from: u64, max_bytes: u64) -> Result<Vec<u8>, ModuleError> {
-        let at = self.resolve(path, true)?;
-        if let Some(known) = self.known_partial_content(&at)? {
-            let start = known.len().min(from as usize);
+    pub fn read_range(
+        &mut self,
+        path: &Path,
+        offset: u64,
+        max_bytes: u64,
+    ) -> Result<Vec<u8>, ModuleError> {
+        let resolved = self.resolve(path, true)?;
+        if let Some(known) = self.known_partial_content(&resolved)? {
+            let start = known.len().min(offset as usize);
             return Ok(
                 known[start..known.len().min(start.saturating_add(max_bytes as usize))].to_vec()
             );
         }
-        if self.planned(&at).is_some_and(|kind| !matches!(kind, NodeKind::Kept)) {
-            let all = self.read_large(path)?.unwrap_or_default();
-            let start = all.len().min(from as usize);
-            return Ok(all[start..all.len().min(start.saturating_add(max_bytes as usize))].to_vec());
+        if self.planned_node_kind(&resolved).is_some_and(|kind| !matches!(kind, NodeKind::Kept)) {
+            let content = self.read_large(path)?.unwrap_or_default();
+            let start = content.len().min(offset as usize);
+            return Ok(content[start..content.len().min(start.saturating_add(max_bytes as usize))]
+                .to_vec());
         }
         let mut bytes = Vec::new();
-        let read = system::open(&at).and_then(|mut file| {
-            file.seek(SeekFrom::Start(from))?;
+        let read = system::open(&resolved).and_then(|mut file| {
+            file.seek(SeekFrom::Start(offset))?;
             file.take(max_bytes).read_to_end(&mut bytes)
         });
-        read.map_err(|e| failed("read", path, &e))?;
+        read.map_err(|e| io_failure("read", path, &e))?;
         Ok(bytes)
     }
 
     /// Like `read`, but returns `None` for a missing file even in a plan in which an earlier task
     /// may create it.
     pub(crate) fn read_if_exists(&mut self, path: &Path) -> Result<Option<Vec<u8>>, ModuleError> {
-        let at = self.resolve(path, true)?;
-        match self.stat_resolved(&at)? {
-            Some(stat) => self.content_at(path, &at, &stat).map(|content| Some(content.into_vec())),
+        let resolved = self.resolve(path, true)?;
+        match self.stat_resolved(&resolved)? {
+            Some(stat) => {
+                self.read_resolved(path, &resolved, &stat).map(|content| Some(content.into_vec()))
+            }
             None => Ok(None),
         }
     }
 
-    fn content_of(&mut self, path: &Path, stat: &Stat) -> Result<LargeContent, ModuleError> {
-        self.content_at(path, &self.resolve(path, true)?, stat)
+    fn read_content(&mut self, path: &Path, stat: &Stat) -> Result<LargeContent, ModuleError> {
+        self.read_resolved(path, &self.resolve(path, true)?, stat)
     }
 
     /// Reads the file at `resolved`, which is `path` with its symlinks resolved.
-    fn content_at(
+    fn read_resolved(
         &mut self,
         path: &Path,
-        at: &Path,
+        resolved: &Path,
         stat: &Stat,
     ) -> Result<LargeContent, ModuleError> {
         require_file(path, stat)?;
-        self.host.track_read(at);
-        if let Some(known) = self.known_partial_content(at)? {
+        self.host.track_read(resolved);
+        if let Some(known) = self.known_partial_content(resolved)? {
             return Ok(known);
         }
-        match self.planned(at) {
+        match self.planned_node_kind(resolved) {
             Some(NodeKind::File(bytes)) => return Ok(bytes.clone()),
             Some(NodeKind::Sent { hash, size }) => {
                 let (hash, size) = (hash.clone(), *size);
                 return self
                     .host
-                    .content_at_most(&hash, MAX_IN_MEMORY_BYTES as u64)?
+                    .fetch_content_at_most(&hash, MAX_IN_MEMORY_BYTES as u64)?
                     .map_err(|_| too_large_for_plan(path, size));
             }
             _ => {}
         }
         let content = match stat.size <= MAX_IN_MEMORY_BYTES as u64 {
-            true => self.host.memory.agent.of::<ReadCache>().read(at).map(LargeContent::from),
-            false => system::open(at).and_then(LargeContent::read),
+            true => self
+                .host
+                .memory
+                .agent
+                .get_or_default::<ReadCache>()
+                .read(resolved)
+                .map(LargeContent::from),
+            false => system::open(resolved).and_then(LargeContent::read),
         };
-        content.map_err(|e| failed("read", path, &e))
+        content.map_err(|e| io_failure("read", path, &e))
     }
 
     /// Returns the plan's overlay entry for a resolved path.
-    fn planned(&self, at: &Path) -> Option<&NodeKind> {
-        match self.host.overlay.lookup(at) {
+    fn planned_node_kind(&self, resolved: &Path) -> Option<&NodeKind> {
+        match self.host.overlay.lookup(resolved) {
             OverlayEntry::Present(node) if !self.host.live => Some(&node.kind),
             _ => None,
         }
@@ -151,112 +165,121 @@ impl Files<'_> {
     ) -> Result<Option<Vec<String>>, ModuleError> {
         let Some(stat) = self.stat_followed(path)? else { return Ok(None) };
         require_file(path, &stat)?;
-        let at = self.resolve(path, true)?;
-        if self.known_partial_content(&at)?.is_some() {
+        let resolved = self.resolve(path, true)?;
+        if self.known_partial_content(&resolved)?.is_some() {
             return Err(ModuleError::Unknown(format!(
                 "the content of {} is only partly known",
-                at.display()
+                resolved.display()
             )));
         }
-        let digests = match self.planned(&at) {
+        let digests = match self.planned_node_kind(&resolved) {
             Some(NodeKind::Sent { hash, .. })
-                if algorithms.iter().all(|name| *name == digest::CONTENT) =>
+                if algorithms.iter().all(|name| *name == digest::CONTENT_ALGORITHM) =>
             {
                 Ok(algorithms.iter().map(|_| hash.clone()).collect())
             }
-            Some(NodeKind::Sent { .. }) => digest::of(&*self.content_of(path, &stat)?, algorithms),
-            Some(NodeKind::File(bytes)) => digest::of(&**bytes, algorithms),
-            _ => self.host.memory.agent.of::<ReadCache>().digests(&at, algorithms),
+            Some(NodeKind::Sent { .. }) => {
+                digest::compute(&*self.read_content(path, &stat)?, algorithms)
+            }
+            Some(NodeKind::File(bytes)) => digest::compute(&**bytes, algorithms),
+            _ => {
+                self.host.memory.agent.get_or_default::<ReadCache>().digests(&resolved, algorithms)
+            }
         };
-        digests.map_err(|e| failed("read", path, &e)).map(Some)
+        digests.map_err(|e| io_failure("read", path, &e)).map(Some)
     }
 
     /// Returns a directory's sorted entry names as strings, or `None` if it does not exist. Names
     /// that are not UTF-8 are converted lossily and cannot be opened; see [`Files::entry_names`].
     pub fn list(&mut self, path: &Path) -> Result<Option<Vec<String>>, ModuleError> {
-        let names = self.names(path)?;
+        let names = self.entry_names(path)?;
         Ok(names.map(|names| {
             names.into_iter().map(|name| name.to_string_lossy().into_owned()).collect()
         }))
     }
 
     /// Returns a directory's sorted raw entry names, or `None` if it does not exist.
-    pub fn names(&mut self, path: &Path) -> Result<Option<Vec<OsString>>, ModuleError> {
+    pub fn entry_names(&mut self, path: &Path) -> Result<Option<Vec<OsString>>, ModuleError> {
         let Some(stat) = self.stat_followed(path)? else { return Ok(None) };
         if stat.kind != FileKind::Directory {
             return Err(ModuleError::failed(format!(
                 "cannot list {}: it is a {}, not a directory",
                 path.display(),
-                stat.kind.word()
+                stat.kind.as_str()
             )));
         }
-        let at = self.resolve(path, true)?;
-        let list_on_disk = |at: &Path| system::list(at).map_err(|e| failed("list", path, &e));
+        let resolved = self.resolve(path, true)?;
+        let list_on_disk =
+            |resolved: &Path| system::list(resolved).map_err(|e| io_failure("list", path, &e));
         if self.host.live {
-            let mut names = list_on_disk(&at)?;
+            let mut names = list_on_disk(&resolved)?;
             names.sort();
             return Ok(Some(names));
         }
-        let disk_names = match self.host.overlay.lookup(&at) {
+        let disk_names = match self.host.overlay.lookup(&resolved) {
             OverlayEntry::Present(Node { kind: NodeKind::Directory, .. }) => Vec::new(),
             // The directory is only assumed to exist, and may have more entries than the plan put
             // in it.
-            _ if self.host.guesses.is_some() && matches!(system::stat(&at), Ok(None)) => Vec::new(),
-            _ => list_on_disk(&at)?,
+            _ if self.host.assumptions.is_some() && matches!(system::stat(&resolved), Ok(None)) => {
+                Vec::new()
+            }
+            _ => list_on_disk(&resolved)?,
         };
-        Ok(Some(self.host.overlay.names_in(&at, disk_names).into_iter().collect()))
+        Ok(Some(self.host.overlay.names_in(&resolved, disk_names).into_iter().collect()))
     }
 
     /// Like `stat_resolved`, but in a plan a missing path is unknown if an earlier task may create
     /// it.
     pub(super) fn stat_resolved_or_unknown(
         &mut self,
-        at: &Path,
+        resolved: &Path,
     ) -> Result<Option<Stat>, ModuleError> {
-        let found = self.stat_resolved(at)?;
+        let found = self.stat_resolved(resolved)?;
         if found.is_some() || self.host.live {
             return Ok(found);
         }
-        if let Some(guesses) = &mut self.host.guesses {
-            guesses.missing_lookups.insert(at.to_path_buf());
+        if let Some(guesses) = &mut self.host.assumptions {
+            guesses.missing_lookups.insert(resolved.to_path_buf());
         }
         let overlay = &self.host.overlay;
-        if let Some(why) = overlay.open.get(at).cloned() {
-            return match &self.host.guesses {
-                Some(_) => self.assumed_stat(at, &why),
+        if let Some(why) = overlay.unknown_content.get(resolved).cloned() {
+            return match &self.host.assumptions {
+                Some(_) => self.assumed_stat(resolved, &why),
                 None => Err(ModuleError::Unknown(format!(
                     "the content of {} depends on {why}",
-                    at.display()
+                    resolved.display()
                 ))),
             };
         }
-        let Some(possible) = overlay.possible_creator_of(HostObject::Path(at)) else {
+        let Some(possible_creator) = overlay.possible_creator_of(HostObject::Path(resolved)) else {
             return Ok(None);
         };
-        let plausible = overlay.plausible_creator_of(at);
+        let plausible_creator = overlay.plausible_creator_of(resolved);
         let assumes_missing = self
             .host
-            .guesses
+            .assumptions
             .as_ref()
             .is_some_and(|guesses| guesses.assumption == Assumption::Missing);
         if assumes_missing
-            && plausible.is_none()
-            && at.parent().is_some_and(|parent| matches!(self.stat_resolved(parent), Ok(Some(_))))
+            && plausible_creator.is_none()
+            && resolved
+                .parent()
+                .is_some_and(|parent| matches!(self.stat_resolved(parent), Ok(Some(_))))
         {
             return Ok(None);
         }
-        let creator = plausible.unwrap_or(possible).to_owned();
-        self.assumed_stat(at, &creator)
+        let creator = plausible_creator.unwrap_or(possible_creator).to_owned();
+        self.assumed_stat(resolved, &creator)
     }
 
     /// Returns true in a plan if a path does not exist and no earlier task plausibly creates it.
     pub fn remains_missing(&mut self, path: &Path) -> Result<bool, ModuleError> {
-        let at = self.resolve(path, false)?;
+        let resolved = self.resolve(path, false)?;
         let overlay = &self.host.overlay;
         Ok(!self.host.live
-            && self.stat_resolved(&at)?.is_none()
-            && !overlay.open.contains_key(&at)
-            && overlay.plausible_creator_of(&at).is_none())
+            && self.stat_resolved(&resolved)?.is_none()
+            && !overlay.unknown_content.contains_key(&resolved)
+            && overlay.plausible_creator_of(&resolved).is_none())
     }
 
     /// Checks that a plan knows all entries of a directory.
@@ -264,10 +287,10 @@ impl Files<'_> {
     /// # Errors
     /// Returns `ModuleError::Unknown` if an earlier task plausibly adds entries.
     pub fn require_known_entries(&mut self, directory: &Path) -> Result<(), ModuleError> {
-        let at = self.resolve(directory, true)?;
-        match self.host.overlay.creator_of_entries(&at).filter(|_| !self.host.live) {
-            Some(what) => Err(ModuleError::Unknown(format!(
-                "the entries of {} depend on {what}",
+        let resolved = self.resolve(directory, true)?;
+        match self.host.overlay.creator_of_entries(&resolved).filter(|_| !self.host.live) {
+            Some(creator) => Err(ModuleError::Unknown(format!(
+                "the entries of {} depend on {creator}",
                 directory.display()
             ))),
             None => Ok(()),
@@ -276,13 +299,13 @@ impl Files<'_> {
 
     /// Returns the metadata of a path already resolved by `resolve`, with the plan's overlay
     /// applied. Returns `None` if it does not exist.
-    pub(crate) fn stat_resolved(&self, at: &Path) -> Result<Option<Stat>, ModuleError> {
-        let real = || system::stat(at).map_err(|e| failed("stat", at, &e));
+    pub(crate) fn stat_resolved(&self, resolved: &Path) -> Result<Option<Stat>, ModuleError> {
+        let stat_on_disk = || system::stat(resolved).map_err(|e| io_failure("stat", resolved, &e));
         if self.host.live {
-            return real();
+            return stat_on_disk();
         }
-        match self.host.overlay.lookup(at) {
-            OverlayEntry::Untracked => real(),
+        match self.host.overlay.lookup(resolved) {
+            OverlayEntry::Untracked => stat_on_disk(),
             OverlayEntry::Missing => Ok(None),
             OverlayEntry::Present(node) => {
                 let (mode, uid, gid, times) =
@@ -305,7 +328,9 @@ impl Files<'_> {
                     }
                 };
                 Ok(match &node.kind {
-                    NodeKind::Kept => real()?.map(|real| Stat { mode, uid, gid, times, ..real }),
+                    NodeKind::Kept => {
+                        stat_on_disk()?.map(|real| Stat { mode, uid, gid, times, ..real })
+                    }
                     NodeKind::File(bytes) => {
                         Some(build_stat(FileKind::File, bytes.len() as u64, None))
                     }
@@ -335,11 +360,11 @@ impl Files<'_> {
         follow: bool,
         followed_links: &mut Vec<(PathBuf, u32)>,
     ) -> Result<PathBuf, ModuleError> {
-        let before = followed_links.len();
+        let initial_link_count = followed_links.len();
         if let Some((directory, name)) = self.cached_parent(path) {
-            let at = directory.join(name);
-            if !follow || self.stat_resolved(&at)?.is_none_or(|stat| stat.target.is_none()) {
-                return Ok(at);
+            let resolved = directory.join(name);
+            if !follow || self.stat_resolved(&resolved)?.is_none_or(|stat| stat.target.is_none()) {
+                return Ok(resolved);
             }
         }
         let mut pending: Vec<OsString> = Vec::new();
@@ -353,21 +378,22 @@ impl Files<'_> {
         };
         push(&mut pending, path);
         if path.is_relative() {
-            let working_directory =
-                std::env::current_dir().map_err(|e| failed("find the directory of", path, &e))?;
+            let working_directory = std::env::current_dir()
+                .map_err(|e| io_failure("find the directory of", path, &e))?;
             push(&mut pending, &working_directory);
         }
-        let mut at = PathBuf::from("/");
+        let mut resolved = PathBuf::from("/");
         while let Some(part) = pending.pop() {
             if part == ".." {
-                at.pop();
+                resolved.pop();
                 continue;
             }
-            at.push(part);
+            resolved.push(part);
             if pending.is_empty() && !follow {
                 break;
             }
-            let Some(Stat { target: Some(target), uid, .. }) = self.stat_resolved(&at)? else {
+            let Some(Stat { target: Some(target), uid, .. }) = self.stat_resolved(&resolved)?
+            else {
                 continue;
             };
             if followed_links.len() == MAX_SYMLINKS {
@@ -376,19 +402,19 @@ impl Files<'_> {
                     path.display()
                 )));
             }
-            self.require_trusted(&at, uid)?;
-            followed_links.push((at.clone(), uid));
+            self.require_trusted_symlink(&resolved, uid)?;
+            followed_links.push((resolved.clone(), uid));
             push(&mut pending, &target);
             if target.is_absolute() {
-                at = PathBuf::from("/");
+                resolved = PathBuf::from("/");
             } else {
-                at.pop();
+                resolved.pop();
             }
         }
-        if followed_links.len() == before {
-            self.cache_parent(path, &at);
+        if followed_links.len() == initial_link_count {
+            self.cache_parent(path, &resolved);
         }
-        Ok(at)
+        Ok(resolved)
     }
 }
 
@@ -400,7 +426,7 @@ fn require_file(path: &Path, stat: &Stat) -> Result<(), ModuleError> {
         other => Err(ModuleError::failed(format!(
             "cannot read {}: it is a {}",
             path.display(),
-            other.word()
+            other.as_str()
         ))),
     }
 }

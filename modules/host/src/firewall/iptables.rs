@@ -1,6 +1,6 @@
 //! Opens and closes ports with iptables and ip6tables.
 
-use super::{Firewall, OpenPorts, Rule, State, has_program, network};
+use super::{AcceptRule, Firewall, OpenPorts, PortState, has_program, normalise_network};
 use crate::Command;
 use protocol::outcome::ModuleError;
 use std::path::Path;
@@ -14,7 +14,7 @@ const FAMILIES: [(bool, &str, [&str; 2]); 2] = [
 
 impl Firewall<'_> {
     /// Returns true if iptables is installed and its INPUT chain drops or rejects anything.
-    pub(super) fn iptables_filters(&mut self) -> Result<bool, ModuleError> {
+    pub(super) fn is_iptables_filtering(&mut self) -> Result<bool, ModuleError> {
         Ok(has_program("iptables") && drops_traffic(&self.input_chain_rules("iptables")?))
     }
 
@@ -25,32 +25,32 @@ impl Firewall<'_> {
             return Ok(String::new());
         }
         let output = self.host.query(&Command::new([program, "-w", "-S", "INPUT"]))?;
-        Ok(if output.success() { output.text() } else { String::new() })
+        Ok(if output.success() { output.stdout_text() } else { String::new() })
     }
 
     /// Returns the runtime and permanent state of each port range. An address family whose INPUT
     /// chain blocks nothing counts as open.
     pub(super) fn observe_iptables(
         &mut self,
-        openings: &[OpenPorts],
-    ) -> Result<Vec<State>, ModuleError> {
-        let mut states = vec![State { open: true, permanent: true }; openings.len()];
+        port_ranges: &[OpenPorts],
+    ) -> Result<Vec<PortState>, ModuleError> {
+        let mut states = vec![PortState { open: true, permanent: true }; port_ranges.len()];
         for (ipv6, program, files) in FAMILIES {
             let chain = self.input_chain_rules(program)?;
             if !drops_traffic(&chain) {
                 continue;
             }
-            let rules = parse(&chain);
+            let rules = parse_accept_rules(&chain);
             let saved_rules = match files.iter().find(|f| Path::new(f).exists()) {
-                Some(file) => Some(parse(&self.read_text(file)?)),
+                Some(file) => Some(parse_accept_rules(&self.read_text(file)?)),
                 None => None,
             };
-            for (opening, state) in openings.iter().zip(&mut states) {
-                if opening.ipv6().is_none_or(|v6| v6 == ipv6) {
-                    state.open &= opening.is_accepted_by(&rules);
+            for (port_range, state) in port_ranges.iter().zip(&mut states) {
+                if port_range.is_source_ipv6().is_none_or(|v6| v6 == ipv6) {
+                    state.open &= port_range.is_accepted_by(&rules);
                     // If no rules file exists, fall back to the current rules.
                     state.permanent &=
-                        opening.is_accepted_by(saved_rules.as_ref().unwrap_or(&rules));
+                        port_range.is_accepted_by(saved_rules.as_ref().unwrap_or(&rules));
                 }
             }
         }
@@ -59,7 +59,7 @@ impl Firewall<'_> {
 
     pub(super) fn change_iptables(
         &mut self,
-        pending: &[(OpenPorts, State)],
+        pending: &[(OpenPorts, PortState)],
         open: bool,
         permanent: bool,
     ) -> Result<(), ModuleError> {
@@ -68,25 +68,26 @@ impl Firewall<'_> {
             if !drops_traffic(&chain) {
                 continue;
             }
-            let rules = parse(&chain);
-            for (opening, _) in pending.iter().filter(|(o, _)| o.ipv6().is_none_or(|v6| v6 == ipv6))
+            let rules = parse_accept_rules(&chain);
+            for (port_range, _) in
+                pending.iter().filter(|(o, _)| o.is_source_ipv6().is_none_or(|v6| v6 == ipv6))
             {
-                if opening.is_accepted_by(&rules) == open {
+                if port_range.is_accepted_by(&rules) == open {
                     continue;
                 }
                 let mut argv: Vec<String> =
                     [program, "-w", if open { "-I" } else { "-D" }, "INPUT"]
                         .map(String::from)
                         .to_vec();
-                argv.extend(opening.source.iter().flat_map(|s| ["-s".to_string(), s.clone()]));
+                argv.extend(port_range.source.iter().flat_map(|s| ["-s".to_string(), s.clone()]));
                 argv.extend(
                     [
                         "-p",
-                        &opening.protocol,
+                        &port_range.protocol,
                         "-m",
-                        &opening.protocol,
+                        &port_range.protocol,
                         "--dport",
-                        &opening.ports(':'),
+                        &port_range.format_ports(':'),
                         "-j",
                         "ACCEPT",
                     ]
@@ -94,7 +95,10 @@ impl Firewall<'_> {
                 );
                 self.run_change(
                     argv,
-                    &format!("{program} cannot {} {opening}", if open { "open" } else { "close" }),
+                    &format!(
+                        "{program} cannot {} {port_range}",
+                        if open { "open" } else { "close" }
+                    ),
                 )?;
             }
             if permanent && let Some(file) = files.iter().find(|f| Path::new(f).exists()) {
@@ -117,7 +121,7 @@ fn drops_traffic(chain: &str) -> bool {
 }
 
 /// Parses the INPUT rules that accept ports without further conditions.
-fn parse(text: &str) -> Vec<Rule> {
+fn parse_accept_rules(text: &str) -> Vec<AcceptRule> {
     text.lines()
         .filter_map(|line| line.strip_prefix("-A INPUT "))
         .flat_map(|line| parse_rule(line).unwrap_or_default())
@@ -126,13 +130,13 @@ fn parse(text: &str) -> Vec<Rule> {
 
 /// Parses the options of one INPUT rule into the port ranges that it accepts. Returns `None` if it
 /// is not an accept rule, or has conditions other than protocol, ports, source and the NEW state.
-fn parse_rule(line: &str) -> Option<Vec<Rule>> {
+fn parse_rule(line: &str) -> Option<Vec<AcceptRule>> {
     let mut words = line.split_whitespace();
     let (mut protocol, mut source, mut ports, mut accepts) = (None, None, None, false);
     while let Some(word) = words.next() {
         match word {
             "-p" => protocol = words.next(),
-            "-s" => source = Some(network(words.next()?).ok()?),
+            "-s" => source = Some(normalise_network(words.next()?).ok()?),
             "-m" => {
                 if !matches!(
                     words.next()?,
@@ -165,7 +169,7 @@ fn parse_rule(line: &str) -> Option<Vec<Rule>> {
     let protocol = protocol.filter(|_| accepts)?;
     let range = |p: &str| {
         let (first, last) = p.split_once(':').unwrap_or((p, p));
-        Some(Rule {
+        Some(AcceptRule {
             first: first.parse().ok()?,
             last: last.parse().ok()?,
             protocol: protocol.to_string(),
@@ -187,7 +191,7 @@ mod tests {
             drops_traffic(CHAIN)
                 && !drops_traffic("-P INPUT ACCEPT\n-A INPUT -p tcp -m tcp --dport 22 -j ACCEPT\n")
         );
-        let rules = parse(CHAIN);
+        let rules = parse_accept_rules(CHAIN);
         let shown: Vec<_> = rules.iter().map(|r| (r.first, r.last, r.source.as_deref())).collect();
         let from = Some("10.0.0.0/8");
         assert_eq!(shown, [(22, 22, None), (80, 80, from), (443, 443, from), (8000, 8010, from)]);

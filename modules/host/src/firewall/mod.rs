@@ -85,13 +85,13 @@ impl OpenPorts {
         let source = source
             .map(str::trim)
             .filter(|s| !s.is_empty() && !matches!(*s, "0.0.0.0/0" | "any"))
-            .map(network)
+            .map(normalise_network)
             .transpose()?;
         Ok(OpenPorts { first, last, protocol, source })
     }
 
     /// Formats the port, or the range with `separator` between its bounds.
-    fn ports(&self, separator: char) -> String {
+    fn format_ports(&self, separator: char) -> String {
         if self.first == self.last {
             self.first.to_string()
         } else {
@@ -100,18 +100,18 @@ impl OpenPorts {
     }
 
     /// Returns whether the source is IPv6, or `None` if any source is allowed.
-    fn ipv6(&self) -> Option<bool> {
+    fn is_source_ipv6(&self) -> Option<bool> {
         self.source.as_ref().map(|s| s.contains(':'))
     }
 
     /// Returns true if the rules together accept every port of this range, for its protocol and
     /// source.
-    fn is_accepted_by(&self, rules: &[Rule]) -> bool {
-        let applies = |r: &&Rule| {
+    fn is_accepted_by(&self, rules: &[AcceptRule]) -> bool {
+        let applies = |r: &&AcceptRule| {
             (r.protocol == self.protocol || r.protocol == "any")
                 && (r.source.is_none() || r.source == self.source)
         };
-        let rules: Vec<&Rule> = rules.iter().filter(applies).collect();
+        let rules: Vec<&AcceptRule> = rules.iter().filter(applies).collect();
         (self.first..=self.last)
             .all(|port| rules.iter().any(|r| (r.first..=r.last).contains(&port)))
     }
@@ -119,13 +119,13 @@ impl OpenPorts {
 
 impl fmt::Display for OpenPorts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.ports('-'), self.protocol)?;
+        write!(f, "{}/{}", self.format_ports('-'), self.protocol)?;
         self.source.iter().try_for_each(|s| write!(f, " from {s}"))
     }
 }
 
 /// Normalises an IP address or CIDR network, dropping a `/32` or `/128`. Fails if it is neither.
-fn network(text: &str) -> Result<String, String> {
+fn normalise_network(text: &str) -> Result<String, String> {
     let invalid_message = || format!("`{text}` is not an IP address or network");
     let (address, length) = text.split_once('/').map_or((text, None), |(a, l)| (a, Some(l)));
     let address: IpAddr = address.parse().map_err(|_| invalid_message())?;
@@ -141,7 +141,7 @@ fn network(text: &str) -> Result<String, String> {
 
 /// A firewall rule that accepts a port range.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Rule {
+struct AcceptRule {
     first: u16,
     last: u16,
     /// The protocol, or `any` for all protocols.
@@ -151,7 +151,7 @@ struct Rule {
 
 /// The runtime and permanent state of a port range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct State {
+pub struct PortState {
     /// True if the ports are open now.
     pub open: bool,
     /// True if the ports will be open after a reboot.
@@ -182,14 +182,14 @@ impl Firewall<'_> {
         if self.ufw_enabled()? {
             return Ok(Some(Backend::Ufw));
         }
-        if self.nftables_filters()? {
+        if self.is_nftables_filtering()? {
             return Ok(Some(Backend::Nftables));
         }
-        if self.iptables_filters()? {
+        if self.is_iptables_filtering()? {
             return Ok(Some(Backend::Iptables));
         }
         let overlay = self.host.overlay();
-        let planned = overlay.states_of(super::packages::KIND).find(|(name, state)| {
+        let planned = overlay.states_of(super::packages::PACKAGE_KIND).find(|(name, state)| {
             ["firewalld", "ufw", "nftables", "iptables-persistent"].contains(name)
                 && !matches!(state, Value::Null)
         });
@@ -205,15 +205,15 @@ impl Firewall<'_> {
     pub fn converge(
         &mut self,
         backend: Backend,
-        openings: &[OpenPorts],
+        port_ranges: &[OpenPorts],
         open: bool,
         permanent: bool,
         zone: Option<&str>,
     ) -> Result<(), ModuleError> {
-        let states = self.observe(backend, openings, zone)?;
+        let states = self.observe(backend, port_ranges, zone)?;
         let mut pending = Vec::new();
-        for (opening, state) in openings.iter().zip(states) {
-            self.host.declare(KIND, opening.to_string(), !open);
+        for (port_range, state) in port_ranges.iter().zip(states) {
+            self.host.declare_resource(KIND, port_range.to_string(), !open);
             if state.open == open && (!permanent || state.permanent == open) {
                 continue;
             }
@@ -224,16 +224,16 @@ impl Firewall<'_> {
             } else {
                 Action::Delete
             };
-            let mut change = Change::new(action, KIND, opening.to_string());
+            let mut change = Change::new(action, KIND, port_range.to_string());
             if state.open != open {
                 change = change.field("open", state.open, open);
             }
             if permanent && state.permanent != open {
                 change = change.field("permanent", state.permanent, open);
             }
-            self.host.before_port_change(&change, opening, backend, zone);
-            self.host.record(change);
-            pending.push((opening.clone(), state));
+            self.host.before_port_change(&change, port_range, backend, zone);
+            self.host.record_change(change);
+            pending.push((port_range.clone(), state));
         }
         if pending.is_empty() {
             return Ok(());
@@ -245,26 +245,26 @@ impl Firewall<'_> {
             Backend::Iptables => self.change_iptables(&pending, open, permanent)?,
         }
         if !self.host.is_live() {
-            for (opening, state) in &pending {
+            for (port_range, state) in &pending {
                 let after = Value::map([
                     ("open", open.into()),
                     ("permanent", (if permanent { open } else { state.permanent }).into()),
                 ]);
-                self.host.overlay().set_state(KIND, &key(backend, opening, zone), after);
+                self.host.overlay().set_state(KIND, &overlay_key(backend, port_range, zone), after);
             }
             return Ok(());
         }
         let wanted: Vec<OpenPorts> = pending.into_iter().map(|(o, _)| o).collect();
-        let now = self.observe(backend, &wanted, zone)?;
+        let new_states = self.observe(backend, &wanted, zone)?;
         match wanted
             .iter()
-            .zip(now)
+            .zip(new_states)
             .find(|(_, s)| s.open != open || (permanent && s.permanent != open))
         {
             None => Ok(()),
-            Some((opening, _)) => {
+            Some((port_range, _)) => {
                 let failure = Failure::new(format!(
-                    "{opening} did not converge: {} reported no error, but it is still {}",
+                    "{port_range} did not converge: {} reported no error, but it is still {}",
                     backend.name(),
                     if open { "closed" } else { "open" }
                 ));
@@ -278,23 +278,25 @@ impl Firewall<'_> {
     fn observe(
         &mut self,
         backend: Backend,
-        openings: &[OpenPorts],
+        port_ranges: &[OpenPorts],
         zone: Option<&str>,
-    ) -> Result<Vec<State>, ModuleError> {
+    ) -> Result<Vec<PortState>, ModuleError> {
         let observed = match backend {
-            Backend::Firewalld => self.observe_firewalld(openings, zone)?,
-            Backend::Ufw => self.observe_ufw(openings)?,
-            Backend::Nftables => self.observe_nftables(openings)?,
-            Backend::Iptables => self.observe_iptables(openings)?,
+            Backend::Firewalld => self.observe_firewalld(port_ranges, zone)?,
+            Backend::Ufw => self.observe_ufw(port_ranges)?,
+            Backend::Nftables => self.observe_nftables(port_ranges)?,
+            Backend::Iptables => self.observe_iptables(port_ranges)?,
         };
-        let planned = |(opening, state): (&OpenPorts, State)| {
-            let Some(value) = self.host.planned_state(KIND, &key(backend, opening, zone)) else {
+        let with_planned_state = |(port_range, state): (&OpenPorts, PortState)| {
+            let Some(value) =
+                self.host.planned_state(KIND, &overlay_key(backend, port_range, zone))
+            else {
                 return state;
             };
             let flag = |name: &str| value.get(name).and_then(Value::as_bool).unwrap_or_default();
-            State { open: flag("open"), permanent: flag("permanent") }
+            PortState { open: flag("open"), permanent: flag("permanent") }
         };
-        Ok(openings.iter().zip(observed).map(planned).collect())
+        Ok(port_ranges.iter().zip(observed).map(with_planned_state).collect())
     }
 
     /// Runs a modifying command, except in a plan. Fails with the message `error_context` if its
@@ -305,8 +307,8 @@ impl Firewall<'_> {
         error_context: &str,
     ) -> Result<(), ModuleError> {
         self.host
-            .perform(&Command::new(argv))?
-            .map(|o| o.require(error_context))
+            .run_mutating(&Command::new(argv))?
+            .map(|o| o.require_success(error_context))
             .transpose()
             .map(|_| ())
     }
@@ -328,8 +330,8 @@ fn none_if_unknown(error: ModuleError) -> Result<Option<Vec<u8>>, ModuleError> {
 }
 
 /// Returns the key under which the overlay stores a port range's planned state.
-fn key(backend: Backend, opening: &OpenPorts, zone: Option<&str>) -> String {
-    format!("{} {} {opening}", backend.name(), zone.unwrap_or_default())
+fn overlay_key(backend: Backend, port_range: &OpenPorts, zone: Option<&str>) -> String {
+    format!("{} {} {port_range}", backend.name(), zone.unwrap_or_default())
 }
 
 /// Returns true if `program` is in one of the standard `bin` or `sbin` directories.
@@ -369,7 +371,7 @@ mod tests {
 
     #[test]
     fn covering() {
-        let rule = |first, last, source: Option<&str>| Rule {
+        let rule = |first, last, source: Option<&str>| AcceptRule {
             first,
             last,
             protocol: "tcp".into(),

@@ -1,7 +1,7 @@
 //! Opens and closes ports in a user-managed nftables ruleset.
 
-use super::{Firewall, OpenPorts, Rule, State, has_program, network};
-use crate::files::{Content, Desired, Entry};
+use super::{AcceptRule, Firewall, OpenPorts, PortState, has_program, normalise_network};
+use crate::files::{Content, DesiredPath, Entry};
 use crate::{Command, Output};
 use protocol::outcome::{Failure, ModuleError};
 use serde_json::Value as Json;
@@ -9,8 +9,8 @@ use std::path::Path;
 
 /// The file that keeps ports open across reboots. The main ruleset file includes it.
 const PERSISTENT_RULES_FILE: &str = "/etc/nftables.d/engine.nft";
-const INCLUDE: &str = "include \"/etc/nftables.d/engine.nft\"";
-const RULESETS: [&str; 2] = ["/etc/nftables.conf", "/etc/sysconfig/nftables.conf"];
+const INCLUDE_LINE: &str = "include \"/etc/nftables.d/engine.nft\"";
+const RULESET_FILES: [&str; 2] = ["/etc/nftables.conf", "/etc/sysconfig/nftables.conf"];
 
 /// A base chain that filters incoming traffic.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -19,34 +19,37 @@ struct Chain {
     table: String,
     name: String,
     /// The port ranges that the chain accepts, each with the nft handle of its rule.
-    rules: Vec<(Rule, u64)>,
+    rules: Vec<(AcceptRule, u64)>,
 }
 
 impl Chain {
     /// Returns true if the chain's address family matches the port range's source address, or if
     /// any source is allowed.
-    fn applies_to(&self, opening: &OpenPorts) -> bool {
-        match opening.ipv6() {
+    fn applies_to(&self, port_range: &OpenPorts) -> bool {
+        match port_range.is_source_ipv6() {
             None => true,
             Some(v6) => self.family == "inet" || (self.family == "ip6") == v6,
         }
     }
 
-    fn accepts_ports(&self, opening: &OpenPorts) -> bool {
-        opening.is_accepted_by(&self.rules.iter().map(|(r, _)| r.clone()).collect::<Vec<_>>())
+    fn accepts_ports(&self, port_range: &OpenPorts) -> bool {
+        port_range.is_accepted_by(&self.rules.iter().map(|(r, _)| r.clone()).collect::<Vec<_>>())
     }
 
     /// Returns the arguments to `insert rule` that open this port range in the chain.
-    fn rule(&self, opening: &OpenPorts) -> Vec<String> {
-        let mut words = vec![self.family.clone(), self.table.clone(), self.name.clone()];
-        if let Some(source) = &opening.source {
-            words.extend(
+    fn rule_arguments(&self, port_range: &OpenPorts) -> Vec<String> {
+        let mut arguments = vec![self.family.clone(), self.table.clone(), self.name.clone()];
+        if let Some(source) = &port_range.source {
+            arguments.extend(
                 [if source.contains(':') { "ip6" } else { "ip" }, "saddr", source]
                     .map(String::from),
             );
         }
-        words.extend([&opening.protocol, "dport", &opening.ports('-'), "accept"].map(String::from));
-        words
+        arguments.extend(
+            [&port_range.protocol, "dport", &port_range.format_ports('-'), "accept"]
+                .map(String::from),
+        );
+        arguments
     }
 }
 
@@ -67,13 +70,13 @@ fn retry_if_empty(
 
 impl Firewall<'_> {
     /// Returns true if nftables has a user-managed input chain that drops or rejects anything.
-    pub(super) fn nftables_filters(&mut self) -> Result<bool, ModuleError> {
-        Ok(!self.chains()?.is_empty())
+    pub(super) fn is_nftables_filtering(&mut self) -> Result<bool, ModuleError> {
+        Ok(!self.filtering_chains()?.is_empty())
     }
 
     /// Returns the user-managed input chains that drop or reject anything, or none if nft is
     /// missing or fails.
-    fn chains(&mut self) -> Result<Vec<Chain>, ModuleError> {
+    fn filtering_chains(&mut self) -> Result<Vec<Chain>, ModuleError> {
         if !has_program("nft") {
             return Ok(Vec::new());
         }
@@ -84,50 +87,53 @@ impl Firewall<'_> {
         }
         let json: Json = serde_json::from_slice(&output.stdout)
             .map_err(|e| ModuleError::failed(format!("cannot read nft's ruleset: {e}")))?;
-        Ok(parse(&json))
+        Ok(parse_filtering_chains(&json))
     }
 
     pub(super) fn observe_nftables(
         &mut self,
-        openings: &[OpenPorts],
-    ) -> Result<Vec<State>, ModuleError> {
-        let chains = self.chains()?;
+        port_ranges: &[OpenPorts],
+    ) -> Result<Vec<PortState>, ModuleError> {
+        let chains = self.filtering_chains()?;
         let saved_rules = self.read_text(PERSISTENT_RULES_FILE)?;
         let state = |o: &OpenPorts| {
             let relevant_chains: Vec<&Chain> = chains.iter().filter(|c| c.applies_to(o)).collect();
             let open = relevant_chains.iter().all(|c| c.accepts_ports(o));
-            let is_saved = |c: &&Chain| saved_rules.lines().any(|l| l == line(&c.rule(o)));
+            let is_saved = |c: &&Chain| {
+                saved_rules.lines().any(|l| l == format_rule_line(&c.rule_arguments(o)))
+            };
             // A port that is open without being in our file is assumed to be opened by the user's
             // own ruleset.
-            State { open, permanent: open || relevant_chains.iter().any(is_saved) }
+            PortState { open, permanent: open || relevant_chains.iter().any(is_saved) }
         };
-        Ok(openings.iter().map(state).collect())
+        Ok(port_ranges.iter().map(state).collect())
     }
 
     pub(super) fn change_nftables(
         &mut self,
-        pending: &[(OpenPorts, State)],
+        pending: &[(OpenPorts, PortState)],
         open: bool,
         permanent: bool,
     ) -> Result<(), ModuleError> {
-        let chains = self.chains()?;
+        let chains = self.filtering_chains()?;
         // Persist first: a port that is already open is attributed to the user's ruleset, and would
         // never be persisted.
         if permanent {
-            self.persist(&chains, pending, open)?;
+            self.persist_nftables_rules(&chains, pending, open)?;
         }
-        for (opening, _) in pending {
-            for chain in
-                chains.iter().filter(|c| c.applies_to(opening) && c.accepts_ports(opening) != open)
+        for (port_range, _) in pending {
+            for chain in chains
+                .iter()
+                .filter(|c| c.applies_to(port_range) && c.accepts_ports(port_range) != open)
             {
                 if open {
                     let argv = ["nft", "insert", "rule"]
                         .iter()
                         .map(|w| w.to_string())
-                        .chain(chain.rule(opening));
-                    self.run_change(argv, &format!("nft cannot open {opening}"))?;
+                        .chain(chain.rule_arguments(port_range));
+                    self.run_change(argv, &format!("nft cannot open {port_range}"))?;
                 } else {
-                    self.close(chain, opening)?;
+                    self.delete_accept_rule(chain, port_range)?;
                 }
             }
         }
@@ -136,18 +142,27 @@ impl Firewall<'_> {
 
     /// Deletes the chain's rule that accepts exactly this port range. Fails if there is none, as
     /// when a rule opens it together with other ports.
-    fn close(&mut self, chain: &Chain, opening: &OpenPorts) -> Result<(), ModuleError> {
-        let is_exact_match = |r: &&(Rule, u64)| {
+    fn delete_accept_rule(
+        &mut self,
+        chain: &Chain,
+        port_range: &OpenPorts,
+    ) -> Result<(), ModuleError> {
+        let is_exact_match = |r: &&(AcceptRule, u64)| {
             (r.0.first, r.0.last, r.0.protocol.as_str(), &r.0.source)
-                == (opening.first, opening.last, opening.protocol.as_str(), &opening.source)
+                == (
+                    port_range.first,
+                    port_range.last,
+                    port_range.protocol.as_str(),
+                    &port_range.source,
+                )
         };
         let is_sole_port_of_rule =
-            |r: &&(Rule, u64)| chain.rules.iter().filter(|other| other.1 == r.1).count() == 1;
+            |r: &&(AcceptRule, u64)| chain.rules.iter().filter(|other| other.1 == r.1).count() == 1;
         let Some((_, handle)) =
             chain.rules.iter().filter(is_sole_port_of_rule).find(is_exact_match)
         else {
             let message = format!(
-                "cannot close {opening}: a rule of the chain {} {} {} opens it together with other ports",
+                "cannot close {port_range}: a rule of the chain {} {} {} opens it together with other ports",
                 chain.family, chain.table, chain.name
             );
             return Err(Failure::new(message)
@@ -165,38 +180,40 @@ impl Firewall<'_> {
             &handle.to_string(),
         ]
         .map(String::from);
-        self.run_change(argv, &format!("nft cannot close {opening}"))
+        self.run_change(argv, &format!("nft cannot close {port_range}"))
     }
 
     /// Adds the rules for the `pending` port ranges to the file `PERSISTENT_RULES_FILE`, or removes
     /// them from it, and makes the host's ruleset include that file, so that they survive a reboot.
-    fn persist(
+    fn persist_nftables_rules(
         &mut self,
         chains: &[Chain],
-        pending: &[(OpenPorts, State)],
+        pending: &[(OpenPorts, PortState)],
         open: bool,
     ) -> Result<(), ModuleError> {
         let before = self.read_text(PERSISTENT_RULES_FILE)?;
-        let Some(ruleset) =
-            RULESETS.iter().find(|f| Path::new(f).exists()).filter(|_| open || !before.is_empty())
+        let Some(ruleset) = RULESET_FILES
+            .iter()
+            .find(|f| Path::new(f).exists())
+            .filter(|_| open || !before.is_empty())
         else {
             return Ok(());
         };
         let mut lines: Vec<String> = before.lines().map(str::to_string).collect();
-        for (opening, _) in pending {
-            for chain in chains.iter().filter(|c| c.applies_to(opening)) {
-                let line = line(&chain.rule(opening));
+        for (port_range, _) in pending {
+            for chain in chains.iter().filter(|c| c.applies_to(port_range)) {
+                let line = format_rule_line(&chain.rule_arguments(port_range));
                 lines.retain(|l| *l != line);
                 lines.extend(open.then_some(line));
             }
         }
-        let file = |text: String| Desired {
+        let file = |text: String| DesiredPath {
             entry: Some(Entry::File(Content::of(text.into_bytes()))),
-            ..Desired::default()
+            ..DesiredPath::default()
         };
         self.host.files().converge(
             Path::new("/etc/nftables.d"),
-            &Desired { entry: Some(Entry::Directory), ..Desired::default() },
+            &DesiredPath { entry: Some(Entry::Directory), ..DesiredPath::default() },
         )?;
         self.host.files().converge(
             Path::new(PERSISTENT_RULES_FILE),
@@ -205,11 +222,11 @@ impl Firewall<'_> {
         let text = self.read_text(ruleset)?;
         if !text
             .lines()
-            .any(|l| l.trim() == INCLUDE || l.trim() == "include \"/etc/nftables.d/*.nft\"")
+            .any(|l| l.trim() == INCLUDE_LINE || l.trim() == "include \"/etc/nftables.d/*.nft\"")
         {
             self.host.files().converge(
                 Path::new(ruleset),
-                &file(format!("{}\n{INCLUDE}\n", text.trim_end_matches('\n'))),
+                &file(format!("{}\n{INCLUDE_LINE}\n", text.trim_end_matches('\n'))),
             )?;
         }
         Ok(())
@@ -217,13 +234,13 @@ impl Firewall<'_> {
 }
 
 /// Formats the arguments of a rule as a line of `PERSISTENT_RULES_FILE`.
-fn line(words: &[String]) -> String {
-    format!("insert rule {}", words.join(" "))
+fn format_rule_line(arguments: &[String]) -> String {
+    format!("insert rule {}", arguments.join(" "))
 }
 
 /// Parses `nft -j list ruleset` into the chains that drop or reject incoming traffic, with their
 /// rules that accept ports.
-fn parse(json: &Json) -> Vec<Chain> {
+fn parse_filtering_chains(json: &Json) -> Vec<Chain> {
     let entries: Vec<&Json> = json["nftables"].as_array().into_iter().flatten().collect();
     let text = |v: &Json, key: &str| v[key].as_str().unwrap_or_default().to_string();
     let mut found = Vec::new();
@@ -242,12 +259,12 @@ fn parse(json: &Json) -> Vec<Chain> {
         }
         let mut names = vec![name.clone()];
         let (mut rules, mut drops_traffic) = (Vec::new(), base["policy"] == "drop");
-        let mut at = 0;
-        while at < names.len() {
+        let mut index = 0;
+        while index < names.len() {
             let in_chain = |r: &&Json| {
                 r["family"] == family.as_str()
                     && r["table"] == table.as_str()
-                    && r["chain"] == names[at].as_str()
+                    && r["chain"] == names[index].as_str()
             };
             for rule in entries.iter().map(|e| &e["rule"]).filter(in_chain).collect::<Vec<_>>() {
                 let expressions: Vec<&Json> =
@@ -265,10 +282,13 @@ fn parse(json: &Json) -> Vec<Chain> {
                 }
                 let handle = rule["handle"].as_u64().unwrap_or_default();
                 rules.extend(
-                    openings(&expressions).unwrap_or_default().into_iter().map(|r| (r, handle)),
+                    accepted_port_ranges(&expressions)
+                        .unwrap_or_default()
+                        .into_iter()
+                        .map(|r| (r, handle)),
                 );
             }
-            at += 1;
+            index += 1;
         }
         if drops_traffic {
             found.push(Chain { family, table, name, rules });
@@ -278,7 +298,7 @@ fn parse(json: &Json) -> Vec<Chain> {
 }
 
 /// Returns the port ranges that a rule accepts, if it matches only on protocol, port and source.
-fn openings(expressions: &[&Json]) -> Option<Vec<Rule>> {
+fn accepted_port_ranges(expressions: &[&Json]) -> Option<Vec<AcceptRule>> {
     let (mut protocol, mut ports, mut source, mut accepts) = (None, Vec::new(), None, false);
     for e in expressions {
         if e.get("accept").is_some() {
@@ -291,9 +311,9 @@ fn openings(expressions: &[&Json]) -> Option<Vec<Rule>> {
             match payload["field"].as_str() {
                 Some("dport") => {
                     protocol = payload["protocol"].as_str();
-                    ports = ranges(right)?;
+                    ports = parse_port_ranges(right)?;
                 }
-                Some("saddr") => source = Some(address(right)?),
+                Some("saddr") => source = Some(parse_source_address(right)?),
                 _ if m["left"]["meta"]["key"] == "l4proto" => {}
                 _ if m["left"]["ct"]["key"] == "state" && right.to_string().contains("new") => {}
                 _ => return None,
@@ -309,7 +329,7 @@ fn openings(expressions: &[&Json]) -> Option<Vec<Rule>> {
     Some(
         ports
             .into_iter()
-            .map(|(first, last)| Rule {
+            .map(|(first, last)| AcceptRule {
                 first,
                 last,
                 protocol: protocol.to_string(),
@@ -321,7 +341,7 @@ fn openings(expressions: &[&Json]) -> Option<Vec<Rule>> {
 
 /// Parses the right side of an nft port match (a port, a range or a set) into ranges of first and
 /// last port.
-fn ranges(right: &Json) -> Option<Vec<(u16, u16)>> {
+fn parse_port_ranges(right: &Json) -> Option<Vec<(u16, u16)>> {
     let port = |v: &Json| v.as_u64().and_then(|p| u16::try_from(p).ok());
     let parse_range = |v: &Json| match v["range"].as_array().map(Vec::as_slice) {
         Some([first, last]) => Some((port(first)?, port(last)?)),
@@ -333,11 +353,12 @@ fn ranges(right: &Json) -> Option<Vec<(u16, u16)>> {
     }
 }
 
-fn address(right: &Json) -> Option<String> {
+fn parse_source_address(right: &Json) -> Option<String> {
     match (right.as_str(), &right["prefix"]) {
-        (Some(address), _) => network(address).ok(),
+        (Some(address), _) => normalise_network(address).ok(),
         (None, prefix) => {
-            network(&format!("{}/{}", prefix["addr"].as_str()?, prefix["len"].as_u64()?)).ok()
+            normalise_network(&format!("{}/{}", prefix["addr"].as_str()?, prefix["len"].as_u64()?))
+                .ok()
         }
     }
 }
@@ -351,7 +372,7 @@ mod tests {
         let output =
             |code, text: &str| Output { code, stdout: text.into(), stderr: Vec::new(), cut: false };
         let mut answers = vec![output(0, "{}"), output(0, ""), output(0, "")];
-        assert_eq!(retry_if_empty(|| Ok(answers.pop().unwrap())).unwrap().text(), "{}");
+        assert_eq!(retry_if_empty(|| Ok(answers.pop().unwrap())).unwrap().stdout_text(), "{}");
         assert_eq!(retry_if_empty(|| Ok(output(1, ""))).unwrap().code, 1);
     }
 
@@ -372,7 +393,7 @@ mod tests {
                 {"match": {"op": "==", "left": {"payload": {"protocol": "ip", "field": "saddr"}}, "right": {"prefix": {"addr": "10.0.0.0", "len": 8}}}},
                 {"match": {"op": "==", "left": {"payload": {"protocol": "tcp", "field": "dport"}}, "right": 80}}, {"counter": {}}, {"accept": null}]}},
         ]});
-        let chains = parse(&json);
+        let chains = parse_filtering_chains(&json);
         assert_eq!(chains.len(), 1);
         let accepts_ports =
             |port: &str, source| chains[0].accepts_ports(&OpenPorts::parse(port, source).unwrap());
@@ -386,9 +407,10 @@ mod tests {
                 && !accepts_ports("23", None)
                 && !accepts_ports("22/udp", None)
         );
-        let rule = chains[0].rule(&OpenPorts::parse("80-81", Some("10.1.0.0/16")).unwrap());
+        let rule =
+            chains[0].rule_arguments(&OpenPorts::parse("80-81", Some("10.1.0.0/16")).unwrap());
         assert_eq!(
-            line(&rule),
+            format_rule_line(&rule),
             "insert rule inet site in ip saddr 10.1.0.0/16 tcp dport 80-81 accept"
         );
     }
@@ -397,6 +419,6 @@ mod tests {
     fn open_chains_are_no_firewall() {
         let json = serde_json::json!({"nftables": [
             {"chain": {"family": "inet", "table": "site", "name": "in", "type": "filter", "hook": "input", "prio": 0, "policy": "accept"}}]});
-        assert!(parse(&json).is_empty());
+        assert!(parse_filtering_chains(&json).is_empty());
     }
 }

@@ -9,11 +9,11 @@ impl Firewall<'_> {
     /// Returns the firewall that would block a port after this plan is applied, or `None` if a rule
     /// accepts or may accept it.
     pub(crate) fn would_block_port(&mut self, port: u16) -> Result<Option<Backend>, ModuleError> {
-        let Ok(opening) = OpenPorts::parse(&port.to_string(), None) else { return Ok(None) };
+        let Ok(port_range) = OpenPorts::parse(&port.to_string(), None) else { return Ok(None) };
         let planned_value = |firewall: &Self, kind: &str, name: &str| {
             firewall.host.overlay.state(kind, name).and_then(Value::as_str).map(str::to_owned)
         };
-        let is_on = planned_value(self, "firewall", "ufw state")
+        let is_ufw_enabled = planned_value(self, "firewall", "ufw state")
             .map_or_else(|| self.ufw_enabled(), |state| Ok(state == "enabled"))?;
         let policy = match planned_value(self, "firewall", "ufw incoming default") {
             Some(policy) => policy,
@@ -27,20 +27,24 @@ impl Firewall<'_> {
                 }
             }
         };
-        if is_on
+        if is_ufw_enabled
             && policy != "allow"
-            && !self.observe_ufw(std::slice::from_ref(&opening))?.iter().all(|state| state.open)
+            && !self.observe_ufw(std::slice::from_ref(&port_range))?.iter().all(|state| state.open)
         {
-            let is_allowed =
-                self.planned("firewall rule").iter().any(|rule| ufw_rule_may_accept(rule, port));
+            let is_allowed = self
+                .planned_rules("firewall rule")
+                .iter()
+                .any(|rule| ufw_rule_may_accept(rule, port));
             return Ok((!is_allowed).then_some(Backend::Ufw));
         }
         if planned_value(self, "chain", "iptables -t filter INPUT policy").as_deref()
             == Some("DROP")
         {
-            let current_rules =
-                self.host.query(&crate::Command::new(["iptables", "-w", "-S", "INPUT"]))?.text();
-            let planned = self.planned("rule");
+            let current_rules = self
+                .host
+                .query(&crate::Command::new(["iptables", "-w", "-S", "INPUT"]))?
+                .stdout_text();
+            let planned = self.planned_rules("rule");
             let rules = current_rules
                 .lines()
                 .filter_map(|line| line.strip_prefix("-A "))
@@ -58,7 +62,7 @@ impl Firewall<'_> {
     }
 
     /// Returns the rules of a kind that this plan adds, as the plan displays them.
-    fn planned(&self, kind: &str) -> Vec<String> {
+    fn planned_rules(&self, kind: &str) -> Vec<String> {
         let added =
             self.host.overlay.states_of(kind).filter(|(_, state)| !matches!(state, Value::Null));
         added.map(|(name, _)| name.strip_suffix(" state").unwrap_or(name).to_owned()).collect()
@@ -82,7 +86,7 @@ fn has_port(list: &str, port: u16) -> bool {
         Some((first, last)) => number(first)
             .zip(number(last))
             .is_none_or(|(first, last)| (first..=last).contains(&port)),
-        None => number(part).is_none_or(|known| known == port),
+        None => number(part).is_none_or(|listed_port| listed_port == port),
     })
 }
 

@@ -1,7 +1,7 @@
 //! Detects ports published by containers. Packets to them are forwarded to the container before the
 //! host's input rules apply.
 
-use super::{OpenPorts, Rule, has_program};
+use super::{AcceptRule, OpenPorts, has_program};
 use crate::{Command, Host};
 use protocol::outcome::ModuleError;
 use std::path::Path;
@@ -19,7 +19,10 @@ pub const PUBLISHED_PORT_HINT: &str = "publish the port at 127.0.0.1 only, or bl
 impl Host {
     /// Returns the first of these port ranges that a container publishes, bypassing the host's
     /// firewall.
-    pub fn published(&mut self, openings: &[OpenPorts]) -> Result<Option<String>, ModuleError> {
+    pub fn first_published_port(
+        &mut self,
+        port_ranges: &[OpenPorts],
+    ) -> Result<Option<String>, ModuleError> {
         let has_container_engine = has_program("docker")
             || has_program("dockerd")
             || has_program("podman")
@@ -28,32 +31,36 @@ impl Host {
             return Ok(None);
         }
         let output = self.query(&Command::new(["iptables", "-w", "-t", "nat", "-S"]))?;
-        let published = if output.success() { parse(&output.text()) } else { Vec::new() };
-        let is_published = |opening: &&OpenPorts| {
-            let overlaps = |rule: &Rule| {
-                rule.protocol == opening.protocol
-                    && rule.first <= opening.last
-                    && opening.first <= rule.last
+        let published = if output.success() {
+            parse_published_ports(&output.stdout_text())
+        } else {
+            Vec::new()
+        };
+        let is_published = |port_range: &&OpenPorts| {
+            let overlaps = |rule: &AcceptRule| {
+                rule.protocol == port_range.protocol
+                    && rule.first <= port_range.last
+                    && port_range.first <= rule.last
             };
             published.iter().any(overlaps)
         };
-        Ok(openings.iter().find(is_published).map(ToString::to_string))
+        Ok(port_ranges.iter().find(is_published).map(ToString::to_string))
     }
 
     /// Returns true if the chain DOCKER-USER drops or rejects anything, in which case it is unknown
     /// which published ports are reachable.
-    pub fn refuses_for_containers(&mut self) -> Result<bool, ModuleError> {
+    pub fn filters_container_traffic(&mut self) -> Result<bool, ModuleError> {
         let output = self.query(&Command::new(["iptables", "-w", "-S", "DOCKER-USER"]))?;
         Ok(output.success()
             && output
-                .text()
+                .stdout_text()
                 .lines()
                 .any(|line| line.contains("-j DROP") || line.contains("-j REJECT")))
     }
 }
 
 /// Parses `iptables -t nat -S` into the ports that are forwarded to containers from other hosts.
-fn parse(text: &str) -> Vec<Rule> {
+fn parse_published_ports(text: &str) -> Vec<AcceptRule> {
     let mut rules = Vec::new();
     for line in text.lines().filter_map(|line| line.strip_prefix("-A ")) {
         let words: Vec<&str> = line.split_whitespace().collect();
@@ -78,7 +85,7 @@ fn parse(text: &str) -> Vec<Rule> {
         if is_forwarding && is_container_chain && is_external {
             let range = |ports: &str| {
                 let (first, last) = ports.split_once(':').unwrap_or((ports, ports));
-                Some(Rule {
+                Some(AcceptRule {
                     first: first.parse().ok()?,
                     last: last.parse().ok()?,
                     protocol: protocol.to_string(),
@@ -104,7 +111,7 @@ mod tests {
             -A NETAVARK-HOSTPORT-DNAT -p udp -m udp --dport 53 -m comment --comment \"dnat name: podman\" -j NETAVARK-DN-1D8721804F16F\n\
             -A CNI-HOSTPORT-DNAT -p tcp -m multiport --dports 81,8000:8010 -j CNI-DN-x\n\
             -A PREROUTING -p tcp -m tcp --dport 99 -j DNAT --to-destination 10.0.0.9\n";
-        let shown: Vec<_> = parse(text)
+        let shown: Vec<_> = parse_published_ports(text)
             .iter()
             .map(|rule| format!("{}-{}/{}", rule.first, rule.last, rule.protocol))
             .collect();

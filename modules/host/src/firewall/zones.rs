@@ -3,7 +3,7 @@
 
 use super::super::{Command, Host};
 use crate::command::quoted;
-use crate::overlay::makers::HostObject;
+use crate::overlay::creators::HostObject;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use std::collections::BTreeSet;
@@ -24,9 +24,10 @@ impl Host {
         {
             return Ok(());
         }
-        let permanent_zones =
-            self.query(&Command::new(["firewall-cmd", "--permanent", "--get-zones"]))?.text();
-        if !permanent_zones.split_whitespace().any(|known| known == zone) {
+        let permanent_zones = self
+            .query(&Command::new(["firewall-cmd", "--permanent", "--get-zones"]))?
+            .stdout_text();
+        if !permanent_zones.split_whitespace().any(|name| name == zone) {
             let failure = Failure::new(format!("firewalld has no zone `{zone}`"));
             return Err(match self.pending_creator(HostObject::Other) {
                 Some(why) => ModuleError::Unknown(format!("the zone {zone} ({why})")),
@@ -39,13 +40,13 @@ impl Host {
         }
         if self.is_live() {
             let restore_commands = self.runtime_restore_commands()?;
-            self.perform(&Command::new(["firewall-cmd", "--reload"]))?
-                .map(|output| output.require("cannot reload firewalld"))
+            self.run_mutating(&Command::new(["firewall-cmd", "--reload"]))?
+                .map(|output| output.require_success("cannot reload firewalld"))
                 .transpose()?;
             for line in restore_commands {
-                self.perform(&Command::new(["/bin/sh", "-c", &line]))?
+                self.run_mutating(&Command::new(["/bin/sh", "-c", &line]))?
                     .map(|output| {
-                        output.require("cannot restore firewalld's runtime configuration")
+                        output.require_success("cannot restore firewalld's runtime configuration")
                     })
                     .transpose()?;
             }
@@ -56,10 +57,13 @@ impl Host {
     /// Returns the `firewall-cmd` shell commands that restore the runtime-only settings after a
     /// reload of firewalld.
     pub(crate) fn runtime_restore_commands(&mut self) -> Result<Vec<String>, ModuleError> {
-        let mut zones = |extra_options: &[&str]| -> Result<BTreeSet<Entry>, ModuleError> {
+        let mut zones = |extra_options: &[&str]| -> Result<BTreeSet<ZoneEntry>, ModuleError> {
             let argv = [&["firewall-cmd"], extra_options, &["--list-all-zones"]].concat();
             Ok(parse_zone_entries(
-                &self.query(&Command::new(argv))?.require("cannot list firewalld's zones")?.text(),
+                &self
+                    .query(&Command::new(argv))?
+                    .require_success("cannot list firewalld's zones")?
+                    .stdout_text(),
             ))
         };
         Ok(restore_commands(&zones(&[])?, &zones(&["--permanent"])?))
@@ -67,10 +71,10 @@ impl Host {
 }
 
 /// One setting of a firewalld zone: the zone, the kind of setting and its value.
-type Entry = (String, &'static str, String);
+type ZoneEntry = (String, &'static str, String);
 
 /// Parses the output of `firewall-cmd --list-all-zones`.
-fn parse_zone_entries(text: &str) -> BTreeSet<Entry> {
+fn parse_zone_entries(text: &str) -> BTreeSet<ZoneEntry> {
     let kinds = [
         ("services", "service"),
         ("ports", "port"),
@@ -99,8 +103,8 @@ fn parse_zone_entries(text: &str) -> BTreeSet<Entry> {
 
 /// Returns the `firewall-cmd` commands that turn the `permanent` configuration into the `runtime`
 /// one.
-fn restore_commands(runtime: &BTreeSet<Entry>, permanent: &BTreeSet<Entry>) -> Vec<String> {
-    let line = |verb: &str, (zone, kind, value): &Entry| {
+fn restore_commands(runtime: &BTreeSet<ZoneEntry>, permanent: &BTreeSet<ZoneEntry>) -> Vec<String> {
+    let line = |verb: &str, (zone, kind, value): &ZoneEntry| {
         format!("firewall-cmd --zone={zone} --{verb}-{kind}={}", quoted(value))
     };
     let added = runtime.difference(permanent).map(|entry| line("add", entry));

@@ -43,7 +43,7 @@ impl Key {
     }
 
     /// Returns the line, with single spaces between its fields.
-    pub fn text(&self) -> String {
+    pub fn to_line(&self) -> String {
         [&self.options, &self.kind, &self.content, &self.comment]
             .into_iter()
             .filter(|p| !p.is_empty())

@@ -1,8 +1,11 @@
 //! Converts between timestamps and calendar dates. Agents use this instead of `jiff` to stay small.
 
+#[doc(hidden)]
+pub use crate::compat::formats_calendar::*;
+
 /// A calendar date and time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Moment {
+pub struct CivilTime {
     /// The year, such as 2026.
     pub year: i64,
     /// The month, starting at 1.
@@ -23,15 +26,15 @@ pub struct Moment {
     pub yearday: u32,
 }
 
-impl Moment {
+impl CivilTime {
     /// Converts the Unix time `since_epoch` to local time in a zone that is `utc_offset` minutes
     /// ahead of UTC.
-    pub fn at(since_epoch: std::time::Duration, utc_offset: i64) -> Moment {
+    pub fn from_unix_time(since_epoch: std::time::Duration, utc_offset: i64) -> CivilTime {
         let seconds = since_epoch.as_secs() as i64 + utc_offset * 60;
         let (days, rest) = (seconds.div_euclid(86400), seconds.rem_euclid(86400) as u32);
-        let (year, month, day) = civil(days);
-        let first = days_from_civil(year, 1, 1);
-        Moment {
+        let (year, month, day) = civil_from_days(days);
+        let new_year_day = days_from_civil(year, 1, 1);
+        CivilTime {
             year,
             month,
             day,
@@ -40,19 +43,19 @@ impl Moment {
             second: rest % 60,
             micro: since_epoch.subsec_micros(),
             weekday: (days + 4).rem_euclid(7) as u32,
-            yearday: (days - first + 1) as u32,
+            yearday: (days - new_year_day + 1) as u32,
         }
     }
 
     /// Formats the date and time like `2026-11-21 04:54:01.123456`.
-    pub fn stamp(&self) -> String {
-        let Moment { year, month, day, hour, minute, second, micro, .. } = self;
+    pub fn format_timestamp(&self) -> String {
+        let CivilTime { year, month, day, hour, minute, second, micro, .. } = self;
         format!("{year:04}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02}.{micro:06}")
     }
 }
 
 /// Converts days since 1970 to year, month and day (Howard Hinnant's `civil_from_days`).
-pub fn civil(days: i64) -> (i64, u32, u32) {
+pub fn civil_from_days(days: i64) -> (i64, u32, u32) {
     let z = days + 719_468;
     let era = z.div_euclid(146_097);
     let doe = z.rem_euclid(146_097);
@@ -82,17 +85,20 @@ mod tests {
     #[test]
     fn days_from_civil_inverts_civil() {
         for days in -150_000..150_000 {
-            let (year, month, day) = civil(days);
+            let (year, month, day) = civil_from_days(days);
             assert_eq!(days_from_civil(year, month.into(), day.into()), days);
         }
     }
 
     #[test]
     fn calendar() {
-        let m = Moment::at(Duration::new(1_709_210_096, 5000), 0);
-        assert_eq!(m.stamp(), "2024-02-29 12:34:56.000005");
+        let m = CivilTime::from_unix_time(Duration::new(1_709_210_096, 5000), 0);
+        assert_eq!(m.format_timestamp(), "2024-02-29 12:34:56.000005");
         assert_eq!((m.weekday, m.yearday), (4, 60));
-        assert_eq!(Moment::at(Duration::from_secs(0), -60).stamp(), "1969-12-31 23:00:00.000000");
-        assert_eq!(Moment::at(Duration::from_secs(1_735_689_599), 60).yearday, 1);
+        assert_eq!(
+            CivilTime::from_unix_time(Duration::from_secs(0), -60).format_timestamp(),
+            "1969-12-31 23:00:00.000000"
+        );
+        assert_eq!(CivilTime::from_unix_time(Duration::from_secs(1_735_689_599), 60).yearday, 1);
     }
 }

@@ -1,7 +1,7 @@
 //! Approximate parsing of shell command lines, used to estimate what they read and write.
 
 /// Words that indicate a command whose output differs on every run.
-const VOLATILE: [&str; 22] = [
+const VOLATILE_WORDS: [&str; 22] = [
     "/dev/random",
     "/dev/urandom",
     "/proc/sys/kernel/random/uuid",
@@ -27,7 +27,7 @@ const VOLATILE: [&str; 22] = [
 ];
 
 /// Splits a command line into the words that may name programs and files.
-pub fn words(line: &str) -> impl Iterator<Item = &str> {
+pub fn candidate_names(line: &str) -> impl Iterator<Item = &str> {
     line.split(|c: char| c.is_whitespace() || "\"'`;|&<>(){}$=,".contains(c))
         .filter(|word| !word.is_empty() && !word.starts_with('-'))
 }
@@ -35,7 +35,8 @@ pub fn words(line: &str) -> impl Iterator<Item = &str> {
 /// Returns true if a command line is likely to print different output on each run, such as the time
 /// or a random value.
 pub fn is_volatile(line: &str) -> bool {
-    words(line).any(|word| VOLATILE.contains(&word) || VOLATILE.contains(&program_name(word)))
+    candidate_names(line)
+        .any(|word| VOLATILE_WORDS.contains(&word) || VOLATILE_WORDS.contains(&program_name(word)))
 }
 
 /// Strips a leading standard program directory, such as `/usr/bin/`, from a word.

@@ -13,10 +13,10 @@ const CHUNK_BYTES: u64 = 1 << 20;
 
 /// The algorithm that identifies content sent to hosts and compares it with existing files. It is
 /// about twenty times faster than SHA-256 on processors without SHA instructions.
-pub const CONTENT: &str = "blake3";
+pub const CONTENT_ALGORITHM: &str = "blake3";
 
 /// Returns the hex BLAKE3 hash that identifies `bytes` as content.
-pub fn content(bytes: &[u8]) -> String {
+pub fn content_hash(bytes: &[u8]) -> String {
     blake3::hash(bytes).to_hex().to_string()
 }
 
@@ -26,7 +26,7 @@ pub struct ContentHasher(blake3::Hasher);
 
 impl ContentHasher {
     /// Returns the BLAKE3 hash, in hex, of everything written so far.
-    pub fn name(&self) -> String {
+    pub fn hex_digest(&self) -> String {
         self.0.finalize().to_hex().to_string()
     }
 }
@@ -44,25 +44,26 @@ impl io::Write for ContentHasher {
 
 /// Returns the hex digest of `bytes`, or `None` if the algorithm is unknown.
 pub fn hex(algorithm: &str, bytes: &[u8]) -> Option<String> {
-    of(bytes, &[&algorithm.to_ascii_lowercase()]).ok()?.pop()
+    compute(bytes, &[&algorithm.to_ascii_lowercase()]).ok()?.pop()
 }
 
 /// Returns the hex digests of a reader for several algorithms, in a single pass.
 ///
 /// # Errors
 /// Fails on a read error or an unknown algorithm.
-pub fn of(mut source: impl Read, algorithms: &[&str]) -> io::Result<Vec<String>> {
-    let mut hashers = algorithms.iter().map(|name| hasher(name)).collect::<io::Result<Vec<_>>>()?;
+pub fn compute(mut source: impl Read, algorithms: &[&str]) -> io::Result<Vec<String>> {
+    let mut hashers =
+        algorithms.iter().map(|name| new_hasher(name)).collect::<io::Result<Vec<_>>>()?;
     let mut buffer = vec![0; 64 << 10];
     loop {
         match source.read(&mut buffer) {
             Ok(0) => break,
-            Ok(n) => hashers.iter_mut().try_for_each(|sum| sum.write_all(&buffer[..n]))?,
+            Ok(n) => hashers.iter_mut().try_for_each(|hasher| hasher.write_all(&buffer[..n]))?,
             Err(e) if e.kind() == io::ErrorKind::Interrupted => {}
             Err(e) => return Err(e),
         }
     }
-    Ok(hashers.into_iter().map(IncrementalHasher::sum).collect())
+    Ok(hashers.into_iter().map(IncrementalHasher::finish_hex).collect())
 }
 
 /// Like `compute`, but uses one thread per algorithm if the input is large, because hashing is
@@ -70,18 +71,21 @@ pub fn of(mut source: impl Read, algorithms: &[&str]) -> io::Result<Vec<String>>
 ///
 /// # Errors
 /// See [`compute`].
-pub fn side_by_side(mut source: impl Read, algorithms: &[&str]) -> io::Result<Vec<String>> {
+pub fn compute_in_parallel(mut source: impl Read, algorithms: &[&str]) -> io::Result<Vec<String>> {
     let mut head = Vec::new();
     (&mut source).take(CHUNK_BYTES).read_to_end(&mut head)?;
     if algorithms.len() < 2 || (head.len() as u64) < CHUNK_BYTES {
-        return of(head.as_slice().chain(source), algorithms);
+        return compute(head.as_slice().chain(source), algorithms);
     }
-    let hashers = algorithms.iter().map(|name| hasher(name)).collect::<io::Result<Vec<_>>>()?;
+    let hashers = algorithms.iter().map(|name| new_hasher(name)).collect::<io::Result<Vec<_>>>()?;
     std::thread::scope(|scope| {
-        let workers = hashers.into_iter().map(|mut sum| {
+        let workers = hashers.into_iter().map(|mut hasher| {
             let (sender, pieces) = sync_channel::<Arc<Vec<u8>>>(4);
             let worker = move || {
-                pieces.iter().try_for_each(|piece| sum.write_all(&piece)).map(|()| sum.sum())
+                pieces
+                    .iter()
+                    .try_for_each(|piece| hasher.write_all(&piece))
+                    .map(|()| hasher.finish_hex())
             };
             (sender, scope.spawn(worker))
         });
@@ -105,23 +109,23 @@ pub fn side_by_side(mut source: impl Read, algorithms: &[&str]) -> io::Result<Ve
 /// An incremental hasher.
 trait IncrementalHasher: io::Write + Send {
     /// Finishes the digest and returns it in hex.
-    fn sum(self: Box<Self>) -> String;
+    fn finish_hex(self: Box<Self>) -> String;
 }
 
 impl<D: Digest + io::Write + Send> IncrementalHasher for D {
-    fn sum(self: Box<Self>) -> String {
+    fn finish_hex(self: Box<Self>) -> String {
         self.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
     }
 }
 
 impl IncrementalHasher for ContentHasher {
-    fn sum(self: Box<Self>) -> String {
-        self.name()
+    fn finish_hex(self: Box<Self>) -> String {
+        self.hex_digest()
     }
 }
 
 /// Returns a hasher for the algorithm's name, or an error if it is unknown.
-fn hasher(algorithm: &str) -> io::Result<Box<dyn IncrementalHasher>> {
+fn new_hasher(algorithm: &str) -> io::Result<Box<dyn IncrementalHasher>> {
     Ok(match algorithm {
         "md5" => Box::new(md5::Md5::new()),
         "sha1" => Box::new(sha1::Sha1::new()),
@@ -135,12 +139,13 @@ fn hasher(algorithm: &str) -> io::Result<Box<dyn IncrementalHasher>> {
         "sha3_512" => Box::new(sha3::Sha3_512::new()),
         "blake2b" => Box::new(blake2::Blake2b512::new()),
         "blake2s" => Box::new(blake2::Blake2s256::new()),
-        CONTENT => Box::new(ContentHasher::default()),
+        CONTENT_ALGORITHM => Box::new(ContentHasher::default()),
         _ => {
-            let known = "md5, sha1, sha224, sha256, sha384, sha512, sha3_256, blake2b or similar";
+            let supported =
+                "md5, sha1, sha224, sha256, sha384, sha512, sha3_256, blake2b or similar";
             return Err(io::Error::new(
                 io::ErrorKind::InvalidInput,
-                format!("unknown digest algorithm `{algorithm}`: use {known}"),
+                format!("unknown digest algorithm `{algorithm}`: use {supported}"),
             ));
         }
     })
@@ -180,10 +185,10 @@ mod tests {
         assert_eq!(hex("crc", b"x"), None);
         for length in [0, 1 << 20, (5 << 20) + 1] {
             let bytes: Vec<u8> = (0..length).map(|at: u32| (at >> 7) as u8).collect();
-            let all = ["md5", "sha1", CONTENT];
+            let all = ["md5", "sha1", CONTENT_ALGORITHM];
             assert_eq!(
-                side_by_side(bytes.as_slice(), &all).unwrap(),
-                of(bytes.as_slice(), &all).unwrap()
+                compute_in_parallel(bytes.as_slice(), &all).unwrap(),
+                compute(bytes.as_slice(), &all).unwrap()
             );
         }
         let keyed: String = hmac_sha1(b"Jefe", b"what do ya want for nothing?")

@@ -5,6 +5,9 @@ use base64::Engine;
 use sha1::{Digest, Sha1};
 use sha2::Sha256;
 
+#[doc(hidden)]
+pub use crate::compat::formats_openpgp::*;
+
 /// One key in a keyring.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Key {
@@ -19,30 +22,30 @@ pub struct Key {
 impl Key {
     /// Returns true if `id`, with or without `0x`, matches at least the last eight hex digits of
     /// the key's or a subkey's fingerprint.
-    pub fn is(&self, id: &str) -> bool {
-        let id = plain_id(id);
+    pub fn matches_id(&self, id: &str) -> bool {
+        let id = normalise_key_id(id);
         id.len() >= 8
             && (self.fingerprint.ends_with(&id) || self.subkeys.iter().any(|s| s.ends_with(&id)))
     }
 }
 
 /// Normalises a key ID: converts it to uppercase and removes whitespace and the `0x` prefix.
-pub fn plain_id(id: &str) -> String {
+pub fn normalise_key_id(id: &str) -> String {
     let id: String = id.chars().filter(|c| !c.is_whitespace()).collect::<String>().to_uppercase();
     id.strip_prefix("0X").unwrap_or(&id).to_string()
 }
 
 /// Parses an ASCII-armored or binary keyring. Returns `None` if it is invalid or has no keys.
-pub fn keys(content: &[u8]) -> Option<Vec<Key>> {
+pub fn parse_keyring(content: &[u8]) -> Option<Vec<Key>> {
     let text = String::from_utf8_lossy(content);
     if text.contains("-----BEGIN PGP PUBLIC KEY BLOCK-----") {
         let mut found = Vec::new();
         for block in text.split("-----BEGIN PGP PUBLIC KEY BLOCK-----").skip(1) {
-            found.extend(parse(&dearmor(block)?)?);
+            found.extend(parse_binary_keyring(&dearmor(block)?)?);
         }
         return Some(found).filter(|f| !f.is_empty());
     }
-    parse(content).filter(|f| !f.is_empty())
+    parse_binary_keyring(content).filter(|f| !f.is_empty())
 }
 
 /// Returns true if a keyring is ASCII-armored.
@@ -52,7 +55,7 @@ pub fn is_armored(content: &[u8]) -> bool {
 
 /// Encodes public key packets as ASCII armor, with the checksum that older programs require (RFC
 /// 4880, 6.1 and 6.2).
-pub fn armored(packets: &[u8]) -> String {
+pub fn armor(packets: &[u8]) -> String {
     let encoded = |bytes: &[u8]| base64::engine::general_purpose::STANDARD.encode(bytes);
     let shift = |crc: u32, _| if crc & 0x80_0000 == 0 { crc << 1 } else { (crc << 1) ^ 0x186_4CFB };
     let crc = packets
@@ -80,14 +83,14 @@ fn dearmor(block: &str) -> Option<Vec<u8>> {
         .ok()
 }
 
-fn parse(content: &[u8]) -> Option<Vec<Key>> {
+fn parse_binary_keyring(content: &[u8]) -> Option<Vec<Key>> {
     const PUBLIC: u8 = 6;
     const SUBKEY: u8 = 14;
     let mut found: Vec<Key> = Vec::new();
-    let mut at = 0;
-    while at < content.len() {
-        let packet = Packet::read(&content[at..])?;
-        let packet_bytes = &content[at..at + packet.length];
+    let mut offset = 0;
+    while offset < content.len() {
+        let packet = Packet::read(&content[offset..])?;
+        let packet_bytes = &content[offset..offset + packet.length];
         match (packet.tag, found.last_mut()) {
             (PUBLIC, _) => {
                 let fingerprint = fingerprint(packet.body)?;
@@ -103,7 +106,7 @@ fn parse(content: &[u8]) -> Option<Vec<Key>> {
             }
             (_, None) => return None,
         }
-        at += packet.length;
+        offset += packet.length;
     }
     Some(found)
 }
@@ -118,8 +121,8 @@ struct Packet<'a> {
 impl Packet<'_> {
     /// Parses the packet at the start of `input`, with an old-format or new-format header. Returns
     /// `None` if it is truncated, or has a partial or indeterminate length.
-    fn read(from: &[u8]) -> Option<Packet<'_>> {
-        let first = *from.first()?;
+    fn read(input: &[u8]) -> Option<Packet<'_>> {
+        let first = *input.first()?;
         if first & 0x80 == 0 {
             return None;
         }
@@ -131,22 +134,22 @@ impl Packet<'_> {
                 2 => 4,
                 _ => return None,
             };
-            ((first >> 2) & 15, 1 + width, number(from.get(1..1 + width)?))
+            ((first >> 2) & 15, 1 + width, number(input.get(1..1 + width)?))
         } else {
-            match *from.get(1)? {
+            match *input.get(1)? {
                 short @ 0..=191 => (first & 63, 2, usize::from(short)),
                 high @ 192..=223 => (
                     first & 63,
                     3,
-                    ((usize::from(high) - 192) << 8) + usize::from(*from.get(2)?) + 192,
+                    ((usize::from(high) - 192) << 8) + usize::from(*input.get(2)?) + 192,
                 ),
-                255 => (first & 63, 6, number(from.get(2..6)?)),
+                255 => (first & 63, 6, number(input.get(2..6)?)),
                 _ => return None,
             }
         };
         Some(Packet {
             tag,
-            body: from.get(header..header.checked_add(size)?)?,
+            body: input.get(header..header.checked_add(size)?)?,
             length: header + size,
         })
     }
@@ -180,22 +183,22 @@ fn fingerprint(body: &[u8]) -> Option<String> {
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
-    use crate::test_support::{ARMORED, FINGERPRINT};
+    use crate::test_support::{ARMORED_KEY, FINGERPRINT};
 
     #[test]
     fn reads_what_gpg_exports() {
-        let found = keys(ARMORED.as_bytes()).expect("a key");
+        let found = parse_keyring(ARMORED_KEY.as_bytes()).expect("a key");
         assert_eq!(found.len(), 1);
         assert_eq!(found[0].fingerprint, FINGERPRINT.trim());
         assert_eq!(found[0].subkeys.len(), 1);
         let short = &FINGERPRINT.trim()[32..];
         assert!(
-            found[0].is(short)
-                && found[0].is(&format!("0x{}", short.to_lowercase()))
-                && !found[0].is("DEADBEEF")
+            found[0].matches_id(short)
+                && found[0].matches_id(&format!("0x{}", short.to_lowercase()))
+                && !found[0].matches_id("DEADBEEF")
         );
-        assert_eq!(keys(&found[0].packets).expect("binary"), found);
-        assert!(is_armored(ARMORED.as_bytes()) && !is_armored(&found[0].packets));
+        assert_eq!(parse_keyring(&found[0].packets).expect("binary"), found);
+        assert!(is_armored(ARMORED_KEY.as_bytes()) && !is_armored(&found[0].packets));
     }
 
     #[test]
@@ -203,7 +206,7 @@ pub(crate) mod tests {
         for content in
             [&b"xx"[..], b"", b"-----BEGIN PGP PUBLIC KEY BLOCK-----\n\n!!!\n-----END", b"<html>"]
         {
-            assert_eq!(keys(content), None);
+            assert_eq!(parse_keyring(content), None);
         }
     }
 }

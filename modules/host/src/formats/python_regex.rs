@@ -51,7 +51,7 @@ impl Pattern {
     ///
     /// # Errors
     /// As for [`Pattern::new`].
-    pub fn at_start(source: &str, flags: Flags) -> Result<Pattern, String> {
+    pub fn anchored_at_start(source: &str, flags: Flags) -> Result<Pattern, String> {
         Ok(Pattern { is_anchored: true, ..Pattern::new(source, flags)? })
     }
 
@@ -59,7 +59,7 @@ impl Pattern {
     ///
     /// # Errors
     /// As for [`Pattern::new`].
-    pub fn whole(source: &str, flags: Flags) -> Result<Pattern, String> {
+    pub fn full_match(source: &str, flags: Flags) -> Result<Pattern, String> {
         Pattern::compile(source, flags, r"\A(?:", r")\z")
     }
 
@@ -75,7 +75,7 @@ impl Pattern {
 
     /// Returns true if the pattern matches anywhere in `text`. A search that exceeds the
     /// backtracking limit counts as no match.
-    pub fn found(&self, text: &str) -> bool {
+    pub fn is_found_in(&self, text: &str) -> bool {
         self.is_match(text).unwrap_or(false)
     }
 
@@ -176,7 +176,7 @@ impl Pattern {
         max_count: usize,
         max_bytes: usize,
     ) -> Result<(String, usize), String> {
-        let replacement = self.replacement(template)?;
+        let replacement = self.parse_replacement(template)?;
         let (mut out, mut copied, mut count) = (String::with_capacity(text.len()), 0, 0);
         for captures in self.matches(text).take(max_count) {
             let captures = captures?;
@@ -194,17 +194,17 @@ impl Pattern {
     /// # Errors
     /// As for [`Pattern::replace_all`].
     pub fn expand(&self, captures: &Captures<'_>, template: &str) -> Result<String, String> {
-        Ok(self.replacement(template)?.expand(captures))
+        Ok(self.parse_replacement(template)?.expand(captures))
     }
 
-    fn replacement(&self, template: &str) -> Result<Replacement, String> {
+    fn parse_replacement(&self, template: &str) -> Result<Replacement, String> {
         Replacement::parse(template, self.regex.captures_len(), &|name| {
             self.regex.capture_names().position(|group_name| group_name == Some(name))
         })
     }
 
     /// Returns the names of the named groups.
-    pub fn names(&self) -> impl Iterator<Item = &str> {
+    pub fn group_names(&self) -> impl Iterator<Item = &str> {
         self.regex.capture_names().flatten()
     }
 }
@@ -231,7 +231,7 @@ fn control_character(letter: char) -> Option<char> {
 }
 
 /// Parses up to three leading octal digits, and returns their value and how many there are.
-fn octal(text: &str) -> (u32, usize) {
+fn parse_octal_prefix(text: &str) -> (u32, usize) {
     text.chars()
         .take(3)
         .map_while(|c| c.to_digit(8))
@@ -269,7 +269,7 @@ mod tests {
             (r"^\w{1,255}$", "name", true),
         ] {
             assert_eq!(
-                Pattern::new(pattern, Flags::default()).unwrap().found(text),
+                Pattern::new(pattern, Flags::default()).unwrap().is_found_in(text),
                 found,
                 "{pattern} in {text:?}"
             );
@@ -290,12 +290,12 @@ mod tests {
         ] {
             assert!(Pattern::new(invalid, Flags::default()).is_err(), "{invalid}");
         }
-        assert!(Pattern::new("(?m)^b$", Flags::default()).unwrap().found("a\nb\nc"));
+        assert!(Pattern::new("(?m)^b$", Flags::default()).unwrap().is_found_in("a\nb\nc"));
     }
 
     #[test]
     fn a_final_dollar_needs_no_backtracking() {
-        let pattern = Pattern::at_start(r"(\w+\s?)*$", Flags::default()).unwrap();
+        let pattern = Pattern::anchored_at_start(r"(\w+\s?)*$", Flags::default()).unwrap();
         assert_eq!(pattern.is_match(&("word ".repeat(30) + "!")), Ok(false));
         assert_eq!(pattern.is_match("two words\n"), Ok(true));
         assert_eq!(pattern.is_match("! word"), Ok(false));

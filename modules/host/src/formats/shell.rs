@@ -2,6 +2,9 @@
 
 use std::io;
 
+#[doc(hidden)]
+pub use crate::compat::formats_shell::*;
+
 /// Returns true if a word is empty or contains a character that may be special to a shell.
 pub fn needs_quotes(word: &str) -> bool {
     let is_safe = |c: char| c.is_ascii_alphanumeric() || "_@%+=:,./-".contains(c);
@@ -99,7 +102,7 @@ fn read_double_quoted(
 ///
 /// # Errors
 /// Fails on an unclosed quote or a trailing backslash.
-pub fn words(line: &str) -> Result<Vec<String>, String> {
+pub fn split_words(line: &str) -> Result<Vec<String>, String> {
     split(line, Dialect::Posix).map_err(|error| {
         String::from(match error {
             SplitError::UnclosedSingleQuote => "a single quote is not closed",

@@ -2,15 +2,16 @@
 //! In a plan, the planned changes count as made.
 
 use super::model::{
-    Aspects, CRONTAB, Content, Deployment, Entry, Profile, ResourceId, TaskRecord, digest,
+    CRONTAB_KIND, Deployment, ManagedProperties, RecordedContent, ResourceId, ResourceRecord,
+    TaskRecord, UserProfile, digest,
 };
 use super::parts::PartIndex;
 use super::secret_names::MASK;
-use super::tracker::mark;
+use super::tracker::size_and_mtime;
 use crate::Host;
 use crate::accounts::{parse_group, parse_passwd};
-use crate::files::attributes::described::mode_text;
-use crate::files::content::wanted::{AS_DECLARED, shown_bytes};
+use crate::files::attributes::path_info::format_mode;
+use crate::files::content::desired::{AS_DECLARED, display_content};
 use crate::files::edit::crontabs::Crontab;
 use crate::files::{FileKind, Stat, encoding};
 use crate::formats::digest as file_digest;
@@ -38,7 +39,7 @@ pub(super) fn stat(host: &mut Host, path: &Path) -> Result<Option<Stat>, ModuleE
 pub(super) fn link_target(stat: &Stat) -> String {
     stat.target
         .as_ref()
-        .map(|target| encoding::lossless(target.as_os_str().as_encoded_bytes()))
+        .map(|target| encoding::decode_lossless(target.as_os_str().as_encoded_bytes()))
         .unwrap_or_default()
 }
 
@@ -48,17 +49,18 @@ pub(super) fn has_content(
     host: &mut Host,
     path: &Path,
     stat: &Stat,
-    content: &Content,
+    content: &RecordedContent,
 ) -> Result<bool, ModuleError> {
     if stat.kind == FileKind::Link {
-        return Ok(content.is_text(&link_target(stat)));
+        return Ok(content.matches_text(&link_target(stat)));
     }
     match &content.digest {
         Some(recorded) => {
-            Ok(host.files().digest(path, file_digest::CONTENT)?.as_ref() == Some(recorded))
+            Ok(host.files().digest(path, file_digest::CONTENT_ALGORITHM)?.as_ref()
+                == Some(recorded))
         }
-        None => Ok(content.mark.is_some()
-            && content.mark == mark(path)
+        None => Ok(content.file_stamp.is_some()
+            && content.file_stamp == size_and_mtime(path)
             && matches!(host.overlay.lookup(path), OverlayEntry::Untracked)),
     }
 }
@@ -96,23 +98,26 @@ pub(super) fn account_name(
 }
 
 /// Returns digests of a user's account fields and groups; `None` if the user does not exist.
-pub(super) fn profile(host: &mut Host, user: &str) -> Result<Option<Profile>, ModuleError> {
+pub(super) fn user_profile(
+    host: &mut Host,
+    user: &str,
+) -> Result<Option<UserProfile>, ModuleError> {
     Ok(host.accounts().user(user)?.map(|user| {
         let entry = &user.entry;
         let fields =
             digest(format!("{}:{}:{}:{}", entry.uid, entry.home, entry.shell, entry.comment));
-        Profile { fields, groups: user.groups.iter().map(digest).collect() }
+        UserProfile { fields, groups: user.groups.iter().map(digest).collect() }
     }))
 }
 
 /// Returns the crontab with this resource ID, addressed as in its task. `None` if its user no
 /// longer exists.
-pub(super) fn crontab(
+pub(super) fn resolve_crontab(
     host: &mut Host,
     id: &ResourceId,
     recorded_name: &str,
 ) -> Result<Option<Crontab>, ModuleError> {
-    if recorded_name == Crontab::name(None) {
+    if recorded_name == Crontab::resource_name(None) {
         return Ok(Some(Crontab::User(None)));
     }
     Ok(account_name(host, id, recorded_name)?.map(|user| Crontab::User(Some(user))))
@@ -127,11 +132,11 @@ pub(super) fn read_container(
 ) -> Result<Option<PartIndex>, ModuleError> {
     let text = match id.path() {
         Some(path) if stat(host, &path)?.is_some_and(|stat| stat.kind != FileKind::Directory) => {
-            host.files().read_if_exists(&path)?.map(|bytes| encoding::lossless(&bytes))
+            host.files().read_if_exists(&path)?.map(|bytes| encoding::decode_lossless(&bytes))
         }
         Some(_) => None,
-        None => crontab(host, id, recorded_name)?
-            .map(|crontab| host.crontab(&crontab))
+        None => resolve_crontab(host, id, recorded_name)?
+            .map(|crontab| host.read_crontab(&crontab))
             .transpose()?
             .filter(|text| !text.is_empty()),
     };
@@ -141,7 +146,7 @@ pub(super) fn read_container(
 /// A cache of containers (files and crontabs with managed parts, such as lines), so that each is
 /// read once for all of its parts.
 #[derive(Default)]
-pub(super) struct Containers(HashMap<ResourceId, Option<PartIndex>>);
+pub(super) struct PartIndexCache(HashMap<ResourceId, Option<PartIndex>>);
 
 /// The current state of a part. `ranges` is empty if the part is missing.
 pub(super) struct FoundPart<'c> {
@@ -155,7 +160,7 @@ impl FoundPart<'_> {
     }
 }
 
-impl Containers {
+impl PartIndexCache {
     /// Looks for a managed part, such as a line. Returns `None` if its file or crontab does not
     /// exist.
     pub(super) fn find(
@@ -182,7 +187,7 @@ impl Containers {
         host: &mut Host,
         deployment: &Deployment,
         id: &ResourceId,
-        entry: &Entry,
+        entry: &ResourceRecord,
     ) -> bool {
         let exists = match id {
             ResourceId::Path(path) => {
@@ -194,7 +199,7 @@ impl Containers {
             ResourceId::Named { kind, .. } if kind == "user" || kind == "group" => {
                 account_name(host, id, &entry.name).map(|name| name.is_some())
             }
-            ResourceId::Named { kind, .. } if kind == CRONTAB => {
+            ResourceId::Named { kind, .. } if kind == CRONTAB_KIND => {
                 read_container(host, id, &entry.name).map(|text| text.is_some())
             }
             ResourceId::Named { .. } => Ok(true),
@@ -229,17 +234,17 @@ impl Containers {
             )));
         };
         let text = found.text();
-        if text.as_ref().is_some_and(|text| recorded.is_text(text)) {
+        if text.as_ref().is_some_and(|text| recorded.matches_text(text)) {
             return Ok(None);
         }
         let change = Change::new(Action::Update, &container.kind, &*container.name);
         Ok(Some(match recorded.text.as_ref().filter(|_| !is_secret) {
             Some(text) => {
-                let shown = |text: String| shown_bytes(&encoding::restored(&text), false);
+                let display = |text: String| display_content(&encoding::to_raw_bytes(&text), false);
                 change.field(
                     "content",
-                    shown(found.container.whole()),
-                    shown(found.container.with_part(&found.ranges, Some(text))),
+                    display(found.container.to_text()),
+                    display(found.container.with_part(&found.ranges, Some(text))),
                 )
             }
             None => change.field(
@@ -256,8 +261,8 @@ impl Containers {
 pub(super) fn path_difference(
     host: &mut Host,
     path: &Path,
-    entry: &Entry,
-    aspects: Aspects,
+    entry: &ResourceRecord,
+    aspects: ManagedProperties,
     task: &TaskRecord,
 ) -> Result<Option<Change>, ModuleError> {
     let change = |action, kind: &str| Change::new(action, kind, &*entry.name);
@@ -271,16 +276,16 @@ pub(super) fn path_difference(
             )));
         }
         Some(found) if entry.absent => {
-            return Ok(Some(change(Action::Delete, found.kind.word()).field(
+            return Ok(Some(change(Action::Delete, found.kind.as_str()).field(
                 "state",
-                found.kind.word(),
+                found.kind.as_str(),
                 "absent",
             )));
         }
-        Some(found) if found.kind.word() != entry.kind => {
+        Some(found) if found.kind.as_str() != entry.kind => {
             return Ok(Some(change(Action::Update, &entry.kind).field(
                 "state",
-                found.kind.word(),
+                found.kind.as_str(),
                 &*entry.kind,
             )));
         }
@@ -291,29 +296,30 @@ pub(super) fn path_difference(
         && !has_content(host, path, &found, content)?
     {
         change = if found.kind == FileKind::Link {
-            let now = if entry.secret { "(changed)".to_owned() } else { link_target(&found) };
-            change.field("target", now, content.text.as_deref().unwrap_or(MASK))
+            let current_target =
+                if entry.secret { "(changed)".to_owned() } else { link_target(&found) };
+            change.field("target", current_target, content.text.as_deref().unwrap_or(MASK))
         } else {
-            let (before, after) = shown_content(host, path, task)?;
+            let (before, after) = content_diff(host, path, task)?;
             change.field("content", before, after)
         };
     }
     if let Some(recorded) = entry.permissions {
         if aspects.mode && found.mode != recorded.mode {
-            change = change.field("mode", mode_text(found.mode), mode_text(recorded.mode));
+            change = change.field("mode", format_mode(found.mode), format_mode(recorded.mode));
         }
         if aspects.owner && found.uid != recorded.uid {
             change = change.field(
                 "owner",
-                host.names().user_name(found.uid)?,
-                host.names().user_name(recorded.uid)?,
+                host.account_lookup().user_name(found.uid)?,
+                host.account_lookup().user_name(recorded.uid)?,
             );
         }
         if aspects.group && found.gid != recorded.gid {
             change = change.field(
                 "group",
-                host.names().group_name(found.gid)?,
-                host.names().group_name(recorded.gid)?,
+                host.account_lookup().group_name(found.gid)?,
+                host.account_lookup().group_name(recorded.gid)?,
             );
         }
     }
@@ -322,22 +328,22 @@ pub(super) fn path_difference(
 
 /// Returns a file's current and recorded content. The ledger has the text only if it is the task's
 /// `content` argument.
-fn shown_content(
+fn content_diff(
     host: &mut Host,
     path: &Path,
     task: &TaskRecord,
 ) -> Result<(Value, Value), ModuleError> {
     // If a later task has edited the file, the text is only what this task declares.
     let declared =
-        task.argument("content").filter(|_| task.module == "copy").map(encoding::restored);
+        task.argument("content").filter(|_| task.module == "copy").map(encoding::to_raw_bytes);
     let is_small = stat(host, path)?
-        .is_some_and(|stat| stat.size <= crate::files::content::wanted::MAX_DISPLAYED_BYTES);
+        .is_some_and(|stat| stat.size <= crate::files::content::desired::MAX_DISPLAYED_BYTES);
     Ok(match declared.filter(|_| is_small && !host.holds_secret(path)) {
         Some(declared)
-            if let Some(now) =
-                host.files().read_if_exists(path)?.filter(|now| *now != declared) =>
+            if let Some(current) =
+                host.files().read_if_exists(path)?.filter(|current| *current != declared) =>
         {
-            (shown_bytes(&now, false), shown_bytes(&declared, false))
+            (display_content(&current, false), display_content(&declared, false))
         }
         _ => ("(changed)".into(), AS_DECLARED.into()),
     })

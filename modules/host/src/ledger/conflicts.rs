@@ -1,7 +1,7 @@
 //! Finds resources that two projects declare differently, so that each apply reverses the other's.
 
-use super::drift::Checker;
-use super::model::{Aspects, Deployment, Ledger, ResourceId, TaskRecord};
+use super::drift::DriftChecker;
+use super::model::{Deployment, Ledger, ManagedProperties, ResourceId, TaskRecord};
 use super::replay::ModuleRegistry;
 use crate::Host;
 use indexmap::IndexSet;
@@ -9,12 +9,12 @@ use protocol::change::{Action, Change};
 use std::collections::{HashMap, HashSet};
 
 /// What a deployment declares, indexed to find another project's claims on the same resources.
-struct Claims<'a> {
+struct ClaimIndex<'a> {
     deployment: &'a Deployment,
-    named: HashMap<&'a ResourceId, Aspects>,
+    declared_aspects: HashMap<&'a ResourceId, ManagedProperties>,
     /// The files that it edits with `lineinfile`, with the patterns that select the lines.
     patterns: HashSet<(&'a ResourceId, &'a str)>,
-    identities: HashSet<&'a str>,
+    task_identities: HashSet<&'a str>,
 }
 
 /// Returns the regular expression or search string by which a task selects lines.
@@ -22,19 +22,20 @@ fn line_pattern(task: &TaskRecord) -> Option<&str> {
     ["regexp", "regex", "search_string"].iter().find_map(|name| task.argument(name))
 }
 
-impl<'a> Claims<'a> {
-    fn new(deployment: &'a Deployment) -> Claims<'a> {
-        let mut claims = Claims {
+impl<'a> ClaimIndex<'a> {
+    fn new(deployment: &'a Deployment) -> ClaimIndex<'a> {
+        let mut claims = ClaimIndex {
             deployment,
-            named: HashMap::new(),
+            declared_aspects: HashMap::new(),
             patterns: HashSet::new(),
-            identities: HashSet::new(),
+            task_identities: HashSet::new(),
         };
         for task in deployment.declared_tasks() {
-            claims.identities.extend(task.args.is_some().then_some(task.identity.as_str()));
+            claims.task_identities.extend(task.args.is_some().then_some(task.identity.as_str()));
             for claim in &task.claims {
                 if !claim.incidental || claim.id.is_named() && claim.id.container().is_none() {
-                    *claims.named.entry(&claim.id).or_default() |= claim.aspects;
+                    *claims.declared_aspects.entry(&claim.id).or_default() |=
+                        claim.managed_properties;
                 }
                 claims.patterns.extend(line_pattern(task).map(|pattern| (&claim.id, pattern)));
             }
@@ -44,7 +45,7 @@ impl<'a> Claims<'a> {
 
     /// Returns true if this deployment declares a file's whole content, or its absence.
     fn owns_content(&self, id: &ResourceId) -> bool {
-        self.named.get(id).is_some_and(|aspects| {
+        self.declared_aspects.get(id).is_some_and(|aspects| {
             aspects.content || self.deployment.resources.get(id).is_some_and(|entry| entry.absent)
         })
     }
@@ -56,11 +57,11 @@ impl<'a> Claims<'a> {
         let selects_same_line =
             line_pattern(task).is_some_and(|pattern| self.patterns.contains(&(file, pattern)));
         let owns_our_file =
-            task.claims.iter().any(|claim| claim.id == *id && claim.aspects.content)
+            task.claims.iter().any(|claim| claim.id == *id && claim.managed_properties.content)
                 && self.deployment.resources.contains_key(id);
         let is_crontab =
-            matches!(id, ResourceId::Named { kind, .. } if kind == super::model::CRONTAB);
-        self.named.contains_key(id) && !is_crontab
+            matches!(id, ResourceId::Named { kind, .. } if kind == super::model::CRONTAB_KIND);
+        self.declared_aspects.contains_key(id) && !is_crontab
             || self.owns_content(file)
             || selects_same_line
             || owns_our_file
@@ -68,7 +69,11 @@ impl<'a> Claims<'a> {
 
     /// Returns true if this deployment declares an attribute that `change` affects.
     fn declares(&self, id: &ResourceId, change: &Change) -> bool {
-        match self.named.get(id).filter(|_| id.is_path() && change.action == Action::Update) {
+        match self
+            .declared_aspects
+            .get(id)
+            .filter(|_| id.is_path() && change.action == Action::Update)
+        {
             Some(aspects) => change.fields.iter().any(|field| aspects.includes_field(&field.name)),
             None => true,
         }
@@ -78,12 +83,12 @@ impl<'a> Claims<'a> {
 /// Returns the other projects' tasks that may conflict with `our_claims`.
 fn conflicting_tasks<'a>(
     ledger: &'a Ledger,
-    our_claims: &'a Claims<'a>,
+    our_claims: &'a ClaimIndex<'a>,
 ) -> impl Iterator<Item = (&'a Deployment, Vec<&'a TaskRecord>)> {
     let other_deployments =
         ledger.deployments.iter().filter(|other| other.project != our_claims.deployment.project);
     let is_conflicting = |task: &&TaskRecord| {
-        !our_claims.identities.contains(&*task.identity)
+        !our_claims.task_identities.contains(&*task.identity)
             && task.claims.iter().any(|claim| our_claims.may_conflict(task, &claim.id))
     };
     other_deployments
@@ -111,9 +116,9 @@ pub(super) fn run_conflict_warnings(
     if ledger.deployments.iter().all(|other| other.project == deployment.project) {
         return Vec::new();
     }
-    let (our_claims, mut warnings) = (Claims::new(deployment), IndexSet::new());
+    let (our_claims, mut warnings) = (ClaimIndex::new(deployment), IndexSet::new());
     for (other, tasks) in conflicting_tasks(ledger, &our_claims) {
-        let mut checker = Checker::new(other);
+        let mut checker = DriftChecker::new(other);
         for task in tasks {
             let differences = checker.check(host, modules, task).differences;
             let conflicts = differences.iter().filter(|(id, change)| {
@@ -142,7 +147,7 @@ pub(super) fn drift_conflict_warnings(
     }
     let files: HashSet<&ResourceId> =
         drifted.iter().map(|id| id.container().unwrap_or(id)).collect();
-    let (our_claims, mut warnings) = (Claims::new(deployment), IndexSet::new());
+    let (our_claims, mut warnings) = (ClaimIndex::new(deployment), IndexSet::new());
     for (other, tasks) in conflicting_tasks(ledger, &our_claims) {
         for task in tasks {
             let shared = task
@@ -157,7 +162,7 @@ pub(super) fn drift_conflict_warnings(
             if shared.is_empty() {
                 continue;
             }
-            let differences = Checker::new(other).check(host, modules, task).differences;
+            let differences = DriftChecker::new(other).check(host, modules, task).differences;
             let satisfied = shared.into_iter().filter(|id| {
                 !differences
                     .iter()

@@ -1,9 +1,10 @@
 //! Finds the resources that differ from the state in which the last run left them.
 
-use super::compare::{self, Containers};
+use super::compare::{self, PartIndexCache};
 use super::conflicts;
 use super::model::{
-    Aspects, Check, Deployment, Ledger, ResourceId, Status, TaskRecord, TaskSummary, is_path_kind,
+    Deployment, DriftCheck, Ledger, ManagedProperties, ResourceId, TaskRecord, TaskStatus,
+    TaskSummary, is_path_kind,
 };
 use super::replay::{self, ModuleRegistry};
 use crate::overlay::OverlayEntry;
@@ -21,7 +22,7 @@ use std::path::Path;
 #[non_exhaustive]
 pub struct DriftReport {
     /// False if the ledger has nothing for the host and project.
-    pub is_known: bool,
+    pub has_records: bool,
     /// The tasks whose resources differ, or could not be inspected.
     pub tasks: Vec<TaskDrift>,
     /// The tasks that the ledger cannot check.
@@ -43,7 +44,7 @@ pub struct TaskDrift {
     /// Its project.
     pub project: String,
     /// When and by whom the task last changed something, if that run is still in the history.
-    pub applied: Option<(String, String)>,
+    pub last_applied: Option<(String, String)>,
     /// The changes that would restore the recorded state.
     pub changes: Vec<Change>,
     /// Why a resource could not be inspected.
@@ -68,33 +69,39 @@ const NEEDS_PLAYBOOK: &str = "cannot be checked without the playbook";
 pub(super) struct TaskCheck {
     pub(super) differences: Vec<(ResourceId, Change)>,
     failure: Option<Failure>,
-    unchecked: Option<&'static str>,
+    unchecked_reason: Option<&'static str>,
 }
 
 /// Checks the tasks of one deployment.
-pub(super) struct Checker<'a> {
+pub(super) struct DriftChecker<'a> {
     deployment: &'a Deployment,
     /// For each declared path: the aspects that tasks declare, and the last of those tasks.
-    paths: HashMap<&'a ResourceId, (Aspects, &'a TaskRecord)>,
-    containers: Containers,
+    paths: HashMap<&'a ResourceId, (ManagedProperties, &'a TaskRecord)>,
+    containers: PartIndexCache,
     /// Several tasks may declare the same resource, which is reported once.
     reported: HashSet<(ResourceId, String)>,
 }
 
-impl<'a> Checker<'a> {
-    pub(super) fn new(deployment: &'a Deployment) -> Checker<'a> {
-        let mut paths: HashMap<&ResourceId, (Aspects, &TaskRecord)> = HashMap::new();
+impl<'a> DriftChecker<'a> {
+    pub(super) fn new(deployment: &'a Deployment) -> DriftChecker<'a> {
+        let mut paths: HashMap<&ResourceId, (ManagedProperties, &TaskRecord)> = HashMap::new();
         for task in deployment.declared_tasks() {
             for claim in task.primary_claims().filter(|claim| claim.id.is_path()) {
-                let (aspects, last) = paths.entry(&claim.id).or_insert((claim.aspects, task));
+                let (aspects, last) =
+                    paths.entry(&claim.id).or_insert((claim.managed_properties, task));
                 // Prefer the task that declares the content, because it can show a diff.
-                if claim.aspects.content || !aspects.content {
+                if claim.managed_properties.content || !aspects.content {
                     *last = task;
                 }
-                *aspects |= claim.aspects;
+                *aspects |= claim.managed_properties;
             }
         }
-        Checker { deployment, paths, containers: Containers::default(), reported: HashSet::new() }
+        DriftChecker {
+            deployment,
+            paths,
+            containers: PartIndexCache::default(),
+            reported: HashSet::new(),
+        }
     }
 
     /// Checks one task for drift: compares its paths and file parts with the ledger, and plans the
@@ -114,19 +121,21 @@ impl<'a> Checker<'a> {
                 Err(error) => result.failure = Some(failure_of(error)),
             }
         }
-        let has_named = task.primary_claims().any(|claim| claim.id.is_named());
-        let is_compared = !has_named
+        let has_named_resources = task.primary_claims().any(|claim| claim.id.is_named());
+        let is_compared = !has_named_resources
             && task.primary_claims().next().is_some()
             && task.version1_resources.is_none();
         match task.check {
-            Check::StateOnly => {}
-            Check::Impossible => result.unchecked = (!is_compared).then_some(NEEDS_PLAYBOOK),
+            DriftCheck::StateOnly => {}
+            DriftCheck::Impossible => {
+                result.unchecked_reason = (!is_compared).then_some(NEEDS_PLAYBOOK)
+            }
             // A replay would report the same file again, or fail because it is missing.
-            Check::Replay
-                if !has_named
+            DriftCheck::Replay
+                if !has_named_resources
                     && (!result.differences.is_empty() || self.has_missing_path(host, task)) => {}
-            Check::Replay => match replay::differences(host, modules, task) {
-                None => result.unchecked = (!is_compared).then_some(NO_ARGUMENTS),
+            DriftCheck::Replay => match replay::differences(host, modules, task) {
+                None => result.unchecked_reason = (!is_compared).then_some(NO_ARGUMENTS),
                 Some(Ok(changes)) => result.differences.extend(
                     changes
                         .into_iter()
@@ -135,7 +144,7 @@ impl<'a> Checker<'a> {
                 Some(Err(ModuleError::Unknown(why)))
                     if why == CONTENT_NOT_RECORDED || task.claims.is_empty() =>
                 {
-                    result.unchecked = Some(NEEDS_PLAYBOOK);
+                    result.unchecked_reason = Some(NEEDS_PLAYBOOK);
                 }
                 Some(Err(error)) if result.differences.is_empty() => {
                     result.failure = Some(failure_of(error))
@@ -219,8 +228,9 @@ impl<'a> Checker<'a> {
             .resources
             .get(&id)
             .filter(|_| matches!(host.overlay.lookup(&path), OverlayEntry::Untracked));
-        let is_untouched = entry
-            .is_some_and(|entry| entry.mark.is_some() && entry.mark == super::tracker::mark(&path));
+        let is_untouched = entry.is_some_and(|entry| {
+            entry.file_stamp.is_some() && entry.file_stamp == super::tracker::size_and_mtime(&path)
+        });
         let has_fields = !change.fields.is_empty();
         let is_covered = |field: &str| {
             aspects.is_some_and(|aspects| aspects.includes_field(field))
@@ -246,30 +256,30 @@ impl Ledger {
         &self,
         host: &mut Host,
         modules: ModuleRegistry<'_>,
-        name: &str,
+        host_name: &str,
         project: Option<&str>,
     ) -> DriftReport {
         let is_selected = |other: &str| project.is_none_or(|project| project == other);
         let mut report = DriftReport { secrets: self.secret_names(), ..DriftReport::default() };
         let mut runs = self.runs.iter().map(|recorded| &recorded.run);
-        report.is_known = runs.any(|run| {
-            is_selected(&run.project) && run.hosts.iter().any(|host_run| host_run.host == name)
+        report.has_records = runs.any(|run| {
+            is_selected(&run.project) && run.hosts.iter().any(|host_run| host_run.host == host_name)
         });
         for deployment in self
             .deployments
             .iter()
-            .filter(|deployment| deployment.host == name && is_selected(&deployment.project))
+            .filter(|deployment| deployment.host == host_name && is_selected(&deployment.project))
         {
-            report.is_known = true;
+            report.has_records = true;
             self.check_deployment(host, modules, deployment, &mut report);
         }
-        report.pending_handlers = pending_handlers::known(false);
+        report.pending_handlers = pending_handlers::load(false);
         // A run that was killed is not in the history yet, so its project is unknown.
         report.pending_handlers.retain(|pending| {
-            pending.host == name
-                && self.run(&pending.run).is_none_or(|run| is_selected(&run.project))
+            pending.host == host_name
+                && self.find_run(&pending.run).is_none_or(|run| is_selected(&run.project))
         });
-        report.is_known |= !report.pending_handlers.is_empty();
+        report.has_records |= !report.pending_handlers.is_empty();
         report
     }
 
@@ -285,31 +295,33 @@ impl Ledger {
             name: name.to_owned(),
             reason: reason.to_owned(),
         };
-        let (mut checker, declared) = (Checker::new(deployment), deployment.declared_ids());
+        let (mut checker, declared) = (DriftChecker::new(deployment), deployment.declared_ids());
         let mut drifted = HashSet::new();
         for task in &deployment.tasks {
-            if task.status != Status::Declared {
+            if task.status != TaskStatus::Declared {
                 let has_own_resources = task.claims.is_empty()
                     || task.claims.iter().any(|claim| !declared.contains(&claim.id));
-                if matches!(task.status, Status::Skipped(_)) && has_own_resources {
+                if matches!(task.status, TaskStatus::Skipped(_)) && has_own_resources {
                     report
                         .unchecked
                         .push(unchecked(&task.name, "skipped or failed in the last apply"));
                 }
                 continue;
             }
-            let TaskCheck { differences, failure, unchecked: reason } =
+            let TaskCheck { differences, failure, unchecked_reason: reason } =
                 checker.check(host, modules, task);
             report.unchecked.extend(reason.map(|reason| unchecked(&task.name, reason)));
             if !differences.is_empty() || failure.is_some() {
                 let (ids, changes): (Vec<ResourceId>, Vec<Change>) =
                     differences.into_iter().unzip();
                 drifted.extend(ids);
-                let applied = self.run(&task.set).map(|run| (run.began.clone(), run.by.clone()));
+                let applied = self
+                    .find_run(&task.last_changing_run)
+                    .map(|run| (run.began.clone(), run.by.clone()));
                 report.tasks.push(TaskDrift {
                     task: task.summary(),
                     project: deployment.project.clone(),
-                    applied,
+                    last_applied: applied,
                     changes,
                     failure,
                 });

@@ -1,14 +1,14 @@
 //! Records the state in which a run has left its resources, after all tasks and handlers.
 
-use super::compare::{self, Containers};
-use super::merge::Positions;
+use super::compare::{self, PartIndexCache};
+use super::merge::TaskPositions;
 use super::model::{
-    Aspects, Check, Content, Deployment, Entry, Origin, Permissions, Removal, ResourceId, Status,
-    TaskRecord,
+    Deployment, DriftCheck, ManagedProperties, Origin, Permissions, RecordedContent, RemovalPolicy,
+    ResourceId, ResourceRecord, TaskRecord, TaskStatus,
 };
 use super::policy;
 use super::replay::{self, ModuleRegistry};
-use super::tracker::{Declaration, mark};
+use super::tracker::{Declaration, size_and_mtime};
 use crate::Host;
 use crate::files::FileKind;
 use crate::formats::digest;
@@ -18,28 +18,28 @@ use std::path::Path;
 
 /// What a run did to one resource.
 #[derive(Default)]
-struct Activity {
+struct ResourceActivity {
     is_declared: bool,
     is_created: bool,
     sets_content: bool,
-    aspects: Aspects,
+    aspects: ManagedProperties,
     /// The position of the last declaration that changed it.
     last_change: Option<usize>,
     /// The file's size and modification time before the first task that used it.
-    first_mark: Option<String>,
+    stamp_before: Option<String>,
     /// The file's size and modification time after the last task that used it.
-    last_mark: Option<String>,
+    stamp_after: Option<String>,
 }
 
 /// What a run did on this host.
 pub(super) struct RunActivity<'r> {
     declarations: &'r [Declaration],
-    resources: HashMap<&'r ResourceId, Activity>,
+    resources: HashMap<&'r ResourceId, ResourceActivity>,
     /// The position of the last command or package change, which may have altered anything.
     last_side_effect: Option<usize>,
     last_change: Option<usize>,
     /// True if the run was interrupted earlier, so that somebody may have changed its files since.
-    is_past: bool,
+    is_past_run: bool,
 }
 
 impl<'r> RunActivity<'r> {
@@ -48,21 +48,23 @@ impl<'r> RunActivity<'r> {
     pub(super) fn new(
         declarations: &'r [Declaration],
         changed_tasks: usize,
-        is_past: bool,
+        is_past_run: bool,
     ) -> RunActivity<'r> {
-        let mut resources: HashMap<&ResourceId, Activity> = HashMap::new();
+        let mut resources: HashMap<&ResourceId, ResourceActivity> = HashMap::new();
         for (position, declaration) in declarations.iter().enumerate() {
             for finding in &declaration.findings {
-                let first =
-                    || Activity { first_mark: finding.marks.0.clone(), ..Activity::default() };
-                let activity = resources.entry(&finding.claim.id).or_insert_with(first);
+                let new_activity = || ResourceActivity {
+                    stamp_before: finding.file_stamps.0.clone(),
+                    ..ResourceActivity::default()
+                };
+                let activity = resources.entry(&finding.claim.id).or_insert_with(new_activity);
                 activity.is_declared |= declaration.owner.is_some();
                 activity.is_created |= !finding.existed;
                 activity.sets_content |= finding.sets_content;
-                activity.aspects |= finding.claim.aspects;
+                activity.aspects |= finding.claim.managed_properties;
                 activity.last_change =
                     if finding.changed { Some(position) } else { activity.last_change };
-                activity.last_mark.clone_from(&finding.marks.1);
+                activity.stamp_after.clone_from(&finding.file_stamps.1);
             }
         }
         let changed_or_ran =
@@ -79,7 +81,7 @@ impl<'r> RunActivity<'r> {
             last_change: declarations.iter().rposition(changed_or_ran),
             declarations,
             resources,
-            is_past,
+            is_past_run,
         };
         if changed_tasks
             > declarations.iter().filter(|declaration| changed_or_ran(declaration)).count()
@@ -98,19 +100,19 @@ impl<'r> RunActivity<'r> {
         deployment: &mut Deployment,
         is_complete: bool,
     ) -> HashSet<ResourceId> {
-        let is_own_edit = |(id, activity): &(&&ResourceId, &Activity)| {
+        let is_own_edit = |(id, activity): &(&&ResourceId, &ResourceActivity)| {
             activity.last_change.is_some()
                 && deployment
                     .resources
                     .get(**id)
-                    .is_some_and(|entry| !id.is_path() || entry.mark == activity.first_mark)
+                    .is_some_and(|entry| !id.is_path() || entry.file_stamp == activity.stamp_before)
         };
         let edited: HashSet<ResourceId> =
             self.resources.iter().filter(is_own_edit).map(|(id, _)| (*id).clone()).collect();
         let declared: HashSet<ResourceId> =
             deployment.declared_ids().into_iter().cloned().collect();
         let (mut containers, mut missing, mut unverified) =
-            (Containers::default(), HashSet::new(), HashSet::new());
+            (PartIndexCache::default(), HashSet::new(), HashSet::new());
         for index in 0..deployment.resources.len() {
             let Some((id, entry)) = deployment.resources.get_index(index) else { break };
             let activity = self.resources.get(id);
@@ -124,7 +126,7 @@ impl<'r> RunActivity<'r> {
             let exists = match (activity, id.path()) {
                 (Some(activity), Some(path)) => {
                     self.observe_path(host, &path, &mut entry, activity, is_complete).map(|state| {
-                        if state == PathState::OtherContent {
+                        if state == PathState::ForeignContent {
                             unverified.insert(id.clone());
                         }
                         state != PathState::Gone
@@ -134,7 +136,7 @@ impl<'r> RunActivity<'r> {
                     containers.find(host, deployment, id).map(|found| {
                         entry.content = found
                             .and_then(|found| found.text())
-                            .map(|text| Content::of_text(&text, entry.secret));
+                            .map(|text| RecordedContent::of_text(&text, entry.secret));
                         entry.content.is_some()
                     })
                 }
@@ -155,7 +157,7 @@ impl<'r> RunActivity<'r> {
             .flat_map(|task| &mut task.claims)
             .filter(|claim| unverified.contains(&claim.id))
         {
-            claim.aspects.content = false;
+            claim.managed_properties.content = false;
         }
         deployment.forget(&missing);
         edited
@@ -166,8 +168,8 @@ impl<'r> RunActivity<'r> {
         &self,
         host: &mut Host,
         path: &Path,
-        entry: &mut Entry,
-        activity: &Activity,
+        entry: &mut ResourceRecord,
+        activity: &ResourceActivity,
         is_complete: bool,
     ) -> Result<PathState, ModuleError> {
         let found = match compare::stat(host, path)? {
@@ -176,26 +178,27 @@ impl<'r> RunActivity<'r> {
             None => return Ok(PathState::Recorded),
             Some(found) => found,
         };
-        if found.kind.word() != entry.kind {
+        if found.kind.as_str() != entry.kind {
             if !activity.is_declared {
                 return Ok(PathState::Recorded);
             }
             (entry.kind, entry.origin, entry.content) =
-                (found.kind.word().to_owned(), Origin::Existing, None);
+                (found.kind.as_str().to_owned(), Origin::Existing, None);
         }
         // A run that did not set an attribute must not hide a change that somebody made to it.
-        let now = Permissions { mode: found.mode, uid: found.uid, gid: found.gid };
+        let current = Permissions { mode: found.mode, uid: found.uid, gid: found.gid };
         let (old, declared_aspects) =
-            (entry.permissions.filter(|_| !is_complete).unwrap_or(now), activity.aspects);
-        let choose = |is_set: bool, now: u32, old: u32| if is_set { now } else { old };
+            (entry.permissions.filter(|_| !is_complete).unwrap_or(current), activity.aspects);
+        let choose = |is_set: bool, current: u32, old: u32| if is_set { current } else { old };
         entry.permissions = Some(Permissions {
-            mode: choose(declared_aspects.mode, now.mode, old.mode),
-            uid: choose(declared_aspects.owner, now.uid, old.uid),
-            gid: choose(declared_aspects.group, now.gid, old.gid),
+            mode: choose(declared_aspects.mode, current.mode, old.mode),
+            uid: choose(declared_aspects.owner, current.uid, old.uid),
+            gid: choose(declared_aspects.group, current.gid, old.gid),
         });
         match found.kind {
             FileKind::Link if activity.sets_content || activity.is_created => {
-                entry.content = Some(Content::of_text(&compare::link_target(&found), entry.secret));
+                entry.content =
+                    Some(RecordedContent::of_text(&compare::link_target(&found), entry.secret));
             }
             FileKind::File => return self.observe_content(host, path, entry, activity),
             _ => {}
@@ -210,36 +213,41 @@ impl<'r> RunActivity<'r> {
         &self,
         host: &mut Host,
         path: &Path,
-        entry: &mut Entry,
-        activity: &Activity,
+        entry: &mut ResourceRecord,
+        activity: &ResourceActivity,
     ) -> Result<PathState, ModuleError> {
-        entry.mark = mark(path);
-        if entry.removal != Removal::IfUnchanged && !activity.aspects.content {
+        entry.file_stamp = size_and_mtime(path);
+        if entry.removal != RemovalPolicy::IfUnchanged && !activity.aspects.content {
             return Ok(PathState::Recorded);
         }
         let recorded = entry.content.clone().unwrap_or_default();
         if recorded.digest.is_some()
-            && recorded.mark == entry.mark
+            && recorded.file_stamp == entry.file_stamp
             && activity.last_change.is_none()
         {
             return Ok(PathState::Recorded);
         }
-        let is_declared_whole = activity.sets_content && activity.aspects.content && !self.is_past;
+        let is_declared_whole =
+            activity.sets_content && activity.aspects.content && !self.is_past_run;
         let was_ours = activity.sets_content
             || activity.is_created
-            || recorded.mark.is_some() && recorded.mark == activity.first_mark;
+            || recorded.file_stamp.is_some() && recorded.file_stamp == activity.stamp_before;
         let is_adopted =
             entry.content.is_none() && entry.origin != Origin::Created && activity.aspects.content;
-        let is_ours =
-            is_declared_whole || (was_ours || is_adopted) && entry.mark == activity.last_mark;
+        let is_ours = is_declared_whole
+            || (was_ours || is_adopted) && entry.file_stamp == activity.stamp_after;
         if !is_ours && !activity.aspects.content {
             return Ok(PathState::Recorded);
         }
-        let now = host.files().digest(path, digest::CONTENT)?;
-        if !is_ours && now != recorded.digest {
-            return Ok(PathState::OtherContent);
+        let current_digest = host.files().digest(path, digest::CONTENT_ALGORITHM)?;
+        if !is_ours && current_digest != recorded.digest {
+            return Ok(PathState::ForeignContent);
         }
-        entry.content = Some(Content { digest: now, text: None, mark: entry.mark.clone() });
+        entry.content = Some(RecordedContent {
+            digest: current_digest,
+            text: None,
+            file_stamp: entry.file_stamp.clone(),
+        });
         Ok(PathState::Recorded)
     }
 
@@ -257,7 +265,7 @@ impl<'r> RunActivity<'r> {
         for task in deployment
             .tasks
             .iter_mut()
-            .filter(|task| task.status == Status::Declared && task.check == Check::Replay)
+            .filter(|task| task.status == TaskStatus::Declared && task.check == DriftCheck::Replay)
         {
             let position = positions.get(&(task.identity.clone(), task.place.clone())).copied();
             let is_needed = match position {
@@ -265,8 +273,8 @@ impl<'r> RunActivity<'r> {
                 None => task.claims.iter().any(|claim| edited.contains(&claim.id)),
             };
             match is_needed.then(|| replay::baseline(host, modules, task)).flatten() {
-                Some(Ok(accepted)) => task.accepted = accepted,
-                Some(Err(_)) if position.is_some() => task.check = Check::Impossible,
+                Some(Ok(accepted)) => task.accepted_differences = accepted,
+                Some(Err(_)) if position.is_some() => task.check = DriftCheck::Impossible,
                 _ => {}
             }
         }
@@ -278,17 +286,17 @@ impl<'r> RunActivity<'r> {
         let is_later = |other: Option<usize>| other.is_some_and(|other| other > position);
         let is_altered = |id: &ResourceId| match id {
             ResourceId::Named { kind, .. }
-                if policy::is_local_kind(kind) && is_later(self.last_side_effect) =>
+                if policy::is_prone_to_side_effects(kind) && is_later(self.last_side_effect) =>
             {
                 true
             }
             _ => self.resources.get(id).is_some_and(|activity| is_later(activity.last_change)),
         };
         let is_rewritten = |(id, mark_after_task): (&ResourceId, &Option<String>)| {
-            id.path().is_some_and(|path| mark(&path) != *mark_after_task)
+            id.path().is_some_and(|path| size_and_mtime(&path) != *mark_after_task)
         };
         let marks =
-            declaration.findings.iter().map(|finding| (&finding.claim.id, &finding.marks.1));
+            declaration.findings.iter().map(|finding| (&finding.claim.id, &finding.file_stamps.1));
         let arguments = task
             .args
             .iter()
@@ -310,7 +318,7 @@ impl<'r> RunActivity<'r> {
 enum PathState {
     Recorded,
     /// The task has accepted content that the project did not write.
-    OtherContent,
+    ForeignContent,
     Gone,
 }
 
@@ -318,15 +326,15 @@ enum PathState {
 fn observe_named(
     host: &mut Host,
     id: &ResourceId,
-    entry: &mut Entry,
-    activity: &Activity,
+    entry: &mut ResourceRecord,
+    activity: &ResourceActivity,
 ) -> Result<bool, ModuleError> {
     if entry.kind == "user"
         && !entry.absent
         && (activity.last_change.is_some() || entry.profile.is_none())
     {
         entry.profile = compare::account_name(host, id, &entry.name)?
-            .map(|user| compare::profile(host, &user))
+            .map(|user| compare::user_profile(host, &user))
             .transpose()?
             .flatten();
     }
@@ -342,7 +350,7 @@ fn observe_named(
 /// other tasks are forgotten.
 pub(super) fn positions_by_task(
     deployment: &Deployment,
-    positions: &Positions,
+    positions: &TaskPositions,
 ) -> HashMap<(String, String), usize> {
     let key = |task: &TaskRecord| (task.identity.clone(), task.place.clone());
     positions.iter().map(|&(index, position)| (key(&deployment.tasks[index]), position)).collect()

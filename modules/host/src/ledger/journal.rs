@@ -6,20 +6,20 @@
 //! may not have recorded the success yet. It is deleted once they have, or when the project's next
 //! run starts on this host.
 
-mod seal;
+mod encryption;
 
-pub use crate::state_files::journal_files::Beginning;
-pub use seal::own_key;
+pub use crate::state_files::journal_files::PendingJournalEntry;
+pub use encryption::load_or_create_key;
 
 use crate::formats::shell::io_error_message;
 use crate::ledger::{Declaration, storage, version1};
-use crate::state_files::journal_files::DONE;
+use crate::state_files::journal_files::DONE_SUFFIX;
 use crate::state_files::store::LAST_ROLLBACK_FILE;
 use crate::state_files::{run_lock, store};
 use protocol::change::Action;
-use protocol::ledger::{HostRun, Resource, Run, Seen};
+use protocol::ledger::{ExecutedTask, HostRun, Resource, Run};
 use protocol::messages;
-use protocol::messages::{Earlier, Response, RunIdentity, Status, Step};
+use protocol::messages::{InterruptedStepState, JournalStep, Response, RunIdentity, Status};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -28,6 +28,9 @@ use std::io::{self, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
+#[doc(hidden)]
+pub use crate::compat::ledger_journal::*;
+
 /// Larger responses are not journalled, so such a step runs again on resume.
 const MAX_RESPONSE_BYTES: usize = 4 << 20;
 /// Root's journal directory. Other users can list it, but cannot read the files.
@@ -35,40 +38,50 @@ const ROOT_JOURNAL_DIR: &str = "/var/lib/engine/runs";
 
 /// A journal entry.
 #[derive(Debug, Serialize, Deserialize)]
-enum Line {
+enum JournalEntry {
     /// A run starts or resumes. Includes the host's boot ID.
-    Begun(RunIdentity, String),
+    #[serde(rename = "Begun")]
+    RunStarted(RunIdentity, String),
     /// A step is about to make a change.
-    Began(String),
+    #[serde(rename = "Began")]
+    StepStarted(String),
     /// A step has finished.
-    Done(Box<Done>),
+    #[serde(rename = "Done")]
+    StepFinished(Box<FinishedStep>),
     /// A step failed, or its task did not accept its result as a success, and the run continued
     /// anyway.
-    Stands(String),
+    #[serde(rename = "Stands")]
+    FailureFinal(String),
     /// The current fingerprints of paths that have changed since this run last recorded them.
-    Left(Vec<(String, String)>),
+    #[serde(rename = "Left")]
+    PathFingerprints(Vec<(String, String)>),
     /// The resumed run diverges from the interrupted one. Only these earlier steps remain valid.
-    Only(Vec<String>),
+    #[serde(rename = "Only")]
+    RetainSteps(Vec<String>),
     /// All preceding entries are recorded in the ledger.
     Closed,
 }
 
 /// A finished step.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-struct Done {
+struct FinishedStep {
     id: String,
     /// The response as a protocol frame, encrypted if it is secret.
     #[serde(with = "messages::bytes")]
-    answer: Vec<u8>,
+    #[serde(rename = "answer")]
+    response_frame: Vec<u8>,
     /// True if `answer` is encrypted.
-    sealed: bool,
+    #[serde(rename = "sealed")]
+    is_encrypted: bool,
     failed: bool,
     changed: bool,
     /// True if the step ran a command, whose effects are unpredictable.
-    ran: bool,
+    #[serde(rename = "ran")]
+    ran_command: bool,
     resources: Vec<Resource>,
     /// The step's ledger record, in journals of earlier releases.
-    seen: Option<Seen>,
+    #[serde(rename = "seen")]
+    legacy_record: Option<ExecutedTask>,
     /// The step's ledger record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     declaration: Option<Declaration>,
@@ -81,24 +94,28 @@ struct Done {
     is_unconfirmed: bool,
     // The remaining fields are derived when a journal is read, and never stored in the file.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    stands: bool,
+    #[serde(rename = "stands")]
+    is_failure_final: bool,
     /// True if the step is recorded in the ledger.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    closed: bool,
+    #[serde(rename = "closed")]
+    is_in_ledger: bool,
     /// True if the run was resumed after this step.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    resumed: bool,
+    #[serde(rename = "resumed")]
+    precedes_resume: bool,
     /// True if the resumed run has reached this step.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    met: bool,
+    #[serde(rename = "met")]
+    is_reached: bool,
 }
 
 /// The result of a step that finished before its run was interrupted.
-pub struct Finished {
+pub struct JournalledResult {
     /// The original response.
     pub response: Response,
     /// The step's ledger record.
-    pub seen: Option<Seen>,
+    pub seen: Option<ExecutedTask>,
     /// True if one of the step's paths has changed since the run left it.
     pub touched: bool,
     /// The step's resources, other than paths, that no later step has changed.
@@ -106,12 +123,12 @@ pub struct Finished {
 }
 
 /// The resources that a step affected, and its ledger record.
-pub type StepTraces = (Vec<Resource>, Option<Seen>);
+pub type StepEffects = (Vec<Resource>, Option<ExecutedTask>);
 
 /// The journals of the run that this process serves.
 #[derive(Default, Serialize, Deserialize)]
-pub struct Steps {
-    logs: HashMap<PathBuf, Log>,
+pub struct RunJournals {
+    journals: HashMap<PathBuf, Journal>,
     /// The identity of the run.
     pub claim: Option<RunIdentity>,
     #[serde(skip)]
@@ -122,30 +139,30 @@ pub struct Steps {
 
 /// One journal file.
 #[derive(Default, Serialize, Deserialize)]
-struct Log {
+struct Journal {
     /// The steps that finished before the run was interrupted.
-    done: Vec<Done>,
+    finished_steps: Vec<FinishedStep>,
     /// The IDs of the steps that were read.
     #[serde(skip)]
     ids: HashSet<String>,
     /// The latest fingerprint of each path that a step affected.
-    left: BTreeMap<String, String>,
+    path_fingerprints: BTreeMap<String, String>,
     /// The run that last started or resumed this journal, and the host's boot ID at that time.
-    begun: Option<(RunIdentity, String)>,
+    header: Option<(RunIdentity, String)>,
     /// The steps that started a change and did not finish.
-    open: HashSet<String>,
+    unfinished_steps: HashSet<String>,
     /// The length in bytes of the complete entries.
     length: u64,
     /// Why the file cannot be read, if it exists but is damaged.
-    damaged: Option<String>,
+    corruption_reason: Option<String>,
     /// True if a rollback timer has rolled back changes since the run started.
-    undone: bool,
+    was_rolled_back: bool,
     /// True if another process of the same run had written to the file when it was read.
     is_continued: bool,
     #[serde(skip)]
-    out: Option<File>,
+    writer: Option<File>,
     /// True once this process has started writing to the file.
-    is_begun: bool,
+    is_opened: bool,
 }
 
 /// Returns the first 16 hex digits of the SHA-256 of `name`, for use in file names.
@@ -155,7 +172,7 @@ fn short_hash(name: &str) -> String {
 
 /// Returns the ids of a project's interrupted runs on this host, from this user's journals and
 /// root's.
-pub fn broken(project: &str) -> Vec<String> {
+pub fn interrupted_runs(project: &str) -> Vec<String> {
     let project_prefix = format!("{}.", short_hash(project));
     let directories =
         store::state_file_path("runs").into_iter().chain([PathBuf::from(ROOT_JOURNAL_DIR)]);
@@ -166,7 +183,7 @@ pub fn broken(project: &str) -> Vec<String> {
         .map(|entry| entry.file_name());
     let run = |name: &str| {
         Some(name.strip_prefix(&project_prefix)?.split_once('.')?.1.to_owned())
-            .filter(|run| !run.ends_with(DONE) && !run.contains(store::DAMAGED))
+            .filter(|run| !run.ends_with(DONE_SUFFIX) && !run.contains(store::DAMAGED_MARKER))
     };
     names.filter_map(|name| run(name.to_str()?)).collect()
 }
@@ -201,7 +218,7 @@ fn path_fingerprint(path: &str) -> String {
 /// Returns the name that a journal file gets once its run has succeeded.
 fn done_path(file: &Path) -> PathBuf {
     let mut name = file.as_os_str().to_owned();
-    name.push(DONE);
+    name.push(DONE_SUFFIX);
     name.into()
 }
 
@@ -209,17 +226,17 @@ fn is_path(resource: &Resource) -> bool {
     matches!(resource.kind.as_str(), "file" | "directory" | "link")
 }
 
-impl Steps {
+impl RunJournals {
     /// Returns the path and the cached journal of a step's run and host; `None` without a home
     /// directory.
-    fn log(&mut self, step: &Step) -> Option<(PathBuf, &mut Log)> {
+    fn journal_for(&mut self, step: &JournalStep) -> Option<(PathBuf, &mut Journal)> {
         let name = format!("{}.{}.{}", short_hash(&step.project), short_hash(&step.host), step.run);
         let file = store::state_file_path("runs")?.join(name);
         let current_run = self.claim.as_ref().map(|claim| claim.run.as_str());
         let log = self
-            .logs
+            .journals
             .entry(file.clone())
-            .or_insert_with(|| Log::read(&file).continue_if_written_by(current_run));
+            .or_insert_with(|| Journal::read(&file).continue_if_written_by(current_run));
         Some((file, log))
     }
 
@@ -228,8 +245,8 @@ impl Steps {
     /// # Errors
     /// Fails if one of the files cannot be opened.
     pub fn reopen(&mut self) -> io::Result<()> {
-        for (file, log) in self.logs.iter_mut().filter(|(_, log)| log.is_begun) {
-            log.out = Some(
+        for (file, log) in self.journals.iter_mut().filter(|(_, log)| log.is_opened) {
+            log.writer = Some(
                 OpenOptions::new()
                     .append(true)
                     .open(file)
@@ -240,10 +257,10 @@ impl Steps {
     }
 
     /// Returns the ledger entries that other agent processes of this same run wrote to the journal.
-    pub fn seen_before(&mut self, run: &Run) -> Vec<Seen> {
+    pub fn records_from_other_agents(&mut self, run: &Run) -> Vec<ExecutedTask> {
         self.shared_declarations(run, false)
             .iter()
-            .filter_map(version1::declaration_to_seen)
+            .filter_map(version1::declaration_to_version1)
             .collect()
     }
 
@@ -261,7 +278,8 @@ impl Steps {
             .map(|host| format!("{}.{}.", short_hash(&run.project), short_hash(&host.host)))
             .collect::<Vec<_>>();
         let belongs_to_run = |name: &str| {
-            !name.contains(store::DAMAGED) && names.iter().any(|prefix| name.starts_with(prefix))
+            !name.contains(store::DAMAGED_MARKER)
+                && names.iter().any(|prefix| name.starts_with(prefix))
         };
         let mut declarations = Vec::new();
         for entry in store::state_file_path("runs")
@@ -272,38 +290,44 @@ impl Steps {
         {
             let name = entry.file_name().to_string_lossy().into_owned();
             // Another agent may have recorded the end of this run already.
-            let file = entry.path().with_file_name(name.trim_end_matches(DONE));
+            let file = entry.path().with_file_name(name.trim_end_matches(DONE_SUFFIX));
             if !belongs_to_run(&name)
-                || !has_siblings && self.logs.get(&file).is_some_and(|log| !log.is_continued)
+                || !has_siblings && self.journals.get(&file).is_some_and(|log| !log.is_continued)
             {
                 continue;
             }
-            let log = Log::read(&file).continue_if_written_by(Some(&run.id));
+            let log = Journal::read(&file).continue_if_written_by(Some(&run.id));
             if log.is_continued {
-                declarations.extend(log.done.iter().filter_map(Done::declaration));
-                self.logs.entry(file).or_insert(log);
+                declarations
+                    .extend(log.finished_steps.iter().filter_map(FinishedStep::declaration));
+                self.journals.entry(file).or_insert(log);
             }
         }
         declarations
     }
 
     /// Returns why the journal of a step's run cannot be read, if it is damaged.
-    pub fn corruption_reason(&mut self, step: &Step) -> Option<String> {
-        self.log(step)?.1.damaged.clone()
+    pub fn corruption_reason(&mut self, step: &JournalStep) -> Option<String> {
+        self.journal_for(step)?.1.corruption_reason.clone()
     }
 
     /// Returns a step's journalled result, if it finished before its run was interrupted.
-    pub fn finished(&mut self, step: &Step) -> Option<Finished> {
-        self.log(step)?.1.finished(step)
+    pub fn journalled_result(&mut self, step: &JournalStep) -> Option<JournalledResult> {
+        self.journal_for(step)?.1.journalled_result(step)
     }
 
     /// Returns what a finished step has declared.
-    pub fn declaration(&mut self, step: &Step) -> Option<Declaration> {
-        self.log(step)?.1.done.iter().find(|done| done.id == step.id)?.declaration()
+    pub fn declaration(&mut self, step: &JournalStep) -> Option<Declaration> {
+        self.journal_for(step)?
+            .1
+            .finished_steps
+            .iter()
+            .find(|done| done.id == step.id)?
+            .declaration()
     }
 
     /// Sets the declaration that the next call of `write` stores with its step.
-    pub fn declare_next(&mut self, declaration: Option<Declaration>) {
+    pub fn set_next_declaration(&mut self, declaration: Option<Declaration>) {
         self.next_declaration = declaration;
     }
 
@@ -315,26 +339,26 @@ impl Steps {
 
     /// Returns true if a step was only probed ahead of its turn, and the journal does not show that
     /// the run reached it.
-    pub fn is_unconfirmed(&mut self, step: &Step) -> bool {
-        self.log(step).is_some_and(|(_, log)| {
-            log.done[log.first_unconfirmed()..].iter().any(|done| done.id == step.id)
+    pub fn is_unconfirmed(&mut self, step: &JournalStep) -> bool {
+        self.journal_for(step).is_some_and(|(_, log)| {
+            log.finished_steps[log.first_unconfirmed()..].iter().any(|done| done.id == step.id)
         })
     }
 
     /// Returns true if a step had started a change when its run was interrupted.
-    pub fn was_interrupted_mid_change(&mut self, step: &Step) -> bool {
-        self.log(step).is_some_and(|(_, log)| log.open.contains(&step.id))
+    pub fn was_interrupted_mid_change(&mut self, step: &JournalStep) -> bool {
+        self.journal_for(step).is_some_and(|(_, log)| log.unfinished_steps.contains(&step.id))
     }
 
     /// Opens the journal and prepares the entry to write before a step's first change; `None` if
     /// that fails.
-    pub fn prepare_start_entry(&mut self, step: &Step) -> Option<Beginning> {
-        let claim = self.claim.clone()?;
-        let (file, log) = self.log(step)?;
+    pub fn prepare_start_entry(&mut self, step: &JournalStep) -> Option<PendingJournalEntry> {
+        let run_identity = self.claim.clone()?;
+        let (file, log) = self.journal_for(step)?;
         // Write errors are reported when the step ends.
-        log.open(&file, claim).ok()?;
-        let line = messages::encode(&Line::Began(step.id.clone())).ok()?;
-        Some(Beginning { file: log.out.as_ref()?.try_clone().ok()?, line })
+        log.open(&file, run_identity).ok()?;
+        let line = messages::encode(&JournalEntry::StepStarted(step.id.clone())).ok()?;
+        Some(PendingJournalEntry { file: log.writer.as_ref()?.try_clone().ok()?, line })
     }
 
     /// Appends a step's result to the journal. `changed` is true if the step made changes before
@@ -345,39 +369,39 @@ impl Steps {
     /// Returns a message if the journal cannot be written.
     pub fn write(
         &mut self,
-        step: &Step,
+        step: &JournalStep,
         response: &Response,
-        traces: StepTraces,
+        effects: StepEffects,
         changed: bool,
         diverges: bool,
     ) -> Result<(), String> {
         let declaration = self.next_declaration.take();
-        let Some(claim) = self.claim.clone() else { return Ok(()) };
-        let Some(mut done) = Done::of(step, response, traces) else { return Ok(()) };
+        let Some(run_identity) = self.claim.clone() else { return Ok(()) };
+        let Some(mut done) = FinishedStep::of(step, response, effects) else { return Ok(()) };
         done.changed |= changed;
         done.declaration = declaration;
         done.is_unconfirmed = self.is_next_probe;
         // Users without a home directory have no journal.
-        let Some((file, log)) = self.log(step) else { return Ok(()) };
-        let written = log.open(&file, claim).and_then(|()| log.add(done, diverges));
+        let Some((file, log)) = self.journal_for(step) else { return Ok(()) };
+        let written = log.open(&file, run_identity).and_then(|()| log.append_step(done, diverges));
         written.map_err(|e| format!("cannot write {}: {}", file.display(), io_error_message(&e)))
     }
 
     /// Appends a `Stands` entry, which records that the run continued although this step failed. A
     /// resumed run then reuses the step's result.
-    pub fn mark_failure_final(&mut self, step: &Step) {
-        if let Some((_, log)) = self.log(step) {
+    pub fn mark_failure_final(&mut self, step: &JournalStep) {
+        if let Some((_, log)) = self.journal_for(step) {
             // If this write fails, the step just runs again on resume.
-            let _ = log.append(&[Line::Stands(step.id.clone())], false);
+            let _ = log.append(&[JournalEntry::FailureFinal(step.id.clone())], false);
         }
     }
 
     /// Marks the journals as recorded in the ledger. If the run succeeded on every host
     /// (`has_succeeded`), also renames them to `.done`.
     pub fn close(&mut self, has_succeeded: bool) {
-        for (file, log) in &mut self.logs {
+        for (file, log) in &mut self.journals {
             // If this write fails, the steps are entered in the ledger again.
-            let _ = log.append(&[Line::Closed], !has_succeeded);
+            let _ = log.append(&[JournalEntry::Closed], !has_succeeded);
             if has_succeeded {
                 // If the rename fails, the run looks resumable, but all of its steps are finished.
                 let _ = fs::rename(file, done_path(file));
@@ -386,63 +410,70 @@ impl Steps {
     }
 
     /// Deletes the journals of a run, once every host has recorded its success.
-    pub fn forget(&mut self) {
-        for (file, _) in self.logs.drain() {
+    pub fn delete_completed(&mut self) {
+        for (file, _) in self.journals.drain() {
             // The next run removes any leftovers.
             let _ = fs::remove_file(done_path(&file));
         }
     }
 }
 
-impl Done {
+impl FinishedStep {
     /// Builds the journal entry for a finished step; `None` if the response is too large or cannot
     /// be encrypted.
-    fn of(step: &Step, response: &Response, (resources, seen): StepTraces) -> Option<Done> {
+    fn of(
+        step: &JournalStep,
+        response: &Response,
+        (resources, seen): StepEffects,
+    ) -> Option<FinishedStep> {
         let stored_response =
             Response { changes: Vec::new(), kept: Vec::new(), ..response.clone() };
         let answer = messages::encode(&stored_response)
             .ok()
             .filter(|answer| answer.len() <= MAX_RESPONSE_BYTES)?;
         let sealed = !step.key.is_empty();
-        Some(Done {
+        Some(FinishedStep {
             id: step.id.clone(),
-            answer: if sealed { seal::encrypt(&step.key, answer)? } else { answer },
-            sealed,
+            response_frame: if sealed { encryption::encrypt(&step.key, answer)? } else { answer },
+            is_encrypted: sealed,
             failed: matches!(response.status, Status::Failed(_)),
             changed: !response.changes.is_empty(),
-            ran: response.changes.iter().any(|change| change.action == Action::Run),
+            ran_command: response.changes.iter().any(|change| change.action == Action::Run),
             resources,
-            seen: seen.map(Seen::trimmed),
+            legacy_record: seen.map(ExecutedTask::without_unrecorded_data),
             declaration: None,
             host: Some(step.host.clone()),
             is_unconfirmed: false,
-            stands: false,
-            closed: false,
-            resumed: false,
-            met: false,
+            is_failure_final: false,
+            is_in_ledger: false,
+            precedes_resume: false,
+            is_reached: false,
         })
     }
 
     /// Returns the step's ledger record, converting it from the old format (`seen`) if necessary.
     fn declaration(&self) -> Option<Declaration> {
-        self.declaration.clone().or_else(|| self.seen.clone().map(version1::declaration_of))
+        self.declaration
+            .clone()
+            .or_else(|| self.legacy_record.clone().map(version1::declaration_from_version1))
     }
 
     /// Decodes the stored response, decrypting it with the step's key if it is secret.
-    fn response(&self, step: &Step) -> Option<Response> {
-        let answer = if self.sealed {
-            seal::decrypt(&step.key, self.answer.clone())?
+    fn response(&self, step: &JournalStep) -> Option<Response> {
+        let answer = if self.is_encrypted {
+            encryption::decrypt(&step.key, self.response_frame.clone())?
         } else {
-            self.answer.clone()
+            self.response_frame.clone()
         };
         messages::read_frame(&mut answer.as_slice()).ok().flatten()
     }
 }
 
-impl Log {
+impl Journal {
     /// Reads a journal up to its last complete entry.
-    fn read(file: &Path) -> Log {
-        let mut log = Log { undone: was_rolled_back_since(file), ..Log::default() };
+    fn read(file: &Path) -> Journal {
+        let mut log =
+            Journal { was_rolled_back: was_rolled_back_since(file), ..Journal::default() };
         let is_missing = |e: &io::Error| e.kind() == io::ErrorKind::NotFound;
         let (bytes, read_error) = match fs::read(file)
             .or_else(|e| if is_missing(&e) { fs::read(done_path(file)) } else { Err(e) })
@@ -452,7 +483,7 @@ impl Log {
             Err(e) => (Vec::new(), Some(io_error_message(&e))),
         };
         let mut rest = bytes.as_slice();
-        let end = loop {
+        let parse_error = loop {
             match messages::read_frame(&mut rest) {
                 Ok(Some(line)) => {
                     log.length = (bytes.len() - rest.len()) as u64;
@@ -464,18 +495,19 @@ impl Log {
                 Err(e) => break Some(e.to_string()),
             }
         };
-        let has_header = log.begun.is_some();
-        let why =
-            read_error.or(end).or_else(|| (!has_header).then(|| "its header is invalid".into()));
-        log.damaged = why.map(|why| format!("{} cannot be read: {why}", file.display()));
+        let has_header = log.header.is_some();
+        let why = read_error
+            .or(parse_error)
+            .or_else(|| (!has_header).then(|| "its header is invalid".into()));
+        log.corruption_reason = why.map(|why| format!("{} cannot be read: {why}", file.display()));
         log
     }
 
     /// Marks all steps as reached if the journal was written by `run` itself, rather than by an
     /// interrupted run.
-    fn continue_if_written_by(mut self, run: Option<&str>) -> Log {
-        if run.is_some() && self.begun.as_ref().map(|(claim, _)| claim.run.as_str()) == run {
-            self.done.iter_mut().for_each(|done| done.met = true);
+    fn continue_if_written_by(mut self, run: Option<&str>) -> Journal {
+        if run.is_some() && self.header.as_ref().map(|(identity, _)| identity.run.as_str()) == run {
+            self.finished_steps.iter_mut().for_each(|done| done.is_reached = true);
             self.is_continued = true;
         }
         self
@@ -483,94 +515,107 @@ impl Log {
 
     /// Returns the index from which all entries are unconfirmed probes.
     fn first_unconfirmed(&self) -> usize {
-        self.done.iter().rposition(|done| !done.is_unconfirmed).map_or(0, |last| last + 1)
+        self.finished_steps.iter().rposition(|done| !done.is_unconfirmed).map_or(0, |last| last + 1)
     }
 
     /// Confirms the probes before the step `id`, which has run in its turn. If that step was probed
     /// too, the run has discarded that probe and all later ones.
     fn confirm_probes(&mut self, id: &str) {
         let first = self.first_unconfirmed();
-        if let Some(offset) =
-            self.done[first..].iter().position(|done| done.id == id && !done.resumed)
+        if let Some(offset) = self.finished_steps[first..]
+            .iter()
+            .position(|done| done.id == id && !done.precedes_resume)
         {
-            self.done.truncate(first + offset);
+            self.finished_steps.truncate(first + offset);
         }
-        self.done[first..].iter_mut().for_each(|done| done.is_unconfirmed = false);
+        self.finished_steps[first..].iter_mut().for_each(|done| done.is_unconfirmed = false);
     }
 
     /// Applies one journal entry to the state in memory. `Begun` starts a run, `Began` starts a
     /// step's change, `Stands` makes a failure final, and `Left` updates path fingerprints.
-    fn apply_entry(&mut self, line: Line) {
-        match &line {
-            Line::Began(id) => self.confirm_probes(id),
-            Line::Done(done) if !done.is_unconfirmed => self.confirm_probes(&done.id),
+    fn apply_entry(&mut self, entry: JournalEntry) {
+        match &entry {
+            JournalEntry::StepStarted(id) => self.confirm_probes(id),
+            JournalEntry::StepFinished(done) if !done.is_unconfirmed => {
+                self.confirm_probes(&done.id)
+            }
             _ => {}
         }
-        let finished_steps = self.done.iter_mut();
-        match line {
-            Line::Begun(claim, boot) => {
-                finished_steps.for_each(|done| done.resumed = true);
-                self.begun = Some((claim, boot));
+        let finished_steps = self.finished_steps.iter_mut();
+        match entry {
+            JournalEntry::RunStarted(run_identity, boot) => {
+                finished_steps.for_each(|done| done.precedes_resume = true);
+                self.header = Some((run_identity, boot));
             }
-            Line::Began(id) => drop(self.open.insert(id)),
-            Line::Done(done) => {
-                self.open.remove(&done.id);
+            JournalEntry::StepStarted(id) => drop(self.unfinished_steps.insert(id)),
+            JournalEntry::StepFinished(done) => {
+                self.unfinished_steps.remove(&done.id);
                 if !self.ids.insert(done.id.clone()) {
-                    self.done.retain(|other| other.id != done.id);
+                    self.finished_steps.retain(|other| other.id != done.id);
                 }
-                self.done.push(*done);
+                self.finished_steps.push(*done);
             }
-            Line::Stands(id) => {
-                finished_steps.filter(|done| done.id == id).for_each(|done| done.stands = true)
+            JournalEntry::FailureFinal(id) => finished_steps
+                .filter(|done| done.id == id)
+                .for_each(|done| done.is_failure_final = true),
+            JournalEntry::PathFingerprints(paths) => self.path_fingerprints.extend(paths),
+            JournalEntry::RetainSteps(ids) => {
+                self.finished_steps.retain(|done| !done.precedes_resume || ids.contains(&done.id))
             }
-            Line::Left(paths) => self.left.extend(paths),
-            Line::Only(ids) => self.done.retain(|done| !done.resumed || ids.contains(&done.id)),
-            Line::Closed => finished_steps.for_each(|done| done.closed = true),
+            JournalEntry::Closed => finished_steps.for_each(|done| done.is_in_ledger = true),
         }
     }
 
     /// Returns a step's journalled result with what may have changed since, and marks the step as
     /// reached.
-    fn finished(&mut self, step: &Step) -> Option<Finished> {
+    fn journalled_result(&mut self, step: &JournalStep) -> Option<JournalledResult> {
         // A step may be requested more than once, because a response that arrived too early is
         // discarded.
-        let at = self.done.iter().position(|done| done.id == step.id)?;
-        let (done, later) = (&self.done[at], &self.done[at + 1..]);
+        let index = self.finished_steps.iter().position(|done| done.id == step.id)?;
+        let (done, later) = (&self.finished_steps[index], &self.finished_steps[index + 1..]);
         let response = done.response(step)?;
         let has_changed = |path: &str| {
-            self.left.get(path).is_some_and(|fingerprint| *fingerprint != path_fingerprint(path))
+            self.path_fingerprints
+                .get(path)
+                .is_some_and(|fingerprint| *fingerprint != path_fingerprint(path))
         };
         let touched =
             done.resources.iter().any(|resource| is_path(resource) && has_changed(&resource.name));
         // The effect of a later command on a resource is unknown, so such resources are not checked
         // again. The exceptions are a reboot, which resets all transient state, and a timed
         // rollback, which may have reverted anything.
-        let may_have_been_reset = self.undone
-            || self.begun.as_ref().is_some_and(|(_, boot)| *boot != run_lock::boot_id());
+        let may_have_been_reset = self.was_rolled_back
+            || self.header.as_ref().is_some_and(|(_, boot)| *boot != run_lock::boot_id());
         let is_last = |resource: &&Resource| {
-            !later.iter().any(|done| done.resources.iter().any(|other| other.is(resource)))
+            !later
+                .iter()
+                .any(|done| done.resources.iter().any(|other| other.is_same_resource(resource)))
         };
         let resources_to_recheck =
             done.resources.iter().filter(|resource| !is_path(resource)).filter(is_last);
         let resources_to_recheck = resources_to_recheck
-            .filter(|_| may_have_been_reset || !later.iter().any(|done| done.ran))
+            .filter(|_| may_have_been_reset || !later.iter().any(|done| done.ran_command))
             .cloned()
             .collect();
-        let earlier = Some(Earlier { finished: true, changed: done.changed, stands: done.stands });
-        let finished = Finished {
+        let earlier = Some(InterruptedStepState {
+            finished: true,
+            changed: done.changed,
+            stands: done.is_failure_final,
+        });
+        let finished = JournalledResult {
             response: Response { earlier, ..response },
-            seen: done.seen.clone(),
+            seen: done.legacy_record.clone(),
             touched,
             open: resources_to_recheck,
         };
-        self.done[at].met = true;
+        self.finished_steps[index].is_reached = true;
         Some(finished)
     }
 
     /// Opens the journal for appending. Removes the journals of the project's other runs on this
     /// host, which can then no longer be resumed.
-    fn open(&mut self, file: &Path, claim: RunIdentity) -> io::Result<()> {
-        if self.out.is_some() {
+    fn open(&mut self, file: &Path, run_identity: RunIdentity) -> io::Result<()> {
+        if self.writer.is_some() {
             return Ok(());
         }
         let directory = file.parent().unwrap_or(Path::new("/"));
@@ -586,21 +631,23 @@ impl Log {
         let host_prefix = file_name.rfind('.').map_or(file_name, |end| &file_name[..=end]);
         for entry in fs::read_dir(directory)?.flatten() {
             let name = entry.file_name().to_string_lossy().into_owned();
-            if name == file_name || !name.starts_with(host_prefix) || name.contains(store::DAMAGED)
+            if name == file_name
+                || !name.starts_with(host_prefix)
+                || name.contains(store::DAMAGED_MARKER)
             {
                 continue;
             }
-            let mut log = Log::read(&entry.path());
+            let mut log = Journal::read(&entry.path());
             log.record_interrupted_steps();
-            match &log.damaged {
-                Some(why) => store::set_aside(
+            match &log.corruption_reason {
+                Some(why) => store::rename_as_damaged(
                     &entry.path(),
                     &format!("the progress of an earlier run is unknown: {why}"),
                 )?,
                 None => fs::remove_file(entry.path())?,
             }
         }
-        let header = Line::Begun(claim, run_lock::boot_id());
+        let header = JournalEntry::RunStarted(run_identity, run_lock::boot_id());
         if self.length == 0 {
             // Create the file atomically, because an empty journal is treated as damaged.
             let temporary_path = directory.join(format!(".new-{}", std::process::id()));
@@ -612,75 +659,83 @@ impl Log {
                 .open(&temporary_path)?;
             out.write_all(&messages::encode(&header)?)?;
             fs::rename(&temporary_path, file)?;
-            (self.out, self.is_begun) = (Some(OpenOptions::new().append(true).open(file)?), true);
+            (self.writer, self.is_opened) =
+                (Some(OpenOptions::new().append(true).open(file)?), true);
             return Ok(());
         }
         let out = OpenOptions::new().append(true).create(true).mode(0o600).open(file)?;
         // Discard a truncated last entry.
         out.set_len(self.length)?;
-        (self.out, self.is_begun) = (Some(out), true);
+        (self.writer, self.is_opened) = (Some(out), true);
         self.append(&[header], false)
     }
 
     /// Enters the finished steps of an interrupted run in the ledger, unless they are already
     /// there.
     fn record_interrupted_steps(&mut self) {
-        let unrecorded: Vec<&Done> = self.done.iter().filter(|done| !done.closed).collect();
+        let unrecorded: Vec<&FinishedStep> =
+            self.finished_steps.iter().filter(|done| !done.is_in_ledger).collect();
         let declarations: Vec<Declaration> =
             unrecorded.iter().filter_map(|done| done.declaration()).collect();
-        let host_of = |done: &&Done| {
-            done.host.clone().or_else(|| Some(done.seen.as_ref()?.record.host.clone()))
+        let host_of = |done: &&FinishedStep| {
+            done.host.clone().or_else(|| Some(done.legacy_record.as_ref()?.record.host.clone()))
         };
-        let (Some((claim, _)), Some(host)) = (&self.begun, unrecorded.iter().find_map(host_of))
+        let (Some((run_identity, _)), Some(host)) =
+            (&self.header, unrecorded.iter().find_map(host_of))
         else {
             return;
         };
-        let count =
-            |predicate: fn(&Done) -> bool| unrecorded.iter().filter(|done| predicate(done)).count();
+        let count = |predicate: fn(&FinishedStep) -> bool| {
+            unrecorded.iter().filter(|done| predicate(done)).count()
+        };
         let (ok, changed, failed) =
             (count(|done| !done.failed), count(|done| done.changed), count(|done| done.failed));
         let hosts = vec![HostRun { host, ok, changed, failed, ..HostRun::default() }];
-        let RunIdentity { run, project, by, since } = claim.clone();
+        let RunIdentity { run, project, by, since } = run_identity.clone();
         // If the ledger is not writable, the new run reports that when it ends.
         let run =
             Run { id: run, project, by, began: since.clone(), ended: since, hosts, clone: None };
         let _ = storage::record_past_run(run, &declarations, &[]);
-        self.done.iter_mut().for_each(|done| done.closed = true);
+        self.finished_steps.iter_mut().for_each(|done| done.is_in_ledger = true);
     }
 
     /// Appends a finished step and its paths' fingerprints. `diverges` first drops the old steps
     /// that the resumed run has not reached.
-    fn add(&mut self, done: Done, diverges: bool) -> io::Result<()> {
-        let mut lines = Vec::new();
-        if diverges && self.done.iter().any(|done| !done.met) {
-            self.done.retain(|done| done.met);
-            lines.push(Line::Only(self.done.iter().map(|done| done.id.clone()).collect()));
+    fn append_step(&mut self, done: FinishedStep, diverges: bool) -> io::Result<()> {
+        let mut entries = Vec::new();
+        if diverges && self.finished_steps.iter().any(|done| !done.is_reached) {
+            self.finished_steps.retain(|done| done.is_reached);
+            entries.push(JournalEntry::RetainSteps(
+                self.finished_steps.iter().map(|done| done.id.clone()).collect(),
+            ));
         }
         let step_paths = done
             .resources
             .iter()
             .filter(|resource| is_path(resource))
             .map(|resource| resource.name.clone());
-        let may_change_more = done.ran || done.resources.iter().any(|resource| resource.absent);
-        let earlier_paths = self.left.keys().filter(|_| may_change_more).cloned();
+        let may_change_more =
+            done.ran_command || done.resources.iter().any(|resource| resource.absent);
+        let earlier_paths = self.path_fingerprints.keys().filter(|_| may_change_more).cloned();
         let fingerprints =
             step_paths.chain(earlier_paths).map(|path| (path.clone(), path_fingerprint(&path)));
-        let left: Vec<(String, String)> =
-            fingerprints.filter(|(path, left)| self.left.get(path) != Some(left)).collect();
-        let sync = done.ran;
-        lines.push(Line::Done(Box::new(done)));
-        if !left.is_empty() {
-            self.left.extend(left.iter().cloned());
-            lines.push(Line::Left(left));
+        let changed_fingerprints: Vec<(String, String)> = fingerprints
+            .filter(|(path, fingerprint)| self.path_fingerprints.get(path) != Some(fingerprint))
+            .collect();
+        let sync = done.ran_command;
+        entries.push(JournalEntry::StepFinished(Box::new(done)));
+        if !changed_fingerprints.is_empty() {
+            self.path_fingerprints.extend(changed_fingerprints.iter().cloned());
+            entries.push(JournalEntry::PathFingerprints(changed_fingerprints));
         }
-        self.append(&lines, sync)
+        self.append(&entries, sync)
     }
 
     /// Appends entries to the journal if it is open; `sync` syncs them to disk.
-    fn append(&mut self, lines: &[Line], sync: bool) -> io::Result<()> {
-        let Some(out) = &mut self.out else { return Ok(()) };
-        let lines = lines.iter().map(messages::encode).collect::<io::Result<Vec<_>>>()?;
-        out.write_all(&lines.concat())?;
+    fn append(&mut self, entries: &[JournalEntry], sync: bool) -> io::Result<()> {
+        let Some(out) = &mut self.writer else { return Ok(()) };
+        let frames = entries.iter().map(messages::encode).collect::<io::Result<Vec<_>>>()?;
+        out.write_all(&frames.concat())?;
         if sync { out.sync_data() } else { Ok(()) }
     }
 }

@@ -1,19 +1,19 @@
 //! Enters the declarations of a run in the ledger. Nothing here looks at the host.
 
 use super::model::{
-    Aspects, Claim, Deployment, EDIT, Entry, Ledger, Origin, Removal, ResourceId, Status,
-    TaskRecord,
+    Claim, Deployment, EDIT_KIND, Ledger, ManagedProperties, Origin, RemovalPolicy, ResourceId,
+    ResourceRecord, TaskRecord, TaskStatus,
 };
 use super::queries::RunReport;
-use super::skipped::{Recorded, file_of};
+use super::skipped::{RecordedTask, file_of};
 use super::tracker::{Declaration, Finding};
 use indexmap::IndexMap;
-use protocol::ledger::{Known, Name};
+use protocol::ledger::{OwnerOverlap, TaskOwner};
 use std::collections::{HashMap, HashSet};
 
 /// For each task that a run has declared, its index in the deployment and the index of its last
 /// declaration.
-pub(super) type Positions = Vec<(usize, usize)>;
+pub(super) type TaskPositions = Vec<(usize, usize)>;
 
 impl Ledger {
     /// Merges a run into the deployments that it concerns. Returns the index of each, with the
@@ -22,11 +22,11 @@ impl Ledger {
         &mut self,
         report: &RunReport,
         declarations: &[Declaration],
-    ) -> Vec<(usize, Positions)> {
+    ) -> Vec<(usize, TaskPositions)> {
         let run = &report.run;
-        let mut owners: IndexMap<Name, Vec<(usize, &Declaration)>> = IndexMap::new();
+        let mut owners: IndexMap<TaskOwner, Vec<(usize, &Declaration)>> = IndexMap::new();
         for host in &run.hosts {
-            let name = Name { project: run.project.clone(), host: host.host.clone() };
+            let name = TaskOwner { project: run.project.clone(), host: host.host.clone() };
             host.formerly
                 .iter()
                 .for_each(|former| self.move_deployment(former, &name, run.clone.clone()));
@@ -37,8 +37,8 @@ impl Ledger {
                 owners.entry(owner.clone()).or_default().push((position, declaration));
             }
         }
-        let merge = |(name, declarations): (Name, Vec<(usize, &Declaration)>)| {
-            let index = self.deployment_index(&name.project, &name.host);
+        let merge = |(name, declarations): (TaskOwner, Vec<(usize, &Declaration)>)| {
+            let index = self.find_or_add_deployment(&name.project, &name.host);
             (index, self.deployments[index].merge(report, &declarations))
         };
         owners.into_iter().map(merge).collect()
@@ -46,7 +46,12 @@ impl Ledger {
 
     /// Moves a deployment to another name, and assigns its tasks to the repository clone
     /// `clone_id`. If the target already has a record of the same resource, that record is kept.
-    pub(super) fn move_deployment(&mut self, from: &Name, to: &Name, clone: Option<String>) {
+    pub(super) fn move_deployment(
+        &mut self,
+        from: &TaskOwner,
+        to: &TaskOwner,
+        clone_id: Option<String>,
+    ) {
         let is_source = |deployment: &Deployment| {
             deployment.project == from.project && deployment.host == from.host
         };
@@ -55,24 +60,24 @@ impl Ledger {
             return;
         };
         let mut source = self.deployments.remove(source);
-        let target = self.deployment_index(&to.project, &to.host);
+        let target = self.find_or_add_deployment(&to.project, &to.host);
         let target = &mut self.deployments[target];
         for (id, entry) in source.resources {
             let origin = entry.origin;
-            let known = target.resources.entry(id).or_insert(entry);
+            let target_entry = target.resources.entry(id).or_insert(entry);
             if origin == Origin::Created {
-                known.origin = origin;
+                target_entry.origin = origin;
             }
         }
-        let known: HashSet<(&str, &str)> = target
+        let target_tasks: HashSet<(&str, &str)> = target
             .tasks
             .iter()
             .map(|task| (task.module.as_str(), task.identity.as_str()))
             .collect();
         for task in &mut source.tasks {
-            task.clone.clone_from(&clone);
-            if known.contains(&(task.module.as_str(), task.identity.as_str())) {
-                task.status = Status::Dropped(task.set.clone());
+            task.clone_id.clone_from(&clone_id);
+            if target_tasks.contains(&(task.module.as_str(), task.identity.as_str())) {
+                task.status = TaskStatus::Dropped(task.last_changing_run.clone());
             }
         }
         target.tasks.splice(..0, source.tasks);
@@ -85,16 +90,16 @@ impl Ledger {
     /// and share tasks with this run.
     pub(super) fn similar_deployments(
         &self,
-        our_name: &Name,
+        our_name: &TaskOwner,
         declarations: &[Declaration],
-    ) -> Vec<Known> {
+    ) -> Vec<OwnerOverlap> {
         let ours: Vec<&Declaration> = declarations
             .iter()
             .filter(|declaration| {
                 declaration.owner.as_ref() == Some(our_name) && !declaration.findings.is_empty()
             })
             .collect();
-        let known = |other: &Deployment| {
+        let compare_with = |other: &Deployment| {
             let theirs: Vec<&TaskRecord> =
                 other.declared_tasks().filter(|task| !task.claims.is_empty()).collect();
             let their_tasks: HashSet<&str> =
@@ -122,8 +127,8 @@ impl Ledger {
             let mut runs = runs.filter(|run| {
                 run.project == other.project && run.hosts.iter().any(|host| host.host == other.host)
             });
-            Known {
-                name: Name { project: other.project.clone(), host: other.host.clone() },
+            OwnerOverlap {
+                name: TaskOwner { project: other.project.clone(), host: other.host.clone() },
                 tasks: theirs.len(),
                 same: theirs.iter().filter(is_ours).count(),
                 missing: ours.len() - ours.iter().filter(is_theirs).count(),
@@ -134,19 +139,23 @@ impl Ledger {
             .deployments
             .iter()
             .filter(|other| (other.project == our_name.project) != (other.host == our_name.host));
-        candidates.map(known).filter(|known| known.same > 0).collect()
+        candidates.map(compare_with).filter(|overlap| overlap.same > 0).collect()
     }
 }
 
 impl Deployment {
     /// Records the tasks that the run declared, and marks earlier records as skipped or dropped if
     /// the run replaced or no longer declared them.
-    fn merge(&mut self, report: &RunReport, declarations: &[(usize, &Declaration)]) -> Positions {
+    fn merge(
+        &mut self,
+        report: &RunReport,
+        declarations: &[(usize, &Declaration)],
+    ) -> TaskPositions {
         let run = &report.run;
         let host_run =
             run.hosts.iter().find(|host| host.host == self.host && run.project == self.project);
         let is_complete = host_run.is_some_and(|host| host.complete);
-        let skipped_items = report.skipped.loops();
+        let skipped_items = report.skipped.skipped_items();
         let mut predecessors = Predecessors::new(&self.tasks, declarations);
         // The same task may run several times, as with `until`. Its record is at its last position.
         let mut tasks: IndexMap<(&str, &str, usize), (TaskRecord, usize)> = IndexMap::new();
@@ -169,9 +178,10 @@ impl Deployment {
                 if declaration.has_secrets { position } else { 0 },
             );
             let repeated = tasks.shift_remove(&key).map(|(task, _)| task);
-            let mut task = record(declaration, repeated.as_ref().or(predecessor), &run.id);
-            task.clone.clone_from(&run.clone);
-            task.skipped_items = skipped_items.at(&task.place);
+            let mut task =
+                build_task_record(declaration, repeated.as_ref().or(predecessor), &run.id);
+            task.clone_id.clone_from(&run.clone);
+            task.skipped_items = skipped_items.digest_at(&task.place);
             tasks.insert(key, (task, position));
         }
         let (tasks, positions): (Vec<TaskRecord>, Vec<usize>) = tasks.into_values().unzip();
@@ -182,7 +192,7 @@ impl Deployment {
                 .filter_map(|claim| self.resources.get(&claim.id))
                 .map(|entry| &*entry.name)
                 .collect();
-            let recorded = Recorded {
+            let recorded = RecordedTask {
                 name: &task.name,
                 place: &task.place,
                 module: Some(&task.module),
@@ -193,24 +203,26 @@ impl Deployment {
                     || skipped_items.may_contain(&recorded, task.skipped_items.as_ref())
             };
             let since = match &task.status {
-                Status::Declared => run.id.clone(),
-                Status::Skipped(since) | Status::Dropped(since) => since.clone(),
+                TaskStatus::Declared => run.id.clone(),
+                TaskStatus::Skipped(since) | TaskStatus::Dropped(since) => since.clone(),
             };
             let is_rerun = replaced.identities.contains(&(&*task.module, &*task.identity))
                 && task.args.is_some();
-            if is_rerun || is_complete || task.status == Status::Declared && replaced.contains(task)
+            if is_rerun
+                || is_complete
+                || task.status == TaskStatus::Declared && replaced.contains(task)
             {
                 let is_superseded = is_rerun || replaced.has_all_claims_of(task);
                 task.status = if !is_superseded && is_skipped() {
-                    Status::Skipped(since)
+                    TaskStatus::Skipped(since)
                 } else {
-                    Status::Dropped(since)
+                    TaskStatus::Dropped(since)
                 };
             }
             if task.version1_resources.is_some() && is_rerun {
                 // The task now reports the lines or blocks that it manages, so its placeholder
                 // claim is obsolete.
-                task.claims.retain(|claim| !is_edit(claim));
+                task.claims.retain(|claim| !is_unlocated_edit(claim));
             }
         }
         let count = tasks.len();
@@ -227,11 +239,11 @@ impl Deployment {
     fn release_dropped_claims(&mut self) {
         let declared: HashSet<ResourceId> = self.declared_ids().into_iter().cloned().collect();
         self.tasks.retain_mut(|task| {
-            if !matches!(task.status, Status::Dropped(_)) {
+            if !matches!(task.status, TaskStatus::Dropped(_)) {
                 return true;
             }
             task.claims.retain(|claim| {
-                let is_only_visited = |entry: &Entry| {
+                let is_only_visited = |entry: &ResourceRecord| {
                     claim.incidental
                         && entry.origin != Origin::Created
                         && is_container(&claim.id, entry)
@@ -261,19 +273,19 @@ impl Deployment {
 }
 
 /// Returns true for a path or crontab, which can contain managed parts such as lines.
-fn is_container(id: &ResourceId, entry: &Entry) -> bool {
-    id.is_path() || entry.kind == super::model::CRONTAB
+fn is_container(id: &ResourceId, entry: &ResourceRecord) -> bool {
+    id.is_path() || entry.kind == super::model::CRONTAB_KIND
 }
 
 /// Returns true for a claim on an edit that cannot be located in its file.
-fn is_edit(claim: &Claim) -> bool {
-    matches!(&claim.id, ResourceId::Named { kind, .. } if kind == EDIT)
+fn is_unlocated_edit(claim: &Claim) -> bool {
+    matches!(&claim.id, ResourceId::Named { kind, .. } if kind == EDIT_KIND)
 }
 
 /// Updates a resource's entry. Only the run's first finding shows whether the resource existed
 /// before.
 fn update_entry(
-    resources: &mut IndexMap<ResourceId, Entry>,
+    resources: &mut IndexMap<ResourceId, ResourceRecord>,
     declaration: &Declaration,
     finding: &Finding,
     is_first: bool,
@@ -291,10 +303,11 @@ fn update_entry(
         Some(origin) => origin,
         None => Origin::Created,
     };
-    let entry =
-        resources.entry(id.clone()).or_insert_with(|| Entry { absent: true, ..Entry::default() });
+    let entry = resources
+        .entry(id.clone())
+        .or_insert_with(|| ResourceRecord { absent: true, ..ResourceRecord::default() });
     if is_first && entry.absent {
-        *entry = Entry { origin, ..Entry::default() };
+        *entry = ResourceRecord { origin, ..ResourceRecord::default() };
     }
     if finding.sets_content || !finding.existed {
         // A task that only visits a file does not make it removable.
@@ -317,24 +330,28 @@ fn update_entry(
         entry.secret_components.clone_from(&finding.secret_components);
     }
     if entry.kind == "directory" {
-        entry.removal = Removal::IfEmpty;
+        entry.removal = RemovalPolicy::IfEmpty;
     }
 }
 
 /// Builds the record of a task that has run, with the claims that it keeps from its earlier record.
-/// `since` is the run that first declared the task, and `set` is the last run in which it changed
-/// something.
-fn record(declaration: &Declaration, predecessor: Option<&TaskRecord>, run: &str) -> TaskRecord {
+/// `since` is the run that first declared the task, and `last_changing_run` is the last run in
+/// which it changed something.
+fn build_task_record(
+    declaration: &Declaration,
+    predecessor: Option<&TaskRecord>,
+    run: &str,
+) -> TaskRecord {
     let mut task = declaration.task.clone();
     task.claims = declaration.findings.iter().map(|finding| finding.claim.clone()).collect();
-    (task.since, task.set) = (run.to_owned(), run.to_owned());
+    (task.first_run, task.last_changing_run) = (run.to_owned(), run.to_owned());
     if declaration.failed {
-        task.status = Status::Skipped(run.to_owned());
+        task.status = TaskStatus::Skipped(run.to_owned());
     }
     let Some(predecessor) = predecessor else { return task };
-    task.since.clone_from(&predecessor.since);
+    task.first_run.clone_from(&predecessor.first_run);
     if !declaration.changed {
-        task.set.clone_from(&predecessor.set);
+        task.last_changing_run.clone_from(&predecessor.last_changing_run);
     }
     // A task that reports nothing, such as `unarchive` with `creates`, still declares what it
     // created earlier.
@@ -343,7 +360,7 @@ fn record(declaration: &Declaration, predecessor: Option<&TaskRecord>, run: &str
     let reported: HashSet<&ResourceId> =
         declaration.findings.iter().map(|finding| &finding.claim.id).collect();
     let is_placeholder = |claim: &Claim| {
-        is_edit(claim) && predecessor.version1_resources.is_some() && !has_no_claims
+        is_unlocated_edit(claim) && predecessor.version1_resources.is_some() && !has_no_claims
     };
     let is_kept = |claim: &&Claim| {
         (claim.incidental || has_no_claims || is_same && claim.id.is_named())
@@ -355,7 +372,7 @@ fn record(declaration: &Declaration, predecessor: Option<&TaskRecord>, run: &str
     task.claims.extend(inherited_claims.map(|claim| Claim {
         id: claim.id.clone(),
         incidental: true,
-        aspects: Aspects::default(),
+        managed_properties: ManagedProperties::default(),
     }));
     task
 }
@@ -372,7 +389,7 @@ struct Predecessors<'t> {
 /// or its line.
 fn similarity_keys(task: &TaskRecord) -> Vec<String> {
     let TaskRecord { module, name, place, .. } = task;
-    match &task.location {
+    match &task.path_digest {
         Some(location) => vec![format!("{module} at {location}")],
         None => vec![
             format!("{module} named {name} in {}", file_of(place)),
@@ -395,13 +412,14 @@ impl<'t> Predecessors<'t> {
         // Records are taken from the end of each list, so current ones come before dropped ones,
         // each in order.
         let (dropped, current): (Vec<_>, Vec<_>) =
-            tasks.iter().rev().partition(|task| matches!(task.status, Status::Dropped(_)));
+            tasks.iter().rev().partition(|task| matches!(task.status, TaskStatus::Dropped(_)));
         for task in dropped.into_iter().chain(current) {
             index.by_identity.entry((&task.module, &task.identity)).or_default().push(task);
             index.by_claim.extend(
                 task.primary_claims().map(|claim| ((task.module.as_str(), &claim.id), task)),
             );
-            if !rerun.contains(task.identity.as_str()) && !matches!(task.status, Status::Dropped(_))
+            if !rerun.contains(task.identity.as_str())
+                && !matches!(task.status, TaskStatus::Dropped(_))
             {
                 similarity_keys(task)
                     .into_iter()
@@ -432,7 +450,7 @@ impl<'t> Predecessors<'t> {
         });
         same_identity.or(by_claim).or_else(|| {
             let is_reworded = has_no_claims
-                && (!declaration.changed || task.location.is_some())
+                && (!declaration.changed || task.path_digest.is_some())
                 && task.argument("state") != Some("absent");
             let may_write_elsewhere = declaration.writes_companion_files;
             let mut keys =
@@ -451,7 +469,7 @@ struct Replacements<'t> {
 
 impl<'t> Replacements<'t> {
     fn new(tasks: &'t [TaskRecord]) -> Replacements<'t> {
-        let tasks = || tasks.iter().filter(|task| task.status == Status::Declared);
+        let tasks = || tasks.iter().filter(|task| task.status == TaskStatus::Declared);
         let claims = |task: &'t TaskRecord| {
             task.claims.iter().map(|claim| (task.module.as_str(), task.name.as_str(), &claim.id))
         };

@@ -1,6 +1,6 @@
 //! The data in `ledger.json`, format 2.
 
-use super::parts::PartKind;
+use super::parts::FilePartKind;
 use indexmap::IndexMap;
 use protocol::ledger as version1;
 use protocol::value::{Map, Value};
@@ -12,8 +12,8 @@ pub(super) const VERSION: u32 = 2;
 
 /// The kind of the entry that represents an edit which cannot be located in its file, and therefore
 /// not undone.
-pub(super) const EDIT: &str = "edit";
-pub(super) const CRONTAB: &str = "crontab";
+pub(super) const EDIT_KIND: &str = "edit";
+pub(super) const CRONTAB_KIND: &str = "crontab";
 
 /// Everything that one user's agent has recorded on a host.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -66,7 +66,7 @@ pub(super) struct Deployment {
     /// In the order in which they last ran.
     pub(super) tasks: Vec<TaskRecord>,
     #[serde(with = "indexmap::map::serde_seq")]
-    pub(super) resources: IndexMap<ResourceId, Entry>,
+    pub(super) resources: IndexMap<ResourceId, ResourceRecord>,
 }
 
 /// The identity of a resource, which does not depend on how a task spells it.
@@ -78,7 +78,7 @@ pub(super) enum ResourceId {
     Path(String),
     /// A part of a file or crontab. `key` is a digest, because the text that identifies the part
     /// may be secret.
-    Part { container: Box<ResourceId>, kind: PartKind, key: String },
+    Part { container: Box<ResourceId>, kind: FilePartKind, key: String },
     /// Any other resource. `key` is the digest of its name.
     Named { kind: String, key: String },
 }
@@ -86,7 +86,7 @@ pub(super) enum ResourceId {
 /// The record of one resource.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct Entry {
+pub(super) struct ResourceRecord {
     pub(super) kind: String,
     /// The name that the last task used, with secrets masked.
     pub(super) name: String,
@@ -98,20 +98,21 @@ pub(super) struct Entry {
     #[serde(skip_serializing_if = "is_default")]
     pub(super) secret: bool,
     #[serde(skip_serializing_if = "is_default")]
-    pub(super) removal: Removal,
+    pub(super) removal: RemovalPolicy,
     /// The account that this path was created with. The path stays as long as the account does.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) account: Option<ResourceId>,
     /// The content that the project wrote: of a file, a part, or a link's target.
     #[serde(skip_serializing_if = "is_default")]
-    pub(super) content: Option<Content>,
+    pub(super) content: Option<RecordedContent>,
     /// A file's size and modification time at the end of the last run that declared it.
     #[serde(skip_serializing_if = "is_default")]
-    pub(super) mark: Option<String>,
+    #[serde(rename = "mark")]
+    pub(super) file_stamp: Option<String>,
     #[serde(skip_serializing_if = "is_default")]
     pub(super) permissions: Option<Permissions>,
     #[serde(skip_serializing_if = "is_default")]
-    pub(super) profile: Option<Profile>,
+    pub(super) profile: Option<UserProfile>,
     /// The components of the path that contain a secret. The file has digests in their place.
     #[serde(skip)]
     pub(super) secret_components: Option<String>,
@@ -134,7 +135,7 @@ pub(super) enum Origin {
 /// When prune may remove a file or link that the project created.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Removal {
+pub(super) enum RemovalPolicy {
     /// Its module may create data that cannot be generated again, such as a private key.
     #[default]
     Never,
@@ -147,7 +148,7 @@ pub(super) enum Removal {
 /// The recorded content of a file, a part of a file, or a link's target.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct Content {
+pub(super) struct RecordedContent {
     /// `None` for files from a format 1 ledger, which has only `mark`.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) digest: Option<String>,
@@ -156,7 +157,8 @@ pub(super) struct Content {
     pub(super) text: Option<String>,
     /// The size and modification time that a file had with this content.
     #[serde(skip_serializing_if = "is_default")]
-    pub(super) mark: Option<String>,
+    #[serde(rename = "mark")]
+    pub(super) file_stamp: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -168,7 +170,7 @@ pub(super) struct Permissions {
 
 /// The state of a user account. The password is left out, since users change their own.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Profile {
+pub(super) struct UserProfile {
     /// The digest of the user ID, home, shell and comment.
     pub(super) fields: String,
     /// The digests of the supplementary groups' names.
@@ -195,28 +197,34 @@ pub(super) struct TaskRecord {
     pub(super) directory: Option<PathBuf>,
     /// A stable ID of the task; see `Request::declarer`.
     #[serde(skip_serializing_if = "is_default")]
-    pub(super) declarer: String,
+    #[serde(rename = "declarer")]
+    pub(super) task_id: String,
     /// The digest of the task's `path` or `dest`.
     #[serde(skip_serializing_if = "is_default")]
-    pub(super) location: Option<String>,
+    #[serde(rename = "location")]
+    pub(super) path_digest: Option<String>,
     /// The run that first declared it.
-    pub(super) since: String,
+    #[serde(rename = "since")]
+    pub(super) first_run: String,
     /// The run in which it last changed something.
-    pub(super) set: String,
-    pub(super) status: Status,
+    #[serde(rename = "set")]
+    pub(super) last_changing_run: String,
+    pub(super) status: TaskStatus,
     /// The repository clone that the task was applied from; see `Run::clone`.
     #[serde(skip_serializing_if = "is_default")]
-    pub(super) clone: Option<String>,
+    #[serde(rename = "clone")]
+    pub(super) clone_id: Option<String>,
     /// The play and name of each handler that it notifies.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) handlers: Vec<(String, String)>,
     /// The digest of the items that its loop skipped.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) skipped_items: Option<String>,
-    pub(super) check: Check,
+    pub(super) check: DriftCheck,
     /// Digests of the differences that a replay already found at the end of the run.
     #[serde(skip_serializing_if = "is_default")]
-    pub(super) accepted: BTreeSet<String>,
+    #[serde(rename = "accepted")]
+    pub(super) accepted_differences: BTreeSet<String>,
     pub(super) claims: Vec<Claim>,
     /// What a format 1 ledger listed for the task, until the task runs again.
     #[serde(skip_serializing_if = "is_default")]
@@ -226,7 +234,7 @@ pub(super) struct TaskRecord {
 /// Whether the project still declares a task. The strings are the ID of the first run that did not.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Status {
+pub(super) enum TaskStatus {
     #[default]
     Declared,
     /// The task still exists, but this run did not evaluate it.
@@ -238,7 +246,7 @@ pub(super) enum Status {
 /// How drift is detected for a task, beyond the recorded state of its paths and parts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Check {
+pub(super) enum DriftCheck {
     /// Comparing the recorded state is enough.
     #[default]
     StateOnly,
@@ -258,13 +266,14 @@ pub(super) struct Claim {
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) incidental: bool,
     #[serde(default, skip_serializing_if = "is_default")]
-    pub(super) aspects: Aspects,
+    #[serde(rename = "aspects")]
+    pub(super) managed_properties: ManagedProperties,
 }
 
 /// The properties of a path that a task sets, beyond its existence.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct Aspects {
+pub(super) struct ManagedProperties {
     #[serde(skip_serializing_if = "is_default")]
     pub(super) content: bool,
     #[serde(skip_serializing_if = "is_default")]
@@ -311,10 +320,10 @@ impl Default for Ledger {
 
 impl Ledger {
     /// Returns the index of a deployment, which is added if it is missing.
-    pub(super) fn deployment_index(&mut self, project: &str, host: &str) -> usize {
+    pub(super) fn find_or_add_deployment(&mut self, project: &str, host: &str) -> usize {
         self.deployments
             .iter()
-            .position(|known| known.project == project && known.host == host)
+            .position(|existing| existing.project == project && existing.host == host)
             .unwrap_or_else(|| {
                 self.deployments.push(Deployment {
                     project: project.to_owned(),
@@ -325,7 +334,7 @@ impl Ledger {
             })
     }
 
-    pub(super) fn run(&self, id: &str) -> Option<&version1::Run> {
+    pub(super) fn find_run(&self, id: &str) -> Option<&version1::Run> {
         self.runs.iter().map(|recorded| &recorded.run).find(|run| run.id == id)
     }
 }
@@ -346,7 +355,7 @@ impl std::fmt::Display for Commit {
 
 impl Deployment {
     pub(super) fn declared_tasks(&self) -> impl DoubleEndedIterator<Item = &TaskRecord> + Clone {
-        self.tasks.iter().filter(|task| task.status == Status::Declared)
+        self.tasks.iter().filter(|task| task.status == TaskStatus::Declared)
     }
 
     pub(super) fn declared_ids(&self) -> HashSet<&ResourceId> {
@@ -377,7 +386,7 @@ impl Deployment {
     /// path, the earlier one is kept.
     pub(super) fn move_paths(
         &mut self,
-        mut new_path: impl FnMut(&str, &mut Entry) -> Option<String>,
+        mut new_path: impl FnMut(&str, &mut ResourceRecord) -> Option<String>,
     ) {
         let mut moves = std::collections::HashMap::new();
         for (id, entry) in &mut self.resources {
@@ -410,7 +419,7 @@ impl Deployment {
 
 impl ResourceId {
     pub(super) fn of_path(path: &Path) -> ResourceId {
-        ResourceId::Path(protocol::byte_text::lossless(path.as_os_str().as_encoded_bytes()))
+        ResourceId::Path(protocol::byte_text::decode_lossless(path.as_os_str().as_encoded_bytes()))
     }
 
     pub(super) fn named(kind: &str, name: &str) -> ResourceId {
@@ -438,7 +447,7 @@ impl ResourceId {
 /// Converts the text in a [`ResourceId::Path`] back to a path, which need not be UTF-8.
 pub(super) fn to_path(text: &str) -> PathBuf {
     <std::ffi::OsString as std::os::unix::ffi::OsStringExt>::from_vec(
-        protocol::byte_text::restored(text),
+        protocol::byte_text::to_raw_bytes(text),
     )
     .into()
 }
@@ -447,17 +456,17 @@ pub(super) fn is_path_kind(kind: &str) -> bool {
     matches!(kind, "file" | "directory" | "link")
 }
 
-impl Content {
-    pub(super) fn of_text(text: &str, is_secret: bool) -> Content {
-        Content {
+impl RecordedContent {
+    pub(super) fn of_text(text: &str, is_secret: bool) -> RecordedContent {
+        RecordedContent {
             digest: Some(digest(text)),
             text: (!is_secret).then(|| text.to_owned()),
-            mark: None,
+            file_stamp: None,
         }
     }
 
     /// Returns true if `text` has the recorded digest.
-    pub(super) fn is_text(&self, text: &str) -> bool {
+    pub(super) fn matches_text(&self, text: &str) -> bool {
         self.digest.as_ref().is_some_and(|recorded| *recorded == digest(text))
     }
 }
@@ -487,8 +496,8 @@ impl TaskRecord {
     }
 }
 
-impl std::ops::BitOrAssign for Aspects {
-    fn bitor_assign(&mut self, other: Aspects) {
+impl std::ops::BitOrAssign for ManagedProperties {
+    fn bitor_assign(&mut self, other: ManagedProperties) {
         self.content |= other.content;
         self.mode |= other.mode;
         self.owner |= other.owner;
@@ -496,7 +505,7 @@ impl std::ops::BitOrAssign for Aspects {
     }
 }
 
-impl Aspects {
+impl ManagedProperties {
     /// Returns true if a field of a change concerns the path's existence or one of these aspects.
     pub(super) fn includes_field(self, field: &str) -> bool {
         match field {

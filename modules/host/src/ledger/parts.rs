@@ -1,7 +1,7 @@
 //! Finds parts in the text of a file: lines, blocks, keys, cron jobs and settings.
 
 use super::model::digest;
-use crate::files::edit::lines::bare;
+use crate::files::edit::lines::strip_line_ending;
 use crate::formats::authorized_keys::Key;
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
@@ -11,7 +11,7 @@ use std::ops::Range;
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
-pub enum PartKind {
+pub enum FilePartKind {
     /// The given number of consecutive lines, by their text.
     Lines(usize),
     /// A block, by its first marker line. The value is the digest of the last one.
@@ -32,8 +32,8 @@ pub enum PartKind {
 
 /// A part of a file that a task declares.
 #[derive(Debug, Clone)]
-pub struct Part {
-    pub(super) kind: PartKind,
+pub struct FilePart {
+    pub(super) kind: FilePartKind,
     pub(super) key: String,
     /// The kind and name for reports.
     pub(super) label: (&'static str, String),
@@ -44,18 +44,18 @@ pub struct Part {
 /// The longest name of a part in reports, in characters.
 const MAX_NAME_CHARS: usize = 60;
 
-impl Part {
+impl FilePart {
     /// Describes a part by the text that `kind` recognises it by. `noun` and `name` are shown to
     /// users.
-    pub fn new(kind: PartKind, key: &str, noun: &'static str, name: &str) -> Part {
-        Part { kind, key: key.to_owned(), label: (noun, name.to_owned()), replaces: None }
+    pub fn new(kind: FilePartKind, key: &str, noun: &'static str, name: &str) -> FilePart {
+        FilePart { kind, key: key.to_owned(), label: (noun, name.to_owned()), replaces: None }
     }
 
     /// Describes one or more whole lines.
-    pub fn lines(text: &str) -> Part {
-        let lines: Vec<&str> = text.split_inclusive('\n').map(bare).collect();
-        Part::new(
-            PartKind::Lines(lines.len().max(1)),
+    pub fn lines(text: &str) -> FilePart {
+        let lines: Vec<&str> = text.split_inclusive('\n').map(strip_line_ending).collect();
+        FilePart::new(
+            FilePartKind::Lines(lines.len().max(1)),
             &lines.join("\n"),
             "line",
             lines.first().copied().unwrap_or_default(),
@@ -63,70 +63,74 @@ impl Part {
     }
 
     /// Describes a block by its marker lines.
-    pub fn block(begin: &str, end: &str) -> Part {
-        Part::new(PartKind::Block(digest(end)), begin, "block", begin)
+    pub fn block(begin: &str, end: &str) -> FilePart {
+        FilePart::new(FilePartKind::Block(digest(end)), begin, "block", begin)
     }
 
     /// Describes an option of an INI file or a variable of a crontab.
-    pub fn setting(section: Option<&str>, name: &str) -> Part {
+    pub fn setting(section: Option<&str>, name: &str) -> FilePart {
         let key = section.map_or_else(
             || name.trim().to_owned(),
             |section| format!("[{}]{}", section.trim(), name.trim()),
         );
-        Part::new(PartKind::Setting, &key, "setting", &key)
+        FilePart::new(FilePartKind::Setting, &key, "setting", &key)
     }
 
     /// Sets the line that this part overwrites, if any.
     #[must_use]
-    pub fn replacing(self, line: Option<&str>) -> Part {
-        Part { replaces: line.map(|line| bare(line).to_owned()), ..self }
+    pub fn replacing(self, line: Option<&str>) -> FilePart {
+        FilePart { replaces: line.map(|line| strip_line_ending(line).to_owned()), ..self }
     }
 
     /// Returns true if `text` contains this part.
     pub(super) fn is_in(&self, text: &str) -> bool {
         let lines: Vec<&str> = text.split_inclusive('\n').collect();
-        keys(&self.kind, &lines).any(|key| key.is_some_and(|key| key == self.key))
+        part_keys(&self.kind, &lines).any(|key| key.is_some_and(|key| key == self.key))
     }
 }
 
 /// Quotes a part's name, shortened if necessary.
 pub(super) fn quoted(name: &str) -> String {
-    let shown: String = protocol::byte_text::legible(name).chars().take(MAX_NAME_CHARS).collect();
-    format!("\"{shown}{}\"", if name.chars().count() > MAX_NAME_CHARS { "…" } else { "" })
+    let truncated: String =
+        protocol::byte_text::escape_for_display(name).chars().take(MAX_NAME_CHARS).collect();
+    format!("\"{truncated}{}\"", if name.chars().count() > MAX_NAME_CHARS { "…" } else { "" })
 }
 
 /// Returns, for each line, the key of the part of this kind that starts there.
-fn keys<'t>(kind: &'t PartKind, lines: &'t [&'t str]) -> impl Iterator<Item = Option<String>> + 't {
+fn part_keys<'t>(
+    kind: &'t FilePartKind,
+    lines: &'t [&'t str],
+) -> impl Iterator<Item = Option<String>> + 't {
     let mut section = None;
     lines.iter().enumerate().map(move |(at, line)| {
-        let line = bare(line);
+        let line = strip_line_ending(line);
         let is_comment = line.trim_start().starts_with(['#', ';']);
         let name =
             || line.split('=').next().map(str::trim).filter(|name| !is_comment && !name.is_empty());
         match kind {
-            PartKind::Lines(count) => Some(
+            FilePartKind::Lines(count) => Some(
                 lines
                     .get(at..at + count)?
                     .iter()
-                    .map(|line| bare(line))
+                    .map(|line| strip_line_ending(line))
                     .collect::<Vec<_>>()
                     .join("\n"),
             ),
-            PartKind::Block(_) => Some(line.to_owned()),
-            PartKind::SshKey => Key::parse(line).filter(|_| !is_comment).map(|key| key.content),
-            PartKind::CronJob => line.strip_prefix("#Ansible: ").map(str::to_owned),
-            PartKind::Setting => match section_name(line) {
+            FilePartKind::Block(_) => Some(line.to_owned()),
+            FilePartKind::SshKey => Key::parse(line).filter(|_| !is_comment).map(|key| key.content),
+            FilePartKind::CronJob => line.strip_prefix("#Ansible: ").map(str::to_owned),
+            FilePartKind::Setting => match section_name(line) {
                 Some(name) => {
                     section = Some(name);
                     None
                 }
-                None => name().map(|name| Part::setting(section, name).key),
+                None => name().map(|name| FilePart::setting(section, name).key),
             },
-            PartKind::KernelParameter => {
+            FilePartKind::KernelParameter => {
                 name().map(|name| name.trim_start_matches('-').replace('/', "."))
             }
-            PartKind::Password => line.split_once(':').map(|(user, _)| user.to_owned()),
-            PartKind::Section => section_name(line).map(str::to_owned),
+            FilePartKind::Password => line.split_once(':').map(|(user, _)| user.to_owned()),
+            FilePartKind::Section => section_name(line).map(str::to_owned),
         }
     })
 }
@@ -139,7 +143,7 @@ fn section_name(line: &str) -> Option<&str> {
 pub(super) struct PartIndex {
     lines: Vec<String>,
     /// For each kind, the lines at which parts start, by the digest of their key.
-    starts: HashMap<PartKind, HashMap<String, Vec<usize>>>,
+    starts: HashMap<FilePartKind, HashMap<String, Vec<usize>>>,
 }
 
 impl PartIndex {
@@ -151,13 +155,15 @@ impl PartIndex {
     }
 
     /// Returns the indexes of the lines at which a part starts. `key` is the digest of its key.
-    fn start_lines(&mut self, kind: &PartKind, key: &str) -> Vec<usize> {
+    fn start_lines(&mut self, kind: &FilePartKind, key: &str) -> Vec<usize> {
         // Markers are whole lines, so that all blocks can share one index.
-        let kind = if matches!(kind, PartKind::Block(_)) { &PartKind::Lines(1) } else { kind };
+        let kind =
+            if matches!(kind, FilePartKind::Block(_)) { &FilePartKind::Lines(1) } else { kind };
         let index = self.starts.entry(kind.clone()).or_insert_with(|| {
             let lines: Vec<&str> = self.lines.iter().map(String::as_str).collect();
             let mut index: HashMap<String, Vec<usize>> = HashMap::new();
-            for (at, key) in keys(kind, &lines).enumerate().filter_map(|(at, key)| Some((at, key?)))
+            for (at, key) in
+                part_keys(kind, &lines).enumerate().filter_map(|(at, key)| Some((at, key?)))
             {
                 index.entry(digest(key)).or_default().push(at);
             }
@@ -168,23 +174,25 @@ impl PartIndex {
 
     /// Returns the line ranges of a part, in order. Among identical lines or blocks, only the last
     /// is returned, as in the modules that manage them.
-    pub(super) fn find(&mut self, kind: &PartKind, key: &str) -> Vec<Range<usize>> {
+    pub(super) fn find(&mut self, kind: &FilePartKind, key: &str) -> Vec<Range<usize>> {
         let starts = self.start_lines(kind, key);
         match kind {
-            PartKind::Lines(count) => starts.last().map(|at| *at..at + count).into_iter().collect(),
-            PartKind::Block(end) => {
+            FilePartKind::Lines(count) => {
+                starts.last().map(|at| *at..at + count).into_iter().collect()
+            }
+            FilePartKind::Block(end) => {
                 let ends = self.start_lines(kind, end);
                 let block =
                     |start: &usize| ends.iter().find(|end| *end > start).map(|end| *start..end + 1);
                 starts.iter().rev().find_map(block).into_iter().collect()
             }
-            PartKind::CronJob => {
+            FilePartKind::CronJob => {
                 let has_job = |at: usize| {
                     self.lines.get(at + 1).is_some_and(|next| !next.starts_with("#Ansible: "))
                 };
                 starts.into_iter().map(|at| at..at + 1 + usize::from(has_job(at))).collect()
             }
-            PartKind::Section => {
+            FilePartKind::Section => {
                 let length = |at: usize| {
                     self.lines[at + 1..]
                         .iter()
@@ -203,7 +211,7 @@ impl PartIndex {
         let lines: Vec<&str> = ranges
             .iter()
             .flat_map(|range| &self.lines[range.clone()])
-            .map(|line| bare(line))
+            .map(|line| strip_line_ending(line))
             .collect();
         lines.join("\n").trim_end_matches('\n').to_owned()
     }
@@ -223,7 +231,7 @@ impl PartIndex {
         lines.concat()
     }
 
-    pub(super) fn whole(&self) -> String {
+    pub(super) fn to_text(&self) -> String {
         self.lines.concat()
     }
 
@@ -241,34 +249,38 @@ mod tests {
 
     #[test]
     fn a_part_is_removed_without_its_neighbours() {
-        let key = |data| Part::new(PartKind::SshKey, data, "", "");
+        let key = |data| FilePart::new(FilePartKind::SshKey, data, "", "");
         for (part, before, after) in [
-            (Part::lines("a"), "a\r\nab\r\na\r\n", "a\r\nab\r\n"),
-            (Part::lines("a\nb\n"), "a\nc\na\nb", "a\nc\n"),
-            (Part::block("<", ">"), "x\n<\n1\n>\n>\n", "x\n>\n"),
+            (FilePart::lines("a"), "a\r\nab\r\na\r\n", "a\r\nab\r\n"),
+            (FilePart::lines("a\nb\n"), "a\nc\na\nb", "a\nc\n"),
+            (FilePart::block("<", ">"), "x\n<\n1\n>\n>\n", "x\n>\n"),
             (
                 key("BBB"),
                 "# ssh-rsa BBB\nno-pty ssh-rsa BBB b\nssh-rsa AAA BBB\n",
                 "# ssh-rsa BBB\nssh-rsa AAA BBB\n",
             ),
             (
-                Part::new(PartKind::CronJob, "a", "", ""),
+                FilePart::new(FilePartKind::CronJob, "a", "", ""),
                 "#Ansible: a\n@daily a\n#Ansible: ab\n@daily b\n",
                 "#Ansible: ab\n@daily b\n",
             ),
             (
-                Part::setting(Some("b"), "x"),
+                FilePart::setting(Some("b"), "x"),
                 "x=0\n[a]\nx=1\n[b]\n;x=2\nx = 3\n",
                 "x=0\n[a]\nx=1\n[b]\n;x=2\n",
             ),
-            (Part::setting(None, "x"), "x=0\n[a]\nx=1\n", "[a]\nx=1\n"),
+            (FilePart::setting(None, "x"), "x=0\n[a]\nx=1\n", "[a]\nx=1\n"),
             (
-                Part::new(PartKind::KernelParameter, "vm.a", "", ""),
+                FilePart::new(FilePartKind::KernelParameter, "vm.a", "", ""),
                 "vm/a = 1\nvm.ab=2\n",
                 "vm.ab=2\n",
             ),
-            (Part::new(PartKind::Password, "ann", "", ""), "ann:x\nanne:y\n", "anne:y\n"),
-            (Part::new(PartKind::Section, "a", "", ""), "[a]\nx=1\n\n[b]\ny=2\n", "[b]\ny=2\n"),
+            (FilePart::new(FilePartKind::Password, "ann", "", ""), "ann:x\nanne:y\n", "anne:y\n"),
+            (
+                FilePart::new(FilePartKind::Section, "a", "", ""),
+                "[a]\nx=1\n\n[b]\ny=2\n",
+                "[b]\ny=2\n",
+            ),
         ] {
             assert!(part.is_in(before), "{part:?}");
             let mut index = PartIndex::new(before);
@@ -279,7 +291,7 @@ mod tests {
 
     #[test]
     fn a_block_without_its_end_marker_is_not_found() {
-        let part = Part::block("<", ">");
+        let part = FilePart::block("<", ">");
         assert!(
             PartIndex::new(">\n<\nrest of the file\n")
                 .find(&part.kind, &digest(&part.key))

@@ -12,10 +12,10 @@ pub(super) fn keeps_content(traits: &ModuleTraits, args: &Map) -> bool {
 /// Returns true if a task sets state that the ledger does not record: a whole tree (`recurse`),
 /// `chattr` attributes or a hard link.
 pub(super) fn sets_unrecorded_state(args: &Map) -> bool {
-    let is_given = |name: &str| args.get(name).is_some_and(|value| !matches!(value, Value::Null));
+    let is_set = |name: &str| args.get(name).is_some_and(|value| !matches!(value, Value::Null));
     flag(args, "recurse") == Some(true)
-        || is_given("attributes")
-        || is_given("attr")
+        || is_set("attributes")
+        || is_set("attr")
         || state(args) == Some("hard")
 }
 
@@ -29,7 +29,7 @@ fn flag(args: &Map, name: &str) -> Option<bool> {
 
 /// Returns true for kinds that commands and packages commonly change, and that are quick to
 /// inspect.
-pub(super) fn is_local_kind(kind: &str) -> bool {
+pub(super) fn is_prone_to_side_effects(kind: &str) -> bool {
     matches!(
         kind,
         "container"

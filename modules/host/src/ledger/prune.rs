@@ -3,16 +3,16 @@
 //! Whether a resource has changed since it was recorded is checked later, immediately before its
 //! removal.
 
-use super::compare::{self, Containers};
+use super::compare::{self, PartIndexCache};
 use super::model::{
-    CRONTAB, Claim, Deployment, EDIT, Entry, Ledger, Origin, Removal, ResourceId, Status,
-    TaskRecord, TaskSummary,
+    CRONTAB_KIND, Claim, Deployment, EDIT_KIND, Ledger, Origin, RemovalPolicy, ResourceId,
+    ResourceRecord, TaskRecord, TaskStatus, TaskSummary,
 };
 use super::replay::{self, ModuleRegistry};
 use super::secret_names::MASK;
 use super::tracker::Declaration;
 use crate::Host;
-use crate::files::shown_path;
+use crate::files::display_path;
 use indexmap::IndexMap;
 use protocol::ledger::Run;
 use serde::{Deserialize, Serialize};
@@ -40,7 +40,7 @@ pub struct Orphan {
     /// True if the project created it.
     pub is_created: bool,
     pub(super) id: ResourceId,
-    pub(super) entry: Entry,
+    pub(super) entry: ResourceRecord,
     /// The recorded name of a part's container.
     pub(super) container_name: String,
     /// The task's record, without its claims.
@@ -56,16 +56,16 @@ pub struct Retention {
     /// The reason, for messages; empty if the orphan is not worth mentioning.
     pub reason: String,
     /// True if it can never be pruned, so the ledger forgets it after reporting it once.
-    pub is_final: bool,
+    pub is_permanent: bool,
 }
 
 impl Retention {
     pub(super) fn temporary(reason: impl Into<String>) -> Retention {
-        Retention { reason: reason.into(), is_final: false }
+        Retention { reason: reason.into(), is_permanent: false }
     }
 
     pub(super) fn permanent(reason: impl Into<String>) -> Retention {
-        Retention { reason: reason.into(), is_final: true }
+        Retention { reason: reason.into(), is_permanent: true }
     }
 }
 
@@ -102,12 +102,12 @@ impl Orphan {
             }
             // Removing a part first would make its file look changed.
             ("file" | "link", _)
-                if self.entry.removal != Removal::IfEmpty && self.entry.account.is_none() =>
+                if self.entry.removal != RemovalPolicy::IfEmpty && self.entry.account.is_none() =>
             {
                 2
             }
             _ if self.id.container().is_some() => 3,
-            (CRONTAB, _) => 4,
+            (CRONTAB_KIND, _) => 4,
             ("user", _) => 5,
             ("directory", Some(path)) => return (7, std::cmp::Reverse(path.components().count())),
             (_, Some(_)) => 6,
@@ -120,7 +120,7 @@ impl Orphan {
 }
 
 /// What the tasks of one deployment need on the host, directly or indirectly.
-pub(super) struct Needs<'a> {
+pub(super) struct RequiredResources<'a> {
     deployment: &'a Deployment,
     ids: HashSet<&'a ResourceId>,
     whole_files: HashSet<&'a ResourceId>,
@@ -131,9 +131,12 @@ pub(super) struct Needs<'a> {
     occupied: HashMap<&'a ResourceId, HashSet<usize>>,
 }
 
-impl<'a> Needs<'a> {
-    fn new(deployment: &'a Deployment, tasks: impl Iterator<Item = &'a TaskRecord>) -> Needs<'a> {
-        let mut needs = Needs {
+impl<'a> RequiredResources<'a> {
+    fn new(
+        deployment: &'a Deployment,
+        tasks: impl Iterator<Item = &'a TaskRecord>,
+    ) -> RequiredResources<'a> {
+        let mut needs = RequiredResources {
             deployment,
             ids: HashSet::new(),
             whole_files: HashSet::new(),
@@ -145,18 +148,20 @@ impl<'a> Needs<'a> {
         let is_present =
             |claim: &&Claim| deployment.resources.get(&claim.id).is_some_and(|entry| !entry.absent);
         for claim in tasks.flat_map(|task| &task.claims).filter(is_present) {
-            needs.whole_files.extend(claim.aspects.content.then_some(&claim.id));
+            needs.whole_files.extend(claim.managed_properties.content.then_some(&claim.id));
             if !needs.ids.insert(&claim.id) {
                 continue;
             }
             if let Some(container) = claim.id.container() {
                 needs.parts.entry(container).or_default().push(&claim.id);
             } else if let Some(path) = claim.id.path() {
-                let new = path
+                let new_parents = path
                     .ancestors()
                     .skip(1)
                     .take_while(|parent| !needs.parent_directories.contains(*parent));
-                needs.parent_directories.extend(new.map(Path::to_path_buf).collect::<Vec<_>>());
+                needs
+                    .parent_directories
+                    .extend(new_parents.map(Path::to_path_buf).collect::<Vec<_>>());
                 needs
                     .paths_by_name
                     .entry(path.file_name().unwrap_or_default().to_owned())
@@ -168,10 +173,10 @@ impl<'a> Needs<'a> {
     }
 
     /// Returns what the current and the skipped tasks of a deployment need.
-    pub(super) fn of_remaining_tasks(deployment: &'a Deployment) -> Needs<'a> {
-        Needs::new(
+    pub(super) fn of_remaining_tasks(deployment: &'a Deployment) -> RequiredResources<'a> {
+        RequiredResources::new(
             deployment,
-            deployment.tasks.iter().filter(|task| !matches!(task.status, Status::Dropped(_))),
+            deployment.tasks.iter().filter(|task| !matches!(task.status, TaskStatus::Dropped(_))),
         )
     }
 
@@ -179,7 +184,7 @@ impl<'a> Needs<'a> {
     pub(super) fn requires(
         &mut self,
         host: &mut Host,
-        containers: &mut Containers,
+        containers: &mut PartIndexCache,
         owner: &Deployment,
         id: &ResourceId,
     ) -> bool {
@@ -188,7 +193,7 @@ impl<'a> Needs<'a> {
         }
         if let Some(path) = id.path() {
             // A bind mount gives a directory a second path that no link reveals.
-            let directory = |path: &Path| {
+            let parent_id = |path: &Path| {
                 std::fs::metadata(path.parent()?).ok().map(|stat| (stat.dev(), stat.ino()))
             };
             let mut same_name_paths = self
@@ -197,10 +202,10 @@ impl<'a> Needs<'a> {
                 .into_iter()
                 .flatten()
                 .peekable();
-            let parent_inode = same_name_paths.peek().and_then(|_| directory(&path));
+            let parent_inode = same_name_paths.peek().and_then(|_| parent_id(&path));
             return self.parent_directories.contains(&path)
                 || parent_inode.is_some()
-                    && same_name_paths.any(|other| directory(other) == parent_inode);
+                    && same_name_paths.any(|other| parent_id(other) == parent_inode);
         }
         let Some(container) = id.container() else { return false };
         let Some((&container, parts)) =
@@ -225,15 +230,15 @@ impl<'a> Needs<'a> {
 }
 
 /// The search for the orphans of one deployment.
-struct Search<'a> {
+struct OrphanSearch<'a> {
     ledger: &'a Ledger,
     run: &'a Run,
     deployment: &'a Deployment,
     declarations: &'a [Declaration],
-    containers: Containers,
-    declared: Needs<'a>,
-    skipped: Needs<'a>,
-    other_deployments: Vec<Needs<'a>>,
+    containers: PartIndexCache,
+    declared: RequiredResources<'a>,
+    skipped: RequiredResources<'a>,
+    other_deployments: Vec<RequiredResources<'a>>,
     /// The links that declared paths resolve through, and the targets of declared links.
     link_targets: HashSet<ResourceId>,
 }
@@ -251,7 +256,8 @@ impl Ledger {
     ) -> Vec<Orphan> {
         let deployment = &self.deployments[index];
         let mut claimants: IndexMap<&ResourceId, Vec<(&TaskRecord, &Claim)>> = IndexMap::new();
-        for task in deployment.tasks.iter().rev().filter(|task| task.status != Status::Declared) {
+        for task in deployment.tasks.iter().rev().filter(|task| task.status != TaskStatus::Declared)
+        {
             task.claims
                 .iter()
                 .rev()
@@ -262,23 +268,28 @@ impl Ledger {
         }
         let other_deployments =
             self.deployments.iter().filter(|other| !std::ptr::eq(*other, deployment));
-        let mut search = Search {
+        let mut search = OrphanSearch {
             ledger: self,
             run,
             deployment,
             declarations,
-            containers: Containers::default(),
-            declared: Needs::new(deployment, deployment.declared_tasks()),
-            skipped: Needs::new(
+            containers: PartIndexCache::default(),
+            declared: RequiredResources::new(deployment, deployment.declared_tasks()),
+            skipped: RequiredResources::new(
                 deployment,
-                deployment.tasks.iter().filter(|task| matches!(task.status, Status::Skipped(_))),
+                deployment
+                    .tasks
+                    .iter()
+                    .filter(|task| matches!(task.status, TaskStatus::Skipped(_))),
             ),
-            other_deployments: other_deployments.map(Needs::of_remaining_tasks).collect(),
+            other_deployments: other_deployments
+                .map(RequiredResources::of_remaining_tasks)
+                .collect(),
             link_targets: link_targets(host, deployment, declarations),
         };
         let mut orphans: Vec<Orphan> = claimants
             .iter()
-            .filter_map(|(id, claims)| search.orphan(host, modules, id, claims))
+            .filter_map(|(id, claims)| search.describe_orphan(host, modules, id, claims))
             .collect();
         let unit_files = orphans
             .iter()
@@ -319,10 +330,10 @@ fn link_targets(
     ids
 }
 
-impl Search<'_> {
+impl OrphanSearch<'_> {
     /// Describes a resource that the run did not declare. Returns `None` if it no longer exists, a
     /// current task needs it, or it is not worth reporting.
-    fn orphan(
+    fn describe_orphan(
         &mut self,
         host: &mut Host,
         modules: ModuleRegistry<'_>,
@@ -363,7 +374,7 @@ impl Search<'_> {
             handlers: handlers.into_iter().cloned().collect(),
             retention,
             is_companion,
-            is_created: entry.origin == Origin::Created && entry.kind != EDIT,
+            is_created: entry.origin == Origin::Created && entry.kind != EDIT_KIND,
             id: id.clone(),
             entry: entry.clone(),
             container_name: container.map(|(_, entry)| entry.name.clone()).unwrap_or_default(),
@@ -372,8 +383,13 @@ impl Search<'_> {
                 args: task.args.clone().filter(|_| needs_arguments && entry.kind != "package"),
                 environment: task.environment.clone(),
                 directory: task.directory.clone(),
-                declarer: task.declarer.clone(),
-                accepted: task.accepted.iter().filter(|_| needs_arguments).cloned().collect(),
+                task_id: task.task_id.clone(),
+                accepted_differences: task
+                    .accepted_differences
+                    .iter()
+                    .filter(|_| needs_arguments)
+                    .cloned()
+                    .collect(),
                 ..TaskRecord::default()
             },
             is_unit_declared: unit.is_some_and(|unit| {
@@ -388,7 +404,7 @@ impl Search<'_> {
         host: &mut Host,
         modules: ModuleRegistry<'_>,
         id: &ResourceId,
-        entry: &Entry,
+        entry: &ResourceRecord,
         task: &TaskRecord,
     ) -> Option<Retention> {
         let deployment = self.deployment;
@@ -436,13 +452,13 @@ impl Search<'_> {
         }
         let traits = (modules.traits)(&task.module);
         match entry.kind.as_str() {
-            "user" | "group" | CRONTAB => None,
+            "user" | "group" | CRONTAB_KIND => None,
             "package" if traits.installs_packages => package_retention(host, entry, task),
             _ if id.is_named() && traits.prune_argument.is_none() => cannot_undo(),
             _ if id.is_named() => task.args.is_none().then(|| {
                 Retention::permanent("its arguments are secret, so they were not recorded")
             }),
-            _ if id.is_path() && entry.removal == Removal::Never => cannot_undo(),
+            _ if id.is_path() && entry.removal == RemovalPolicy::Never => cannot_undo(),
             _ if self.link_targets.contains(id) => {
                 Some(Retention::temporary("a declared path depends on it through a symlink"))
             }
@@ -455,10 +471,13 @@ impl Search<'_> {
     /// Returns true if the task may belong to another project of the same name.
     fn is_from_other_clone(&self, task: &TaskRecord) -> bool {
         let Some(current_clone) = &self.run.clone else { return false };
-        match &task.clone {
+        match &task.clone_id {
             Some(clone) => !clone.is_empty() && clone != current_clone,
             // The first release recorded only the user.
-            None => self.ledger.run(&task.set).is_some_and(|past| past.by != self.run.by),
+            None => self
+                .ledger
+                .find_run(&task.last_changing_run)
+                .is_some_and(|past| past.by != self.run.by),
         }
     }
 
@@ -490,11 +509,11 @@ impl Search<'_> {
         let restores = |declaration: &&Declaration| {
             let Some(args) = declaration.task.arguments() else { return id == file };
             let overlay = host.overlay.clone();
-            host.begin(false, Vec::new());
+            host.begin_module_run(false, Vec::new());
             let is_restored = super::removal::delete(host, id, &path, "").is_ok()
                 && replay::plan(host, modules, &declaration.task, &declaration.task.module, &args)
                     .is_ok()
-                && Containers::default().may_exist(host, self.deployment, id, entry);
+                && PartIndexCache::default().may_exist(host, self.deployment, id, entry);
             host.overlay = overlay;
             is_restored
         };
@@ -507,21 +526,26 @@ impl Search<'_> {
 }
 
 /// Returns why a package must be kept, if the ledger does not identify it reliably.
-fn package_retention(host: &mut Host, entry: &Entry, task: &TaskRecord) -> Option<Retention> {
+fn package_retention(
+    host: &mut Host,
+    entry: &ResourceRecord,
+    task: &TaskRecord,
+) -> Option<Retention> {
     if entry.name.contains(MASK) {
         return Some(Retention::permanent("its name is secret, so it was not recorded"));
     }
-    let ambiguous = host.packages().of_unclear_architecture(task.version1_resources.as_deref()?);
+    let ambiguous =
+        host.packages().ambiguous_architecture_resources(task.version1_resources.as_deref()?);
     let is_ambiguous = ambiguous.iter().any(|resource| resource.name == entry.name);
     is_ambiguous.then(|| Retention::permanent("the ledger does not record its architecture"))
 }
 
 /// Returns the name to remove a resource by: the name in its task, unless that now resolves
 /// elsewhere or was masked.
-fn change_name(host: &mut Host, (id, entry): (&ResourceId, &Entry)) -> String {
+fn change_name(host: &mut Host, (id, entry): (&ResourceId, &ResourceRecord)) -> String {
     match id.path() {
         Some(path) if resolves_to(host, &entry.name, &path) => entry.name.clone(),
-        Some(path) => shown_path(&path),
+        Some(path) => display_path(&path),
         None if entry.name.contains(MASK) => compare::account_name(host, id, &entry.name)
             .ok()
             .flatten()

@@ -6,10 +6,10 @@
 use super::model::Commit;
 use super::prune::Orphan;
 use super::skipped::SkippedTasks;
-use super::undo::{Recording, StepRequest};
+use super::undo::{StepRequest, UndoRecording};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use protocol::ledger::{Known, Name, Run};
+use protocol::ledger::{OwnerOverlap, Run, TaskOwner};
 use protocol::messages::{Request, Response, Status};
 use protocol::value::Value;
 use serde::de::DeserializeOwned;
@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const QUERY_ARGUMENT: &str = "_ledger";
 /// Present if the query may run any module.
 const FULL_AGENT_ARGUMENT: &str = "_ledger_runs_modules";
-const ANSWER: &str = "ledger";
+const ANSWER_KEY: &str = "ledger";
 
 /// A query or update of one user's ledger.
 #[derive(Debug, Serialize, Deserialize)]
@@ -38,7 +38,7 @@ pub enum Query {
     /// Removes the orphans of one task, and returns a [`KeptResource`] for each one that is kept.
     Remove {
         /// The project and the inventory host.
-        owner: Name,
+        owner: TaskOwner,
         /// The orphans.
         orphans: Vec<Orphan>,
         /// Whether packages are removed too.
@@ -49,7 +49,7 @@ pub enum Query {
     /// Supplies the run report for the `Close` message that follows.
     Finish(RunReport),
     /// Returns the [`UndoHistory`](super::undo::UndoHistory) of a project on an inventory host.
-    UndoHistory(Name),
+    UndoHistory(TaskOwner),
     /// Plans or performs a step of an undo, and returns its [`StepAnswer`](super::undo::StepAnswer).
     Undo(StepRequest),
 }
@@ -80,7 +80,7 @@ pub struct RunReport {
     pub role: Option<String>,
     /// The run under which undo data is kept.
     #[serde(default)]
-    pub recording: Option<Recording>,
+    pub recording: Option<UndoRecording>,
     /// The tasks whose effects no agent could record for an undo, each with the reason.
     #[serde(default)]
     pub irreversible: Vec<(String, String)>,
@@ -112,9 +112,9 @@ pub struct Inspection {
     /// unless the run is complete.
     pub orphans: Vec<Orphan>,
     /// How many resources the project had before the run.
-    pub managed: usize,
+    pub managed_count: usize,
     /// Other names under which the ledger has the run's tasks.
-    pub similar: Vec<Known>,
+    pub similar_deployments: Vec<OwnerOverlap>,
     /// The users that the project's tasks have ever become.
     pub users: BTreeSet<String>,
     /// Warnings about resources that another project declares differently.
@@ -127,7 +127,7 @@ pub struct Inspection {
     pub secrets: Vec<String>,
     /// The other projects and host names that have resources in the ledger.
     #[serde(default)]
-    pub other_names: Vec<Name>,
+    pub other_names: Vec<TaskOwner>,
     /// The roles whose tasks have resources of the project.
     #[serde(default)]
     pub roles: BTreeSet<String>,
@@ -205,13 +205,13 @@ impl Query {
         match &response.status {
             Status::Failed(failure) => Err(failure.message.clone()),
             Status::Unknown(why) => Err(why.clone()),
-            _ => decode(response.returns.get(ANSWER)),
+            _ => decode(response.returns.get(ANSWER_KEY)),
         }
     }
 
     /// Extracts the answer from a response, even if the request has failed or is incomplete.
     pub fn partial_answer<T: DeserializeOwned>(response: &Response) -> Option<T> {
-        decode(response.returns.get(ANSWER)).ok()
+        decode(response.returns.get(ANSWER_KEY)).ok()
     }
 
     pub(super) fn of(request: &Request) -> Result<Query, String> {
@@ -220,7 +220,7 @@ impl Query {
 }
 
 pub(super) fn with_answer(mut response: Response, answer: &impl Serialize) -> Response {
-    response.returns.insert(ANSWER.into(), encode(answer));
+    response.returns.insert(ANSWER_KEY.into(), encode(answer));
     response
 }
 

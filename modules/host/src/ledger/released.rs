@@ -3,8 +3,8 @@
 
 use crate::ledger::{storage, version1};
 use protocol::change::{Action, Change};
-use protocol::ledger::{Ledger, Resource, Run, Seen, Task, Undone};
-use protocol::messages::Undeclared;
+use protocol::ledger::{ExecutedTask, Ledger, Resource, Run, Task, UndoneTask};
+use protocol::messages::UndeclaredResources;
 use std::os::unix::fs::MetadataExt;
 
 /// Reads this user's ledger of managed resources; empty if there is none.
@@ -26,17 +26,17 @@ pub fn is_kept_by_root() -> bool {
 ///
 /// # Errors
 /// Returns the path and the reason if the ledger cannot be written.
-pub fn close(run: Run, seen: Vec<Seen>, undone: &[Undone]) -> Result<(), String> {
+pub fn close(run: Run, seen: Vec<ExecutedTask>, undone: &[UndoneTask]) -> Result<(), String> {
     storage::record_past_run(
         run,
-        &seen.into_iter().map(version1::declaration_of).collect::<Vec<_>>(),
+        &seen.into_iter().map(version1::declaration_from_version1).collect::<Vec<_>>(),
         undone,
     )
 }
 
 /// Returns the ledger's tasks and resources that the project would not declare any more if the run
 /// ended with the tasks `seen`. The ledger is not changed.
-pub fn undeclared(user: &str, run: &Run, seen: Vec<Seen>) -> Undeclared {
+pub fn undeclared(user: &str, run: &Run, seen: Vec<ExecutedTask>) -> UndeclaredResources {
     let (ledger, damaged) = match read() {
         Ok(ledger) => (ledger, None),
         Err(why) => (Ledger::default(), Some(why)),
@@ -59,8 +59,8 @@ pub fn undeclared(user: &str, run: &Run, seen: Vec<Seen>) -> Undeclared {
         .filter(|resource| !resource.absent)
         .count();
     let (known, names) =
-        (ledger.tasks.iter().filter(belongs_to_run).count(), ledger.other_names(run, &seen));
-    let (tasks, others) = ledger.clone().undeclared(run, seen);
+        (ledger.tasks.iter().filter(belongs_to_run).count(), ledger.overlapping_owners(run, &seen));
+    let (tasks, others) = ledger.clone().find_undeclared(run, seen);
     let (doubtful, tasks): (Vec<Task>, Vec<Task>) =
         tasks.into_iter().partition(|task| ledger.may_belong_to_other_project(run, task));
     let created_resources = |tasks: &[Task]| {
@@ -72,7 +72,7 @@ pub fn undeclared(user: &str, run: &Run, seen: Vec<Seen>) -> Undeclared {
             .collect()
     };
     let (left, doubtful) = (created_resources(&tasks), created_resources(&doubtful));
-    Undeclared {
+    UndeclaredResources {
         user: user.to_owned(),
         tasks,
         others,
@@ -88,10 +88,10 @@ pub fn undeclared(user: &str, run: &Run, seen: Vec<Seen>) -> Undeclared {
 
 /// Returns the ledger's project and host names, in the `names` field of an otherwise empty
 /// response.
-pub fn names(user: &str) -> Undeclared {
+pub fn names(user: &str) -> UndeclaredResources {
     // An unreadable ledger has no names to adopt.
-    let names = storage::read().map(|ledger| ledger.names()).unwrap_or_default();
-    Undeclared { user: user.to_owned(), names, ..Undeclared::default() }
+    let names = storage::read().map(|ledger| ledger.deployment_names()).unwrap_or_default();
+    UndeclaredResources { user: user.to_owned(), names, ..UndeclaredResources::default() }
 }
 
 /// Returns true if a created resource still exists. Only paths are checked on the host.
@@ -106,7 +106,7 @@ fn still_exists(resource: &Resource) -> bool {
 /// # Errors
 /// Returns the path and the reason if the ledger cannot be written.
 pub fn rename(project: &str, to: Option<&str>) -> Result<usize, String> {
-    storage::rename(project, to)
+    storage::rename_project(project, to)
 }
 
 /// Drops content differences from the changes of a task replayed from the ledger, for files that

@@ -1,20 +1,20 @@
 //! Removes orphans, unless they have changed since the project recorded them.
 
 use super::compare;
-use super::model::{CRONTAB, Removal, ResourceId};
+use super::model::{CRONTAB_KIND, RemovalPolicy, ResourceId};
 use super::prune::{Orphan, Retention, resolves_to};
 use super::replay::{self, ModuleRegistry};
 use crate::Host;
 use crate::accounts::parse_group;
 use crate::files::edit::crontabs::Crontab;
-use crate::files::{Content, Desired, Entry, FileKind, encoding};
+use crate::files::{Content, DesiredPath, Entry, FileKind, encoding};
 use crate::services::systemd::Scope;
 use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 use std::path::Path;
 
-const CHANGED: &str = "it was changed since the last apply";
+const CHANGED_REASON: &str = "it was changed since the last apply";
 /// The maximum number of entries to list when a non-empty directory is kept.
 const MAX_NAMED_ENTRIES: usize = 3;
 const UNIT_DIRECTORIES: [&str; 4] = [
@@ -26,14 +26,14 @@ const UNIT_DIRECTORIES: [&str; 4] = [
 
 /// What to do with an orphan.
 #[derive(Clone)]
-pub(super) enum Step {
+pub(super) enum RemovalStep {
     Keep(Retention),
     /// Check a path or part against its record, and remove it.
     Delete,
     /// Run this module.
     Run(String, Map),
     /// Another step removes it.
-    Included,
+    RemovedByOtherStep,
 }
 
 /// Returns the name of the system unit that a file defines.
@@ -58,21 +58,21 @@ pub(super) fn prepare(
     modules: ModuleRegistry<'_>,
     orphans: &[Orphan],
     removes_packages: bool,
-) -> Result<Vec<Step>, ModuleError> {
+) -> Result<Vec<RemovalStep>, ModuleError> {
     let mut steps = Vec::new();
     for orphan in orphans {
         steps.push(match (&orphan.retention, orphan.entry.kind.as_str()) {
-            (Some(retention), _) => Step::Keep(retention.clone()),
-            (None, "package") if removes_packages => Step::Included,
-            (None, "package") => {
-                Step::Keep(Retention::temporary("packages are removed with `--prune-packages`"))
-            }
+            (Some(retention), _) => RemovalStep::Keep(retention.clone()),
+            (None, "package") if removes_packages => RemovalStep::RemovedByOtherStep,
+            (None, "package") => RemovalStep::Keep(Retention::temporary(
+                "packages are removed with `--prune-packages`",
+            )),
             (None, "user") => prepare_user(host, orphan)?,
             (None, "group") => prepare_group(host, orphan)?,
-            (None, kind) if kind != CRONTAB && orphan.id.is_named() => {
-                prepare_inverse(host, modules, orphan, orphans)
+            (None, kind) if kind != CRONTAB_KIND && orphan.id.is_named() => {
+                prepare_module_removal(host, modules, orphan, orphans)
             }
-            (None, _) => Step::Delete,
+            (None, _) => RemovalStep::Delete,
         });
     }
     prepare_packages(host, modules, orphans, &mut steps);
@@ -81,7 +81,7 @@ pub(super) fn prepare(
     {
         // The profile is the better record of a user. A container that has merely stopped still
         // counts as unchanged.
-        if matches!(step, Step::Run(..)) && orphan.entry.profile.is_none() {
+        if matches!(step, RemovalStep::Run(..)) && orphan.entry.profile.is_none() {
             let is_edit = |change: &Change| {
                 change.action != Action::Create
                     && change.name == orphan.change_name
@@ -90,7 +90,7 @@ pub(super) fn prepare(
             if replay::differences(host, modules, &orphan.record)
                 .is_some_and(|changes| changes.is_ok_and(|all| all.iter().any(is_edit)))
             {
-                *step = Step::Keep(Retention::temporary(CHANGED));
+                *step = RemovalStep::Keep(Retention::temporary(CHANGED_REASON));
             }
         }
     }
@@ -98,16 +98,12 @@ pub(super) fn prepare(
 }
 
 /// Prepares to remove a user, unless the account was modified or has joined another group.
-fn prepare_user(host: &mut Host, orphan: &Orphan) -> Result<Step, ModuleError> {
-    let now = compare::profile(host, &orphan.change_name)?;
-    if orphan
-        .entry
-        .profile
-        .as_ref()
-        .zip(now)
-        .is_some_and(|(old, now)| old.fields != now.fields || !now.groups.is_subset(&old.groups))
-    {
-        return Ok(Step::Keep(Retention::temporary(CHANGED)));
+fn prepare_user(host: &mut Host, orphan: &Orphan) -> Result<RemovalStep, ModuleError> {
+    let current = compare::user_profile(host, &orphan.change_name)?;
+    if orphan.entry.profile.as_ref().zip(current).is_some_and(|(old, current)| {
+        old.fields != current.fields || !current.groups.is_subset(&old.groups)
+    }) {
+        return Ok(RemovalStep::Keep(Retention::temporary(CHANGED_REASON)));
     }
     let mut args = removal_arguments(&*orphan.change_name);
     args.extend(
@@ -117,20 +113,20 @@ fn prepare_user(host: &mut Host, orphan: &Orphan) -> Result<Step, ModuleError> {
             .and_then(|args| args.get("local").cloned())
             .map(|local| ("local".into(), local)),
     );
-    Ok(Step::Run("user".into(), args))
+    Ok(RemovalStep::Run("user".into(), args))
 }
 
-fn prepare_group(host: &mut Host, orphan: &Orphan) -> Result<Step, ModuleError> {
+fn prepare_group(host: &mut Host, orphan: &Orphan) -> Result<RemovalStep, ModuleError> {
     if has_members(host, &orphan.change_name)? {
-        return Ok(Step::Keep(Retention::temporary("it still has members")));
+        return Ok(RemovalStep::Keep(Retention::temporary("it still has members")));
     }
-    Ok(Step::Run("group".into(), removal_arguments(&*orphan.change_name)))
+    Ok(RemovalStep::Run("group".into(), removal_arguments(&*orphan.change_name)))
 }
 
 /// Returns true if a group is the primary or a supplementary group of any user.
 pub(super) fn has_members(host: &mut Host, name: &str) -> Result<bool, ModuleError> {
     let read = |host: &mut Host, file| {
-        Ok::<_, ModuleError>(encoding::lossless(
+        Ok::<_, ModuleError>(encoding::decode_lossless(
             &host.files().read_if_exists(Path::new(file))?.unwrap_or_default(),
         ))
     };
@@ -157,17 +153,17 @@ pub(super) fn has_members(host: &mut Host, name: &str) -> Result<bool, ModuleErr
 
 /// Prepares to run the task with its module's removal argument, such as `state: absent`, provided
 /// that this changes nothing but the `orphans`.
-fn prepare_inverse(
+fn prepare_module_removal(
     host: &mut Host,
     modules: ModuleRegistry<'_>,
     orphan: &Orphan,
     orphans: &[Orphan],
-) -> Step {
+) -> RemovalStep {
     let module = &orphan.record.module;
     let Some((mut args, (name, value))) =
         orphan.record.arguments().zip((modules.traits)(module).prune_argument)
     else {
-        return Step::Keep(Retention::permanent(format!(
+        return RemovalStep::Keep(Retention::permanent(format!(
             "prune cannot undo the module `{module}`"
         )));
     };
@@ -191,10 +187,10 @@ fn prepare_inverse(
     };
     match replay::simulate(host, modules, &orphan.record, module, &args) {
         Ok(changes) if !changes.iter().all(is_removable) => {
-            Step::Keep(Retention::temporary("removing it would change other resources"))
+            RemovalStep::Keep(Retention::temporary("removing it would change other resources"))
         }
         // If the module fails, its real run reports that.
-        _ => Step::Run(module.clone(), args),
+        _ => RemovalStep::Run(module.clone(), args),
     }
 }
 
@@ -203,13 +199,14 @@ fn prepare_packages(
     host: &mut Host,
     modules: ModuleRegistry<'_>,
     orphans: &[Orphan],
-    steps: &mut [Step],
+    steps: &mut [RemovalStep],
 ) {
-    let all: Vec<usize> =
-        (0..orphans.len()).filter(|at| matches!(steps[*at], Step::Included)).collect();
+    let all: Vec<usize> = (0..orphans.len())
+        .filter(|at| matches!(steps[*at], RemovalStep::RemovedByOtherStep))
+        .collect();
     let primary: Vec<usize> = all.iter().copied().filter(|at| !orphans[*at].is_companion).collect();
     for at in &all {
-        steps[*at] = Step::Keep(Retention::temporary("another package depends on it"));
+        steps[*at] = RemovalStep::Keep(Retention::temporary("another package depends on it"));
     }
     for selection in [all, primary] {
         let Some(&first) = selection.first() else { continue };
@@ -233,8 +230,8 @@ fn prepare_packages(
         if replay::simulate(host, modules, record, &record.module, &args)
             .map_or(true, |changes| changes.iter().all(|change| is_selected(change, &changes)))
         {
-            selection.iter().for_each(|at| steps[*at] = Step::Included);
-            steps[first] = Step::Run(record.module.clone(), args);
+            selection.iter().for_each(|at| steps[*at] = RemovalStep::RemovedByOtherStep);
+            steps[first] = RemovalStep::Run(record.module.clone(), args);
             return;
         }
     }
@@ -245,23 +242,23 @@ pub(super) fn perform(
     host: &mut Host,
     modules: ModuleRegistry<'_>,
     orphan: &Orphan,
-    step: &Step,
+    step: &RemovalStep,
 ) -> Result<Option<Retention>, ModuleError> {
     match step {
-        Step::Keep(retention) => Ok(Some(retention.clone())),
-        Step::Included => Ok(None),
-        Step::Run(module, args) => {
+        RemovalStep::Keep(retention) => Ok(Some(retention.clone())),
+        RemovalStep::RemovedByOtherStep => Ok(None),
+        RemovalStep::Run(module, args) => {
             if let Some(user) = orphan.user().filter(|_| host.has_program("crontab"))
                 && host
-                    .crontab(&Crontab::User(Some(user.to_owned())))
+                    .read_crontab(&Crontab::User(Some(user.to_owned())))
                     .is_ok_and(|text| !text.trim().is_empty())
             {
                 host.warn(format!("the crontab of the removed user {user} is kept: it has entries that this project did not create"));
             }
             (modules.run)(host, module, args).map(|_| None)
         }
-        Step::Delete if orphan.id.container().is_some() => remove_part(host, orphan),
-        Step::Delete => match orphan.id.path() {
+        RemovalStep::Delete if orphan.id.container().is_some() => remove_part(host, orphan),
+        RemovalStep::Delete => match orphan.id.path() {
             Some(path) => remove_path(host, modules, orphan, &path),
             None => remove_crontab(host, orphan),
         },
@@ -269,7 +266,7 @@ pub(super) fn perform(
 }
 
 /// Returns the path to pass to `Files::converge`, which names its change after it.
-fn display_path<'a>(host: &mut Host, orphan: &'a Orphan, path: &'a Path) -> &'a Path {
+fn path_for_change<'a>(host: &mut Host, orphan: &'a Orphan, path: &'a Path) -> &'a Path {
     if resolves_to(host, &orphan.change_name, path) { Path::new(&orphan.change_name) } else { path }
 }
 
@@ -287,12 +284,12 @@ fn remove_part(host: &mut Host, orphan: &Orphan) -> Result<Option<Retention>, Mo
         .entry
         .content
         .as_ref()
-        .is_some_and(|content| content.is_text(&index.text_of(&ranges)))
+        .is_some_and(|content| content.matches_text(&index.text_of(&ranges)))
     {
-        return Ok(Some(Retention::temporary(CHANGED)));
+        return Ok(Some(Retention::temporary(CHANGED_REASON)));
     }
     let path = container.path().unwrap_or_default();
-    let path = display_path(host, orphan, &path);
+    let path = path_for_change(host, orphan, &path);
     if orphan.entry.secret {
         host.with_hidden_content("(without a secret entry)", |host| {
             delete(host, &orphan.id, path, &orphan.container_name)
@@ -313,7 +310,7 @@ pub(super) fn delete(
     let ResourceId::Part { container, kind, key } = id else {
         return host
             .files()
-            .converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })
+            .converge(path, &DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() })
             .map(drop);
     };
     let Some(mut index) = compare::read_container(host, container, container_name)? else {
@@ -322,22 +319,22 @@ pub(super) fn delete(
     let ranges = index.find(kind, key);
     let text = index.with_part(&ranges, None);
     if container.is_path() {
-        let entry = Some(Entry::File(Content::of(encoding::restored(&text))));
+        let entry = Some(Entry::File(Content::of(encoding::to_raw_bytes(&text))));
         return host
             .files()
-            .converge(path, &Desired { entry, follow: true, ..Desired::default() })
+            .converge(path, &DesiredPath { entry, follow: true, ..DesiredPath::default() })
             .map(drop);
     }
-    let crontab = compare::crontab(host, container, container_name)?;
+    let crontab = compare::resolve_crontab(host, container, container_name)?;
     crontab.map(|crontab| host.converge_crontab(&crontab, &text, false)).transpose().map(drop)
 }
 
 /// Removes a crontab if it is empty. Returns the reason if it is kept.
 fn remove_crontab(host: &mut Host, orphan: &Orphan) -> Result<Option<Retention>, ModuleError> {
-    let Some(crontab) = compare::crontab(host, &orphan.id, &orphan.entry.name)? else {
+    let Some(crontab) = compare::resolve_crontab(host, &orphan.id, &orphan.entry.name)? else {
         return Ok(None);
     };
-    if !host.crontab(&crontab)?.trim().is_empty() {
+    if !host.read_crontab(&crontab)?.trim().is_empty() {
         return Ok(Some(Retention::temporary("it has other entries")));
     }
     host.remove_empty_crontab(&crontab).map(|()| None)
@@ -354,7 +351,7 @@ fn remove_path(
     if let Some(reason) = reason_to_keep(host, orphan, path)? {
         return Ok(Some(Retention::temporary(reason)));
     }
-    let path_as_written = display_path(host, orphan, path);
+    let path_as_written = path_for_change(host, orphan, path);
     let is_from_unit_module =
         orphan.record.module == "systemd_unit" && orphan.record.args.is_some();
     let unit = unit_name(path).filter(|_| orphan.entry.kind != "directory" && host.runs_systemd());
@@ -371,7 +368,7 @@ fn remove_path(
             if orphan.is_unit_declared || unit.contains("@.") || orphan.entry.kind == "link" =>
         {
             delete(host, &orphan.id, path_as_written, "")?;
-            host.units(Scope::System).reload_manager()?;
+            host.units(Scope::System).daemon_reload_if_needed()?;
         }
         (None, Some(unit)) => {
             let mut args = removal_arguments(unit);
@@ -395,8 +392,8 @@ fn reason_to_keep(
 ) -> Result<Option<String>, ModuleError> {
     let entry = &orphan.entry;
     let Some(found) = compare::stat(host, path)? else { return Ok(None) };
-    if found.kind.word() != entry.kind {
-        return Ok(Some(format!("it is a {} now", found.kind.word())));
+    if found.kind.as_str() != entry.kind {
+        return Ok(Some(format!("it is a {} now", found.kind.as_str())));
     }
     if let Some(account) = &entry.account
         && compare::account_name(host, account, "")?.is_some()
@@ -421,7 +418,7 @@ fn reason_to_keep(
             false => Some(format!("it contains {}{ellipsis}{ownership_warning}", names.join(", "))),
         });
     }
-    if entry.removal == Removal::IfEmpty {
+    if entry.removal == RemovalPolicy::IfEmpty {
         let is_empty =
             compare::read_container(host, &orphan.id, "")?.is_none_or(|text| text.is_empty());
         return Ok((!is_empty).then(|| "it has other content".to_owned()));
@@ -431,5 +428,5 @@ fn reason_to_keep(
         .as_ref()
         .map(|content| compare::has_content(host, path, &found, content))
         .transpose()?;
-    Ok((is_unchanged != Some(true)).then(|| CHANGED.to_owned()))
+    Ok((is_unchanged != Some(true)).then(|| CHANGED_REASON.to_owned()))
 }

@@ -33,22 +33,22 @@ pub(super) fn plan(
     module: &str,
     args: &Map,
 ) -> Result<Vec<Change>, ModuleError> {
-    host.begin(false, task.environment.clone());
+    host.begin_module_run(false, task.environment.clone());
     host.mark_as_drift_check();
-    host.limit(TIMEOUT);
+    host.set_timeout(TIMEOUT);
     // `unseen` means that the module's return values are not used.
     (host.task.is_check_only, host.is_uncounted, host.unseen) = (true, true, true);
-    host.declarer.clone_from(&task.declarer);
-    let previous = task.directory.as_ref().and_then(|directory| {
+    host.declarer.clone_from(&task.task_id);
+    let previous_directory = task.directory.as_ref().and_then(|directory| {
         std::env::current_dir().ok().filter(|_| std::env::set_current_dir(directory).is_ok())
     });
     let result = (modules.run)(host, module, args);
-    if let Some(previous) = previous {
+    if let Some(previous) = previous_directory {
         // If the directory is gone, no task can have relied on it.
         let _ = std::env::set_current_dir(previous);
     }
-    let mut changes = host.finish();
-    host.begin(false, Vec::new());
+    let mut changes = host.finish_module_run();
+    host.begin_module_run(false, Vec::new());
     changes.retain(Change::is_persistent);
     result.map(|_| changes)
 }
@@ -68,7 +68,7 @@ pub(super) fn simulate(
 }
 
 /// Returns what a task would change now, or `None` if the ledger lacks its arguments.
-fn changes(
+fn pending_changes(
     host: &mut Host,
     modules: ModuleRegistry<'_>,
     task: &TaskRecord,
@@ -76,7 +76,7 @@ fn changes(
     Some(simulate(host, modules, task, &task.module, &task.arguments()?))
 }
 
-/// Returns the digests of the current differences, for `TaskRecord::accepted`.
+/// Returns the digests of the current differences, for `TaskRecord::accepted_differences`.
 pub(super) fn baseline(
     host: &mut Host,
     modules: ModuleRegistry<'_>,
@@ -91,11 +91,12 @@ pub(super) fn baseline(
             .map(|field| difference_digest(change, field))
             .collect::<Vec<_>>()
     };
-    changes(host, modules, task).map(|changes| Ok(changes?.iter().flat_map(digests).collect()))
+    pending_changes(host, modules, task)
+        .map(|changes| Ok(changes?.iter().flat_map(digests).collect()))
 }
 
 /// Returns what a task would change now, ignoring the differences that already existed when its run
-/// ended (`accepted`).
+/// ended (`accepted_differences`).
 pub(super) fn differences(
     host: &mut Host,
     modules: ModuleRegistry<'_>,
@@ -103,18 +104,19 @@ pub(super) fn differences(
 ) -> Option<Result<Vec<Change>, ModuleError>> {
     let is_new = |change: &mut Change| {
         if change.fields.is_empty() {
-            return !task.accepted.contains(&difference_digest(change, None));
+            return !task.accepted_differences.contains(&difference_digest(change, None));
         }
         let mut fields = std::mem::take(&mut change.fields);
         // Using a file changes its times.
         let is_time = |field: &Field| matches!(field.name.as_str(), "accessed" | "modified");
         fields.retain(|field| {
-            !is_time(field) && !task.accepted.contains(&difference_digest(change, Some(field)))
+            !is_time(field)
+                && !task.accepted_differences.contains(&difference_digest(change, Some(field)))
         });
         change.fields = fields;
         !change.fields.is_empty()
     };
-    let mut changes = changes(host, modules, task)?;
+    let mut changes = pending_changes(host, modules, task)?;
     changes.iter_mut().for_each(|changes| changes.retain_mut(is_new));
     Some(changes)
 }
@@ -125,7 +127,7 @@ fn difference_digest(change: &Change, field: Option<&Field>) -> String {
     // An edit that a later task has overridden stays overridden, whatever else changes in the file.
     let value = field
         .filter(|field| field.name != "content")
-        .map(|field| field.before.revealed().to_string());
+        .map(|field| field.before.reveal_deep().to_string());
     digest(format!(
         "{:?}",
         (change.action, &change.kind, &change.name, field.map(|field| &field.name), value)

@@ -1,22 +1,24 @@
 //! Collects what an agent declares during the current run, answers the controller's ledger queries,
 //! and writes the run into the ledger when it ends.
 
-use super::compare::Containers;
+use super::compare::PartIndexCache;
 use super::final_state::{RunActivity, positions_by_task};
-use super::journal::Steps;
+use super::journal::RunJournals;
 use super::model::{Claim, Deployment, Ledger, RecordedRun, ResourceId, digest};
-use super::prune::{Needs, Orphan};
+use super::prune::{Orphan, RequiredResources};
 use super::queries::{
     DeclaredAccounts, Inspection, KeptResource, Query, RunReport, Summary, role_of, with_answer,
 };
 use super::replay::ModuleRegistry;
 use super::secret_names::TaskSecrets;
 use super::tracker::{Declaration, TrackedTask};
-use super::undo::{LedgerRun, Recording, Restore, StepAnswer, StepRequest, UndoHistory};
+use super::undo::{
+    LedgerRun, PreparedUndoStep, StepAnswer, StepRequest, UndoHistory, UndoRecording,
+};
 use super::{conflicts, removal, storage, undo, version1};
 use crate::Host;
 use crate::state_files::{pending_handlers, store};
-use protocol::ledger::{Name, Run};
+use protocol::ledger::{Run, TaskOwner};
 use protocol::messages::{PendingHandler, Request, Response, Status};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use serde::{Deserialize, Serialize};
@@ -30,7 +32,7 @@ const MAX_RUNS_PER_PROJECT: usize = 100;
 pub struct RunLog {
     declarations: Vec<Declaration>,
     /// The orphans that were removed, or that will never be.
-    settled: Vec<(Name, ResourceId)>,
+    handled_orphans: Vec<(TaskOwner, ResourceId)>,
     report: Option<RunReport>,
     is_closed: bool,
 }
@@ -45,42 +47,49 @@ impl RunLog {
     /// order.
     fn add_declarations_of_other_agents(
         &mut self,
-        steps: &mut Steps,
+        journals: &mut RunJournals,
         run: &Run,
         has_siblings: bool,
     ) {
-        let mut all =
-            if self.is_closed { Vec::new() } else { steps.shared_declarations(run, has_siblings) };
-        if !all.is_empty() {
+        let mut declarations = if self.is_closed {
+            Vec::new()
+        } else {
+            journals.shared_declarations(run, has_siblings)
+        };
+        if !declarations.is_empty() {
             let journalled: HashSet<Option<u64>> =
-                all.iter().map(|declaration| declaration.id).collect();
-            all.extend(
+                declarations.iter().map(|declaration| declaration.id).collect();
+            declarations.extend(
                 self.declarations
                     .drain(..)
                     .filter(|declaration| !journalled.contains(&declaration.id)),
             );
-            self.declarations = all;
+            self.declarations = declarations;
         }
     }
 
     /// Returns the run's declarations as the tasks of format 1.
-    pub fn as_version1(&mut self, steps: &mut Steps, run: &Run) -> Vec<protocol::ledger::Seen> {
-        self.add_declarations_of_other_agents(steps, run, true);
-        self.declarations.iter().filter_map(version1::declaration_to_seen).collect()
+    pub fn as_version1(
+        &mut self,
+        journals: &mut RunJournals,
+        run: &Run,
+    ) -> Vec<protocol::ledger::ExecutedTask> {
+        self.add_declarations_of_other_agents(journals, run, true);
+        self.declarations.iter().filter_map(version1::declaration_to_version1).collect()
     }
 
     /// Handles a request for which `is_query` returns true.
-    pub fn answer(
+    pub fn handle_query(
         &mut self,
         host: &mut Host,
         modules: ModuleRegistry<'_>,
-        steps: &mut Steps,
+        journals: &mut RunJournals,
         request: &Request,
     ) -> Response {
         let response = Response { id: request.id, ..Response::default() };
         // This drops what earlier tasks have cached, and in an apply what check mode has simulated.
-        host.begin(request.live, Vec::new());
-        host.begin(false, Vec::new());
+        host.begin_module_run(request.live, Vec::new());
+        host.begin_module_run(false, Vec::new());
         if let Some(undo) = &request.undo {
             return self.undo_version1_task(host, modules, request, undo);
         }
@@ -91,19 +100,25 @@ impl RunLog {
                 &storage::read()?.drift(host, modules, &name, project.as_deref()),
             )),
             Query::Inspect(report) => {
-                Ok(with_answer(response, &self.inspect(host, modules, steps, &report)?))
+                Ok(with_answer(response, &self.inspect(host, modules, journals, &report)?))
             }
             Query::Needed(report, orphans) => {
-                Ok(with_answer(response, &self.needed_orphans(host, steps, &report, &orphans)?))
+                Ok(with_answer(response, &self.needed_orphans(host, journals, &report, &orphans)?))
             }
             Query::Remove { owner, orphans, removes_packages } => {
-                let (response, kept) =
-                    self.remove(host, modules, request, (&owner, &orphans), removes_packages);
+                let (response, kept) = self.remove_orphans(
+                    host,
+                    modules,
+                    request,
+                    (&owner, &orphans),
+                    removes_packages,
+                );
                 Ok(with_answer(response, &kept))
             }
-            Query::Accounts => {
-                Ok(with_answer(response, &self.accounts(&storage::read().unwrap_or_default())))
-            }
+            Query::Accounts => Ok(with_answer(
+                response,
+                &self.declared_accounts(&storage::read().unwrap_or_default()),
+            )),
             Query::UndoHistory(owner) => {
                 Ok(with_answer(response, &storage::read()?.undo_history(host, &owner)))
             }
@@ -129,27 +144,30 @@ impl RunLog {
         &mut self,
         host: &mut Host,
         modules: ModuleRegistry<'_>,
-        steps: &mut Steps,
+        journals: &mut RunJournals,
         report: &RunReport,
     ) -> Result<Inspection, String> {
         let run = &report.run;
-        self.add_declarations_of_other_agents(steps, run, report.has_several_connections);
+        self.add_declarations_of_other_agents(journals, run, report.has_several_connections);
         let mut ledger = storage::read()?;
-        let user = host.names().user_name(rustix::process::geteuid().as_raw()).unwrap_or_default();
+        let user = host
+            .account_lookup()
+            .user_name(rustix::process::geteuid().as_raw())
+            .unwrap_or_default();
         let mut inspection = Inspection {
             user,
             root_has_ledger: super::released::is_kept_by_root(),
             ..Inspection::default()
         };
         let Some(host_run) = run.hosts.first() else { return Ok(inspection) };
-        let name = Name { project: run.project.clone(), host: host_run.host.clone() };
+        let name = TaskOwner { project: run.project.clone(), host: host_run.host.clone() };
         let belongs_to_run = |other: &&Deployment| {
             [&name]
                 .into_iter()
                 .chain(&host_run.formerly)
                 .any(|n| n.project == other.project && n.host == other.host)
         };
-        inspection.managed =
+        inspection.managed_count =
             ledger.deployments.iter().filter(belongs_to_run).map(count_resources).sum();
         for deployment in
             ledger.deployments.iter().filter(|candidate| !candidate.resources.is_empty())
@@ -161,14 +179,14 @@ impl RunLog {
                     .extend(tasks.filter_map(|task| role_of(&task.name)).map(str::to_owned));
             } else {
                 let (project, host) = (deployment.project.clone(), deployment.host.clone());
-                inspection.other_names.push(Name { project, host });
+                inspection.other_names.push(TaskOwner { project, host });
             }
         }
-        inspection.similar = ledger.similar_deployments(&name, &self.declarations);
+        inspection.similar_deployments = ledger.similar_deployments(&name, &self.declarations);
         inspection.last_commit =
             ledger.last_run(&name).and_then(|recorded| recorded.commit.clone());
         ledger.merge(report, &self.declarations);
-        let index = ledger.deployment_index(&name.project, &name.host);
+        let index = ledger.find_or_add_deployment(&name.project, &name.host);
         let deployment = &ledger.deployments[index];
         inspection.users = deployment.users.union(&deployment.former_users).cloned().collect();
         inspection.conflicts = conflicts::run_conflict_warnings(host, modules, &ledger, deployment);
@@ -182,7 +200,7 @@ impl RunLog {
     }
 
     /// Returns the users that this run or a recorded task declares, or gives an SSH key.
-    fn accounts(&self, ledger: &Ledger) -> DeclaredAccounts {
+    fn declared_accounts(&self, ledger: &Ledger) -> DeclaredAccounts {
         let tasks = ledger.deployments.iter().flat_map(Deployment::declared_tasks);
         let current = self
             .declarations
@@ -209,16 +227,20 @@ impl RunLog {
     fn needed_orphans(
         &mut self,
         host: &mut Host,
-        steps: &mut Steps,
+        journals: &mut RunJournals,
         report: &RunReport,
         orphans: &[Orphan],
     ) -> Result<Vec<usize>, String> {
-        self.add_declarations_of_other_agents(steps, &report.run, report.has_several_connections);
+        self.add_declarations_of_other_agents(
+            journals,
+            &report.run,
+            report.has_several_connections,
+        );
         let mut ledger = storage::read()?;
         ledger.merge(report, &self.declarations);
-        let mut needs: Vec<Needs<'_>> =
-            ledger.deployments.iter().map(Needs::of_remaining_tasks).collect();
-        let (mut containers, unknown_owner) = (Containers::default(), Deployment::default());
+        let mut needs: Vec<RequiredResources<'_>> =
+            ledger.deployments.iter().map(RequiredResources::of_remaining_tasks).collect();
+        let (mut containers, unknown_owner) = (PartIndexCache::default(), Deployment::default());
         let mut is_needed = |orphan: &Orphan| {
             needs
                 .iter_mut()
@@ -229,16 +251,16 @@ impl RunLog {
 
     /// Plans or performs the removal of one task's orphans. Returns the response and the orphans
     /// that are kept. `request.owes` lists the handlers that a removal notifies.
-    fn remove(
+    fn remove_orphans(
         &mut self,
         host: &mut Host,
         modules: ModuleRegistry<'_>,
         request: &Request,
-        (owner, orphans): (&Name, &[Orphan]),
+        (owner, orphans): (&TaskOwner, &[Orphan]),
         removes_packages: bool,
     ) -> (Response, Vec<KeptResource>) {
         let steps = removal::prepare(host, modules, orphans, removes_packages);
-        host.begin(
+        host.begin_module_run(
             request.live,
             orphans.first().map(|orphan| orphan.record.environment.clone()).unwrap_or_default(),
         );
@@ -250,7 +272,7 @@ impl RunLog {
             .for_each(|task| host.track(task));
         let mut results = Vec::new();
         let result = steps.and_then(|steps| {
-            host.run_checked(&request.module, |host| {
+            host.run_with_review(&request.module, |host| {
                 results.clear();
                 for (orphan, step) in orphans.iter().zip(&steps) {
                     results.push(removal::perform(host, modules, orphan, step)?);
@@ -266,11 +288,12 @@ impl RunLog {
             .extend(host.take_tracked().and_then(|task| task.finish(&request.args, true, false)));
         let status = status_of(result, request.live);
         if request.live && matches!(status, Status::Done) {
-            let settled = orphans
+            let handled = orphans
                 .iter()
                 .zip(&results)
-                .filter(|(_, kept)| kept.as_ref().is_none_or(|kept| kept.is_final));
-            self.settled.extend(settled.map(|(orphan, _)| (owner.clone(), orphan.id.clone())));
+                .filter(|(_, kept)| kept.as_ref().is_none_or(|kept| kept.is_permanent));
+            self.handled_orphans
+                .extend(handled.map(|(orphan, _)| (owner.clone(), orphan.id.clone())));
         }
         let kept = results
             .into_iter()
@@ -286,17 +309,17 @@ impl RunLog {
         host: &mut Host,
         modules: ModuleRegistry<'_>,
         request: &Request,
-        undo: &protocol::messages::Undo,
+        undo: &protocol::messages::UndoRequest,
     ) -> Response {
-        let owner = Name { project: undo.task.project.clone(), host: undo.task.host.clone() };
+        let owner = TaskOwner { project: undo.task.project.clone(), host: undo.task.host.clone() };
         let orphans =
             version1::ledger_for_undo(undo).orphans(host, modules, 0, &Run::default(), &[]);
         let (response, kept) =
-            self.remove(host, modules, request, (&owner, &orphans), undo.packages);
+            self.remove_orphans(host, modules, request, (&owner, &orphans), undo.packages);
         Response {
             kept: kept
                 .into_iter()
-                .map(|kept| version1::retained(&orphans[kept.index], kept.reason))
+                .map(|kept| version1::to_retained_resource(&orphans[kept.index], kept.reason))
                 .collect(),
             ..response
         }
@@ -310,16 +333,16 @@ impl RunLog {
         &mut self,
         host: &mut Host,
         modules: ModuleRegistry<'_>,
-        steps: &mut Steps,
+        journals: &mut RunJournals,
         run: Run,
     ) -> Result<(), String> {
         self.add_declarations_of_other_agents(
-            steps,
+            journals,
             &run,
             self.report.as_ref().is_none_or(|report| report.has_several_connections),
         );
         if let Some(Err(why)) =
-            pending_handlers::place().map(|file| pending_handlers::merge_log(&file))
+            pending_handlers::file_path().map(|file| pending_handlers::merge_log(&file))
         {
             store::queue_notice(why);
         }
@@ -329,16 +352,16 @@ impl RunLog {
         let report = RunReport { run, ..log.report.unwrap_or_default() };
         let has_succeeded =
             !report.is_interrupted && report.run.hosts.iter().all(|host_run| host_run.failed == 0);
-        host.begin(true, Vec::new());
-        host.begin(false, Vec::new());
+        host.begin_module_run(true, Vec::new());
+        host.begin_module_run(false, Vec::new());
         let outcome =
             if has_succeeded { RunOutcome::Succeeded(modules) } else { RunOutcome::Failed };
         let unreachable = storage::update(|ledger| {
-            ledger.record_run(host, &report, &log.declarations, &log.settled, outcome);
+            ledger.record_run(host, &report, &log.declarations, &log.handled_orphans, outcome);
             unreachable_handlers(ledger, &report)
         })?;
         let Some((file, unreachable)) =
-            pending_handlers::place().zip(unreachable.filter(|all| !all.is_empty()))
+            pending_handlers::file_path().zip(unreachable.filter(|all| !all.is_empty()))
         else {
             return Ok(());
         };
@@ -347,7 +370,7 @@ impl RunLog {
                 "the pending handler `{handler}` will not run: its play `{play}` no longer exists"
             ));
         }
-        pending_handlers::settle(&file, &unreachable)
+        pending_handlers::remove(&file, &unreachable)
     }
 }
 
@@ -361,7 +384,7 @@ fn status_of(result: Result<Outcome, ModuleError>, is_live: bool) -> Status {
 }
 
 fn finish_module_run(host: &mut Host, request: &Request, status: Status) -> Response {
-    let changes = host.finish();
+    let changes = host.finish_module_run();
     Response {
         id: request.id,
         status,
@@ -379,13 +402,13 @@ fn undo_step(
     request: &Request,
     step: StepRequest,
 ) -> Response {
-    let restore = Restore::prepare(host, modules, step);
-    host.begin(request.live, Vec::new());
+    let restore = PreparedUndoStep::prepare(host, modules, step);
+    host.begin_module_run(request.live, Vec::new());
     host.is_awaited = false;
     host.reviewed.clone_from(&request.packages);
     request.access.iter().for_each(|run| host.enable_lockout_protection(run.clone()));
     let mut answer = StepAnswer::default();
-    let result = host.run_checked(&request.module, |host| restore.perform(host, &mut answer));
+    let result = host.run_with_review(&request.module, |host| restore.perform(host, &mut answer));
     let result = match crate::files::sync_new_files() {
         Err(error) if result.is_ok() => {
             Err(ModuleError::failed(format!("some written data was not flushed to disk: {error}")))
@@ -425,15 +448,15 @@ fn unreachable_handlers(ledger: &Ledger, report: &RunReport) -> Vec<PendingHandl
         return Vec::new();
     };
     let belongs_to_project = |pending: &PendingHandler| {
-        ledger.run(&pending.run).is_some_and(|run| run.project == report.run.project)
+        ledger.find_run(&pending.run).is_some_and(|run| run.project == report.run.project)
     };
-    let mut all = pending_handlers::known(false);
-    all.retain(|pending| {
+    let mut handlers = pending_handlers::load(false);
+    handlers.retain(|pending| {
         pending.host == host_run.host
             && !report.plays.contains(&pending.play)
             && belongs_to_project(pending)
     });
-    all
+    handlers
 }
 
 impl Ledger {
@@ -458,7 +481,7 @@ impl Ledger {
         }
     }
 
-    fn undo_history(&self, host: &mut Host, owner: &Name) -> UndoHistory {
+    fn undo_history(&self, host: &mut Host, owner: &TaskOwner) -> UndoHistory {
         let project_runs =
             self.runs.iter().filter(|recorded| recorded.run.project == owner.project);
         let recorded = project_runs.filter_map(|RecordedRun { run, is_undo, .. }| {
@@ -474,7 +497,7 @@ impl Ledger {
         });
         let user = rustix::process::geteuid();
         UndoHistory {
-            user: host.names().user_name(user.as_raw()).unwrap_or_default(),
+            user: host.account_lookup().user_name(user.as_raw()).unwrap_or_default(),
             stored: undo::stored_runs(owner),
             recorded: recorded.collect(),
             users: deployments.flat_map(|deployment| deployment.users.iter().cloned()).collect(),
@@ -483,7 +506,7 @@ impl Ledger {
         }
     }
 
-    fn last_run(&self, name: &Name) -> Option<&RecordedRun> {
+    fn last_run(&self, name: &TaskOwner) -> Option<&RecordedRun> {
         self.runs.iter().rev().find(|recorded| {
             recorded.run.project == name.project
                 && recorded.run.hosts.iter().any(|host_run| host_run.host == name.host)
@@ -498,7 +521,7 @@ impl Ledger {
         host: &mut Host,
         report: &RunReport,
         declarations: &[Declaration],
-        handled_orphans: &[(Name, ResourceId)],
+        handled_orphans: &[(TaskOwner, ResourceId)],
         outcome: RunOutcome<'_>,
     ) {
         let run = &report.run;
@@ -523,8 +546,9 @@ impl Ledger {
         for (index, positions) in self.merge(report, declarations) {
             let deployment = &mut self.deployments[index];
             let positions = positions_by_task(deployment, &positions);
-            let is_this_deployment =
-                |name: &Name| name.project == deployment.project && name.host == deployment.host;
+            let is_this_deployment = |name: &TaskOwner| {
+                name.project == deployment.project && name.host == deployment.host
+            };
             let handled_orphans = handled_orphans
                 .iter()
                 .filter(|(name, _)| is_this_deployment(name))
@@ -547,8 +571,8 @@ impl Ledger {
                 && candidate.delegated_tasks.is_empty())
         });
         let is_new_commit = |host_run: &protocol::ledger::HostRun| {
-            let last =
-                self.last_run(&Name { project: run.project.clone(), host: host_run.host.clone() });
+            let last = self
+                .last_run(&TaskOwner { project: run.project.clone(), host: host_run.host.clone() });
             report.commit.is_some() && last.is_some_and(|last| last.commit != report.commit)
         };
         if run
@@ -560,7 +584,7 @@ impl Ledger {
             // Another agent of this user may have recorded it.
             self.runs
                 .retain(|recorded| recorded.run.id != run.id || recorded.run.hosts != run.hosts);
-            let is_undo = report.recording.as_ref().is_some_and(Recording::is_undo);
+            let is_undo = report.recording.as_ref().is_some_and(UndoRecording::is_undo);
             self.runs.push(RecordedRun {
                 run: run.clone(),
                 commit: report.commit.clone(),

@@ -22,7 +22,7 @@ const MAX_NAME_BYTES: usize = 4096;
 pub struct TaskSecrets {
     /// Longest first. `None` if the controller did not list any.
     texts: Option<Vec<String>>,
-    is_hidden: bool,
+    is_no_log: bool,
 }
 
 impl TaskSecrets {
@@ -34,25 +34,25 @@ impl TaskSecrets {
     pub fn attach<'t>(
         request: &mut Request,
         texts: impl Iterator<Item = &'t str>,
-        is_hidden: bool,
+        is_no_log: bool,
     ) {
         let texts = texts.filter(|text| text.len() <= MAX_NAME_BYTES).map(Value::str);
         request.args.insert(
             TaskSecrets::ARGUMENT.into(),
-            Value::list([Value::Bool(is_hidden), Value::list(texts)]),
+            Value::list([Value::Bool(is_no_log), Value::list(texts)]),
         );
     }
 
     /// Removes the list of secrets from a request.
     pub fn take_from(request: &mut Request) -> TaskSecrets {
         let value = request.args.shift_remove(TaskSecrets::ARGUMENT);
-        let Some([is_hidden, texts]) = value.as_ref().and_then(Value::as_list) else {
+        let Some([is_no_log, texts]) = value.as_ref().and_then(Value::as_list) else {
             return TaskSecrets::default();
         };
         let mut texts: Vec<String> =
             texts.as_list().unwrap_or_default().iter().map(Value::to_string).collect();
         texts.sort_by_key(|text| std::cmp::Reverse(text.len()));
-        TaskSecrets { texts: Some(texts), is_hidden: is_hidden.truthy() }
+        TaskSecrets { texts: Some(texts), is_no_log: is_no_log.truthy() }
     }
 
     /// Returns the secrets in a name. A whole path that was rendered from another secret is left
@@ -87,7 +87,7 @@ impl TaskSecrets {
     /// Returns true if a value is known to contain no secret.
     pub(super) fn is_public(&self, value: &Value) -> bool {
         let text = value.to_string();
-        !self.is_hidden
+        !self.is_no_log
             && self
                 .texts
                 .as_ref()
@@ -95,7 +95,7 @@ impl TaskSecrets {
     }
 
     /// Returns the components of a path from the first to the last that overlaps a secret.
-    pub(super) fn components_in(&self, path: &str) -> Option<String> {
+    pub(super) fn secret_components_in(&self, path: &str) -> Option<String> {
         let spans = self
             .secrets_in(path)
             .into_iter()
@@ -175,8 +175,8 @@ impl Ledger {
 fn names_by_digest(directory: &str) -> HashMap<String, String> {
     let entries =
         std::fs::read_dir(to_path(&format!("{directory}/"))).into_iter().flatten().flatten();
-    let names =
-        entries.map(|entry| protocol::byte_text::lossless(entry.file_name().as_encoded_bytes()));
+    let names = entries
+        .map(|entry| protocol::byte_text::decode_lossless(entry.file_name().as_encoded_bytes()));
     names.map(|name| (digest(&name), name)).collect()
 }
 
@@ -194,8 +194,11 @@ mod tests {
         );
         let secrets = TaskSecrets::take_from(&mut request);
         assert_eq!(secrets.mask("/srv/hook-t0ken/log"), "/srv/hook-(sensitive)/log");
-        assert_eq!(secrets.components_in("/srv/hook-t0ken/log").as_deref(), Some("hook-t0ken"));
-        assert_eq!(secrets.components_in("/srv/xab/cd==").as_deref(), Some("xab/cd=="));
-        assert_eq!(secrets.components_in("/srv/other"), None);
+        assert_eq!(
+            secrets.secret_components_in("/srv/hook-t0ken/log").as_deref(),
+            Some("hook-t0ken")
+        );
+        assert_eq!(secrets.secret_components_in("/srv/xab/cd==").as_deref(), Some("xab/cd=="));
+        assert_eq!(secrets.secret_components_in("/srv/other"), None);
     }
 }

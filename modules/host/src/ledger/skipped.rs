@@ -38,7 +38,7 @@ pub struct SkippedTask {
 }
 
 /// The ledger's record of a task.
-pub(super) struct Recorded<'a> {
+pub(super) struct RecordedTask<'a> {
     pub(super) name: &'a str,
     pub(super) place: &'a str,
     pub(super) module: Option<&'a str>,
@@ -46,13 +46,13 @@ pub(super) struct Recorded<'a> {
 }
 
 /// Returns the file of a `file:line` location.
-pub(super) fn file_of(place: &str) -> &str {
-    place.rsplit_once(':').map_or(place, |(file, _)| file)
+pub(super) fn file_of(location: &str) -> &str {
+    location.rsplit_once(':').map_or(location, |(file, _)| file)
 }
 
 impl SkippedTask {
     /// Returns true if this may be the recorded task, judging by its name, location or target.
-    fn may_match(&self, recorded: &Recorded<'_>) -> bool {
+    fn may_match(&self, recorded: &RecordedTask<'_>) -> bool {
         let without_role = recorded.name.rsplit(" : ").next().unwrap_or(recorded.name);
         let is_same_file = file_of(&self.place) == file_of(recorded.place);
         let is_same_module = self
@@ -98,19 +98,19 @@ impl SkippedTasks {
     }
 
     /// Records that the task at `location` (`file:line`) has run.
-    pub fn visit(&mut self, place: &str) {
-        if !self.visited_files.contains(file_of(place)) {
-            self.visited_files.insert(file_of(place).to_owned());
+    pub fn record_task_run(&mut self, location: &str) {
+        if !self.visited_files.contains(file_of(location)) {
+            self.visited_files.insert(file_of(location).to_owned());
         }
     }
 
     /// Returns true if the task that was recorded with this name and `file:line` may be among the
     /// skipped ones.
     pub fn may_contain_task(&self, name: &str, place: &str) -> bool {
-        self.may_contain(&Recorded { name, place, module: None, resource_names: Vec::new() })
+        self.may_contain(&RecordedTask { name, place, module: None, resource_names: Vec::new() })
     }
 
-    pub(super) fn may_contain(&self, recorded: &Recorded<'_>) -> bool {
+    pub(super) fn may_contain(&self, recorded: &RecordedTask<'_>) -> bool {
         let file = file_of(recorded.place);
         // An include may be skipped although another include has run the same file or role.
         let matches_target = |target: &String| {
@@ -128,7 +128,7 @@ impl SkippedTasks {
     }
 
     /// Returns each loop that skipped items, with one digest of those items.
-    pub(super) fn loops(&self) -> SkippedItems<'_> {
+    pub(super) fn skipped_items(&self) -> SkippedItems<'_> {
         SkippedItems(
             self.loops
                 .values()
@@ -144,7 +144,7 @@ pub(super) struct SkippedItems<'a>(Vec<(&'a SkippedTask, String)>);
 
 impl SkippedItems<'_> {
     /// Returns the digest of the items that the loop at this `file:line` has skipped.
-    pub(super) fn at(&self, place: &str) -> Option<String> {
+    pub(super) fn digest_at(&self, place: &str) -> Option<String> {
         self.0.iter().find(|(task, _)| task.place == place).map(|(_, items)| items.clone())
     }
 
@@ -152,7 +152,7 @@ impl SkippedItems<'_> {
     /// items as before, whose digest is `previous_items`.
     pub(super) fn may_contain(
         &self,
-        recorded: &Recorded<'_>,
+        recorded: &RecordedTask<'_>,
         previous_items: Option<&String>,
     ) -> bool {
         let mut loops = self.0.iter().filter(|(task, _)| task.may_match(recorded)).peekable();

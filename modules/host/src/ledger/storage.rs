@@ -3,11 +3,11 @@
 use super::model::{Deployment, Ledger, Origin, ResourceId, VERSION, to_path};
 use super::queries::RunReport;
 use super::run_log::RunOutcome;
-use super::tracker::{Declaration, mark};
+use super::tracker::{Declaration, size_and_mtime};
 use crate::large_content::LargeContent;
 use crate::state_files::store;
-use crate::{Blobs, Host};
-use protocol::ledger::{Known, Name, Run, Undone};
+use crate::{BlobSource, Host};
+use protocol::ledger::{OwnerOverlap, Run, TaskOwner, UndoneTask};
 use protocol::outcome::ModuleError;
 use serde::Deserialize;
 use std::collections::{HashMap, HashSet};
@@ -41,7 +41,7 @@ pub(crate) fn read() -> Result<Ledger, String> {
         refuse_newer(&file)?;
     }
     let mut ledger = ledger?;
-    ledger.prepare();
+    ledger.finish_loading();
     Ok(ledger)
 }
 
@@ -52,11 +52,11 @@ pub(super) fn update<T>(change: impl FnOnce(&mut Ledger) -> T) -> Result<Option<
     refuse_newer(&file)?;
     let mut result = None;
     let change = |ledger: &mut Ledger| {
-        ledger.prepare();
+        ledger.finish_loading();
         result = Some(change(ledger));
         ledger.hide_secret_paths();
     };
-    store::change(&file, change, |_| false)?;
+    store::edit(&file, change, |_| false)?;
     Ok(result)
 }
 
@@ -84,7 +84,7 @@ pub(super) fn has_secret_cron_entries() -> bool {
 
 struct NoContent;
 
-impl Blobs for NoContent {
+impl BlobSource for NoContent {
     fn fetch(&mut self, _hash: &str) -> Result<LargeContent, ModuleError> {
         Err(ModuleError::Unknown(crate::CONTENT_NOT_RECORDED.into()))
     }
@@ -94,17 +94,17 @@ impl Blobs for NoContent {
 pub(crate) fn record_past_run(
     run: Run,
     declarations: &[Declaration],
-    undone: &[Undone],
+    undone: &[UndoneTask],
 ) -> Result<(), String> {
     let mut host = Host::without_http(Box::new(NoContent));
-    let settled: Vec<(Name, ResourceId)> =
+    let handled_orphans: Vec<(TaskOwner, ResourceId)> =
         undone.iter().flat_map(super::version1::removed_resources).collect();
     update(|ledger| {
         ledger.record_run(
             &mut host,
             &RunReport::of(run),
             declarations,
-            &settled,
+            &handled_orphans,
             RunOutcome::Killed,
         )
     })
@@ -112,7 +112,7 @@ pub(crate) fn record_past_run(
 }
 
 /// Renames a project, or forgets it if `to` is `None`. Returns the number of its tasks.
-pub(crate) fn rename(project: &str, to: Option<&str>) -> Result<usize, String> {
+pub(crate) fn rename_project(project: &str, to: Option<&str>) -> Result<usize, String> {
     if read()?.deployments.iter().all(|deployment| deployment.project != project) {
         return Ok(0);
     }
@@ -123,7 +123,8 @@ pub(crate) fn rename(project: &str, to: Option<&str>) -> Result<usize, String> {
             .map(|deployment| (deployment.host.clone(), deployment.tasks.len()))
             .collect();
         for (host, to) in deployments.iter().filter_map(|(host, _)| Some((host, to?))) {
-            let name = |project: &str| Name { project: project.to_owned(), host: host.clone() };
+            let name =
+                |project: &str| TaskOwner { project: project.to_owned(), host: host.clone() };
             // An empty clone means that the user explicitly assigned these tasks to the project.
             ledger.move_deployment(&name(project), &name(to), Some(String::new()));
         }
@@ -135,7 +136,7 @@ pub(crate) fn rename(project: &str, to: Option<&str>) -> Result<usize, String> {
 
 impl Ledger {
     /// Migrates a ledger that has just been read, restores its secret paths and resolves symlinks.
-    fn prepare(&mut self) {
+    fn finish_loading(&mut self) {
         self.migrate();
         self.reveal_secret_paths();
         self.deployments.iter_mut().for_each(resolve_links);
@@ -151,10 +152,11 @@ impl Ledger {
     }
 
     /// Returns the projects and hosts that have current tasks.
-    pub(crate) fn names(&self) -> Vec<Known> {
-        let known = |deployment: &Deployment| {
-            let name = Name { project: deployment.project.clone(), host: deployment.host.clone() };
-            Known {
+    pub(crate) fn deployment_names(&self) -> Vec<OwnerOverlap> {
+        let summarise = |deployment: &Deployment| {
+            let name =
+                TaskOwner { project: deployment.project.clone(), host: deployment.host.clone() };
+            OwnerOverlap {
                 name,
                 tasks: deployment.declared_tasks().count(),
                 same: 0,
@@ -162,7 +164,7 @@ impl Ledger {
                 last: String::new(),
             }
         };
-        self.deployments.iter().map(known).filter(|known| known.tasks > 0).collect()
+        self.deployments.iter().map(summarise).filter(|summary| summary.tasks > 0).collect()
     }
 }
 
@@ -190,9 +192,11 @@ fn resolve_links(deployment: &mut Deployment) {
             resolved.as_ref().filter(|resolved| *resolved != parent)?.join(path.file_name()?);
         // The link may lead to somebody else's file. Only a file that has kept its modification
         // time is certainly the same.
-        if entry.origin == Origin::Created && (entry.mark.is_none() || entry.mark != mark(&moved)) {
+        if entry.origin == Origin::Created
+            && (entry.file_stamp.is_none() || entry.file_stamp != size_and_mtime(&moved))
+        {
             entry.origin = Origin::Unknown;
         }
-        Some(protocol::byte_text::lossless(moved.as_os_str().as_encoded_bytes()))
+        Some(protocol::byte_text::decode_lossless(moved.as_os_str().as_encoded_bytes()))
     });
 }

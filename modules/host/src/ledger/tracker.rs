@@ -1,18 +1,19 @@
 //! Collects the resources that a task declares or changes, while its module runs.
 
 use super::model::{
-    Aspects, CRONTAB, Check, Claim, EDIT, Removal, ResourceId, TaskRecord, digest, is_path_kind,
+    CRONTAB_KIND, Claim, DriftCheck, EDIT_KIND, ManagedProperties, RemovalPolicy, ResourceId,
+    TaskRecord, digest, is_path_kind,
 };
-use super::parts::{Part, PartKind, quoted};
+use super::parts::{FilePart, FilePartKind, quoted};
 use super::policy;
 use super::secret_names::TaskSecrets;
 use crate::Host;
 use crate::files::edit::crontabs::Crontab;
-use crate::files::{Desired, Entry, FileKind, shown_path};
+use crate::files::{DesiredPath, Entry, FileKind, display_path};
 use crate::traits::ModuleTraits;
 use indexmap::{IndexMap, IndexSet};
 use protocol::change::{Action, Change, PACKAGE_LISTS};
-use protocol::ledger::Name;
+use protocol::ledger::TaskOwner;
 use protocol::messages::Request;
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
@@ -31,7 +32,7 @@ pub struct Declaration {
     pub(super) id: Option<u64>,
     /// The project and host. `None` for handlers, removals and commands, whose changes count but
     /// declare nothing.
-    pub(super) owner: Option<Name>,
+    pub(super) owner: Option<TaskOwner>,
     /// The task, without its claims and runs.
     pub(super) task: TaskRecord,
     pub(super) findings: Vec<Finding>,
@@ -61,9 +62,10 @@ pub(super) struct Finding {
     pub(super) secret: bool,
     /// True if the task has enforced the entire content.
     pub(super) sets_content: bool,
-    pub(super) removal: Removal,
+    pub(super) removal: RemovalPolicy,
     /// The file's size and modification time before and after the task.
-    pub(super) marks: (Option<String>, Option<String>),
+    #[serde(rename = "marks")]
+    pub(super) file_stamps: (Option<String>, Option<String>),
     /// The line that this one has overwritten.
     pub(super) replaces: Option<ResourceId>,
     pub(super) secret_components: Option<String>,
@@ -83,7 +85,7 @@ pub struct TrackedTask {
 }
 
 /// Returns a file's size and modification time, which change whenever it is written.
-pub(crate) fn mark(path: &Path) -> Option<String> {
+pub(crate) fn size_and_mtime(path: &Path) -> Option<String> {
     let stat = std::fs::symlink_metadata(path).ok().filter(std::fs::Metadata::is_file)?;
     Some(format!("{} {}.{:09}", stat.size(), stat.mtime(), stat.mtime_nsec()))
 }
@@ -91,7 +93,7 @@ pub(crate) fn mark(path: &Path) -> Option<String> {
 impl Finding {
     pub(super) fn new(id: ResourceId, kind: &str, name: String, existed: bool) -> Finding {
         Finding {
-            claim: Claim { id, incidental: true, aspects: Aspects::default() },
+            claim: Claim { id, incidental: true, managed_properties: ManagedProperties::default() },
             kind: kind.to_owned(),
             name,
             existed,
@@ -99,8 +101,8 @@ impl Finding {
             changed: false,
             secret: false,
             sets_content: false,
-            removal: Removal::Never,
-            marks: (None, None),
+            removal: RemovalPolicy::Never,
+            file_stamps: (None, None),
             replaces: None,
             secret_components: None,
         }
@@ -110,7 +112,7 @@ impl Finding {
 impl Declaration {
     /// Returns the declaration of a step that a resumed run does not repeat.
     #[must_use]
-    pub fn repeated(mut self) -> Declaration {
+    pub fn into_unchanged(mut self) -> Declaration {
         self.changed = false;
         self
     }
@@ -135,7 +137,7 @@ impl TrackedTask {
         declaration.task.module.clone_from(&request.module);
         if let Some(record) = &request.record {
             declaration.owner =
-                Some(Name { project: record.project.clone(), host: record.host.clone() });
+                Some(TaskOwner { project: record.project.clone(), host: record.host.clone() });
             declaration.has_secrets = record.secret;
             declaration.task = TaskRecord {
                 name: record.name.clone(),
@@ -143,7 +145,7 @@ impl TrackedTask {
                 identity: record.identity.clone(),
                 environment: if record.secret { Vec::new() } else { request.environment.clone() },
                 directory: request.folder.clone(),
-                declarer: request.declarer.clone(),
+                task_id: request.declarer.clone(),
                 handlers: request
                     .owes
                     .iter()
@@ -177,10 +179,11 @@ impl TrackedTask {
             let mut finding = Finding::new(
                 id,
                 kind,
-                shown_path(&name.components().collect::<PathBuf>()),
+                display_path(&name.components().collect::<PathBuf>()),
                 existed,
             );
-            finding.marks.0 = (is_live && existed).then(|| mark(resolved_path)).flatten();
+            finding.file_stamps.0 =
+                (is_live && existed).then(|| size_and_mtime(resolved_path)).flatten();
             finding
         })
     }
@@ -195,21 +198,27 @@ impl TrackedTask {
 
     /// Records that the task manages a part, such as a line, of a file or crontab whose previous
     /// content was `before`.
-    fn record_part(&mut self, container: ResourceId, before: &str, part: &Part, is_secret: bool) {
+    fn record_part(
+        &mut self,
+        container: ResourceId,
+        before: &str,
+        part: &FilePart,
+        is_secret: bool,
+    ) {
         let Some(container_entry) = self.findings.get_mut(&container) else { return };
-        container_entry.removal = Removal::IfEmpty;
-        let container_entry = if container.is_path() {
+        container_entry.removal = RemovalPolicy::IfEmpty;
+        let container_name = if container.is_path() {
             container_entry.name.clone()
         } else {
             format!("the crontab of {}", container_entry.name)
         };
-        let id = |kind: &PartKind, key: &str| ResourceId::Part {
+        let id = |kind: &FilePartKind, key: &str| ResourceId::Part {
             container: container.clone().into(),
             kind: kind.clone(),
             key: digest(key),
         };
         // The text of a line is its name.
-        let is_name_secret = is_secret && matches!(part.kind, PartKind::Lines(_))
+        let is_name_secret = is_secret && matches!(part.kind, FilePartKind::Lines(_))
             || self.secrets.any_contains(&part.label.1);
         let name = if is_name_secret {
             super::secret_names::MASK.to_owned()
@@ -220,13 +229,13 @@ impl TrackedTask {
         let finding = Finding::new(
             part_id.clone(),
             part.label.0,
-            format!("{name} in {container_entry}"),
+            format!("{name} in {container_name}"),
             part.is_in(before),
         );
         let finding = self.findings.entry(part_id).or_insert(finding);
         finding.claim.incidental = false;
-        finding.secret = is_secret || part.kind == PartKind::Password;
-        finding.replaces = part.replaces.as_ref().map(|line| id(&PartKind::Lines(1), line));
+        finding.secret = is_secret || part.kind == FilePartKind::Password;
+        finding.replaces = part.replaces.as_ref().map(|line| id(&FilePartKind::Lines(1), line));
     }
 
     /// Completes the declaration once the module has returned. `is_read_only` is true for modules
@@ -247,19 +256,20 @@ impl TrackedTask {
         declaration.reads.retain(|id| !findings.contains_key(id));
         for mut finding in findings.into_values().filter(|finding| finding.changed || !failed) {
             if let ResourceId::Path(path) = &finding.claim.id {
-                finding.secret_components = secrets.components_in(path);
-                finding.marks.1 = if is_live && finding.changed {
-                    mark(&super::model::to_path(path))
+                finding.secret_components = secrets.secret_components_in(path);
+                finding.file_stamps.1 = if is_live && finding.changed {
+                    size_and_mtime(&super::model::to_path(path))
                 } else {
-                    finding.marks.0.clone()
+                    finding.file_stamps.0.clone()
                 };
-                if finding.removal == Removal::Never && may_remove_paths {
-                    finding.removal = Removal::IfUnchanged;
+                if finding.removal == RemovalPolicy::Never && may_remove_paths {
+                    finding.removal = RemovalPolicy::IfUnchanged;
                 }
                 // Any other module writes a whole file to change only a part of it.
                 finding.sets_content &= traits.owns_files || finding.kind == "link";
                 let is_file = finding.kind == "file" && !finding.absent;
-                finding.claim.aspects.content = finding.sets_content && !(is_file && keeps_content)
+                finding.claim.managed_properties.content = finding.sets_content
+                    && !(is_file && keeps_content)
                     || is_file && traits.downloads_content;
             }
             finding.name = secrets.mask(&finding.name);
@@ -278,11 +288,11 @@ impl TrackedTask {
         }
         declaration.add_unlocated_edits(args);
         declaration.task.check = if is_repeatable {
-            Check::Replay
+            DriftCheck::Replay
         } else {
             declaration.drift_check_method(traits, args)
         };
-        declaration.task.location = ["path", "dest"]
+        declaration.task.path_digest = ["path", "dest"]
             .iter()
             .find_map(|name| args.get(*name))
             .map(|path| digest(path.to_string()));
@@ -304,7 +314,12 @@ impl Declaration {
             finding.changed && finding.existed && !finding.absent && finding.kind == "file"
         });
         let edit = |file: &Finding| {
-            Finding::new(edit_id(&self.task, &file.name), EDIT, format!("of {}", file.name), false)
+            Finding::new(
+                edit_id(&self.task, &file.name),
+                EDIT_KIND,
+                format!("of {}", file.name),
+                false,
+            )
         };
         let edits: Vec<Finding> = edited.map(edit).collect();
         self.findings.extend(edits);
@@ -312,23 +327,23 @@ impl Declaration {
 
     /// Chooses how drift is detected for this task: from the recorded state alone, by planning the
     /// task again, or not at all.
-    fn drift_check_method(&self, traits: &ModuleTraits, args: &Map) -> Check {
+    fn drift_check_method(&self, traits: &ModuleTraits, args: &Map) -> DriftCheck {
         let has_only_paths = !self.findings.is_empty()
             && self.findings.iter().all(|finding| finding.claim.id.is_path());
         let is_recorded_whole =
             traits.owns_files && has_only_paths && !policy::sets_unrecorded_state(args);
         if traits.runs_external_module {
-            Check::Impossible
+            DriftCheck::Impossible
         } else if is_recorded_whole || traits.declares_nothing {
-            Check::StateOnly
+            DriftCheck::StateOnly
         } else {
-            Check::Replay
+            DriftCheck::Replay
         }
     }
 }
 
 pub(super) fn edit_id(task: &TaskRecord, file: &str) -> ResourceId {
-    ResourceId::named(EDIT, &format!("{} {file}", task.identity))
+    ResourceId::named(EDIT_KIND, &format!("{} {file}", task.identity))
 }
 
 /// Returns the arguments to store in the ledger; `None` if they are secret, too large, or of no use
@@ -349,7 +364,8 @@ fn recorded_arguments(
         }
     }
     let json = Value::from(args).to_json();
-    (declaration.task.check != Check::Impossible && json.to_string().len() <= MAX_ARGUMENT_BYTES)
+    (declaration.task.check != DriftCheck::Impossible
+        && json.to_string().len() <= MAX_ARGUMENT_BYTES)
         .then_some(json)
 }
 
@@ -399,7 +415,7 @@ impl Host {
 
     /// Declares a path that exists, and that the task leaves as it is.
     pub fn declare_path(&mut self, path: &Path) -> Result<(), ModuleError> {
-        self.track_path(path, &Desired::default())
+        self.track_path(path, &DesiredPath::default())
     }
 
     /// Declares a part of a file. Call it before the file is written; `before` is its current text.
@@ -407,13 +423,13 @@ impl Host {
         &mut self,
         path: &Path,
         before: &str,
-        part: &Part,
+        part: &FilePart,
     ) -> Result<(), ModuleError> {
         if self.tracker().is_none() {
             return Ok(());
         }
-        self.track_path(path, &Desired { follow: true, ..Desired::default() })?;
-        let container = ResourceId::of_path(&self.files().followed(path)?);
+        self.track_path(path, &DesiredPath { follow: true, ..DesiredPath::default() })?;
+        let container = ResourceId::of_path(&self.files().resolve_symlinks(path)?);
         let is_secret = self.secret || self.holds_secret(path);
         self.tracker()
             .into_iter()
@@ -426,20 +442,25 @@ impl Host {
         &mut self,
         crontab: &Crontab,
         before: &str,
-        part: &Part,
+        part: &FilePart,
     ) -> Result<(), ModuleError> {
         let user = match crontab {
             Crontab::File(path) => return self.declare_part(path, before, part),
             Crontab::User(user) => user.as_deref(),
         };
         let account = user.map_or_else(
-            || self.names().user_name(rustix::process::geteuid().as_raw()),
+            || self.account_lookup().user_name(rustix::process::geteuid().as_raw()),
             |user| Ok(user.to_owned()),
         )?;
-        let (id, is_secret) = (ResourceId::named(CRONTAB, &account), self.secret);
+        let (id, is_secret) = (ResourceId::named(CRONTAB_KIND, &account), self.secret);
         if let Some(tracker) = self.tracker() {
             tracker.findings.entry(id.clone()).or_insert_with(|| {
-                Finding::new(id.clone(), CRONTAB, Crontab::name(user), !before.is_empty())
+                Finding::new(
+                    id.clone(),
+                    CRONTAB_KIND,
+                    Crontab::resource_name(user),
+                    !before.is_empty(),
+                )
             });
             tracker.record_part(id, before, part, is_secret);
         }
@@ -447,7 +468,11 @@ impl Host {
     }
 
     /// Records a path that is about to be converged.
-    pub(crate) fn track_path(&mut self, path: &Path, desired: &Desired) -> Result<(), ModuleError> {
+    pub(crate) fn track_path(
+        &mut self,
+        path: &Path,
+        desired: &DesiredPath,
+    ) -> Result<(), ModuleError> {
         if self.tracker().is_none() {
             return Ok(());
         }
@@ -458,8 +483,8 @@ impl Host {
         let mut links = Vec::new();
         let resolved_path = self.files().resolve_recording_links(path, follow, &mut links)?;
         // The module may have followed a link itself.
-        if let Some(written) = self.task.requested_paths.get(path).cloned() {
-            self.files().resolve_recording_links(&written, true, &mut links)?;
+        if let Some(requested_path) = self.task.requested_paths.get(path).cloned() {
+            self.files().resolve_recording_links(&requested_path, true, &mut links)?;
         }
         let found = self.files().stat_resolved(&resolved_path)?.map(|stat| stat.kind);
         let kind = match desired.entry {
@@ -472,8 +497,8 @@ impl Host {
         let Some(tracker) = self.tracker() else { return Ok(()) };
         tracker.declaration.links.extend(links.iter().map(|(link, _)| ResourceId::of_path(link)));
         let owns_files = tracker.traits.owns_files;
-        let finding = tracker.path_finding(&resolved_path, kind.word(), path, found.is_some());
-        kind.word().clone_into(&mut finding.kind);
+        let finding = tracker.path_finding(&resolved_path, kind.as_str(), path, found.is_some());
+        kind.as_str().clone_into(&mut finding.kind);
         finding.claim.incidental = !owns_files;
         finding.absent = matches!(desired.entry, Some(Entry::Absent));
         if matches!(desired.entry, Some(Entry::File(_) | Entry::Link(_))) {
@@ -483,7 +508,7 @@ impl Host {
         // With `follow`, the attributes of a link are those of its target.
         if !(is_link && desired.follow) {
             let mode = desired.mode.is_some() && kind != FileKind::Link;
-            finding.claim.aspects |= Aspects {
+            finding.claim.managed_properties |= ManagedProperties {
                 content: false,
                 mode,
                 owner: desired.owner.is_some(),
@@ -530,7 +555,7 @@ impl Host {
         } else {
             "file"
         };
-        self.track_external_path_change(&Change::new(Action::Create, kind, shown_path(path)));
+        self.track_external_path_change(&Change::new(Action::Create, kind, display_path(path)));
         if stat.is_dir() {
             let mut children: Vec<PathBuf> = std::fs::read_dir(path)
                 .into_iter()
@@ -571,11 +596,11 @@ impl Host {
         }
         tracker.declaration.changed = true;
         let existed = change.action != Action::Create;
-        if change.kind == CRONTAB {
+        if change.kind == CRONTAB_KIND {
             tracker
                 .findings
                 .values_mut()
-                .filter(|finding| finding.kind == CRONTAB)
+                .filter(|finding| finding.kind == CRONTAB_KIND)
                 .for_each(|finding| finding.changed = true);
         } else if !is_path_kind(&change.kind) && change.kind != PACKAGE_LISTS {
             let finding = tracker.named_finding(&change.kind, &change.name, existed);

@@ -16,8 +16,8 @@ mod restore;
 mod store;
 
 pub use messages::{
-    LedgerRun, Recording, RunEnd, StepAnswer, StepRequest, StoredRun, UndoHistory, UndoLimits,
+    LedgerRun, RunEnd, StepAnswer, StepRequest, StoredRun, UndoHistory, UndoLimits, UndoRecording,
     UndoStep,
 };
-pub(super) use restore::Restore;
+pub(super) use restore::PreparedUndoStep;
 pub(super) use store::{finish_run, stored_runs};

@@ -4,13 +4,14 @@
 mod modules;
 
 use super::model::{
-    Aspects, CRONTAB, Check, Claim, Content, Deployment, EDIT, Entry, Ledger, Origin, Removal,
-    ResourceId, Status, TaskRecord, VERSION, digest, is_path_kind,
+    CRONTAB_KIND, Claim, Deployment, DriftCheck, EDIT_KIND, Ledger, ManagedProperties, Origin,
+    RecordedContent, RemovalPolicy, ResourceId, ResourceRecord, TaskRecord, TaskStatus, VERSION,
+    digest, is_path_kind,
 };
 use super::prune::Orphan;
-use super::tracker::{Declaration, Finding, edit_id, mark};
-use protocol::ledger::{self as v1, Name, Record, Resource, Seen, Undone};
-use protocol::messages::{RetainedResource, Undo};
+use super::tracker::{Declaration, Finding, edit_id, size_and_mtime};
+use protocol::ledger::{self as v1, ExecutedTask, Resource, TaskMetadata, TaskOwner, UndoneTask};
+use protocol::messages::{RetainedResource, UndoRequest};
 use std::collections::HashSet;
 use std::path::Path;
 
@@ -24,15 +25,15 @@ fn id_of(resource: &Resource) -> ResourceId {
 
 /// Returns the entries for one resource of a format 1 task. `edited` has the files to which any of
 /// the project's tasks adds a part.
-fn entries(
+fn migrate_resource(
     task: &TaskRecord,
     resource: &Resource,
     edited: &HashSet<ResourceId>,
-) -> Vec<(Claim, Entry)> {
+) -> Vec<(Claim, ResourceRecord)> {
     let id = id_of(resource);
     let owns_files = modules::owns_files(&task.module);
-    let holds_part =
-        modules::adds_parts(&task.module) && matches!(resource.kind.as_str(), "file" | CRONTAB);
+    let holds_part = modules::edits_part_of_file(&task.module)
+        && matches!(resource.kind.as_str(), "file" | CRONTAB_KIND);
     // Format 1 marked a file as created (`made`), for all of its tasks, once any of them had added
     // a part. Only `whole` proves that the project created the file itself.
     let origin = match (resource.made, edited.contains(&id)) {
@@ -42,18 +43,30 @@ fn entries(
         (true, _) => Origin::Created,
     };
     let content = match resource.kind.as_str() {
-        "link" => task.argument("src").map(|target| Content::of_text(target, false)),
-        _ => resource.mark.clone().map(|mark| Content { mark: Some(mark), ..Content::default() }),
+        "link" => task.argument("src").map(|target| RecordedContent::of_text(target, false)),
+        _ => resource
+            .mark
+            .clone()
+            .map(|mark| RecordedContent { file_stamp: Some(mark), ..RecordedContent::default() }),
     };
     let removal = match resource.kind.as_str() {
-        "directory" => Removal::IfEmpty,
-        _ if holds_part => Removal::IfEmpty,
-        _ if owns_files => Removal::IfUnchanged,
-        _ => Removal::Never,
+        "directory" => RemovalPolicy::IfEmpty,
+        _ if holds_part => RemovalPolicy::IfEmpty,
+        _ if owns_files => RemovalPolicy::IfUnchanged,
+        _ => RemovalPolicy::Never,
     };
     let Resource { kind, name, absent, secret, mark, .. } = resource.clone();
-    let entry =
-        Entry { kind, name, origin, absent, secret, removal, content, mark, ..Entry::default() };
+    let entry = ResourceRecord {
+        kind,
+        name,
+        origin,
+        absent,
+        secret,
+        removal,
+        content,
+        file_stamp: mark,
+        ..ResourceRecord::default()
+    };
     // Only the modules of these kinds report their resources in every run, and a package may be a
     // dependency.
     let is_named_by_task = match resource.kind.as_str() {
@@ -63,25 +76,36 @@ fn entries(
         }
         _ => id.is_path() && owns_files,
     };
-    let mut entries =
-        vec![(Claim { id, incidental: !is_named_by_task, aspects: Aspects::default() }, entry)];
+    let mut entries = vec![(
+        Claim {
+            id,
+            incidental: !is_named_by_task,
+            managed_properties: ManagedProperties::default(),
+        },
+        entry,
+    )];
     if holds_part && resource.made && task.argument("state") != Some("absent") {
         let name = format!("of {} by the task `{}`", resource.name, task.name);
         let claim = Claim {
             id: edit_id(task, &resource.name),
             incidental: true,
-            aspects: Aspects::default(),
+            managed_properties: ManagedProperties::default(),
         };
         entries.push((
             claim,
-            Entry { kind: EDIT.into(), name, origin: Origin::Unknown, ..Entry::default() },
+            ResourceRecord {
+                kind: EDIT_KIND.into(),
+                name,
+                origin: Origin::Unknown,
+                ..ResourceRecord::default()
+            },
         ));
     }
     entries
 }
 
 /// Returns the digest of a task's `path` or `dest` argument.
-fn location(args: Option<&serde_json::Value>) -> Option<String> {
+fn path_argument_digest(args: Option<&serde_json::Value>) -> Option<String> {
     ["path", "dest"].iter().find_map(|name| args?.get(name)?.as_str()).map(digest)
 }
 
@@ -90,14 +114,14 @@ impl Ledger {
     pub(super) fn migrate(&mut self) {
         self.version = VERSION;
         let tasks = std::mem::take(&mut self.version1_tasks);
-        let part_tasks = tasks.iter().filter(|task| modules::adds_parts(&task.module));
+        let part_tasks = tasks.iter().filter(|task| modules::edits_part_of_file(&task.module));
         let edited: HashSet<ResourceId> = part_tasks
             .flat_map(|task| &task.resources)
             .filter(|r| r.kind != "directory")
             .map(id_of)
             .collect();
         for task in tasks {
-            let index = self.deployment_index(&task.project, &task.host);
+            let index = self.find_or_add_deployment(&task.project, &task.host);
             let v1::Task {
                 name,
                 place,
@@ -112,10 +136,15 @@ impl Ledger {
                 resources,
                 ..
             } = task;
-            let (status, location) =
-                (dropped.map_or(Status::Declared, Status::Dropped), location(args.as_ref()));
-            let check =
-                if modules::declares_nothing(&module) { Check::StateOnly } else { Check::Replay };
+            let (status, location) = (
+                dropped.map_or(TaskStatus::Declared, TaskStatus::Dropped),
+                path_argument_digest(args.as_ref()),
+            );
+            let check = if modules::declares_nothing(&module) {
+                DriftCheck::StateOnly
+            } else {
+                DriftCheck::Replay
+            };
             let mut record = TaskRecord {
                 name,
                 place,
@@ -123,28 +152,29 @@ impl Ledger {
                 identity,
                 args,
                 environment,
-                location,
-                since,
-                set,
+                path_digest: location,
+                first_run: since,
+                last_changing_run: set,
                 status,
-                clone,
+                clone_id: clone,
                 check,
                 ..TaskRecord::default()
             };
             for (claim, entry) in resources
                 .iter()
-                .flat_map(|resource| entries(&record, resource, &edited))
+                .flat_map(|resource| migrate_resource(&record, resource, &edited))
                 .collect::<Vec<_>>()
             {
                 // The last task has the final state, but any task may have the secret, or have
                 // written the whole file.
-                let known = self.deployments[index].resources.entry(claim.id.clone()).or_default();
-                let removal = if known.removal == Removal::IfUnchanged {
-                    known.removal
+                let merged = self.deployments[index].resources.entry(claim.id.clone()).or_default();
+                let removal = if merged.removal == RemovalPolicy::IfUnchanged {
+                    merged.removal
                 } else {
                     entry.removal
                 };
-                *known = Entry { secret: known.secret || entry.secret, removal, ..entry };
+                *merged =
+                    ResourceRecord { secret: merged.secret || entry.secret, removal, ..entry };
                 record.claims.push(claim);
             }
             record.version1_resources = Some(resources);
@@ -155,7 +185,7 @@ impl Ledger {
     /// Returns the ledger in format 1, which represents a part by its file.
     pub(crate) fn to_version1(&self) -> v1::Ledger {
         let tasks = self.deployments.iter().flat_map(|deployment| {
-            deployment.tasks.iter().map(move |task| task_of(deployment, task))
+            deployment.tasks.iter().map(move |task| to_version1_task(deployment, task))
         });
         let tasks = tasks.filter(|task| !task.resources.is_empty()).collect();
         v1::Ledger {
@@ -166,8 +196,8 @@ impl Ledger {
     }
 }
 
-fn resource_of(entry: &Entry) -> Resource {
-    let Entry { kind, name, absent, secret, mark, .. } = entry.clone();
+fn to_version1_resource(entry: &ResourceRecord) -> Resource {
+    let ResourceRecord { kind, name, absent, secret, file_stamp: mark, .. } = entry.clone();
     Resource {
         kind,
         name,
@@ -180,7 +210,7 @@ fn resource_of(entry: &Entry) -> Resource {
 }
 
 /// Converts a task's record to format 1.
-fn task_of(deployment: &Deployment, task: &TaskRecord) -> v1::Task {
+fn to_version1_task(deployment: &Deployment, task: &TaskRecord) -> v1::Task {
     let entry = |id: &ResourceId| deployment.resources.get(id);
     let created_parts = task
         .claims
@@ -189,20 +219,30 @@ fn task_of(deployment: &Deployment, task: &TaskRecord) -> v1::Task {
     let with_new_part: HashSet<&ResourceId> =
         created_parts.filter_map(|claim| claim.id.container()).collect();
     let resource = |claim: &Claim| {
-        let mut resource = resource_of(
+        let mut resource = to_version1_resource(
             entry(&claim.id)
-                .filter(|entry| entry.kind != EDIT && claim.id.container().is_none())?,
+                .filter(|entry| entry.kind != EDIT_KIND && claim.id.container().is_none())?,
         );
         if with_new_part.contains(&claim.id) {
             resource.mark_as_edited();
         }
         Some(resource)
     };
-    let TaskRecord { name, place, module, identity, args, environment, since, set, clone, .. } =
-        task.clone();
+    let TaskRecord {
+        name,
+        place,
+        module,
+        identity,
+        args,
+        environment,
+        first_run: since,
+        last_changing_run: set,
+        clone_id: clone,
+        ..
+    } = task.clone();
     let dropped = match &task.status {
-        Status::Declared => None,
-        Status::Skipped(run) | Status::Dropped(run) => Some(run.clone()),
+        TaskStatus::Declared => None,
+        TaskStatus::Skipped(run) | TaskStatus::Dropped(run) => Some(run.clone()),
     };
     let resources = task
         .version1_resources
@@ -227,16 +267,16 @@ fn task_of(deployment: &Deployment, task: &TaskRecord) -> v1::Task {
 }
 
 /// Converts a task from the journal of an earlier release.
-pub(crate) fn declaration_of(seen: Seen) -> Declaration {
-    let Seen {
-        record: Record { project, host, name, place, identity, secret },
+pub(crate) fn declaration_from_version1(seen: ExecutedTask) -> Declaration {
+    let ExecutedTask {
+        record: TaskMetadata { project, host, name, place, identity, secret },
         module,
         args,
         environment,
         changed,
         resources,
-    } = seen.trimmed();
-    let location = location(args.as_ref());
+    } = seen.without_unrecorded_data();
+    let location = path_argument_digest(args.as_ref());
     let task = TaskRecord {
         name,
         place,
@@ -244,14 +284,14 @@ pub(crate) fn declaration_of(seen: Seen) -> Declaration {
         identity,
         args,
         environment,
-        location,
-        check: Check::Replay,
+        path_digest: location,
+        check: DriftCheck::Replay,
         ..TaskRecord::default()
     };
     let edited: HashSet<ResourceId> =
-        resources.iter().filter(|_| modules::adds_parts(&task.module)).map(id_of).collect();
-    let finding = |(claim, entry): (Claim, Entry)| {
-        let mark = claim.id.path().and_then(|path| mark(&path));
+        resources.iter().filter(|_| modules::edits_part_of_file(&task.module)).map(id_of).collect();
+    let finding = |(claim, entry): (Claim, ResourceRecord)| {
+        let mark = claim.id.path().and_then(|path| size_and_mtime(&path));
         let finding = Finding::new(
             claim.id.clone(),
             &entry.kind,
@@ -264,17 +304,17 @@ pub(crate) fn declaration_of(seen: Seen) -> Declaration {
             changed,
             secret: entry.secret,
             removal: entry.removal,
-            marks: (None, mark),
+            file_stamps: (None, mark),
             ..finding
         }
     };
     let findings: Vec<Finding> = resources
         .iter()
-        .flat_map(|resource| entries(&task, resource, &edited))
+        .flat_map(|resource| migrate_resource(&task, resource, &edited))
         .map(finding)
         .collect();
     let owner = (!findings.is_empty() || !modules::declares_nothing(&task.module))
-        .then_some(Name { project, host });
+        .then_some(TaskOwner { project, host });
     let writes_companion_files = modules::writes_companion_files(&task.module);
     Declaration {
         owner,
@@ -288,8 +328,9 @@ pub(crate) fn declaration_of(seen: Seen) -> Declaration {
 }
 
 /// Converts a declaration to format 1's record of a task that ran; `None` if it declares nothing.
-pub(crate) fn declaration_to_seen(declaration: &Declaration) -> Option<Seen> {
-    let (Name { project, host }, task) = (declaration.owner.clone()?, declaration.task.clone());
+pub(crate) fn declaration_to_version1(declaration: &Declaration) -> Option<ExecutedTask> {
+    let (TaskOwner { project, host }, task) =
+        (declaration.owner.clone()?, declaration.task.clone());
     let resource = |finding: &Finding| {
         let Finding { kind, name, absent, secret, .. } = finding.clone();
         Resource { kind, name, absent, made: !finding.existed, whole: false, mark: None, secret }
@@ -297,9 +338,9 @@ pub(crate) fn declaration_to_seen(declaration: &Declaration) -> Option<Seen> {
     let findings = declaration
         .findings
         .iter()
-        .filter(|finding| finding.claim.id.container().is_none() && finding.kind != EDIT);
-    Some(Seen {
-        record: Record {
+        .filter(|finding| finding.claim.id.container().is_none() && finding.kind != EDIT_KIND);
+    Some(ExecutedTask {
+        record: TaskMetadata {
             project,
             host,
             name: task.name,
@@ -316,19 +357,19 @@ pub(crate) fn declaration_to_seen(declaration: &Declaration) -> Option<Seen> {
 }
 
 /// Returns the resources that pruning a format 1 task has removed, each with its project and host.
-pub(super) fn removed_resources(undone: &Undone) -> Vec<(Name, ResourceId)> {
-    let name = Name { project: undone.task.project.clone(), host: undone.task.host.clone() };
+pub(super) fn removed_resources(undone: &UndoneTask) -> Vec<(TaskOwner, ResourceId)> {
+    let name = TaskOwner { project: undone.task.project.clone(), host: undone.task.host.clone() };
     let removed = undone
         .task
         .resources
         .iter()
-        .filter(|resource| !undone.left.iter().any(|left| left.is(resource)));
+        .filter(|resource| !undone.left.iter().any(|left| left.is_same_resource(resource)));
     removed.map(|resource| (name.clone(), id_of(resource))).collect()
 }
 
 /// Returns a ledger whose first deployment holds the task to undo, and whose other deployments hold
 /// the resources to keep.
-pub(super) fn ledger_for_undo(undo: &Undo) -> Ledger {
+pub(super) fn ledger_for_undo(undo: &UndoRequest) -> Ledger {
     let dropped = v1::Task { dropped: Some(String::new()), ..undo.task.clone() };
     let other = |(resource, owner_label): &(Resource, String)| {
         let project = owner_label.strip_prefix("the project ").unwrap_or(owner_label).to_owned();
@@ -343,11 +384,11 @@ pub(super) fn ledger_for_undo(undo: &Undo) -> Ledger {
 }
 
 /// Describes a kept orphan in format 1. `given_up` is true if it can never be pruned.
-pub(super) fn retained(orphan: &Orphan, why: String) -> RetainedResource {
+pub(super) fn to_retained_resource(orphan: &Orphan, why: String) -> RetainedResource {
     RetainedResource {
-        resource: resource_of(&orphan.entry),
+        resource: to_version1_resource(&orphan.entry),
         why,
-        given_up: orphan.retention.as_ref().is_some_and(|retention| retention.is_final),
+        given_up: orphan.retention.as_ref().is_some_and(|retention| retention.is_permanent),
     }
 }
 

@@ -1,6 +1,6 @@
 //! Lists the files in a Debian package archive.
 
-use crate::command::{Children, Command, CommandContext, run};
+use crate::command::{ChildProcesses, Command, CommandContext, run};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
@@ -15,12 +15,12 @@ pub(crate) fn files_of_archive(archive: &Path, read_contents: bool) -> BTreeSet<
         vec!["dpkg-deb", "--info", &*archive, "conffiles", "md5sums"]
     };
     let context =
-        CommandContext { environment: &[], deadline: None, children: &Children::default() };
+        CommandContext { environment: &[], deadline: None, children: &ChildProcesses::default() };
     let command =
         Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) };
     // Without a file list, callers fall back to the package's name.
-    let listed = run(&command, &context).map(|output| output.text()).unwrap_or_default();
-    if read_contents { parse_contents(&listed) } else { parse_lists(&listed) }
+    let listed = run(&command, &context).map(|output| output.stdout_text()).unwrap_or_default();
+    if read_contents { parse_contents(&listed) } else { parse_control_files(&listed) }
 }
 
 /// Parses lines such as `lrwxrwxrwx root/root 0 2026-01-31 12:00 ./etc/x -> y`. Skips `/usr`, where
@@ -40,7 +40,7 @@ fn parse_contents(text: &str) -> BTreeSet<PathBuf> {
 
 /// Parses `conffiles` lines (`/etc/x.conf`) and `md5sums` lines
 /// (`d41d8cd98f00b204e9800998ecf8427e  etc/x`), and adds the parent directories.
-fn parse_lists(text: &str) -> BTreeSet<PathBuf> {
+fn parse_control_files(text: &str) -> BTreeSet<PathBuf> {
     let path = |line: &str| {
         let path = line.split_once("  ").map_or(line, |(_, path)| path).trim_start_matches('/');
         (!path.starts_with("usr/")).then(|| Path::new("/").join(path))
@@ -70,6 +70,6 @@ mod tests {
         let listed = "/etc/shop/shop.conf\nd41d8cd98f00b204e9800998ecf8427e  usr/bin/shop\nd41d8cd98f00b204e9800998ecf8427e  lib/udev/x y\n";
         let expected =
             ["/", "/etc", "/etc/shop", "/etc/shop/shop.conf", "/lib", "/lib/udev", "/lib/udev/x y"];
-        assert_eq!(parse_lists(listed), BTreeSet::from(expected.map(PathBuf::from)));
+        assert_eq!(parse_control_files(listed), BTreeSet::from(expected.map(PathBuf::from)));
     }
 }

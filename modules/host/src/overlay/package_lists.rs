@@ -1,8 +1,8 @@
 //! Lists the files of packages for managers other than dpkg, using cached repository metadata and
 //! archives. Nothing is downloaded.
 
-use crate::command::{Children, Command, CommandContext, run};
-use crate::state_files::private_folder::PrivateFolder;
+use crate::command::{ChildProcesses, Command, CommandContext, run};
+use crate::state_files::private_directory::PrivateDirectory;
 use protocol::outcome::ModuleError;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -38,17 +38,17 @@ impl FileLists {
                 .collect::<Vec<_>>()
                 .concat()
         };
-        paths(&if queried.is_empty() { from_archives() } else { queried })
+        parse_file_listing(&if queried.is_empty() { from_archives() } else { queried })
     }
 
     /// Returns the packages' files as `dnf repoquery` prints them from its cache, or an empty
     /// string on failure. Uses `--qf`, which dnf 5 requires and dnf 4 also supports.
     fn query_dnf(&self) -> String {
-        let Ok(private) = PrivateFolder::new() else { return String::new() };
+        let Ok(private) = PrivateDirectory::new() else { return String::new() };
         let Ok(options) = private_dnf_cache(private.path()) else { return String::new() };
-        let words = ["dnf", "-q", "-C"].map(String::from).into_iter().chain(options);
+        let argv = ["dnf", "-q", "-C"].map(String::from).into_iter().chain(options);
         stdout_of(
-            words.chain(["repoquery", "--qf", "%{files}\\n", "--"].map(String::from)),
+            argv.chain(["repoquery", "--qf", "%{files}\\n", "--"].map(String::from)),
             &self.names,
         )
     }
@@ -134,17 +134,20 @@ fn is_archive_of(archive: &str, package: &str) -> bool {
 
 /// Runs the command `base_argv` with the further arguments `operands` in the C locale, and returns
 /// its stdout; empty if it cannot be run.
-fn stdout_of(words: impl IntoIterator<Item = impl Into<String>>, operands: &[String]) -> String {
+fn stdout_of(
+    base_argv: impl IntoIterator<Item = impl Into<String>>,
+    operands: &[String],
+) -> String {
     let context =
-        CommandContext { environment: &[], deadline: None, children: &Children::default() };
-    let argv = words.into_iter().map(Into::into).chain(operands.iter().cloned());
+        CommandContext { environment: &[], deadline: None, children: &ChildProcesses::default() };
+    let argv = base_argv.into_iter().map(Into::into).chain(operands.iter().cloned());
     let command =
         Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) };
-    run(&command, &context).map(|output| output.text()).unwrap_or_default()
+    run(&command, &context).map(|output| output.stdout_text()).unwrap_or_default()
 }
 
 /// Parses a file listing into the absolute paths outside `/usr`, with all their parent directories.
-fn paths(text: &str) -> BTreeSet<PathBuf> {
+fn parse_file_listing(text: &str) -> BTreeSet<PathBuf> {
     let is_path =
         |line: &&str| !line.is_empty() && !line.starts_with(['(', '.']) && !line.contains(": ");
     let paths =
@@ -171,7 +174,7 @@ mod tests {
             ".PKGINFO\n.post-install\netc/store/a.conf\nsrv/wares\n",
             "(contains no files)\nerror: package 'x' was not found\n/etc/store/a.conf\n/srv/wares\n",
         ] {
-            assert_eq!(paths(printed), all, "{printed}");
+            assert_eq!(parse_file_listing(printed), all, "{printed}");
         }
     }
 

@@ -10,7 +10,7 @@
 //! or `/var`; see the last test. The rules for package families and top-level directories hold for
 //! 99% of the packages in Debian 12's file index (`dists/bookworm/main/Contents-*`).
 
-use crate::overlay::makers::HostObject;
+use crate::overlay::creators::HostObject;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 
@@ -235,20 +235,22 @@ impl ProvidingPackage {
         // A single letter is not evidence: `libx1` does not create `conf.x`.
         if names
             .iter()
-            .any(|name| package.words.contains(name) && (name.len() > 1 || !package.is_library))
+            .any(|name| package.keywords.contains(name) && (name.len() > 1 || !package.is_library))
         {
             return Some(MatchStrength::SharedWord);
         }
         let has_similar_name =
-            || names.iter().any(|name| package.words.iter().any(|word| are_similar(word, name)));
+            || names.iter().any(|name| package.keywords.iter().any(|word| are_similar(word, name)));
         (!package.is_library && has_similar_name()).then_some(MatchStrength::SimilarName)
     }
 
     /// Builds a `ProvidingPackage::Named` from the distinctive lower-case words of these names.
     fn named<'a>(names: impl Iterator<Item = &'a str>) -> ProvidingPackage {
         let all: Vec<String> = names.map(str::to_lowercase).collect();
-        let distinctive =
-            all.iter().flat_map(|name| words(name)).filter(|word| !COMMON_WORDS.contains(word));
+        let distinctive = all
+            .iter()
+            .flat_map(|name| split_words(name))
+            .filter(|word| !COMMON_WORDS.contains(word));
         ProvidingPackage::Named(distinctive.map(str::to_owned).collect())
     }
 
@@ -324,13 +326,13 @@ pub(crate) enum MatchStrength {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct PackageName {
     /// The words that those objects may be named after.
-    words: Vec<String>,
+    keywords: Vec<String>,
     /// True for a shared library. The few libraries that have configuration files name them exactly
     /// after themselves.
     is_library: bool,
     /// True if the package contains only programs, libraries and similar files, as header packages
     /// and language modules do.
-    pub(crate) is_code: bool,
+    pub(crate) is_code_only: bool,
 }
 
 impl PackageName {
@@ -344,9 +346,9 @@ impl PackageName {
                 .iter()
                 .any(|start| name.starts_with(start));
         PackageName {
-            words: name_keywords(name),
+            keywords: name_keywords(name),
             is_library: name.starts_with("lib") && name.ends_with(|c: char| c.is_ascii_digit()),
-            is_code,
+            is_code_only: is_code,
         }
     }
 }
@@ -355,7 +357,7 @@ impl PackageName {
 /// and their known aliases.
 fn name_keywords(package: &str) -> Vec<String> {
     let package = package.to_lowercase();
-    let all: Vec<&str> = words(package.strip_prefix("lib").unwrap_or(&package)).collect();
+    let all: Vec<&str> = split_words(package.strip_prefix("lib").unwrap_or(&package)).collect();
     let distinctive: Vec<&str> =
         all.iter().copied().filter(|word| !COMMON_WORDS.contains(word)).collect();
     let keywords = if distinctive.is_empty() { all } else { distinctive };
@@ -367,7 +369,7 @@ fn name_keywords(package: &str) -> Vec<String> {
 }
 
 /// Splits a name into its runs of lowercase letters.
-fn words(name: &str) -> impl Iterator<Item = &str> {
+fn split_words(name: &str) -> impl Iterator<Item = &str> {
     name.split(|letter: char| !letter.is_ascii_lowercase()).filter(|word| !word.is_empty())
 }
 
@@ -377,11 +379,11 @@ fn are_similar(first: &str, second: &str) -> bool {
     let (short, long) = if first.len() <= second.len() { (first, second) } else { (second, first) };
     // Require a common substring of over two thirds of the shorter word, so that `backup` does not
     // match `backend`.
-    let part = (short.len() * 2 / 3 + 1).max(4);
+    let min_common_len = (short.len() * 2 / 3 + 1).max(4);
     let shares_part = || {
         short
             .as_bytes()
-            .windows(part)
+            .windows(min_common_len)
             .any(|part| long.as_bytes().windows(part.len()).any(|window| window == part))
     };
     match short.len() {
@@ -395,7 +397,7 @@ fn are_similar(first: &str, second: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::overlay::makers::{CreatorQuery, Package};
+    use crate::overlay::creators::{CreatorQuery, Package};
 
     fn may_bring(package: &str, object: HostObject<'_>) -> bool {
         Package::new(package, false, None).creation_likelihood(&CreatorQuery::of(object)).is_some()

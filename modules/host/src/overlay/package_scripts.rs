@@ -24,13 +24,13 @@ const REWRITTEN_FILES: [(&[&str], &[&str]); 6] = [
 impl Overlay {
     /// Marks the content of the files that installing a package rewrites as unknown. `description`
     /// names the package in messages.
-    pub(crate) fn mark_rewritten_files_unknown(&mut self, package: &str, what: &str) {
+    pub(crate) fn mark_rewritten_files_unknown(&mut self, package: &str, description: &str) {
         let rules = REWRITTEN_FILES
             .iter()
             .filter(|(prefixes, _)| prefixes.iter().any(|prefix| package.starts_with(prefix)));
         for path in rules.flat_map(|(_, paths)| *paths).map(Path::new) {
             if self.nodes.get(path).map_or_else(|| path.exists(), Option::is_some) {
-                self.open.insert(path.to_owned(), what.to_owned());
+                self.unknown_content.insert(path.to_owned(), description.to_owned());
             }
         }
     }

@@ -6,8 +6,8 @@
 //! estimate is wrong, applying a reviewed plan stops before it touches the file.
 
 use super::Overlay;
-use super::makers::{CreatorQuery, HostObject, PossibleCreator, PossibleEffects};
-use crate::formats::command_line::words;
+use super::creators::{CreatorQuery, HostObject, PossibleCreator, PossibleEffects};
+use crate::formats::command_line::candidate_names;
 use std::path::Path;
 
 /// Programs and subcommands that commonly create files of any name.
@@ -57,7 +57,7 @@ fn is_related(command: &str, path: &Path) -> bool {
     };
     let is_installer = |word: &str| INSTALLERS.contains(&word.rsplit('/').next().unwrap_or(word));
     let path_keywords: Vec<String> = keywords(&path.to_string_lossy()).collect();
-    words(command).any(|word| is_script(word) || is_installer(word))
+    candidate_names(command).any(|word| is_script(word) || is_installer(word))
         || keywords(command).any(|word| {
             path_keywords.iter().any(|part| part.starts_with(&word) || word.starts_with(part))
         })
@@ -67,7 +67,7 @@ impl PossibleCreator {
     /// Returns true if this action is likely to create `path`. A command with unknown effects
     /// qualifies only if its command line seems related to the path.
     fn plausibly_creates(&self, path: &Path, query: &CreatorQuery<'_>) -> bool {
-        match (&self.makes, &self.command) {
+        match (&self.effects, &self.command) {
             (PossibleEffects::Anything, Some(command)) => is_related(command, path),
             (effects, _) => effects.may_create(query),
         }
@@ -77,20 +77,21 @@ impl PossibleCreator {
 impl Overlay {
     /// Returns the description of an earlier planned action that plausibly creates a missing path.
     pub(crate) fn plausible_creator_of(&self, path: &Path) -> Option<&str> {
-        self.plausible_creator_since(self.creators_before(path), path)
+        self.plausible_creator_since(self.first_relevant_creator_index(path), path)
     }
 
     /// Like `plausible_creator_of`, but skips the actions before `first_index`.
     pub(crate) fn plausible_creator_since(&self, first_index: usize, path: &Path) -> Option<&str> {
         let query = CreatorQuery::of(HostObject::Path(path));
         let first = self
-            .makers
+            .possible_creators
             .get(first_index..)?
             .iter()
             .find(|creator| creator.plausibly_creates(path, &query))?;
         // An action with known effects is the better explanation.
         let best = self.creator_since(first_index, HostObject::Path(path));
-        best.filter(|best| !self.programs().any(|program| program == *best)).or(Some(&first.what))
+        best.filter(|best| !self.arbitrary_commands().any(|program| program == *best))
+            .or(Some(&first.description))
     }
 
     /// Returns the description of an earlier planned action that plausibly adds entries to a
@@ -98,28 +99,28 @@ impl Overlay {
     pub(crate) fn creator_of_entries(&self, directory: &Path) -> Option<&str> {
         let entry = directory.join("*");
         let is_inside = |path: &Path| path != directory && path.starts_with(directory);
-        let creates_inside = |creator: &&PossibleCreator| match &creator.makes {
+        let creates_inside = |creator: &&PossibleCreator| match &creator.effects {
             PossibleEffects::Paths(paths) => paths.iter().any(|path| is_inside(path)),
             PossibleEffects::Within(path) => is_inside(path),
             _ => false,
         };
         let may_appear = self
-            .open
+            .unknown_content
             .iter()
             .find(|(path, _)| is_inside(path) && !self.nodes.contains_key(*path) && !path.exists());
         let explicit_creator = || {
-            self.makers[self.creators_before(&entry)..]
+            self.possible_creators[self.first_relevant_creator_index(&entry)..]
                 .iter()
                 .find(creates_inside)
-                .map(|creator| creator.what.as_str())
+                .map(|creator| creator.description.as_str())
         };
         // An earlier action may have populated a directory that is only presumed to be new.
-        let first_index = if directory.ancestors().any(|ancestor| self.presumed.contains(ancestor))
-        {
-            0
-        } else {
-            self.creators_before(&entry)
-        };
+        let first_index =
+            if directory.ancestors().any(|ancestor| self.presumed_empty.contains(ancestor)) {
+                0
+            } else {
+                self.first_relevant_creator_index(&entry)
+            };
         may_appear
             .map(|(_, what)| what.as_str())
             .or_else(explicit_creator)
@@ -130,12 +131,12 @@ impl Overlay {
     /// as `line`.
     pub(crate) fn ran_same_program(&self, line: &str) -> bool {
         fn program(line: &str) -> Option<&str> {
-            words(line)
+            candidate_names(line)
                 .map(|word| word.rsplit('/').next().unwrap_or(word))
                 .find(|word| !["sh", "bash", "sudo", "set", "pipefail"].contains(word))
         }
-        let unknown_effects = self.makers.iter().filter(|creator| {
-            matches!(creator.makes, PossibleEffects::Anything | PossibleEffects::Other)
+        let unknown_effects = self.possible_creators.iter().filter(|creator| {
+            matches!(creator.effects, PossibleEffects::Anything | PossibleEffects::Other)
         });
         unknown_effects
             .filter_map(|creator| creator.command.as_deref())

@@ -12,7 +12,7 @@ const MAX_CACHED_SEARCHES: usize = 8;
 
 /// A search and its result.
 #[derive(Debug, Clone)]
-pub(crate) struct Search {
+pub(crate) struct CachedSearch {
     cache_key: String,
     /// The [`Overlay::entry_counts`] at the time of the search.
     entry_counts: [usize; 3],
@@ -25,13 +25,13 @@ impl Overlay {
     /// Returns the overlay's size, which detects modifications. A task that may or may not run
     /// grows the overlay without recording a change.
     fn entry_counts(&self) -> [usize; 3] {
-        [self.nodes.len(), self.open.len(), self.makers.len()]
+        [self.nodes.len(), self.unknown_content.len(), self.possible_creators.len()]
     }
 }
 
 impl Host {
     /// Clears the search cache.
-    pub fn forget_searches(&mut self) {
+    pub fn clear_search_cache(&mut self) {
         self.overlay.searches.clear();
     }
 
@@ -40,13 +40,13 @@ impl Host {
     ///
     /// # Errors
     /// Returns any error from `search`.
-    pub fn search_once(
+    pub fn cached_search(
         &mut self,
         cache_key: String,
         search: impl FnOnce(&mut Host) -> Result<Outcome, ModuleError>,
     ) -> Result<Outcome, ModuleError> {
         // In `with_assumption`, the search has to run so that its assumptions are recorded.
-        if self.live || self.guesses.is_some() {
+        if self.live || self.assumptions.is_some() {
             return search(self);
         }
         let entry_counts = self.overlay.entry_counts();
@@ -64,7 +64,7 @@ impl Host {
             self.overlay.searches.remove(0);
         }
         let warnings = self.task.warnings.clone();
-        self.overlay.searches.push(Search {
+        self.overlay.searches.push(CachedSearch {
             cache_key,
             entry_counts,
             cached_at: Instant::now(),

@@ -1,9 +1,9 @@
 //! Systemd units whose state a plan cannot know, because an earlier task may or may not change it.
 
 use super::Overlay;
-use crate::formats::command_line::{program_name, words};
+use crate::formats::command_line::{candidate_names, program_name};
 use protocol::change::Change;
-use protocol::value::{GAP, Value};
+use protocol::value::{UNKNOWN_PLACEHOLDER, Value};
 
 const UNIT: &str = "unit";
 
@@ -12,9 +12,9 @@ const UNCERTAIN_UNITS: &str = "uncertain units";
 
 /// Returns true if a unit's name matches a pattern, in which placeholders for unknown values match
 /// any text. Both may omit `.service`.
-fn matches(pattern: &str, name: &str) -> bool {
+fn unit_matches(pattern: &str, name: &str) -> bool {
     let (pattern, name) = (pattern.trim_end_matches(".service"), name.trim_end_matches(".service"));
-    match pattern.split_once(GAP).zip(pattern.rsplit_once(GAP)) {
+    match pattern.split_once(UNKNOWN_PLACEHOLDER).zip(pattern.rsplit_once(UNKNOWN_PLACEHOLDER)) {
         Some(((prefix, _), (_, suffix))) => name.starts_with(prefix) && name.ends_with(suffix),
         None => pattern == name,
     }
@@ -23,26 +23,26 @@ fn matches(pattern: &str, name: &str) -> bool {
 impl Overlay {
     /// Marks the state of the system units that match `pattern` as unknown. `description` names the
     /// task that may change them.
-    pub fn mark_units_unknown(&mut self, pattern: &str, what: &str) {
-        self.states.retain(|(kind, name), _| kind != UNIT || !matches(pattern, name));
-        self.set_state(UNCERTAIN_UNITS, pattern, Value::str(what));
+    pub fn mark_units_unknown(&mut self, pattern: &str, description: &str) {
+        self.states.retain(|(kind, name), _| kind != UNIT || !unit_matches(pattern, name));
+        self.set_state(UNCERTAIN_UNITS, pattern, Value::str(description));
     }
 
     /// Marks a unit as unknown after a change that may or may not be made. A restart or reload
     /// leaves the unit as it was.
-    pub(super) fn may_change_unit(&mut self, change: &Change, what: &str) {
+    pub(super) fn mark_changed_unit_unknown(&mut self, change: &Change, description: &str) {
         if !change
             .fields
             .iter()
             .all(|field| matches!(field.after.as_str(), Some("restarted" | "reloaded")))
         {
-            self.mark_units_unknown(&change.name, what);
+            self.mark_units_unknown(&change.name, description);
         }
     }
 
     /// Marks the units that a command line names as unknown, if it stops or disables any.
-    pub(crate) fn may_stop_units(&mut self, line: &str, what: &str) {
-        let arguments = words(line)
+    pub(crate) fn mark_stopped_units_unknown(&mut self, line: &str, description: &str) {
+        let arguments = candidate_names(line)
             .skip_while(|word| !matches!(program_name(word), "service" | "systemctl"))
             .skip(1);
         let (verbs, names): (Vec<&str>, Vec<&str>) =
@@ -51,14 +51,14 @@ impl Overlay {
             names
                 .into_iter()
                 .filter(|name| !name.starts_with('-'))
-                .for_each(|name| self.mark_units_unknown(name, what));
+                .for_each(|name| self.mark_units_unknown(name, description));
         }
     }
 
     /// Returns the description of an earlier task that may have changed a system unit.
-    pub(crate) fn possible_change_of_unit(&self, name: &str) -> Option<String> {
+    pub(crate) fn task_that_may_change_unit(&self, name: &str) -> Option<String> {
         self.states_of(UNCERTAIN_UNITS)
-            .find(|(pattern, _)| matches(pattern, name))
+            .find(|(pattern, _)| unit_matches(pattern, name))
             .map(|(_, what)| what.to_string())
     }
 }

@@ -3,10 +3,13 @@
 mod list;
 mod lookahead;
 
-use super::{KIND, Manager, Packages, Step, Wanted, did_not_converge, no_such_package};
+use super::{
+    PACKAGE_KIND, PackageManager, PackageState, PackageStep, Packages, no_such_package,
+    not_converged_error,
+};
 use crate::overlay::{dnf_cache_dir, is_dnf5, private_dnf_cache};
 use crate::packages::failure;
-use crate::processes::environment::PrivateFolder;
+use crate::processes::environment::PrivateDirectory;
 use crate::{Command, Output};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
@@ -34,7 +37,7 @@ pub struct DnfOptions {
 
 /// A row of dnf's transaction table.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Row {
+pub(super) struct TransactionRow {
     pub(super) action: Action,
     /// True for a downgrade.
     pub(super) is_downgrade: bool,
@@ -61,18 +64,22 @@ const FOREIGN_ARCHITECTURES: &[&str] =
     if cfg!(target_arch = "x86_64") { &["i686", "i586", "i386"] } else { &[] };
 
 /// Returns true if an architecture is not the host's native one.
-pub(super) fn is_foreign(architecture: &str) -> bool {
+pub(super) fn is_foreign_architecture(architecture: &str) -> bool {
     FOREIGN_ARCHITECTURES.contains(&architecture)
 }
 
 /// Returns a package's name for plans and ledgers, which includes the architecture if it is
 /// foreign.
-fn label(name: &str, architecture: &str) -> String {
-    if is_foreign(architecture) { format!("{name}.{architecture}") } else { name.to_owned() }
+fn resource_name(name: &str, architecture: &str) -> String {
+    if is_foreign_architecture(architecture) {
+        format!("{name}.{architecture}")
+    } else {
+        name.to_owned()
+    }
 }
 
 /// Returns true if dnf has never fetched a package list.
-fn lacks_lists() -> bool {
+fn has_no_cached_metadata() -> bool {
     let all = std::fs::read_dir(dnf_cache_dir()).into_iter().flatten().flatten();
     !all.into_iter().any(|entry| entry.path().is_dir())
 }
@@ -82,14 +89,14 @@ impl Packages<'_> {
     /// the lines of the module's `results`.
     pub fn converge_dnf(
         &mut self,
-        manager: Manager,
+        manager: PackageManager,
         names: &[String],
-        wanted: Wanted,
+        wanted: PackageState,
         options: &DnfOptions,
     ) -> Result<Vec<String>, ModuleError> {
         let (mut present, mut missing) = (Vec::new(), Vec::new());
         for name in names {
-            self.host.declare(KIND, name, wanted == Wanted::Absent);
+            self.host.declare_resource(PACKAGE_KIND, name, wanted == PackageState::Absent);
             match self.is_rpm_installed(name, options)? {
                 true => present.push(name.clone()),
                 false => missing.push(name.clone()),
@@ -97,10 +104,11 @@ impl Packages<'_> {
         }
         let mut messages: Vec<String> = Vec::new();
         match wanted {
-            Wanted::Absent => {
+            PackageState::Absent => {
                 // Pass all names, because groups and patterns never match an installed package's
                 // name.
-                let removal_messages = self.transact(manager, "remove", names, options)?;
+                let removal_messages =
+                    self.run_dnf_transaction(manager, "remove", names, options)?;
                 if removal_messages.is_empty() {
                     messages.extend(
                         missing
@@ -111,22 +119,22 @@ impl Packages<'_> {
                 }
                 messages.extend(removal_messages);
             }
-            Wanted::Latest if options.only_upgrade => {
+            PackageState::Latest if options.only_upgrade => {
                 messages.extend(missing.iter().map(|name| {
                     format!("Packages providing {name} not installed due to update_only specified")
                 }));
             }
-            Wanted::Present | Wanted::Latest => {
+            PackageState::Present | PackageState::Latest => {
                 messages.extend(
                     missing
                         .iter()
                         .filter(|name| name.starts_with('/') && name.ends_with(".rpm"))
                         .map(|file| format!("Installed {file}")),
                 );
-                messages.extend(self.transact(manager, "install", &missing, options)?);
+                messages.extend(self.run_dnf_transaction(manager, "install", &missing, options)?);
             }
         }
-        if wanted == Wanted::Latest {
+        if wanted == PackageState::Latest {
             messages.extend(self.upgrade_dnf(manager, &present, options)?);
         }
         Ok(messages)
@@ -135,11 +143,11 @@ impl Packages<'_> {
     /// Upgrades installed packages; `*` means all.
     pub fn upgrade_dnf(
         &mut self,
-        manager: Manager,
+        manager: PackageManager,
         names: &[String],
         options: &DnfOptions,
     ) -> Result<Vec<String>, ModuleError> {
-        self.transact(
+        self.run_dnf_transaction(
             manager,
             if options.minimal.is_empty() { "upgrade" } else { "upgrade-minimal" },
             names,
@@ -150,10 +158,10 @@ impl Packages<'_> {
     /// Removes packages that are no longer needed.
     pub fn autoremove_dnf(
         &mut self,
-        manager: Manager,
+        manager: PackageManager,
         options: &DnfOptions,
     ) -> Result<Vec<String>, ModuleError> {
-        self.transact(manager, "autoremove", &[], options)
+        self.run_dnf_transaction(manager, "autoremove", &[], options)
     }
 
     /// Returns true if a package or capability is installed, or would be by this plan. Groups,
@@ -165,40 +173,38 @@ impl Packages<'_> {
         options: &DnfOptions,
     ) -> Result<bool, ModuleError> {
         // In rpm, a bare name matches a package of any architecture.
-        if FOREIGN_ARCHITECTURES
-            .iter()
-            .any(|architecture| self.planned(&label(name, architecture)).flatten().is_some())
-        {
+        if FOREIGN_ARCHITECTURES.iter().any(|architecture| {
+            self.planned_version(&resource_name(name, architecture)).flatten().is_some()
+        }) {
             return Ok(true);
         }
-        if let Some(planned) = self.planned(name) {
+        if let Some(planned) = self.planned_version(name) {
             return Ok(planned.is_some());
         }
         // Files, groups and version comparisons are better resolved by dnf than by rpm.
         if name.starts_with('@') || name.ends_with(".rpm") || name.contains(['<', '>', '=']) {
             return Ok(false);
         }
-        let installed = self.rpm(&["-q", "--", name], options)?.success();
-        Ok(installed || self.rpm(&["-q", "--whatprovides", "--", name], options)?.success())
+        let installed = self.query_rpm(&["-q", "--", name], options)?.success();
+        Ok(installed || self.query_rpm(&["-q", "--whatprovides", "--", name], options)?.success())
     }
 
     /// Runs a read-only `rpm` query with these arguments, in the install root of `options`.
-    pub(super) fn rpm(
+    pub(super) fn query_rpm(
         &mut self,
-        words: &[&str],
+        args: &[&str],
         options: &DnfOptions,
     ) -> Result<Output, ModuleError> {
         let root = options.root.iter().flat_map(|root| ["--root", root]);
-        let argv: Vec<&str> =
-            ["rpm"].into_iter().chain(root).chain(words.iter().copied()).collect();
+        let argv: Vec<&str> = ["rpm"].into_iter().chain(root).chain(args.iter().copied()).collect();
         self.host.query(&Command { environment: untranslated_locale(), ..Command::new(argv) })
     }
 
     /// Previews the dnf command `verb`, records its steps as changes, and runs it unless this is a
     /// plan. Returns the lines of the module's `results`.
-    fn transact(
+    fn run_dnf_transaction(
         &mut self,
-        manager: Manager,
+        manager: PackageManager,
         verb: &str,
         names: &[String],
         options: &DnfOptions,
@@ -208,15 +214,15 @@ impl Packages<'_> {
             return Ok(Vec::new());
         }
         let Some(mut rows) = self.preview_transaction(manager, verb, &names, options)? else {
-            self.record(
+            self.record_steps(
                 &names
                     .iter()
-                    .map(|name| Step {
+                    .map(|name| PackageStep {
                         name: name.clone(),
                         before: None,
                         after: None,
                         unknown: true,
-                        ..Step::default()
+                        ..PackageStep::default()
                     })
                     .collect::<Vec<_>>(),
             );
@@ -232,7 +238,8 @@ impl Packages<'_> {
                 self.preview_transaction(manager, verb, &names, options)?.unwrap_or_default()
             };
         }
-        let planned: Vec<Row> = rows.into_iter().filter(|row| !self.already_planned(row)).collect();
+        let planned: Vec<TransactionRow> =
+            rows.into_iter().filter(|row| !self.is_row_planned(row)).collect();
         if planned.is_empty() {
             return Ok(Vec::new());
         }
@@ -240,18 +247,19 @@ impl Packages<'_> {
             return self.download_rpms(manager, verb, &names, &planned, directory, options);
         }
         let before = self.installed_rpm_versions(&planned, options)?;
-        let step = |row: &Row| Step {
-            name: row.label(),
-            before: before.get(&row.label()).cloned(),
+        let step = |row: &TransactionRow| PackageStep {
+            name: row.resource_name(),
+            before: before.get(&row.resource_name()).cloned(),
             after: (row.action != Action::Delete).then(|| row.version.clone()),
             unknown: false,
-            ..Step::default()
+            ..PackageStep::default()
         };
-        let steps: Vec<Step> = planned.iter().map(step).collect();
+        let steps: Vec<PackageStep> = planned.iter().map(step).collect();
         self.require_reviewed(&steps)?;
-        self.record_with_requested(&steps, &names);
-        if let Some(output) =
-            self.host.perform(&command(manager, verb, &names, options, &["-y"]).whole())?
+        self.record_steps_with_pins(&steps, &names);
+        if let Some(output) = self
+            .host
+            .run_mutating(&dnf_command(manager, verb, &names, options, &["-y"]).uninterruptible())?
         {
             let after = self.installed_rpm_versions(&planned, options)?;
             if !output.success() {
@@ -261,14 +269,14 @@ impl Packages<'_> {
                 }
                 return Err(dnf_error(manager, &output, &names));
             }
-            let unconverged = planned
-                .iter()
-                .filter(|row| after.contains_key(&row.label()) == (row.action == Action::Delete));
-            let unconverged: Vec<String> = unconverged.map(Row::label).collect();
+            let unconverged = planned.iter().filter(|row| {
+                after.contains_key(&row.resource_name()) == (row.action == Action::Delete)
+            });
+            let unconverged: Vec<String> = unconverged.map(TransactionRow::resource_name).collect();
             if !unconverged.is_empty() {
-                return Err(did_not_converge(
+                return Err(not_converged_error(
                     &unconverged,
-                    if verb == "install" { Wanted::Present } else { Wanted::Absent },
+                    if verb == "install" { PackageState::Present } else { PackageState::Absent },
                 ));
             }
         }
@@ -279,26 +287,26 @@ impl Packages<'_> {
     /// that cannot know them yet.
     pub(super) fn preview_transaction(
         &mut self,
-        manager: Manager,
+        manager: PackageManager,
         verb: &str,
         names: &[String],
         options: &DnfOptions,
-    ) -> Result<Option<Vec<Row>>, ModuleError> {
-        if (manager, verb) == (Manager::Dnf, "install")
+    ) -> Result<Option<Vec<TransactionRow>>, ModuleError> {
+        if (manager, verb) == (PackageManager::Dnf, "install")
             && let Some(rows) = self.transaction_from_batch(names, options)?
         {
             return Ok(Some(rows));
         }
         let output = self.run_dnf_query(manager, |extra_args| {
-            command(manager, verb, names, options, &[&["--assumeno"], extra_args].concat())
+            dnf_command(manager, verb, names, options, &[&["--assumeno"], extra_args].concat())
         })?;
-        let rows = parse_table(&output.text());
-        let dnf_output = output.text() + &output.errors();
+        let rows = parse_transaction_table(&output.stdout_text());
+        let dnf_output = output.stdout_text() + &output.stderr_text();
         // With `--assumeno`, dnf exits with an error if there is anything to do.
         if output.success() || !rows.is_empty() || dnf_output.contains("Operation aborted") {
             return Ok(Some(rows));
         }
-        let is_metadata_missing = manager == Manager::Dnf && lacks_lists();
+        let is_metadata_missing = manager == PackageManager::Dnf && has_no_cached_metadata();
         if !self.host.is_live()
             && (lacks_fresh_cache(&dnf_output)
                 || is_metadata_missing
@@ -313,13 +321,13 @@ impl Packages<'_> {
     /// cached package lists only, and keeps dnf's logs off the host.
     fn run_dnf_query(
         &mut self,
-        manager: Manager,
+        manager: PackageManager,
         command: impl Fn(&[&str]) -> Command,
     ) -> Result<Output, ModuleError> {
         if self.host.is_live() {
             return self.host.query(&command(&[]));
         }
-        if manager != Manager::Dnf {
+        if manager != PackageManager::Dnf {
             return self.host.query(&command(&["-C"]));
         }
         if let Some(fetched) = self.private_dnf_metadata()? {
@@ -329,33 +337,36 @@ impl Packages<'_> {
             );
             return self.host.query(&command(&["-C", &cache, &logs]));
         }
-        let temporary_directory = PrivateFolder::new()?;
+        let temporary_directory = PrivateDirectory::new()?;
         let [cache, logs] = private_dnf_cache(temporary_directory.path())?;
         self.host.query(&command(&["-C", &logs, &cache]))
     }
 
     /// Returns true if an earlier task of the same plan would already have performed this step.
-    fn already_planned(&mut self, row: &Row) -> bool {
-        self.is_planned(&row.label(), (row.action != Action::Delete).then_some(&row.version))
+    fn is_row_planned(&mut self, row: &TransactionRow) -> bool {
+        self.is_planned_at_version(
+            &row.resource_name(),
+            (row.action != Action::Delete).then_some(&row.version),
+        )
     }
 
     /// Returns the installed version of each package in a transaction, by resource name.
     pub(super) fn installed_rpm_versions(
         &mut self,
-        rows: &[Row],
+        rows: &[TransactionRow],
         options: &DnfOptions,
     ) -> Result<HashMap<String, String>, ModuleError> {
         let format = "%{NAME} %{ARCH} %|EPOCH?{%{EPOCH}:}:{}|%{VERSION}-%{RELEASE}\\n";
-        let words = ["-q", "--qf", format, "--"]
+        let args = ["-q", "--qf", format, "--"]
             .into_iter()
             .chain(rows.iter().map(|row| row.name.as_str()));
-        let text = self.rpm(&words.collect::<Vec<_>>(), options)?.text();
+        let text = self.query_rpm(&args.collect::<Vec<_>>(), options)?.stdout_text();
         let pair = |line: &str| {
             // The line for a package that is not installed has more than three words.
             let [name, architecture, version] = line.split(' ').collect::<Vec<_>>()[..] else {
                 return None;
             };
-            Some((label(name, architecture), version.to_owned()))
+            Some((resource_name(name, architecture), version.to_owned()))
         };
         Ok(text.lines().filter_map(pair).collect())
     }
@@ -364,18 +375,18 @@ impl Packages<'_> {
     /// installing them. Returns a `Downloaded: …` line for each that was not in `directory` yet.
     fn download_rpms(
         &mut self,
-        manager: Manager,
+        manager: PackageManager,
         verb: &str,
         names: &[String],
-        rows: &[Row],
+        rows: &[TransactionRow],
         directory: &str,
         options: &DnfOptions,
     ) -> Result<Vec<String>, ModuleError> {
-        let file = |row: &Row| {
+        let file = |row: &TransactionRow| {
             let version = row.version.rsplit(':').next().unwrap_or_default();
             format!("{}-{version}.{}.rpm", row.name, row.arch)
         };
-        let wanted: Vec<&Row> = rows
+        let wanted: Vec<&TransactionRow> = rows
             .iter()
             .filter(|row| directory.is_empty() || !Path::new(directory).join(file(row)).exists())
             .collect();
@@ -383,30 +394,33 @@ impl Packages<'_> {
             return Ok(Vec::new());
         }
         for row in &wanted {
-            self.host.record(Change::new(Action::Create, "package file", file(row)));
+            self.host.record_change(Change::new(Action::Create, "package file", file(row)));
         }
-        let option =
-            if manager == Manager::Dnf && is_dnf5() { "--setopt=destdir" } else { "--downloaddir" };
+        let option = if manager == PackageManager::Dnf && is_dnf5() {
+            "--setopt=destdir"
+        } else {
+            "--downloaddir"
+        };
         let directory = (!directory.is_empty()).then(|| format!("{option}={directory}"));
         let extra_args: Vec<&str> =
             ["-y", "--downloadonly"].into_iter().chain(directory.as_deref()).collect();
-        match self.host.perform(&command(manager, verb, names, options, &extra_args))? {
+        match self.host.run_mutating(&dnf_command(manager, verb, names, options, &extra_args))? {
             Some(output) if !output.success() => Err(dnf_error(manager, &output, names)),
             _ => Ok(wanted.iter().map(|row| format!("Downloaded: {}", row.full_name())).collect()),
         }
     }
 }
 
-impl Row {
+impl TransactionRow {
     /// Returns the package's name for plans and ledgers.
-    fn label(&self) -> String {
-        label(&self.name, &self.arch)
+    fn resource_name(&self) -> String {
+        resource_name(&self.name, &self.arch)
     }
 
     /// Returns true if the package can be batched with those of other tasks, which are identified
     /// by their bare names.
     pub(super) fn is_new_and_native(&self) -> bool {
-        self.action == Action::Create && !is_foreign(&self.arch)
+        self.action == Action::Create && !is_foreign_architecture(&self.arch)
     }
 
     /// Returns `name-version.arch`, as rpm writes it.
@@ -422,8 +436,8 @@ fn untranslated_locale() -> Vec<(String, String)> {
 
 /// Builds the dnf or yum command for `verb` and `names`, with the task's options and the extra
 /// options `extra_args`.
-pub(super) fn command(
-    manager: Manager,
+pub(super) fn dnf_command(
+    manager: PackageManager,
     verb: &str,
     names: &[String],
     options: &DnfOptions,
@@ -452,12 +466,12 @@ pub(super) fn command(
 fn lacks_fresh_cache(dnf_output: &str) -> bool {
     // `Last metadata expiration check: 2 days, 0:00:01 ago on …`: a normal run would refresh the
     // lists.
-    let old =
+    let is_stale =
         |line: &str| line.starts_with("Last metadata expiration check") && line.contains(" day");
     // The second message is yum's.
     dnf_output.contains("no cache for")
         || dnf_output.contains("no local cache of")
-        || dnf_output.lines().any(old)
+        || dnf_output.lines().any(is_stale)
 }
 
 /// Returns true if a name, a versioned name or a package file's path refers to this package.
@@ -470,14 +484,14 @@ fn refers_to(requested: &str, package: &str) -> bool {
 
 /// Returns the `Installed: …` and `Removed: …` lines of the module's `results` for a transaction;
 /// `before` has the previous versions.
-fn result_lines(rows: &[Row], before: &HashMap<String, String>) -> Vec<String> {
+fn result_lines(rows: &[TransactionRow], before: &HashMap<String, String>) -> Vec<String> {
     let mut installed: Vec<String> = rows
         .iter()
         .filter(|row| row.action != Action::Delete)
         .map(|row| format!("Installed: {}", row.full_name()))
         .collect();
-    let removed = |row: &Row| {
-        let version = before.get(&row.label())?;
+    let removed = |row: &TransactionRow| {
+        let version = before.get(&row.resource_name())?;
         Some(format!("Removed: {}-{version}.{}", row.name, row.arch))
     };
     let mut removed: Vec<String> = rows.iter().filter_map(removed).collect();
@@ -488,8 +502,8 @@ fn result_lines(rows: &[Row], before: &HashMap<String, String>) -> Vec<String> {
 }
 
 /// Parses the transaction table that dnf and yum print before they prompt.
-fn parse_table(text: &str) -> Vec<Row> {
-    let mut rows: Vec<Row> = Vec::new();
+fn parse_transaction_table(text: &str) -> Vec<TransactionRow> {
+    let mut rows: Vec<TransactionRow> = Vec::new();
     let mut section = None;
     let mut row_cells: Vec<&str> = Vec::new();
     for line in text.lines() {
@@ -517,7 +531,7 @@ fn parse_table(text: &str) -> Vec<Row> {
         }
         row_cells.extend(words);
         if let [name, arch, version, ..] = row_cells[..] {
-            rows.push(Row {
+            rows.push(TransactionRow {
                 action,
                 is_downgrade,
                 name: name.into(),
@@ -532,8 +546,8 @@ fn parse_table(text: &str) -> Vec<Row> {
 
 /// Builds the module's failure from the output of a failed dnf or yum, naming the package if one
 /// was not found.
-fn dnf_error(manager: Manager, output: &Output, names: &[String]) -> ModuleError {
-    let dnf_output = output.text() + &output.errors();
+fn dnf_error(manager: PackageManager, output: &Output, names: &[String]) -> ModuleError {
+    let dnf_output = output.stdout_text() + &output.stderr_text();
     let missing = |name: &&String| {
         ["No match for argument: ", "Unable to find a match: ", "No package "].iter().any(|start| {
             dnf_output.lines().any(|line| {
@@ -566,8 +580,8 @@ fn dnf_error(manager: Manager, output: &Output, names: &[String]) -> ModuleError
     let failure = failure.with("failures", absent).with("results", Vec::<Value>::new());
     failure
         .with("rc", output.code)
-        .with("stdout", output.text())
-        .with("stderr", output.errors())
+        .with("stdout", output.stdout_text())
+        .with("stderr", output.stderr_text())
         .into()
 }
 
@@ -582,7 +596,7 @@ mod tests {
                     x86_64        32:1.0-1   tests       6.0 k\nInstalling dependencies:\n three noarch 1.0-1 tests 6.0 k\n     replacing  \
                     old.noarch 0.9-1\nDowngrading:\n one noarch 1.0-1 tests 6.0 k\nRemoving:\n gone noarch 1.0-1 @tests 4\nInstalling \
                     Groups:\n Development Tools And More\n\nTransaction Summary\n====\nInstall  3 Packages\n";
-        let found: Vec<String> = parse_table(text)
+        let found: Vec<String> = parse_transaction_table(text)
             .iter()
             .map(|r| format!("{:?} {} {}", r.action, r.is_downgrade, r.full_name()))
             .collect();
@@ -604,9 +618,14 @@ mod tests {
             flags: vec!["--enablerepo=x".into(), "--allowerasing".into(), "--best".into()],
             ..DnfOptions::default()
         };
-        let line =
-            command(Manager::Dnf, "install", &["one".into()], &options, &["-y", "--downloadonly"])
-                .line();
+        let line = dnf_command(
+            PackageManager::Dnf,
+            "install",
+            &["one".into()],
+            &options,
+            &["-y", "--downloadonly"],
+        )
+        .command_line();
         assert_eq!(line, "dnf -y --enablerepo=x install --downloadonly --allowerasing --best one");
     }
 

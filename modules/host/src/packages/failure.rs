@@ -13,7 +13,7 @@ pub(super) struct FailedPackage {
     /// Its name, or the path of its file.
     pub(super) package: String,
     /// The output that explains the failure.
-    pub(super) why: String,
+    pub(super) reason: String,
 }
 
 /// Prefixes of the lines with which dpkg starts a new package or step.
@@ -50,18 +50,18 @@ fn parse_failed_packages(output: &str) -> Vec<FailedPackage> {
             continue;
         };
         recent_lines.retain(|line| !line.is_empty());
-        let mut why: Vec<&str> =
+        let mut reason_lines: Vec<&str> =
             recent_lines.split_off(recent_lines.len().saturating_sub(MAX_SCRIPT_LINES));
         recent_lines.clear();
         while let Some(line) = lines.next_if(|line| line.starts_with(' ')) {
-            why.push(line.trim());
+            reason_lines.push(line.trim());
         }
         let package = package.trim_end_matches(':').to_owned();
         match found.iter_mut().find(|known| known.package == package) {
             // The same error may appear partly on the other stream. Keep the longer version.
-            Some(known) if known.why.len() >= why.join("\n").len() => {}
-            Some(known) => known.why = why.join("\n"),
-            None => found.push(FailedPackage { package, why: why.join("\n") }),
+            Some(existing) if existing.reason.len() >= reason_lines.join("\n").len() => {}
+            Some(existing) => existing.reason = reason_lines.join("\n"),
+            None => found.push(FailedPackage { package, reason: reason_lines.join("\n") }),
         }
     }
     found
@@ -70,7 +70,7 @@ fn parse_failed_packages(output: &str) -> Vec<FailedPackage> {
 /// Returns the packages that dpkg failed to process. apt-get runs dpkg on a terminal, and copies
 /// that output to its own stdout.
 pub(super) fn broken_packages(output: &Output) -> Vec<FailedPackage> {
-    parse_failed_packages(&format!("{}\n{}", output.text(), output.errors()))
+    parse_failed_packages(&format!("{}\n{}", output.stdout_text(), output.stderr_text()))
 }
 
 /// Returns one error message for each package that dpkg or apt-get failed on; if none is named, the
@@ -78,12 +78,13 @@ pub(super) fn broken_packages(output: &Output) -> Vec<FailedPackage> {
 pub(super) fn dpkg_failure_messages(output: &Output) -> Vec<String> {
     let packages = broken_packages(output);
     if packages.is_empty() {
-        let error_text = if output.stderr.is_empty() { output.text() } else { output.errors() };
+        let error_text =
+            if output.stderr.is_empty() { output.stdout_text() } else { output.stderr_text() };
         return vec![last_lines(&error_text)];
     }
     packages
         .into_iter()
-        .map(|FailedPackage { package, why }| format!("the package {package}: {why}"))
+        .map(|FailedPackage { package, reason: why }| format!("the package {package}: {why}"))
         .collect()
 }
 
@@ -112,14 +113,14 @@ pub(super) fn script_failure_output(output: &Output) -> Option<String> {
     let extract = |output_text: String| {
         let lines: Vec<&str> = output_text.lines().map(str::trim_end).collect();
         let failed = |line: &&str| SCRIPT_FAILURE_MARKERS.iter().any(|mark| line.contains(mark));
-        let at = lines.iter().position(failed)?;
-        let end = lines.iter().rposition(failed).unwrap_or(at);
-        let start_index = lines[..at]
+        let first_failure = lines.iter().position(failed)?;
+        let end = lines.iter().rposition(failed).unwrap_or(first_failure);
+        let start_index = lines[..first_failure]
             .iter()
             .rposition(|line| {
                 SCRIPT_START_PREFIXES.iter().any(|mark| line.trim_start().starts_with(mark))
             })
-            .unwrap_or(at.saturating_sub(MAX_SCRIPT_LINES));
+            .unwrap_or(first_failure.saturating_sub(MAX_SCRIPT_LINES));
         let script_output = lines[start_index..=end]
             .iter()
             .filter(|line| !line.is_empty())
@@ -128,7 +129,7 @@ pub(super) fn script_failure_output(output: &Output) -> Option<String> {
         Some(script_output[script_output.len().saturating_sub(2 * MAX_SCRIPT_LINES)..].join("\n"))
     };
     let script_output: Vec<String> =
-        [output.text(), output.errors()].into_iter().filter_map(extract).collect();
+        [output.stdout_text(), output.stderr_text()].into_iter().filter_map(extract).collect();
     Some(script_output.join("\n")).filter(|script_output| !script_output.is_empty())
 }
 
@@ -150,7 +151,7 @@ mod tests {
                     overwrite '/etc/x', which is also in package y 1\nErrors were encountered while processing:\n case-db\n /srv/no.deb\n";
         let found: Vec<(String, String)> = parse_failed_packages(printed)
             .into_iter()
-            .map(|broken| (broken.package, broken.why))
+            .map(|broken| (broken.package, broken.reason))
             .collect();
         let script = "cannot reach the database db1\ninstalled case-db package post-installation script subprocess returned error exit status 1";
         let wanted = [

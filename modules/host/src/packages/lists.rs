@@ -2,8 +2,8 @@
 //! private directory and leaves the host's lists unchanged.
 
 use super::apt::untranslated_locale;
-use super::{Manager, Packages, Program};
-use crate::processes::environment::PrivateFolder;
+use super::{PackageManager, PackageManagerCli, Packages};
+use crate::processes::environment::PrivateDirectory;
 use crate::{Command, Host};
 use protocol::change::PACKAGE_LISTS;
 use protocol::outcome::ModuleError;
@@ -14,9 +14,9 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 /// The directory of apt's package lists.
-pub(super) const LISTS: &str = "/var/lib/apt/lists";
+pub(super) const APT_LISTS_DIR: &str = "/var/lib/apt/lists";
 /// The file that apt touches after a successful update.
-pub(super) const STAMP: &str = "/var/lib/apt/periodic/update-success-stamp";
+pub(super) const APT_UPDATE_STAMP: &str = "/var/lib/apt/periodic/update-success-stamp";
 /// The timeout for fetching lists in a plan, in seconds.
 const FETCH_TIMEOUT_SECS: u64 = 60;
 /// Disables the host's update hooks, which must not run for a plan's private lists.
@@ -24,9 +24,9 @@ const CLEAR_UPDATE_HOOKS: &str = "#clear APT::Update::Pre-Invoke;\n#clear APT::U
 
 impl Packages<'_> {
     /// Returns the Unix time at which the package lists were last fetched; 0 if never.
-    pub fn lists_fetched(&mut self) -> u64 {
+    pub fn lists_fetched_at(&mut self) -> u64 {
         let modified_at = |path: &str| std::fs::metadata(path).and_then(|m| m.modified()).ok();
-        let newest = [STAMP, LISTS].iter().filter_map(|p| modified_at(p)).max();
+        let newest = [APT_UPDATE_STAMP, APT_LISTS_DIR].iter().filter_map(|p| modified_at(p)).max();
         newest
             .and_then(|t| t.duration_since(SystemTime::UNIX_EPOCH).ok())
             .map_or(0, |d| d.as_secs())
@@ -46,7 +46,7 @@ impl Packages<'_> {
             return Ok(None);
         }
         if self.host.fetched_package_lists.is_none() {
-            let directory = PrivateFolder::new()?;
+            let directory = PrivateDirectory::new()?;
             // Package managers download as a separate user, which must be able to traverse the
             // directory.
             let chmod_result = fs::set_permissions(directory.path(), Permissions::from_mode(0o711));
@@ -65,11 +65,11 @@ impl Packages<'_> {
     /// fetching them on first use. Empty if the host's own lists are to be used.
     pub(super) fn private_apt_list_options(&mut self) -> Result<Vec<String>, ModuleError> {
         let directory = self.private_lists_directory(|host, directory| {
-            if prepare(directory).is_err() {
+            if prepare_apt_directory(directory).is_err() {
                 return Ok(false);
             }
             let conf = directory.join("conf").display().to_string();
-            let words = [
+            let update_argv = [
                 "timeout".into(),
                 FETCH_TIMEOUT_SECS.to_string(),
                 "apt-get".into(),
@@ -84,12 +84,13 @@ impl Packages<'_> {
             let timeout_option = timeout_option
                 .into_iter()
                 .flat_map(|option| ["-o".to_string(), option.to_string()]);
-            let argv = words.into_iter().chain(apt_list_options(directory)).chain(timeout_option);
+            let argv =
+                update_argv.into_iter().chain(apt_list_options(directory)).chain(timeout_option);
             let output =
                 host.query(&Command { environment: untranslated_locale(), ..Command::new(argv) })?;
             Ok(output.success()
                 && !output
-                    .errors()
+                    .stderr_text()
                     .lines()
                     .any(|line| line.starts_with("E:") || line.contains("Failed to fetch")))
         })?;
@@ -101,24 +102,25 @@ impl Packages<'_> {
     /// to be used.
     pub(super) fn private_list_options(
         &mut self,
-        program: &Program,
+        program: &PackageManagerCli,
     ) -> Result<Vec<String>, ModuleError> {
-        let (option, words): (&str, &[&str]) = match program.manager {
-            Manager::Apk => ("--cache-dir", &["update"]),
-            Manager::Pacman => ("--dbpath", &["--logfile", "/dev/null", "-Sy"]),
+        let (option, update_args): (&str, &[&str]) = match program.manager {
+            PackageManager::Apk => ("--cache-dir", &["update"]),
+            PackageManager::Pacman => ("--dbpath", &["--logfile", "/dev/null", "-Sy"]),
             _ => return Ok(Vec::new()),
         };
         let options = |directory: &Path| [option.to_string(), directory.display().to_string()];
         let directory = self.private_lists_directory(|host, directory| {
             // pacman also reads its database of installed packages from this directory.
-            if program.manager == Manager::Pacman
+            if program.manager == PackageManager::Pacman
                 && symlink("/var/lib/pacman/local", directory.join("local")).is_err()
             {
                 return Ok(false);
             }
-            let words =
-                options(directory).into_iter().chain(words.iter().map(|word| (*word).to_string()));
-            let mut command = program.command(words.collect());
+            let args = options(directory)
+                .into_iter()
+                .chain(update_args.iter().map(|word| (*word).to_string()));
+            let mut command = program.command(args.collect());
             command.argv.splice(0..0, ["timeout".to_string(), FETCH_TIMEOUT_SECS.to_string()]);
             Ok(host.query(&command)?.success())
         })?;
@@ -148,7 +150,7 @@ impl Packages<'_> {
 
 /// Prepares a directory for apt. It links to the host's lists, so that unchanged ones are not
 /// downloaded again.
-fn prepare(directory: &Path) -> io::Result<()> {
+fn prepare_apt_directory(directory: &Path) -> io::Result<()> {
     let lists = directory.join("lists");
     let link = |entry: DirEntry| {
         let is_list = entry.file_type()?.is_file() && entry.file_name() != "lock";
@@ -156,7 +158,7 @@ fn prepare(directory: &Path) -> io::Result<()> {
     };
     fs::create_dir_all(lists.join("partial"))?;
     fs::write(directory.join("conf"), CLEAR_UPDATE_HOOKS)?;
-    fs::read_dir(LISTS).map_or(Ok(()), |mut found| found.try_for_each(|entry| link(entry?)))
+    fs::read_dir(APT_LISTS_DIR).map_or(Ok(()), |mut found| found.try_for_each(|entry| link(entry?)))
 }
 
 /// Returns the `-o` options that make apt use the package lists in `directory` instead of the

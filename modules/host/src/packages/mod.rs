@@ -13,23 +13,26 @@ use debian::{apt, dpkg, repair};
 
 use super::{Command, Host, Output};
 use crate::overlay::FileLists;
-use crate::overlay::makers::{Package, PossibleEffects};
-pub use apt::{AptOptions, Retries, Upgrade};
+use crate::overlay::creators::{Package, PossibleEffects};
+pub use apt::{AptOptions, RetryPolicy, UpgradeMode};
 pub use dnf::DnfOptions;
 pub use dpkg::installed_files;
-pub use other_managers::Program;
-use protocol::change::{Action, Change, OR_NEWER, PACKAGE_LISTS};
+pub use other_managers::PackageManagerCli;
+use protocol::change::{Action, Change, OR_NEWER_SUFFIX, PACKAGE_LISTS};
 use protocol::messages::{PackageFiles, ReviewedPackages};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 pub use released::Waiting;
 use std::path::{Path, PathBuf};
 
+#[doc(hidden)]
+pub use crate::compat::packages::*;
+
 /// The overlay's kind for packages. The state is the version, or null after removal.
-pub(crate) const KIND: &str = "package";
+pub(crate) const PACKAGE_KIND: &str = "package";
 
 /// The kind for dpkg selections, such as `install` or `hold`.
-pub const SELECTION: &str = "selection";
+pub const SELECTION_KIND: &str = "selection";
 
 /// Access to a host's packages.
 pub struct Packages<'a> {
@@ -46,7 +49,7 @@ impl Host {
 /// A package manager.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the names are self-explanatory")]
-pub enum Manager {
+pub enum PackageManager {
     Apt,
     Dnf,
     Yum,
@@ -55,46 +58,46 @@ pub enum Manager {
     Pacman,
 }
 
-impl Manager {
+impl PackageManager {
     /// Returns the name used in `ansible_pkg_mgr`.
     pub fn name(self) -> &'static str {
         match self {
-            Manager::Apt => "apt",
-            Manager::Dnf => "dnf",
-            Manager::Yum => "yum",
-            Manager::Zypper => "zypper",
-            Manager::Apk => "apk",
-            Manager::Pacman => "pacman",
+            PackageManager::Apt => "apt",
+            PackageManager::Dnf => "dnf",
+            PackageManager::Yum => "yum",
+            PackageManager::Zypper => "zypper",
+            PackageManager::Apk => "apk",
+            PackageManager::Pacman => "pacman",
         }
     }
 
     /// Detects the host's package manager by the programs that are installed.
-    pub fn detect() -> Option<Manager> {
-        let program = |paths: &[&str]| paths.iter().any(|p| Path::new(p).exists());
+    pub fn detect() -> Option<PackageManager> {
+        let any_exists = |paths: &[&str]| paths.iter().any(|p| Path::new(p).exists());
         // Other distributions' tools may be installed too. A Debian host with a dpkg status file
         // uses apt regardless.
         if Path::new("/var/lib/dpkg/status").exists()
             && Path::new("/etc/debian_version").exists()
-            && program(&["/usr/bin/apt-get"])
+            && any_exists(&["/usr/bin/apt-get"])
         {
-            return Some(Manager::Apt);
+            return Some(PackageManager::Apt);
         }
         [
-            (Manager::Dnf, &["/usr/bin/dnf", "/usr/bin/dnf5", "/usr/bin/microdnf"][..]),
-            (Manager::Yum, &["/usr/bin/yum"]),
-            (Manager::Zypper, &["/usr/bin/zypper"]),
-            (Manager::Apk, &["/sbin/apk", "/usr/sbin/apk"]),
-            (Manager::Pacman, &["/usr/bin/pacman"]),
-            (Manager::Apt, &["/usr/bin/apt-get"]),
+            (PackageManager::Dnf, &["/usr/bin/dnf", "/usr/bin/dnf5", "/usr/bin/microdnf"][..]),
+            (PackageManager::Yum, &["/usr/bin/yum"]),
+            (PackageManager::Zypper, &["/usr/bin/zypper"]),
+            (PackageManager::Apk, &["/sbin/apk", "/usr/sbin/apk"]),
+            (PackageManager::Pacman, &["/usr/bin/pacman"]),
+            (PackageManager::Apt, &["/usr/bin/apt-get"]),
         ]
         .into_iter()
-        .find_map(|(manager, paths)| program(paths).then_some(manager))
+        .find_map(|(manager, paths)| any_exists(paths).then_some(manager))
     }
 }
 
 /// The desired state of packages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Wanted {
+pub enum PackageState {
     /// Installed, in any version unless one is specified.
     Present,
     /// Installed, in the newest available version.
@@ -105,7 +108,7 @@ pub enum Wanted {
 
 /// One package that a transaction touches.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Step {
+pub struct PackageStep {
     /// The package name, with its architecture if that is foreign: `libc6:i386`, `glibc.i686`.
     pub name: String,
     /// The installed version, if any.
@@ -120,37 +123,37 @@ pub struct Step {
     pub homemade: bool,
 }
 
-impl Step {
+impl PackageStep {
     fn unknown_version(&self) -> Value {
         Value::unknown(format!("version of {}", self.name))
     }
 
     /// Returns the step as a change. `unknown_before` replaces the previous version if the plan
     /// does not know it.
-    fn change(&self, unknown_before: Option<Value>) -> Change {
+    fn to_change(&self, unknown_before: Option<Value>) -> Change {
         let action = match (&self.before, &self.after, self.unknown) {
             (_, None, false) => Action::Delete,
             (None, _, _) => Action::Create,
             _ => Action::Update,
         };
         let after = match &self.after {
-            Some(oldest) if self.unknown => Value::from(format!("{oldest}{OR_NEWER}")),
+            Some(oldest) if self.unknown => Value::from(format!("{oldest}{OR_NEWER_SUFFIX}")),
             _ if self.unknown => self.unknown_version(),
             after => after.clone().into(),
         };
         let before = unknown_before
             .filter(|_| action != Action::Create)
             .unwrap_or_else(|| self.before.clone().into());
-        Change::new(action, KIND, &*self.name).field("version", before, after)
+        Change::new(action, PACKAGE_KIND, &*self.name).field("version", before, after)
     }
 }
 
 /// The return value in which a failure describes the package changes that are missing from the
 /// reviewed plan.
-pub const UNREVIEWED: &str = "unreviewed_packages";
+pub const UNREVIEWED_PACKAGES_KEY: &str = "unreviewed_packages";
 
 /// Returns true if a reviewed plan includes a step, allowing for what the plan could not know.
-fn is_reviewed(reviewed: &ReviewedPackages, step: &Step) -> bool {
+fn is_reviewed(reviewed: &ReviewedPackages, step: &PackageStep) -> bool {
     // `come` lists installations and `go` removals. `open` allows unlisted installations.
     let planned = reviewed.come.iter().find(|(name, _)| *name == step.name);
     match &step.after {
@@ -164,16 +167,16 @@ fn is_reviewed(reviewed: &ReviewedPackages, step: &Step) -> bool {
 
 impl Packages<'_> {
     /// Rejects steps that are not in the reviewed plan, before anything changes.
-    fn require_reviewed(&mut self, steps: &[Step]) -> Result<(), ModuleError> {
+    fn require_reviewed(&mut self, steps: &[PackageStep]) -> Result<(), ModuleError> {
         if self.host.is_restricted() {
             return self
                 .host
-                .approve(&steps.iter().map(|step| step.change(None)).collect::<Vec<_>>());
+                .check_changes(&steps.iter().map(|step| step.to_change(None)).collect::<Vec<_>>());
         }
         let Some(reviewed) = self.host.reviewed.as_ref().filter(|_| self.host.is_live()) else {
             return Ok(());
         };
-        let describe_step = |step: &Step| match (&step.before, &step.after) {
+        let describe_step = |step: &PackageStep| match (&step.before, &step.after) {
             (_, None) if !step.unknown => format!("removing {}", step.name),
             (_, after) => format!(
                 "installing {}{}",
@@ -190,29 +193,30 @@ impl Packages<'_> {
             Failure::new(format!("the reviewed plan does not include: {}", unreviewed.join(", ")));
         Err(failure
             .hint("no package was touched; plan again, and have it reviewed")
-            .with(UNREVIEWED, unreviewed)
+            .with(UNREVIEWED_PACKAGES_KEY, unreviewed)
             .into())
     }
 
     /// Records each step as a change and, in a plan, in the overlay. The files, users and units of
     /// a new package are not predicted.
-    fn record(&mut self, steps: &[Step]) {
-        self.record_with_requested(steps, &[]);
+    fn record_steps(&mut self, steps: &[PackageStep]) {
+        self.record_steps_with_pins(steps, &[]);
     }
 
     /// Records each step as a change and, in a plan, in the overlay. `requested` are the names as
     /// the task gives them: a version pinned there stays known even if the lists or apt's
     /// preferences change first.
-    fn record_with_requested(&mut self, steps: &[Step], requested: &[String]) {
+    fn record_steps_with_pins(&mut self, steps: &[PackageStep], requested: &[String]) {
         if let Some(step) = steps.first() {
-            self.host.needs_root(|| format!("change the package {}", step.name));
+            self.host.record_root_required(|| format!("change the package {}", step.name));
         }
         let planned_steps = if self.host.is_live() { &[] } else { steps };
-        let is_new = |step: &&Step| step.before.is_none() && (step.after.is_some() || step.unknown);
+        let is_new =
+            |step: &&PackageStep| step.before.is_none() && (step.after.is_some() || step.unknown);
         // Managers list dependencies first. If several packages may provide something, the
         // requested one is reported. dpkg has file lists only in package archives.
-        let manager = Manager::detect().filter(|manager| {
-            *manager != Manager::Apt && planned_steps.iter().any(|step| is_new(&step))
+        let manager = PackageManager::detect().filter(|manager| {
+            *manager != PackageManager::Apt && planned_steps.iter().any(|step| is_new(&step))
         });
         let mut lists = manager.map(|manager| {
             FileLists::of(manager.name(), planned_steps.iter().map(|step| &*step.name))
@@ -237,19 +241,19 @@ impl Packages<'_> {
         for step in steps {
             let mut step = step.clone();
             let is_unpinned = step.after.is_some()
-                && !requested.iter().any(|requested| is_version_of(requested, &step.name));
+                && !requested.iter().any(|requested| pins_version_of(requested, &step.name));
             step.unknown |= is_unpinned && (lists_may_change || preferences_may_change);
             step.after = step.after.filter(|_| !(is_unpinned && preferences_may_change));
             // An earlier task of the plan may have left the version unknown.
             let unknown_before = self
                 .host
-                .planned_state(KIND, &step.name)
+                .planned_state(PACKAGE_KIND, &step.name)
                 .filter(|state| matches!(state, Value::Unknown(_)));
-            self.host.record(step.change(unknown_before));
+            self.host.record_change(step.to_change(unknown_before));
             if !self.host.is_live() {
                 let after =
                     if step.unknown { step.unknown_version() } else { step.after.clone().into() };
-                self.host.overlay().set_state(KIND, &step.name, after);
+                self.host.overlay().set_state(PACKAGE_KIND, &step.name, after);
             }
         }
     }
@@ -258,7 +262,7 @@ impl Packages<'_> {
     /// packages that have no cached archive here.
     fn file_lists_from_other_hosts<'s>(
         &mut self,
-        new: impl Iterator<Item = &'s Step>,
+        new: impl Iterator<Item = &'s PackageStep>,
     ) -> Vec<PackageFiles> {
         let uncached = new.filter(|step| {
             step.homemade && dpkg::archive_in_cache(without_architecture(&step.name)).is_none()
@@ -270,7 +274,7 @@ impl Packages<'_> {
     /// Records in a plan's overlay that the package lists are updated at this point, so later
     /// packages may get newer versions. Does nothing in an apply.
     fn record_list_update(&mut self) {
-        self.host.needs_root(|| "update the package lists".to_owned());
+        self.host.record_root_required(|| "update the package lists".to_owned());
         if !self.host.is_live() {
             self.host.overlay().set_state(PACKAGE_LISTS, "", Value::Bool(true));
         }
@@ -283,9 +287,10 @@ impl Packages<'_> {
         let is_manager = |word: &str| {
             matches!(word, "apt" | "aptitude" | "dnf" | "yum" | "zypper" | "apk" | "pacman")
         };
-        let runs_manager =
-            |what: &str| what.split(|letter: char| !letter.is_ascii_alphanumeric()).any(is_manager);
-        overlay.state(PACKAGE_LISTS, "").is_some() || overlay.programs().any(runs_manager)
+        let runs_manager = |description: &str| {
+            description.split(|letter: char| !letter.is_ascii_alphanumeric()).any(is_manager)
+        };
+        overlay.state(PACKAGE_LISTS, "").is_some() || overlay.arbitrary_commands().any(runs_manager)
     }
 
     /// Returns true if this plan changes apt's version preferences.
@@ -297,8 +302,8 @@ impl Packages<'_> {
 
     /// Returns true if an earlier task of this plan would leave a package at this version, or
     /// removed if `version` is `None`.
-    fn is_planned(&mut self, name: &str, version: Option<&str>) -> bool {
-        match self.host.planned_state(KIND, name) {
+    fn is_planned_at_version(&mut self, name: &str, version: Option<&str>) -> bool {
+        match self.host.planned_state(PACKAGE_KIND, name) {
             Some(Value::Unknown(_)) => version.is_some(),
             Some(state) => state == version.map(str::to_owned).into(),
             None => false,
@@ -307,8 +312,8 @@ impl Packages<'_> {
 
     /// Returns the version that this plan would leave installed, empty if it is unknown.
     /// `Some(None)`: the plan removes the package; `None`: the plan has not touched it.
-    fn planned(&mut self, name: &str) -> Option<Option<String>> {
-        match self.host.planned_state(KIND, name)? {
+    fn planned_version(&mut self, name: &str) -> Option<Option<String>> {
+        match self.host.planned_state(PACKAGE_KIND, name)? {
             Value::Null => Some(None),
             Value::Unknown(_) => Some(Some(String::new())),
             v => Some(Some(v.to_string())),
@@ -317,25 +322,29 @@ impl Packages<'_> {
 
     /// Runs a command that modifies the host, and fails with the message `error_context` if it does
     /// not succeed. Returns `None` in a plan, where nothing runs.
-    fn perform(
+    fn run_mutating_checked(
         &mut self,
         command: &Command,
         error_context: &str,
     ) -> Result<Option<Output>, ModuleError> {
-        self.host.perform(&command.clone().whole())?.map(|o| o.require(error_context)).transpose()
+        self.host
+            .run_mutating(&command.clone().uninterruptible())?
+            .map(|o| o.require_success(error_context))
+            .transpose()
     }
 }
 
 /// Strips apt's or dnf's architecture suffix from a package name.
 pub(crate) fn without_architecture(name: &str) -> &str {
-    let split_dnf_suffix =
-        || name.rsplit_once('.').filter(|(_, architecture)| dnf::is_foreign(architecture));
+    let split_dnf_suffix = || {
+        name.rsplit_once('.').filter(|(_, architecture)| dnf::is_foreign_architecture(architecture))
+    };
     name.split_once(':').or_else(split_dnf_suffix).map_or(name, |(name, _)| name)
 }
 
 /// Returns true if a request such as `nginx=1.22.1-9` or `nginx-1.24.0` pins the version of the
 /// package `name`.
-fn is_version_of(requested: &str, name: &str) -> bool {
+fn pins_version_of(requested: &str, name: &str) -> bool {
     let version = requested.strip_prefix(name).and_then(|rest| rest.strip_prefix(['=', '-']));
     version.is_some_and(|version| {
         version.starts_with(|first: char| first.is_ascii_digit()) && !version.contains('*')
@@ -348,9 +357,9 @@ fn no_such_package(name: &str) -> Failure {
         .hint("is the name right for this distribution, and are the package lists up to date (`update_cache`)?")
 }
 
-fn did_not_converge(names: &[String], wanted: Wanted) -> ModuleError {
+fn not_converged_error(names: &[String], wanted: PackageState) -> ModuleError {
     let problem =
-        if wanted == Wanted::Absent { "are still installed" } else { "are still missing" };
+        if wanted == PackageState::Absent { "are still installed" } else { "are still missing" };
     ModuleError::failed(format!(
         "packages did not converge: {} {problem}, though the package manager reported no error",
         names.join(", ")
@@ -364,13 +373,13 @@ mod tests {
     #[test]
     fn only_reviewed_packages_are_installed_or_removed() {
         let mut bench = crate::test_support::TestHost::new();
-        let step = |name: &str, after: Option<&str>| Step {
+        let step = |name: &str, after: Option<&str>| PackageStep {
             name: name.into(),
             after: after.map(Into::into),
-            ..Step::default()
+            ..PackageStep::default()
         };
-        let mut refused = |open: bool, step: Step| {
-            bench.host.begin(true, Vec::new());
+        let mut refused = |open: bool, step: PackageStep| {
+            bench.host.begin_module_run(true, Vec::new());
             let come = vec![("tool".to_string(), Some("1".to_string())), ("any".to_string(), None)];
             bench.host.reviewed = Some(ReviewedPackages { come, go: vec!["old".into()], open });
             match bench.host.packages().require_reviewed(&[step]) {
@@ -397,53 +406,58 @@ mod tests {
     fn versions_are_unknown_if_apply_updates_lists_first() {
         let mut bench = crate::test_support::TestHost::new();
         let steps = |name: &str| {
-            [Step {
+            [PackageStep {
                 name: name.into(),
                 before: None,
                 after: Some("1.0".into()),
                 unknown: false,
-                ..Step::default()
+                ..PackageStep::default()
             }]
         };
         let versions = |host: &mut Host| {
-            host.finish()
+            host.finish_module_run()
                 .into_iter()
                 .map(|change| change.fields[0].after.clone())
                 .collect::<Vec<_>>()
         };
         let host = &mut bench.host;
-        host.packages().record(&steps("a"));
+        host.packages().record_steps(&steps("a"));
         assert_eq!(versions(host), [Value::str("1.0")]);
         host.packages().record_list_update();
-        host.packages().record(&steps("b"));
+        host.packages().record_steps(&steps("b"));
         assert_eq!(versions(host), [Value::str("1.0 or newer")]);
         assert!(
-            host.packages().is_planned("b", Some("1.1")) && !host.packages().is_planned("b", None)
+            host.packages().is_planned_at_version("b", Some("1.1"))
+                && !host.packages().is_planned_at_version("b", None)
         );
-        assert!(!host.packages().is_planned("a", Some("1.1")), "that one is of the old lists");
-        host.packages().record_with_requested(&steps("d"), &["d=1.0".into()]);
+        assert!(
+            !host.packages().is_planned_at_version("a", Some("1.1")),
+            "that one is of the old lists"
+        );
+        host.packages().record_steps_with_pins(&steps("d"), &["d=1.0".into()]);
         assert_eq!(versions(host), [Value::str("1.0")], "the task says it");
-        host.forget();
+        host.clear_overlay();
         host.overlay().add_possible_creator("`sh -c apt-get update`", PossibleEffects::Anything);
-        host.packages().record(&steps("c"));
+        host.packages().record_steps(&steps("c"));
         assert_eq!(versions(host), [Value::str("1.0 or newer")]);
     }
 
     #[test]
     fn new_package_files_are_unknown_but_upgraded_ones_are_not() {
-        let step = |name: &str, before: Option<&str>, after: Option<&str>| Step {
+        let step = |name: &str, before: Option<&str>, after: Option<&str>| PackageStep {
             name: name.into(),
             before: before.map(Into::into),
             after: after.map(Into::into),
             unknown: false,
-            ..Step::default()
+            ..PackageStep::default()
         };
         let missing = Path::new("/etc/no-such/conf.d");
         let mut bench = crate::test_support::TestHost::new();
         let host = &mut bench.host;
-        host.packages().record(&[step("old", Some("1"), Some("2")), step("gone", Some("1"), None)]);
+        host.packages()
+            .record_steps(&[step("old", Some("1"), Some("2")), step("gone", Some("1"), None)]);
         assert_eq!(host.files().stat(missing).expect("known"), None);
-        host.packages().record(&[
+        host.packages().record_steps(&[
             step("libsuch", None, Some("1")),
             step("no-such", None, Some("1")),
             step("x", None, Some("1")),

@@ -1,7 +1,9 @@
 //! Manages packages with zypper, apk and pacman. For dnf and yum, it only updates the package
 //! lists.
 
-use super::{Manager, Packages, Step, Wanted, did_not_converge, no_such_package};
+use super::{
+    PackageManager, PackageState, PackageStep, Packages, no_such_package, not_converged_error,
+};
 use crate::formats::xml::tree::{ParseOptions, Tree};
 use crate::packages::failure;
 use crate::system::settings::Setting;
@@ -13,9 +15,9 @@ use std::collections::{BTreeMap, HashMap};
 
 /// How to invoke a package manager other than apt.
 #[derive(Debug, Clone)]
-pub struct Program {
+pub struct PackageManagerCli {
     /// The package manager.
-    pub manager: Manager,
+    pub manager: PackageManager,
     /// The executable, if it is not the default.
     pub executable: Option<String>,
     /// Options for every invocation, such as `--enablerepo=x`.
@@ -28,36 +30,43 @@ pub struct Program {
 
 impl Packages<'_> {
     /// Installs, upgrades or removes packages with a manager other than apt.
-    pub fn converge_with(
+    pub fn converge_with_manager(
         &mut self,
-        program: &Program,
+        program: &PackageManagerCli,
         names: &[String],
-        wanted: Wanted,
+        wanted: PackageState,
     ) -> Result<Option<Output>, ModuleError> {
         let manager = program.manager;
-        self.repair_other_managers(manager)?;
-        let installed = self.installed(program, names)?;
-        let newer =
-            if wanted == Wanted::Latest { self.upgradable(program)? } else { HashMap::new() };
+        self.remove_stale_pacman_lock(manager)?;
+        let installed = self.installed_versions(program, names)?;
+        let newer = if wanted == PackageState::Latest {
+            self.upgradable_packages(program)?
+        } else {
+            HashMap::new()
+        };
         let mut steps = Vec::new();
         for name in names {
             let bare_name = without_version(manager, name);
-            self.host.declare(super::KIND, bare_name, wanted == Wanted::Absent);
+            self.host.declare_resource(
+                super::PACKAGE_KIND,
+                bare_name,
+                wanted == PackageState::Absent,
+            );
             let current_version =
-                self.planned(bare_name).unwrap_or_else(|| installed.get(name).cloned());
-            let step = |after: Option<String>, unknown| Step {
+                self.planned_version(bare_name).unwrap_or_else(|| installed.get(name).cloned());
+            let step = |after: Option<String>, unknown| PackageStep {
                 name: bare_name.to_string(),
                 before: current_version.clone(),
                 after,
                 unknown,
-                ..Step::default()
+                ..PackageStep::default()
             };
             match (wanted, &current_version) {
-                (Wanted::Absent, Some(_)) => steps.push((name.clone(), step(None, false))),
-                (Wanted::Present | Wanted::Latest, None) => {
+                (PackageState::Absent, Some(_)) => steps.push((name.clone(), step(None, false))),
+                (PackageState::Present | PackageState::Latest, None) => {
                     steps.push((name.clone(), step(None, true)))
                 }
-                (Wanted::Latest, Some(_)) if newer.contains_key(bare_name) => {
+                (PackageState::Latest, Some(_)) if newer.contains_key(bare_name) => {
                     let version = newer.get(bare_name).cloned().flatten();
                     let unknown = version.is_none();
                     steps.push((name.clone(), step(version, unknown)));
@@ -68,42 +77,46 @@ impl Packages<'_> {
         if steps.is_empty() {
             return Ok(None);
         }
-        let (pending, steps): (Vec<String>, Vec<Step>) = steps.into_iter().unzip();
+        let (pending, steps): (Vec<String>, Vec<PackageStep>) = steps.into_iter().unzip();
         self.require_reviewed(&steps)?;
-        self.record(&steps);
-        let Some(output) = self
-            .host
-            .perform(&program.command(program.subcommand_args(wanted, &pending)).whole())?
+        self.record_steps(&steps);
+        let Some(output) = self.host.run_mutating(
+            &program.command(program.subcommand_args(wanted, &pending)).uninterruptible(),
+        )?
         else {
             return Ok(None);
         };
         if !program.succeeded(&output) {
             return Err(program.manager_error(&output, &pending).into());
         }
-        let installed_after = self.installed(program, &pending)?;
+        let installed_after = self.installed_versions(program, &pending)?;
         let unconverged: Vec<String> = pending
             .into_iter()
-            .filter(|n| installed_after.contains_key(n) == (wanted == Wanted::Absent))
+            .filter(|n| installed_after.contains_key(n) == (wanted == PackageState::Absent))
             .collect();
         if unconverged.is_empty() {
             Ok(Some(output))
         } else {
-            Err(did_not_converge(&unconverged, wanted))
+            Err(not_converged_error(&unconverged, wanted))
         }
     }
 
     /// Upgrades all installed packages with a manager other than apt.
-    pub fn upgrade_with(&mut self, program: &Program) -> Result<Option<Output>, ModuleError> {
-        let mut steps: Vec<Step> = Vec::new();
-        for (name, after) in self.upgradable(program)? {
-            let before = self.installed(program, std::slice::from_ref(&name))?.remove(&name);
+    pub fn upgrade_with_manager(
+        &mut self,
+        program: &PackageManagerCli,
+    ) -> Result<Option<Output>, ModuleError> {
+        let mut steps: Vec<PackageStep> = Vec::new();
+        for (name, after) in self.upgradable_packages(program)? {
+            let before =
+                self.installed_versions(program, std::slice::from_ref(&name))?.remove(&name);
             let unknown = after.is_none();
-            steps.push(Step { name, before, after, unknown, ..Step::default() });
+            steps.push(PackageStep { name, before, after, unknown, ..PackageStep::default() });
         }
         steps.sort_by(|a, b| a.name.cmp(&b.name));
         let verb = match program.manager {
-            Manager::Apk => "upgrade",
-            Manager::Pacman => "-Su",
+            PackageManager::Apk => "upgrade",
+            PackageManager::Pacman => "-Su",
             _ => "update",
         };
         self.run_steps(program, verb, &steps)
@@ -111,56 +124,56 @@ impl Packages<'_> {
 
     /// Runs `zypper dist-upgrade`, which may also downgrade packages and change their vendor.
     /// Returns `None` in a plan or if there is nothing to do.
-    pub fn follow_repositories(
+    pub fn zypper_dist_upgrade(
         &mut self,
-        program: &Program,
+        program: &PackageManagerCli,
     ) -> Result<Option<Output>, ModuleError> {
         let verb = "dist-upgrade";
-        let words = ["--xmlout", verb, "--dry-run"]
+        let args = ["--xmlout", verb, "--dry-run"]
             .map(String::from)
             .into_iter()
             .chain(program.of_command.iter().cloned());
-        let output = self.host.query(&program.command(words.collect()))?;
+        let output = self.host.query(&program.command(args.collect()))?;
         if !output.success() {
             return Err(self.host.defer_failure(program.manager_error(&output, &[])));
         }
-        self.run_steps(program, verb, &parse_zypper_summary(&output.text()))
+        self.run_steps(program, verb, &parse_zypper_summary(&output.stdout_text()))
     }
 
     /// Records `steps` as changes and runs the manager's command `verb`. Returns `None` in a plan
     /// or if there are no steps.
     fn run_steps(
         &mut self,
-        program: &Program,
+        program: &PackageManagerCli,
         verb: &str,
-        steps: &[Step],
+        steps: &[PackageStep],
     ) -> Result<Option<Output>, ModuleError> {
         if steps.is_empty() {
             return Ok(None);
         }
         self.require_reviewed(steps)?;
-        self.record(steps);
-        let words = std::iter::once(verb.to_string()).chain(program.of_command.iter().cloned());
-        match self.host.perform(&program.command(words.collect()).whole())? {
+        self.record_steps(steps);
+        let args = std::iter::once(verb.to_string()).chain(program.of_command.iter().cloned());
+        match self.host.run_mutating(&program.command(args.collect()).uninterruptible())? {
             Some(output) if !program.succeeded(&output) => {
                 Err(program.manager_error(&output, &[]).into())
             }
-            done => Ok(done),
+            output => Ok(output),
         }
     }
 
     /// Updates the package lists of a manager other than apt. A plan leaves them unchanged.
-    pub fn fetch_lists_with(&mut self, program: &Program) -> Result<(), ModuleError> {
-        let words: &[&str] = match program.manager {
-            Manager::Apt => &["update"],
-            Manager::Dnf | Manager::Yum => &["makecache"],
-            Manager::Zypper => &["refresh"],
-            Manager::Apk => &["update"],
-            Manager::Pacman => &["-Sy"],
+    pub fn update_package_lists(&mut self, program: &PackageManagerCli) -> Result<(), ModuleError> {
+        let args: &[&str] = match program.manager {
+            PackageManager::Apt => &["update"],
+            PackageManager::Dnf | PackageManager::Yum => &["makecache"],
+            PackageManager::Zypper => &["refresh"],
+            PackageManager::Apk => &["update"],
+            PackageManager::Pacman => &["-Sy"],
         };
         self.record_list_update();
-        let command = program.command(words.iter().map(|w| w.to_string()).collect());
-        self.perform(
+        let command = program.command(args.iter().map(|w| w.to_string()).collect());
+        self.run_mutating_checked(
             &command,
             &format!("{} cannot fetch the package lists", program.manager.name()),
         )
@@ -168,15 +181,15 @@ impl Packages<'_> {
     }
 
     /// Returns the given packages that are not installed.
-    pub fn missing(
+    pub fn missing_packages(
         &mut self,
-        program: &Program,
+        program: &PackageManagerCli,
         names: &[String],
     ) -> Result<Vec<String>, ModuleError> {
-        let installed = self.installed(program, names)?;
+        let installed = self.installed_versions(program, names)?;
         let is_missing = |name: &&String| {
             !self
-                .planned(without_version(program.manager, name))
+                .planned_version(without_version(program.manager, name))
                 .map_or(installed.contains_key(*name), |version| version.is_some())
         };
         Ok(names.iter().filter(is_missing).cloned().collect())
@@ -185,18 +198,18 @@ impl Packages<'_> {
     /// Sets the install reason of packages to `explicit` or `dependency`, by running the manager
     /// with `args` and each name. `explicit_packages` lists the packages that are explicitly
     /// installed at present.
-    pub fn keep_as(
+    pub fn set_install_reason(
         &mut self,
-        program: &Program,
+        program: &PackageManagerCli,
         names: &[String],
         reason: &str,
         explicit_packages: impl Fn(&mut Host) -> Result<Vec<String>, ModuleError>,
-        words: &[&str],
+        args: &[&str],
     ) -> Result<(), ModuleError> {
         for name in names {
             // A package that a plan would install is requested by name, so it is explicit.
             let is_only_planned = !self.host.is_live()
-                && self.installed(program, std::slice::from_ref(name))?.is_empty();
+                && self.installed_versions(program, std::slice::from_ref(name))?.is_empty();
             let name = without_version(program.manager, name);
             let observe = |host: &mut Host| {
                 let is_explicit = is_only_planned
@@ -206,9 +219,9 @@ impl Packages<'_> {
                 Ok(Value::str(if is_explicit { "explicit" } else { "dependency" }))
             };
             let command =
-                program.command(words.iter().copied().chain([name]).map(String::from).collect());
+                program.command(args.iter().copied().chain([name]).map(String::from).collect());
             self.host.converge_setting(
-                Setting { kind: super::KIND, name, field: "reason" },
+                Setting { kind: super::PACKAGE_KIND, name, field: "reason" },
                 &Value::str(reason),
                 observe,
                 |_| vec![command],
@@ -218,18 +231,18 @@ impl Packages<'_> {
     }
 
     /// Returns the version of each given package that is installed.
-    pub(super) fn installed(
+    pub(super) fn installed_versions(
         &mut self,
-        program: &Program,
+        program: &PackageManagerCli,
         names: &[String],
     ) -> Result<HashMap<String, String>, ModuleError> {
         let mut found = HashMap::new();
         for name in names {
             let argv: Vec<&str> = match program.manager {
-                Manager::Apk => {
+                PackageManager::Apk => {
                     vec!["apk", "info", "-e", "-v", "--", without_version(program.manager, name)]
                 }
-                Manager::Pacman => vec![
+                PackageManager::Pacman => vec![
                     program.executable.as_deref().unwrap_or("pacman"),
                     "-Q",
                     "--",
@@ -251,7 +264,8 @@ impl Packages<'_> {
                 ..Command::new(argv)
             })?;
             if output.success()
-                && let Some(version) = version_of(program.manager, name, &output.text())
+                && let Some(version) =
+                    parse_installed_version(program.manager, name, &output.stdout_text())
             {
                 found.insert(name.clone(), version);
             }
@@ -260,25 +274,31 @@ impl Packages<'_> {
     }
 
     /// Returns the upgradable packages, with the new version if the manager reports it.
-    fn upgradable(
+    fn upgradable_packages(
         &mut self,
-        program: &Program,
+        program: &PackageManagerCli,
     ) -> Result<HashMap<String, Option<String>>, ModuleError> {
-        let words: Vec<String> = match program.manager {
-            Manager::Apk => vec!["version".into(), "-l".into(), "<".into()],
-            Manager::Pacman => vec!["-Qu".into()],
+        let args: Vec<String> = match program.manager {
+            PackageManager::Apk => vec!["version".into(), "-l".into(), "<".into()],
+            PackageManager::Pacman => vec!["-Qu".into()],
             _ => vec!["list-updates".into()],
         };
         let lists = self.private_list_options(program)?;
-        let output = self.host.query(&program.command(lists.into_iter().chain(words).collect()))?;
-        Ok(parse_upgradable(program.manager, &output.text()))
+        let output = self.host.query(&program.command(lists.into_iter().chain(args).collect()))?;
+        Ok(parse_upgradable(program.manager, &output.stdout_text()))
     }
 }
 
-impl Program {
+impl PackageManagerCli {
     /// Uses the manager's default executable, with these options for every invocation.
-    pub fn new(manager: Manager, options: Vec<String>) -> Program {
-        Program { manager, executable: None, options, of_command: Vec::new(), done: Vec::new() }
+    pub fn new(manager: PackageManager, options: Vec<String>) -> PackageManagerCli {
+        PackageManagerCli {
+            manager,
+            executable: None,
+            options,
+            of_command: Vec::new(),
+            done: Vec::new(),
+        }
     }
 
     /// Returns true if the exit code is 0 or in `done`, this manager's other success codes.
@@ -288,39 +308,39 @@ impl Program {
 
     /// Builds the manager's non-interactive command line with its common options, followed by
     /// `args`.
-    pub(super) fn command(&self, words: Vec<String>) -> Command {
-        let start: &[&str] = match self.manager {
-            Manager::Dnf | Manager::Yum | Manager::Apt => &["-y"],
-            Manager::Zypper => &["--quiet", "--non-interactive"],
-            Manager::Apk => &["--no-interactive"],
-            Manager::Pacman => &["--noconfirm"],
+    pub(super) fn command(&self, args: Vec<String>) -> Command {
+        let non_interactive_flags: &[&str] = match self.manager {
+            PackageManager::Dnf | PackageManager::Yum | PackageManager::Apt => &["-y"],
+            PackageManager::Zypper => &["--quiet", "--non-interactive"],
+            PackageManager::Apk => &["--no-interactive"],
+            PackageManager::Pacman => &["--noconfirm"],
         };
         let program = match self.manager {
-            Manager::Apt => "apt-get",
+            PackageManager::Apt => "apt-get",
             other => other.name(),
         };
         let program = self.executable.as_deref().unwrap_or(program);
         let argv = std::iter::once(program)
-            .chain(start.iter().copied())
+            .chain(non_interactive_flags.iter().copied())
             .map(String::from)
             .chain(self.options.iter().cloned())
-            .chain(words);
+            .chain(args);
         Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) }
     }
 
     /// Returns the subcommand, its options (`of_command`) and the names that put packages into the
     /// desired state.
-    pub(super) fn subcommand_args(&self, wanted: Wanted, names: &[String]) -> Vec<String> {
-        let words: &[&str] = match (self.manager, wanted) {
-            (Manager::Apk, Wanted::Absent) => &["del"],
-            (Manager::Apk, Wanted::Latest) => &["add", "--upgrade"],
-            (Manager::Apk, Wanted::Present) => &["add"],
-            (Manager::Pacman, Wanted::Absent) => &["-R", "--noprogressbar"],
-            (Manager::Pacman, _) => &["-S", "--needed", "--noprogressbar"],
-            (_, Wanted::Absent) => &["remove"],
-            (_, Wanted::Present | Wanted::Latest) => &["install"],
+    pub(super) fn subcommand_args(&self, wanted: PackageState, names: &[String]) -> Vec<String> {
+        let subcommand: &[&str] = match (self.manager, wanted) {
+            (PackageManager::Apk, PackageState::Absent) => &["del"],
+            (PackageManager::Apk, PackageState::Latest) => &["add", "--upgrade"],
+            (PackageManager::Apk, PackageState::Present) => &["add"],
+            (PackageManager::Pacman, PackageState::Absent) => &["-R", "--noprogressbar"],
+            (PackageManager::Pacman, _) => &["-S", "--needed", "--noprogressbar"],
+            (_, PackageState::Absent) => &["remove"],
+            (_, PackageState::Present | PackageState::Latest) => &["install"],
         };
-        words
+        subcommand
             .iter()
             .map(|w| w.to_string())
             .chain(self.of_command.iter().cloned())
@@ -331,7 +351,7 @@ impl Program {
     /// Builds the module's failure from the output of a failed manager, naming the package if one
     /// was not found.
     fn manager_error(&self, output: &Output, names: &[String]) -> Failure {
-        let output_text = format!("{}{}", output.text(), output.errors());
+        let output_text = format!("{}{}", output.stdout_text(), output.stderr_text());
         let markers = [
             "No match for argument",
             "Unable to find a match",
@@ -355,16 +375,16 @@ impl Program {
         };
         failure
             .with("rc", output.code)
-            .with("stdout", output.text())
-            .with("stderr", output.errors())
+            .with("stdout", output.stdout_text())
+            .with("stderr", output.stderr_text())
     }
 }
 
 /// Strips any version constraint from a package name.
-pub(super) fn without_version(manager: Manager, name: &str) -> &str {
+pub(super) fn without_version(manager: PackageManager, name: &str) -> &str {
     match manager {
-        Manager::Apk => name.split(['=', '<', '>', '~', '@']).next().unwrap_or(name),
-        Manager::Pacman | Manager::Zypper => {
+        PackageManager::Apk => name.split(['=', '<', '>', '~', '@']).next().unwrap_or(name),
+        PackageManager::Pacman | PackageManager::Zypper => {
             name.split(['=', '<', '>', '~']).next().unwrap_or(name)
         }
         _ => name,
@@ -372,13 +392,13 @@ pub(super) fn without_version(manager: Manager, name: &str) -> &str {
 }
 
 /// Parses the version from the output of the manager's query.
-fn version_of(manager: Manager, name: &str, text: &str) -> Option<String> {
+fn parse_installed_version(manager: PackageManager, name: &str, text: &str) -> Option<String> {
     let line = text.lines().next()?.trim();
     let version = match manager {
-        Manager::Apk => line
+        PackageManager::Apk => line
             .strip_prefix(without_version(manager, name))
             .map_or(line, |v| v.trim_start_matches('-')),
-        Manager::Pacman => line.split_once(' ')?.1,
+        PackageManager::Pacman => line.split_once(' ')?.1,
         _ => line,
     };
     Some(version.to_string())
@@ -386,7 +406,7 @@ fn version_of(manager: Manager, name: &str, text: &str) -> Option<String> {
 
 /// Parses the XML of a zypper dry run into steps. Patches, products and patterns are skipped, as
 /// they are only names for packages.
-fn parse_zypper_summary(xml: &str) -> Vec<Step> {
+fn parse_zypper_summary(xml: &str) -> Vec<PackageStep> {
     let Ok(tree) = Tree::parse(xml, ParseOptions::default()) else { return Vec::new() };
     let mut steps = BTreeMap::new();
     for (id, node) in tree.nodes.iter().enumerate() {
@@ -409,17 +429,20 @@ fn parse_zypper_summary(xml: &str) -> Vec<Step> {
             "to-remove" => (attribute("edition"), None),
             _ => (attribute("edition-old"), attribute("edition")),
         };
-        steps.insert(name.clone(), Step { name, before, after, unknown: false, ..Step::default() });
+        steps.insert(
+            name.clone(),
+            PackageStep { name, before, after, unknown: false, ..PackageStep::default() },
+        );
     }
     steps.into_values().collect()
 }
 
-fn parse_upgradable(manager: Manager, text: &str) -> HashMap<String, Option<String>> {
+fn parse_upgradable(manager: PackageManager, text: &str) -> HashMap<String, Option<String>> {
     let pair = |line: &str| -> Option<(String, Option<String>)> {
         let words: Vec<&str> = line.split_whitespace().collect();
         match manager {
             // `curl-8.1-r0 < 8.2-r0`
-            Manager::Apk => {
+            PackageManager::Apk => {
                 let release = words.first()?.rsplit_once('-')?.0;
                 (words.get(1) == Some(&"<")).then(|| {
                     Some((
@@ -429,7 +452,7 @@ fn parse_upgradable(manager: Manager, text: &str) -> HashMap<String, Option<Stri
                 })?
             }
             // `curl 8.1-1 -> 8.2-1`
-            Manager::Pacman => (words.get(2) == Some(&"->"))
+            PackageManager::Pacman => (words.get(2) == Some(&"->"))
                 .then(|| Some((words[0].to_string(), words.get(3).map(|v| v.to_string()))))?,
             // `v | repo | curl | 8.0 | 8.1 | x86_64`
             _ => {
@@ -443,7 +466,7 @@ fn parse_upgradable(manager: Manager, text: &str) -> HashMap<String, Option<Stri
 }
 
 /// Compares two versions of Debian packages (deb-version(7)).
-pub(super) fn compare(a: &str, b: &str) -> Ordering {
+pub(super) fn compare_debian_versions(a: &str, b: &str) -> Ordering {
     let epoch = |v: &str| -> (u64, String) {
         v.split_once(':')
             .map_or((0, v.to_string()), |(e, rest)| (e.parse().unwrap_or(0), rest.to_string()))
@@ -509,8 +532,8 @@ mod tests {
             ("1.0a", "1.0+", Ordering::Less),
             ("007", "7", Ordering::Equal),
         ] {
-            assert_eq!(compare(a, b), order, "{a} {b}");
-            assert_eq!(compare(b, a), order.reverse(), "{b} {a}");
+            assert_eq!(compare_debian_versions(a, b), order, "{a} {b}");
+            assert_eq!(compare_debian_versions(b, a), order.reverse(), "{b} {a}");
         }
     }
 
@@ -518,11 +541,11 @@ mod tests {
     fn newer_versions() {
         for (manager, text) in [
             (
-                Manager::Zypper,
+                PackageManager::Zypper,
                 "S | Repository | Name | Current | Available | Arch\n--+--\nv | main | curl | 8.0 | 8.2-1 | x86_64\n",
             ),
-            (Manager::Apk, "Installed: Available:\ncurl-8.1-r0 < 8.2-1\n"),
-            (Manager::Pacman, "curl 8.1-1 -> 8.2-1\n"),
+            (PackageManager::Apk, "Installed: Available:\ncurl-8.1-r0 < 8.2-1\n"),
+            (PackageManager::Pacman, "curl 8.1-1 -> 8.2-1\n"),
         ] {
             assert_eq!(
                 parse_upgradable(manager, text),
@@ -556,8 +579,17 @@ More about it.</solvable></to-install>
 
     #[test]
     fn installed_versions() {
-        assert_eq!(version_of(Manager::Apk, "curl", "curl-8.2-r0\n").as_deref(), Some("8.2-r0"));
-        assert_eq!(version_of(Manager::Pacman, "curl", "curl 8.2-1\n").as_deref(), Some("8.2-1"));
-        assert_eq!(version_of(Manager::Zypper, "curl", "8.2-1\n").as_deref(), Some("8.2-1"));
+        assert_eq!(
+            parse_installed_version(PackageManager::Apk, "curl", "curl-8.2-r0\n").as_deref(),
+            Some("8.2-r0")
+        );
+        assert_eq!(
+            parse_installed_version(PackageManager::Pacman, "curl", "curl 8.2-1\n").as_deref(),
+            Some("8.2-1")
+        );
+        assert_eq!(
+            parse_installed_version(PackageManager::Zypper, "curl", "8.2-1\n").as_deref(),
+            Some("8.2-1")
+        );
     }
 }

@@ -4,7 +4,7 @@
 
 use super::Packages;
 use crate::Host;
-use crate::state_files::journal_files::Beginning;
+use crate::state_files::journal_files::PendingJournalEntry;
 use crate::state_files::pending_handlers;
 use protocol::messages::PendingHandler;
 
@@ -15,7 +15,7 @@ pub struct Waiting {
     /// The handlers that it notifies if it changes something.
     pub owes: Vec<PendingHandler>,
     /// The journal entry to write when it starts.
-    pub beginning: Option<Beginning>,
+    pub beginning: Option<PendingJournalEntry>,
 }
 
 #[derive(Default)]
@@ -31,7 +31,7 @@ impl Host {
     /// Stores the queued tasks that may share the next task's transaction. `None` ends the batch.
     pub fn expect_packages(&mut self, waiting: Option<Vec<Waiting>>) {
         match waiting {
-            Some(waiting) => self.memory.agent.of::<Batch>().waiting = waiting,
+            Some(waiting) => self.memory.agent.get_or_default::<Batch>().waiting = waiting,
             None => self.memory.agent.set(Batch::default()),
         }
     }
@@ -42,7 +42,7 @@ impl Packages<'_> {
     /// failed.
     pub fn take_waiting(&mut self) -> Vec<Waiting> {
         let is_live = self.host.is_live();
-        let batch = self.host.memory.agent.of::<Batch>();
+        let batch = self.host.memory.agent.get_or_default::<Batch>();
         let waiting = std::mem::take(&mut batch.waiting);
         if is_live && !batch.has_failed { waiting } else { Vec::new() }
     }
@@ -51,8 +51,8 @@ impl Packages<'_> {
     /// installed, so that the next run finds them if this one is interrupted.
     pub fn begin(&mut self, tasks: impl Iterator<Item = Waiting>) {
         for task in tasks {
-            task.beginning.into_iter().for_each(Beginning::write);
-            if let Some(file) = pending_handlers::place().filter(|_| !task.owes.is_empty())
+            task.beginning.into_iter().for_each(PendingJournalEntry::write);
+            if let Some(file) = pending_handlers::file_path().filter(|_| !task.owes.is_empty())
                 && let Err(why) = pending_handlers::add(&file, &task.owes)
             {
                 self.host.warn(format!("if this run is interrupted, the next run will not run the pending handlers: {why}"));
@@ -68,7 +68,7 @@ impl Packages<'_> {
             .host
             .memory
             .agent
-            .of::<Batch>()
+            .get_or_default::<Batch>()
             .unavailable
             .iter()
             .any(|names| names == task_packages)
@@ -81,13 +81,13 @@ impl Packages<'_> {
 
     /// Marks a task's libraries as unavailable.
     pub fn mark_libraries_unavailable(&mut self, names: Vec<String>) {
-        self.host.memory.agent.of::<Batch>().unavailable.push(names);
+        self.host.memory.agent.get_or_default::<Batch>().unavailable.push(names);
     }
 
     /// Stores the names and the installer's output for each task whose libraries were installed
     /// early. `None` means that this failed.
     pub fn keep_libraries(&mut self, installed: Option<Vec<(Vec<String>, String)>>) {
-        let batch = self.host.memory.agent.of::<Batch>();
+        let batch = self.host.memory.agent.get_or_default::<Batch>();
         batch.has_failed = installed.is_none();
         batch.libraries = installed.unwrap_or_default();
     }
@@ -95,7 +95,7 @@ impl Packages<'_> {
     /// Removes and returns the installer's output for these libraries, if they were installed
     /// early.
     pub fn take_libraries(&mut self, names: &[String]) -> Option<String> {
-        let libraries = &mut self.host.memory.agent.of::<Batch>().libraries;
+        let libraries = &mut self.host.memory.agent.get_or_default::<Batch>().libraries;
         let index = libraries.iter().position(|(stored, _)| stored == names)?;
         Some(libraries.remove(index).1)
     }

@@ -2,9 +2,9 @@
 //! session, and survives both the agent and the connection. Its result is written to a file in
 //! Ansible's format.
 
-use super::python::cached_libraries;
+use super::python::parse_cached_libraries;
 use crate::Host;
-use crate::command::{io_error_message, scope};
+use crate::command::{io_error_message, systemd_scope};
 use protocol::change::Change;
 use protocol::messages;
 use protocol::messages::{Request, Response, Status};
@@ -24,10 +24,10 @@ pub use crate::compat::processes_background::*;
 
 /// The module name of a request that starts an async job. Its arguments are `jid`, `folder`,
 /// `seconds`, `module` and `args`.
-pub const STARTER: &str = "async_wrapper";
+pub const ASYNC_WRAPPER_MODULE: &str = "async_wrapper";
 
 /// The default directory for results files.
-pub const FOLDER: &str = "~/.ansible_async";
+pub const DEFAULT_ASYNC_DIR: &str = "~/.ansible_async";
 
 /// An async job.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -42,12 +42,12 @@ pub struct Job {
     pub request: Request,
     /// The file content that the module needs, fetched in advance because the job cannot reach the
     /// controller.
-    pub contents: Vec<Content>,
+    pub contents: Vec<BundledContent>,
 }
 
 /// File content bundled with a job.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Content {
+pub struct BundledContent {
     /// The hex digest of the content.
     pub hash: String,
     /// The bytes.
@@ -83,10 +83,10 @@ impl Job {
         let hashes = CONTENT_ARGUMENTS
             .iter()
             .filter_map(|name| args.get(*name)?.as_str())
-            .flat_map(|text| cached_libraries(text).unwrap_or_else(|| vec![text]))
+            .flat_map(|text| parse_cached_libraries(text).unwrap_or_else(|| vec![text]))
             .map(str::to_owned);
         let contents = hashes
-            .map(|hash| Ok(Content { data: host.content(&hash)?.into_vec(), hash }))
+            .map(|hash| Ok(BundledContent { data: host.fetch_content(&hash)?.into_vec(), hash }))
             .collect::<Result<_, ModuleError>>()?;
         Ok(Job {
             id,
@@ -111,8 +111,9 @@ impl Job {
         fs::create_dir_all(directory).map_err(|e| io_failure("create", directory, &e))?;
         fs::set_permissions(directory, Permissions::from_mode(0o700))
             .map_err(|e| io_failure("set the mode of", directory, &e))?;
-        self.write(&self.state(false)).map_err(|e| io_failure("write", &self.file, &e))?;
-        scope::enter();
+        self.write_results_file(&self.base_status(false))
+            .map_err(|e| io_failure("write", &self.file, &e))?;
+        systemd_scope::enter();
         let program = Path::new("/proc/self/exe");
         let mut process = std::process::Command::new(program);
         process
@@ -134,15 +135,15 @@ impl Job {
         }
         // Reap the child, or it would remain a zombie for as long as the agent runs.
         std::thread::spawn(move || child.wait());
-        Ok(self.state(false))
+        Ok(self.base_status(false))
     }
 
     /// Reads the job that this process should run.
     ///
     /// # Errors
     /// Fails if no job can be read.
-    pub fn receive(mut from: impl Read) -> io::Result<Job> {
-        messages::read_frame(&mut from)?
+    pub fn receive(mut reader: impl Read) -> io::Result<Job> {
+        messages::read_frame(&mut reader)?
             .ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof))
     }
 
@@ -151,7 +152,7 @@ impl Job {
     ///
     /// # Errors
     /// Fails if the file is missing or already locked.
-    pub fn hold(&self) -> io::Result<File> {
+    pub fn lock_results_file(&self) -> io::Result<File> {
         let file = File::open(&self.file)?;
         rustix::fs::flock(&file, FlockOperation::NonBlockingLockExclusive)?;
         Ok(file)
@@ -159,7 +160,7 @@ impl Job {
 
     /// Writes the module's response to the job's results file and marks the job as finished.
     pub fn finish(&self, response: Response) -> io::Result<()> {
-        let mut state = self.state(true);
+        let mut state = self.base_status(true);
         let changed = !response.changes.is_empty();
         state.insert("changed".into(), changed.into());
         state.extend(response.returns);
@@ -177,22 +178,22 @@ impl Job {
         }
         let changes = serde_json::to_value(&response.changes).unwrap_or_default();
         state.insert("_changes".into(), Value::from_json(&changes));
-        self.write(&state)
+        self.write_results_file(&state)
     }
 
     /// Marks the job as failed with `Timeout exceeded` in its results file.
     pub fn mark_timed_out(&self) -> io::Result<()> {
-        let mut state = self.state(true);
+        let mut state = self.base_status(true);
         state.extend([
             (Value::from("failed"), Value::from(true)),
             ("msg".into(), "Timeout exceeded".into()),
         ]);
-        self.write(&state)
+        self.write_results_file(&state)
     }
 
     /// Returns the basic fields of the job's status: its id, its results file, `started` and
     /// `finished`.
-    fn state(&self, finished: bool) -> Map {
+    fn base_status(&self, finished: bool) -> Map {
         let mut state = Map::default();
         state.insert("ansible_job_id".into(), self.id.as_str().into());
         state.insert("results_file".into(), self.file.display().to_string().into());
@@ -203,7 +204,7 @@ impl Job {
 
     /// Replaces the job's results file with `state` as JSON, atomically since it may be read at any
     /// time.
-    fn write(&self, state: &Map) -> io::Result<()> {
+    fn write_results_file(&self, state: &Map) -> io::Result<()> {
         let temporary_path = self.file.with_extension(format!("{}.tmp", std::process::id()));
         let mut file = OpenOptions::new()
             .write(true)
@@ -218,7 +219,7 @@ impl Job {
 }
 
 /// The status of an async job.
-pub struct Progress {
+pub struct JobStatus {
     /// The fields of its results file.
     pub state: Map,
     /// The changes that the job made, once it has finished.
@@ -230,11 +231,11 @@ impl Host {
     ///
     /// # Errors
     /// Fails if the job does not exist or its file cannot be read.
-    pub fn job(&self, directory: &str, id: &str) -> Result<Progress, ModuleError> {
+    pub fn job_status(&self, directory: &str, id: &str) -> Result<JobStatus, ModuleError> {
         let file = self.job_file(directory, id)?;
         let text = match fs::read_to_string(&file) {
             Ok(text) => text,
-            Err(e) if e.kind() == io::ErrorKind::NotFound => return Err(no_job(id)),
+            Err(e) if e.kind() == io::ErrorKind::NotFound => return Err(job_not_found(id)),
             Err(e) => {
                 return Err(ModuleError::failed(format!(
                     "cannot read {}: {}",
@@ -253,12 +254,12 @@ impl Host {
         let changes =
             json.get("_changes").cloned().and_then(|changes| serde_json::from_value(changes).ok());
         state.insert("results_file".into(), file.display().to_string().into());
-        Ok(Progress { state, changes: changes.unwrap_or_default() })
+        Ok(JobStatus { state, changes: changes.unwrap_or_default() })
     }
 
     /// Returns true if an async job has finished or is still running, and false if it was killed or
     /// its file is gone. `start_result` is the status that starting it returned.
-    pub fn is_job_intact(&self, start_result: &Map) -> bool {
+    pub fn is_job_running_or_finished(&self, start_result: &Map) -> bool {
         let Some(file) = start_result.get("results_file").and_then(Value::as_str) else {
             return false;
         };
@@ -276,13 +277,17 @@ impl Host {
     ///
     /// # Errors
     /// Fails if the job does not exist or its file cannot be removed.
-    pub fn forget_job(&mut self, directory: &str, id: &str) -> Result<PathBuf, ModuleError> {
+    pub fn remove_job_results(
+        &mut self,
+        directory: &str,
+        id: &str,
+    ) -> Result<PathBuf, ModuleError> {
         let file = self.job_file(directory, id)?;
         let removed =
             if self.live { fs::remove_file(&file) } else { fs::symlink_metadata(&file).map(drop) };
         match removed {
             Ok(()) => Ok(file),
-            Err(e) if e.kind() == io::ErrorKind::NotFound => Err(no_job(id)),
+            Err(e) if e.kind() == io::ErrorKind::NotFound => Err(job_not_found(id)),
             Err(e) => Err(ModuleError::failed(format!(
                 "cannot remove {}: {}",
                 file.display(),
@@ -292,16 +297,20 @@ impl Host {
     }
 
     /// Records the changes of an async job as the current task's own.
-    pub fn adopt(&mut self, changes: Vec<Change>) {
+    pub fn record_job_changes(&mut self, changes: Vec<Change>) {
         changes.into_iter().for_each(|change| self.record_unchecked(change));
     }
 
     fn job_file(&self, directory: &str, id: &str) -> Result<PathBuf, ModuleError> {
-        if is_valid_job_id(id) { Ok(self.expand_home(directory).join(id)) } else { Err(no_job(id)) }
+        if is_valid_job_id(id) {
+            Ok(self.expand_home(directory).join(id))
+        } else {
+            Err(job_not_found(id))
+        }
     }
 }
 
-fn no_job(id: &str) -> ModuleError {
+fn job_not_found(id: &str) -> ModuleError {
     let failure = Failure::new("could not find job").hint(
         "was it started by another user or on another host, or removed with `mode: cleanup`?",
     );

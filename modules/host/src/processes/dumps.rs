@@ -20,7 +20,7 @@ const SAMPLE_BYTES: u64 = 4096;
 impl Host {
     /// Fails if an SQL dump is truncated, that is, lacks the closing line that its dump program
     /// writes. `unpack` is the command that decompresses it to stdout, if it is compressed.
-    pub fn require_whole_dump(
+    pub fn require_complete_dump(
         &mut self,
         file: &Path,
         unpack: Option<&str>,
@@ -41,7 +41,7 @@ impl Host {
                         &format!("{unpack} -- \"$0\" | head -c {SAMPLE_BYTES}"),
                         &file_path,
                     ]))?
-                    .text();
+                    .stdout_text();
                 // A pipeline's status is that of its last command, so capture the decompressor's
                 // separately.
                 let tail_script = format!(
@@ -51,10 +51,10 @@ impl Host {
                 (
                     head,
                     output
-                        .require(&format!(
+                        .require_success(&format!(
                             "{file_path} cannot be decompressed, so nothing was imported"
                         ))?
-                        .text(),
+                        .stdout_text(),
                 )
             }
         };
@@ -111,7 +111,7 @@ mod tests {
             writer.write_all(b"SELECT 1;\n").unwrap();
             drop(writer);
             let path = format!("/proc/{}/fd/{}", std::process::id(), reader.as_raw_fd());
-            TestHost::new().host.require_whole_dump(path.as_ref(), decompressor).unwrap();
+            TestHost::new().host.require_complete_dump(path.as_ref(), decompressor).unwrap();
             assert_eq!(std::io::read_to_string(reader).unwrap(), "SELECT 1;\n");
         }
     }
@@ -144,8 +144,9 @@ mod tests {
             ("cut.sql.gz", Some("cannot be decompressed")),
         ] {
             let file = bench.path(name);
-            let output =
-                bench.host.require_whole_dump(&file, name.ends_with(".gz").then_some("gzip -dc"));
+            let output = bench
+                .host
+                .require_complete_dump(&file, name.ends_with(".gz").then_some("gzip -dc"));
             let output = output.err().map(|halt| format!("{halt:?}"));
             assert_eq!(output.is_some(), expected.is_some(), "{name}: {output:?}");
             assert!(output.unwrap_or_default().contains(expected.unwrap_or_default()), "{name}");

@@ -5,7 +5,7 @@
 mod containers;
 mod line;
 
-use protocol::value::{GAP, Map, Value};
+use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
@@ -36,7 +36,7 @@ impl CommandEffects {
         *self == CommandEffects::default()
     }
 
-    fn add(&mut self, other: CommandEffects) {
+    fn merge(&mut self, other: CommandEffects) {
         self.anything |= other.anything;
         self.starts |= other.starts;
         self.others |= other.others;
@@ -45,9 +45,12 @@ impl CommandEffects {
 
     /// Records that the command writes to the path `name`, a shell word relative to `working_dir`.
     /// A name with a variable or `~` could be anything.
-    fn write(&mut self, name: &str, working_dir: &Path) {
+    fn add_written_path(&mut self, name: &str, working_dir: &Path) {
         match name {
-            _ if name.contains('$') || name.starts_with('~') || name.contains(GAP) => {
+            _ if name.contains('$')
+                || name.starts_with('~')
+                || name.contains(UNKNOWN_PLACEHOLDER) =>
+            {
                 self.anything = true
             }
             "/dev/stdout" | "/dev/stderr" | "/dev/null" | "-" => {}
@@ -74,14 +77,14 @@ enum ReadOnlyWhen {
     WithSubcommand(&'static str),
     /// Unless it has one of these options. `--out` also matches `--out=x`, and `-o` also matches
     /// `-ox` and `-vo`.
-    Without(&'static str),
+    WithoutOptions(&'static str),
     /// If it has one of the subcommands and none of the options.
     SubcommandWithout(&'static str, &'static str),
     /// If it has none of the options, and its script contains none of these strings.
-    Scripted(&'static str, &'static [&'static str]),
+    ScriptWithout(&'static str, &'static [&'static str]),
 }
 
-use ReadOnlyWhen::{Always, Scripted, SubcommandWithout, WithSubcommand, Without};
+use ReadOnlyWhen::{Always, ScriptWithout, SubcommandWithout, WithSubcommand, WithoutOptions};
 
 /// Programs and the conditions under which they are read-only.
 const READ_ONLY_PROGRAMS: &[(&str, ReadOnlyWhen)] = &[
@@ -113,7 +116,7 @@ const READ_ONLY_PROGRAMS: &[(&str, ReadOnlyWhen)] = &[
     ("hostnamectl, localectl", WithSubcommand("status")),
     (
         "journalctl",
-        Without(
+        WithoutOptions(
             "--flush, --rotate, --sync, --vacuum-size, --vacuum-time, --vacuum-files, --setup-keys",
         ),
     ),
@@ -173,14 +176,20 @@ const READ_ONLY_PROGRAMS: &[(&str, ReadOnlyWhen)] = &[
             "addr show, address show, link show, route show, route get, rule show, neigh show, -V",
         ),
     ),
-    ("sysctl", Without("-w, -p, --write, --load, --system")),
-    ("find", Without("-delete, -exec, -execdir, -ok, -okdir, -fprint, -fprint0, -fprintf, -fls")),
-    ("sort", Without("-o, --output")),
-    ("sed", Scripted("-i, -f, --in-place, --file", &["w ", "W ", "e ", "/e"])),
-    ("awk, gawk, mawk", Scripted("-i, -f, --include, --file", &[">", "|", "system", "getline"])),
+    ("sysctl", WithoutOptions("-w, -p, --write, --load, --system")),
+    (
+        "find",
+        WithoutOptions("-delete, -exec, -execdir, -ok, -okdir, -fprint, -fprint0, -fprintf, -fls"),
+    ),
+    ("sort", WithoutOptions("-o, --output")),
+    ("sed", ScriptWithout("-i, -f, --in-place, --file", &["w ", "W ", "e ", "/e"])),
+    (
+        "awk, gawk, mawk",
+        ScriptWithout("-i, -f, --include, --file", &[">", "|", "system", "getline"]),
+    ),
     (
         "curl",
-        Without(
+        WithoutOptions(
             "-o, -O, -d, -F, -T, -X, -c, -D, -K, -Q, --output, --remote-name, --remote-name-all, --data, --data-raw, --data-binary, \
              --data-urlencode, --json, --form, --form-string, --upload-file, --request, --cookie-jar, --dump-header, --config, --quote, \
              --create-dirs, --trace, --trace-ascii, --stderr, --hsts, --alt-svc, --etag-save, --libcurl",
@@ -235,14 +244,13 @@ pub fn predict_for_task(module: &str, args: &Map) -> CommandEffects {
     match module {
         "shell" | "raw" => line::predict_effects(&command_line(), &working_dir),
         "command" => {
-            let words = args
+            let argv = args
                 .get("argv")
                 .and_then(Value::as_list)
                 .map(|words| words.iter().map(|word| word.reveal().to_string()).collect());
-            words
-                .or_else(|| crate::processes::shell_words::split(&command_line()).ok())
-                .map_or_else(CommandEffects::anything, |words| {
-                    predict_for_command(&words, &working_dir)
+            argv.or_else(|| crate::processes::shell_words::split(&command_line()).ok())
+                .map_or_else(CommandEffects::anything, |argv| {
+                    predict_for_command(&argv, &working_dir)
                 })
         }
         _ => CommandEffects::anything(),
@@ -250,62 +258,62 @@ pub fn predict_for_task(module: &str, args: &Map) -> CommandEffects {
 }
 
 /// Predicts what the command `argv` may create when it runs in `working_dir`.
-pub fn predict_for_command(words: &[String], working_dir: &Path) -> CommandEffects {
-    if let Some(line) = shell_script_of(words) {
+pub fn predict_for_command(argv: &[String], working_dir: &Path) -> CommandEffects {
+    if let Some(line) = shell_script_of(argv) {
         return line::predict_effects(line, working_dir);
     }
-    if is_read_only(words) {
+    if is_read_only(argv) {
         return CommandEffects::default();
     }
-    let words: Vec<&str> =
-        words.iter().map(String::as_str).skip_while(|word| is_assignment(word)).collect();
-    let Some((program, rest)) = words.split_first() else { return CommandEffects::default() };
+    let argv: Vec<&str> =
+        argv.iter().map(String::as_str).skip_while(|word| is_assignment(word)).collect();
+    let Some((program, args)) = argv.split_first() else { return CommandEffects::default() };
     let name = program.rsplit('/').next().unwrap_or(program);
     match name {
         "sudo" | "nice" | "ionice" | "nohup" | "time" | "env" => {
             let options_with_value =
                 if name == "sudo" { "-u, -g, --user, --group" } else { "-n, -c" };
-            predict_for_command(&wrapped_command(rest, options_with_value), working_dir)
+            predict_for_command(&wrapped_command(args, options_with_value), working_dir)
         }
         "systemctl" | "service" => CommandEffects {
             starts: true,
             paths: BTreeSet::from([PathBuf::from("/etc/systemd/system")]),
             ..CommandEffects::default()
         },
-        "apt-get" | "apt" if matches!(rest, ["update" | "clean" | "autoclean", ..]) => {
+        "apt-get" | "apt" if matches!(args, ["update" | "clean" | "autoclean", ..]) => {
             CommandEffects {
                 paths: ["/var/lib/apt", "/var/cache/apt"].map(PathBuf::from).into(),
                 ..CommandEffects::default()
             }
         }
-        "docker" | "podman" | "nerdctl" => containers::predict_effects(rest, working_dir),
-        "kubectl" if !matches!(rest, ["cp", ..]) => {
+        "docker" | "podman" | "nerdctl" => containers::predict_effects(args, working_dir),
+        "kubectl" if !matches!(args, ["cp", ..]) => {
             CommandEffects { others: true, ..CommandEffects::default() }
         }
         _ if CREATES_NOTHING.contains(&name) => CommandEffects::default(),
         // A sed script can write or run anything, and other git subcommands may run hooks.
         "sed"
-            if rest
+            if args
                 .iter()
                 .any(|word| ["w ", "W ", "e ", "/e"].iter().any(|text| word.contains(text))) =>
         {
             CommandEffects::anything()
         }
-        "git" if !matches!(rest, ["clone" | "init" | "fetch", ..]) => CommandEffects::anything(),
+        "git" if !matches!(args, ["clone" | "init" | "fetch", ..]) => CommandEffects::anything(),
         _ if WRITES_NAMED_PATHS.contains(&name) => {
             let mut effects = CommandEffects::default();
             if WRITES_WORKING_DIRECTORY.contains(&name)
-                && (name != "curl" || has_any(rest, "-O, --remote-name, --remote-name-all"))
+                && (name != "curl" || has_any_option(args, "-O, --remote-name, --remote-name-all"))
             {
                 effects.paths.insert(working_dir.to_path_buf());
             }
             // The last argument is the destination, unless an option specifies it.
-            let writes_last_argument =
-                matches!(name, "cp" | "ln" | "mv") && !has_any(rest, "-t, --target-directory");
+            let writes_last_argument = matches!(name, "cp" | "ln" | "mv")
+                && !has_any_option(args, "-t, --target-directory");
             let written_paths = if writes_last_argument {
-                rest.last().map_or(&[][..], std::slice::from_ref)
+                args.last().map_or(&[][..], std::slice::from_ref)
             } else {
-                rest
+                args
             };
             for word in written_paths.iter().filter(|word| !word.contains("://")) {
                 // Handles `-o/x`, `--output=/x`, `of=/x` and `-C /x`.
@@ -315,7 +323,7 @@ pub fn predict_for_command(words: &[String], working_dir: &Path) -> CommandEffec
                 } else {
                     value
                 };
-                effects.write(value, working_dir);
+                effects.add_written_path(value, working_dir);
             }
             effects
         }
@@ -324,8 +332,8 @@ pub fn predict_for_command(words: &[String], working_dir: &Path) -> CommandEffec
 }
 
 /// Returns the script of a shell invocation such as `bash -c LINE` or `bash -lc LINE`.
-fn shell_script_of(words: &[String]) -> Option<&str> {
-    let [program, option, line, ..] = words else { return None };
+fn shell_script_of(argv: &[String]) -> Option<&str> {
+    let [program, option, line, ..] = argv else { return None };
     let name = program.rsplit('/').next().unwrap_or(program);
     let is_shell = matches!(name, "sh" | "bash" | "dash" | "ash" | "ksh" | "zsh");
     (is_shell && option.starts_with('-') && !option.starts_with("--") && option.ends_with('c'))
@@ -333,13 +341,13 @@ fn shell_script_of(words: &[String]) -> Option<&str> {
 }
 
 /// Returns true if the command `argv` is known to change nothing.
-fn is_read_only(words: &[String]) -> bool {
-    let words: Vec<&str> =
-        words.iter().map(String::as_str).skip_while(|word| is_assignment(word)).collect();
-    let Some((program, rest)) = words.split_first() else { return true };
+fn is_read_only(argv: &[String]) -> bool {
+    let argv: Vec<&str> =
+        argv.iter().map(String::as_str).skip_while(|word| is_assignment(word)).collect();
+    let Some((program, args)) = argv.split_first() else { return true };
     let name = program.rsplit('/').next().unwrap_or(program);
     // Any program is assumed to be read-only with just `--version` or `--help`.
-    if let ["--version" | "--help"] = rest {
+    if let ["--version" | "--help"] = args {
         return true;
     }
     let Some((_, condition)) =
@@ -349,22 +357,22 @@ fn is_read_only(words: &[String]) -> bool {
     };
     match condition {
         Always => true,
-        WithSubcommand(subcommands) => starts_with_subcommand(rest, subcommands),
-        Without(options) => !has_any(rest, options),
+        WithSubcommand(subcommands) => starts_with_subcommand(args, subcommands),
+        WithoutOptions(options) => !has_any_option(args, options),
         SubcommandWithout(subcommands, options) => {
-            starts_with_subcommand(rest, subcommands) && !has_any(rest, options)
+            starts_with_subcommand(args, subcommands) && !has_any_option(args, options)
         }
-        Scripted(options, texts) => {
-            !has_any(rest, options)
-                && !rest.iter().any(|word| texts.iter().any(|text| word.contains(text)))
+        ScriptWithout(options, texts) => {
+            !has_any_option(args, options)
+                && !args.iter().any(|word| texts.iter().any(|text| word.contains(text)))
         }
     }
 }
 
 /// Returns the command that a wrapper such as `sudo` runs, by skipping the wrapper's options.
 /// `options_with_value` lists those that take a value.
-fn wrapped_command(words: &[&str], options_with_value: &str) -> Vec<String> {
-    let mut remaining = words;
+fn wrapped_command(args: &[&str], options_with_value: &str) -> Vec<String> {
+    let mut remaining = args;
     while let Some((word, after)) =
         remaining.split_first().filter(|(word, _)| word.starts_with('-'))
     {
@@ -385,19 +393,19 @@ fn is_assignment(word: &str) -> bool {
 
 /// Returns true if `args` start with one of the comma-separated `subcommands`. Options among the
 /// arguments are skipped unless that subcommand contains one.
-fn starts_with_subcommand(words: &[&str], subcommands: &str) -> bool {
+fn starts_with_subcommand(args: &[&str], subcommands: &str) -> bool {
     subcommands.split(", ").any(|subcommand| {
         let wanted: Vec<&str> = subcommand.split(' ').collect();
         let actual: Vec<&str> = match wanted.iter().any(|word| word.starts_with('-')) {
-            true => words.to_vec(),
-            false => words.iter().filter(|word| !word.starts_with('-')).copied().collect(),
+            true => args.to_vec(),
+            false => args.iter().filter(|word| !word.starts_with('-')).copied().collect(),
         };
         actual.starts_with(&wanted)
     })
 }
 
 /// Returns true if `args` contains one of the comma-separated `options`.
-fn has_any(words: &[&str], options: &str) -> bool {
+fn has_any_option(args: &[&str], options: &str) -> bool {
     let matches_option = |word: &str, option: &str| {
         let short = option.strip_prefix('-').filter(|letter| letter.len() == 1);
         let is_in_cluster = |letter: &str| {
@@ -407,7 +415,7 @@ fn has_any(words: &[&str], options: &str) -> bool {
             || word.strip_prefix(option).is_some_and(|rest| rest.starts_with('='))
             || short.is_some_and(is_in_cluster)
     };
-    words.iter().any(|word| options.split(", ").any(|option| matches_option(word, option)))
+    args.iter().any(|word| options.split(", ").any(|option| matches_option(word, option)))
 }
 
 #[cfg(test)]

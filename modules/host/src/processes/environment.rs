@@ -1,20 +1,23 @@
 //! The context of a task's programs: environment variables, home directories, transferred scripts
 //! and the host's time zone.
 
-pub use crate::formats::calendar::{Moment, civil};
-use crate::overlay::makers::PossibleEffects;
-pub use crate::state_files::private_folder::PrivateFolder;
-use crate::state_files::private_folder::write_program;
+pub use crate::formats::calendar::{CivilTime, civil_from_days};
+use crate::overlay::creators::PossibleEffects;
+pub use crate::state_files::private_directory::PrivateDirectory;
+use crate::state_files::private_directory::write_private_executable;
 use crate::{Command, Host, Output};
-use protocol::arguments::PathNames;
+use protocol::arguments::PathExpansionContext;
 use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
 use std::os::unix::ffi::OsStringExt;
 use std::path::{Path, PathBuf};
 
+#[doc(hidden)]
+pub use crate::compat::processes_environment::*;
+
 impl Host {
     /// Returns an environment variable as the task's programs see it.
-    pub fn variable(&self, name: &str) -> Option<String> {
+    pub fn env_var(&self, name: &str) -> Option<String> {
         self.programs
             .environment
             .iter()
@@ -26,17 +29,17 @@ impl Host {
 
     /// Returns the task's environment variables and the home directories of users that this plan
     /// creates or changes, for expanding `$VAR` and `~user` in paths.
-    pub fn path_names(&mut self) -> PathNames {
+    pub fn path_expansion_context(&mut self) -> PathExpansionContext {
         let variables = self.programs.environment.clone();
         let homes = if self.is_live() { Vec::new() } else { self.overlay().homes() };
-        PathNames { variables, homes }
+        PathExpansionContext { variables, homes }
     }
 
     /// Splits a colon-separated environment variable into paths, with `~` expanded. Returns `None`
     /// if it is unset or empty. Relative paths are resolved against the agent's initial directory,
     /// unless the task itself sets the variable.
-    pub fn paths_of_variable(&self, name: &str) -> Option<Vec<PathBuf>> {
-        let list = self.variable(name).filter(|list| !list.is_empty())?;
+    pub fn env_var_paths(&self, name: &str) -> Option<Vec<PathBuf>> {
+        let list = self.env_var(name).filter(|list| !list.is_empty())?;
         let is_set_by_task =
             self.programs.environment.iter().any(|(variable_name, _)| variable_name == name);
         let directory = if is_set_by_task { Path::new("") } else { &self.programs.initial_dir };
@@ -67,7 +70,7 @@ impl Host {
     /// Expands a leading `~` or `~user` in a path to the home directory.
     pub fn expand_home(&self, path: &str) -> PathBuf {
         let Some(rest) = path.strip_prefix('~') else {
-            return PathBuf::from(std::ffi::OsString::from_vec(protocol::byte_text::restored(
+            return PathBuf::from(std::ffi::OsString::from_vec(protocol::byte_text::to_raw_bytes(
                 path,
             )));
         };
@@ -79,7 +82,7 @@ impl Host {
         };
         let home = if user.is_empty() {
             let uid = rustix::process::geteuid().as_raw();
-            self.variable("HOME")
+            self.env_var("HOME")
                 .or_else(|| passwd().into_iter().find(|u| u.uid == uid).map(|u| u.home))
         } else {
             let planned = self.overlay.home_of(user).map(str::to_string);
@@ -103,7 +106,7 @@ impl Host {
         arguments: &[String],
         cwd: Option<PathBuf>,
     ) -> Result<Option<Output>, ModuleError> {
-        let shown = std::iter::once(name.to_string())
+        let command_line = std::iter::once(name.to_string())
             .chain(arguments.iter().cloned())
             .collect::<Vec<_>>()
             .join(" ");
@@ -111,22 +114,24 @@ impl Host {
             let program = interpreter.first().map_or("sh", String::as_str);
             self.require_startable(&Command { cwd: cwd.clone(), ..Command::new([program]) })?;
         }
-        self.record(Change::new(Action::Run, "command", format!("script {shown}")));
+        self.record_change(Change::new(Action::Run, "command", format!("script {command_line}")));
         if !self.is_live() {
-            self.overlay()
-                .add_possible_creator(format!("the script `{shown}`"), PossibleEffects::Anything);
+            self.overlay().add_possible_creator(
+                format!("the script `{command_line}`"),
+                PossibleEffects::Anything,
+            );
             return Ok(None);
         }
-        let content = self.content(blob)?;
-        let directory = PrivateFolder::for_programs()?;
+        let content = self.fetch_content(blob)?;
+        let directory = PrivateDirectory::for_programs()?;
         let file = directory.path().join(Path::new(name).file_name().unwrap_or("script".as_ref()));
-        write_program(&file, &content)?;
+        write_private_executable(&file, &content)?;
         let argv = interpreter
             .iter()
             .cloned()
             .chain([file.to_string_lossy().into_owned()])
             .chain(arguments.iter().cloned());
-        self.perform(&Command { cwd, ..Command::new(argv) })
+        self.run_mutating(&Command { cwd, ..Command::new(argv) })
     }
 
     /// Writes `content` to a temporary file that only this user can read, calls `work` with its
@@ -137,9 +142,9 @@ impl Host {
         content: &[u8],
         work: impl FnOnce(&mut Host, &Path) -> Result<T, ModuleError>,
     ) -> Result<T, ModuleError> {
-        let directory = PrivateFolder::new()?;
+        let directory = PrivateDirectory::new()?;
         let file = directory.path().join(name);
-        write_program(&file, content)?;
+        write_private_executable(&file, content)?;
         work(self, &file)
     }
 
@@ -149,29 +154,30 @@ impl Host {
     pub fn apply_with_commands(
         &mut self,
         change: Change,
-        steps: &[Command],
+        commands: &[Command],
     ) -> Result<(), ModuleError> {
-        if !self.is_live() && !steps.is_empty() {
+        if !self.is_live() && !commands.is_empty() {
             let path = Path::new(&change.name);
             let effects = match path.is_absolute() {
                 true => PossibleEffects::Paths(
-                    [self.files().followed(path).unwrap_or_else(|_| path.to_path_buf())].into(),
+                    [self.files().resolve_symlinks(path).unwrap_or_else(|_| path.to_path_buf())]
+                        .into(),
                 ),
                 false => PossibleEffects::Other,
             };
             self.overlay()
                 .add_possible_creator(format!("the {} {}", change.kind, change.name), effects);
         }
-        self.record(change);
-        self.run_unrecorded(steps)
+        self.record_change(change);
+        self.run_unrecorded(commands)
     }
 
     /// Runs uninterruptible commands without recording a change, because it is recorded elsewhere
     /// or there is none. Each must succeed. A plan runs none of them.
-    pub fn run_unrecorded(&mut self, steps: &[Command]) -> Result<(), ModuleError> {
-        for step in steps {
-            if let Some(output) = self.perform(&step.clone().whole())? {
-                output.require(&format!("`{}` failed", step.line()))?;
+    pub fn run_unrecorded(&mut self, commands: &[Command]) -> Result<(), ModuleError> {
+        for command in commands {
+            if let Some(output) = self.run_mutating(&command.clone().uninterruptible())? {
+                output.require_success(&format!("`{}` failed", command.command_line()))?;
             }
         }
         Ok(())
@@ -184,13 +190,15 @@ impl Host {
             ["UTC", "Etc/UTC", "UCT", "Universal", "Zulu"].iter().any(|n| z.ends_with(n))
         });
         if utc
-            && self.variable("TZ").is_none()
+            && self.env_var("TZ").is_none()
             && (zone.is_some() || !Path::new("/etc/localtime").exists())
         {
             return (0, "UTC".into());
         }
-        let date_output =
-            self.query(&Command::new(["date", "+%z %Z"])).map(|o| o.text()).unwrap_or_default();
+        let date_output = self
+            .query(&Command::new(["date", "+%z %Z"]))
+            .map(|o| o.stdout_text())
+            .unwrap_or_default();
         parse_zone(date_output.trim()).unwrap_or((0, "UTC".into()))
     }
 }

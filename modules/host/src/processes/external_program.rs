@@ -3,15 +3,18 @@
 
 use super::python::ModuleCall;
 use crate::formats::digest;
-use crate::overlay::makers::PossibleEffects;
-use crate::state_files::private_folder::{PrivateFolder, write_program};
+use crate::overlay::creators::PossibleEffects;
+use crate::state_files::private_directory::{PrivateDirectory, write_private_executable};
 use crate::{Command, Host, Output};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 use std::path::{Path, PathBuf};
 
+#[doc(hidden)]
+pub use crate::compat::processes_external_program::*;
+
 /// An external module to run.
-pub struct Program<'a> {
+pub struct ExternalModule<'a> {
     /// The name used in changes and messages.
     pub name: &'a str,
     /// The content of the program file.
@@ -59,38 +62,38 @@ impl Host {
     /// Runs an external module from a temporary directory and returns its output. A plan only
     /// records it and returns `None`, unless the module supports check mode (`supports_check_mode`)
     /// and the plan has changed nothing yet.
-    pub fn run_program(
+    pub fn run_external_module(
         &mut self,
-        program: &Program<'_>,
+        program: &ExternalModule<'_>,
         supports_check_mode: bool,
     ) -> Result<Option<Output>, ModuleError> {
-        self.run_program_with_libraries(program, &[], supports_check_mode)
+        self.run_module_with_libraries(program, &[], supports_check_mode)
     }
 
     /// Like `run_external_module`, for a Python module whose libraries are given by digest,
     /// starting with the one that contains `ansible.module_utils`. They are cached on this host,
     /// and the module runs in a fork of a warm interpreter if possible.
-    pub fn run_program_with_libraries(
+    pub fn run_module_with_libraries(
         &mut self,
-        program: &Program<'_>,
+        program: &ExternalModule<'_>,
         libraries: &[&str],
         supports_check_mode: bool,
     ) -> Result<Option<Output>, ModuleError> {
         let may_run = self.is_live() || supports_check_mode && self.overlay().is_pristine();
         if !may_run {
-            self.would_run(program.name);
+            self.record_planned_module_run(program.name);
             return Ok(None);
         }
         self.require_approval()?;
-        let directory = PrivateFolder::for_programs()?;
+        let directory = PrivateDirectory::for_programs()?;
         let (file, arguments) =
             (directory.path().join("program"), directory.path().join("arguments"));
-        write_program(&file, program.source)?;
-        write_program(&arguments, program.arguments)?;
-        let shown = |path: &Path| path.to_string_lossy().into_owned();
+        write_private_executable(&file, program.source)?;
+        write_private_executable(&arguments, program.arguments)?;
+        let path_string = |path: &Path| path.to_string_lossy().into_owned();
         let mut archives = Vec::new();
         for hash in libraries {
-            archives.push(shown(&self.cached_library(hash)?));
+            archives.push(path_string(&self.cached_library(hash)?));
         }
         if !archives.is_empty()
             && let Some(output) = self.run_forked(program, &archives, directory.path())?
@@ -99,16 +102,18 @@ impl Host {
         }
         if let Some(support) = program.support {
             let archive = directory.path().join("support.zip");
-            write_program(&archive, support)?;
-            archives.push(shown(&archive));
+            write_private_executable(&archive, support)?;
+            archives.push(path_string(&archive));
         }
         let argv = if archives.is_empty() {
-            [interpreter(program)?, vec![shown(&file), shown(&arguments)]].concat()
+            [shebang_interpreter(program)?, vec![path_string(&file), path_string(&arguments)]]
+                .concat()
         } else {
-            let start = directory.path().join("start.py");
-            write_program(&start, LAUNCHER_SCRIPT.as_bytes())?;
-            let (python, package) = (python(program)?, program.package.to_string());
-            [vec![python, shown(&start), shown(directory.path()), package], archives].concat()
+            let launcher = directory.path().join("start.py");
+            write_private_executable(&launcher, LAUNCHER_SCRIPT.as_bytes())?;
+            let (python, package) = (find_python(program)?, program.package.to_string());
+            [vec![python, path_string(&launcher), path_string(directory.path()), package], archives]
+                .concat()
         };
         self.query(&Command::new(argv)).map(Some)
     }
@@ -119,7 +124,7 @@ impl Host {
             return Ok(archive);
         }
         tracing::debug!("fetching a Python library");
-        let content = self.content(hash)?;
+        let content = self.fetch_content(hash)?;
         self.python.libraries.store(hash, &content)
     }
 
@@ -127,15 +132,15 @@ impl Host {
     /// having run it, if there is no such interpreter.
     fn run_forked(
         &mut self,
-        program: &Program<'_>,
+        program: &ExternalModule<'_>,
         libraries: &[String],
-        folder: &Path,
+        directory: &Path,
     ) -> Result<Option<Output>, ModuleError> {
-        let (python, digest) = (python(program)?, digest::content(program.source));
+        let (python, digest) = (find_python(program)?, digest::content_hash(program.source));
         let call = ModuleCall {
             python: &python,
             libraries,
-            folder,
+            directory,
             digest: &digest,
             package: program.package,
         };
@@ -158,7 +163,7 @@ impl Host {
 
     /// Records the change that an external module reports. The module was approved as a whole, so
     /// the change is not checked. In a plan, the module may have created anything.
-    pub fn record_reported(&mut self, module: &str, change: Change) {
+    pub fn record_reported_change(&mut self, module: &str, change: Change) {
         self.record_unchecked(change);
         if !self.is_live() {
             self.overlay()
@@ -167,8 +172,8 @@ impl Host {
     }
 
     /// Records in a plan that this module would run, with unknown effects on the host.
-    pub fn would_run(&mut self, module: &str) {
-        self.record(Change::new(Action::Run, "module", module));
+    pub fn record_planned_module_run(&mut self, module: &str) {
+        self.record_change(Change::new(Action::Run, "module", module));
         self.overlay()
             .add_possible_creator(format!("the module `{module}`"), PossibleEffects::Anything);
     }
@@ -176,7 +181,7 @@ impl Host {
 
 /// Returns the Python interpreter that the user configured, or else the first of the usual paths
 /// that exists.
-fn python(program: &Program<'_>) -> Result<String, ModuleError> {
+fn find_python(program: &ExternalModule<'_>) -> Result<String, ModuleError> {
     if let Some(python) = program.python {
         return Ok(python.to_string());
     }
@@ -193,7 +198,7 @@ fn python(program: &Program<'_>) -> Result<String, ModuleError> {
 
 /// Returns the interpreter and its arguments from the program's shebang line, with any Python
 /// replaced by the host's. Empty if there is no shebang.
-fn interpreter(program: &Program<'_>) -> Result<Vec<String>, ModuleError> {
+fn shebang_interpreter(program: &ExternalModule<'_>) -> Result<Vec<String>, ModuleError> {
     let line = program.source.split(|byte| *byte == b'\n').next().unwrap_or_default();
     let line = String::from_utf8_lossy(line);
     let Some(words) = line.strip_prefix("#!") else { return Ok(Vec::new()) };
@@ -202,7 +207,7 @@ fn interpreter(program: &Program<'_>) -> Result<Vec<String>, ModuleError> {
         |word: &String| word.rsplit('/').next().is_some_and(|name| name.starts_with("python"));
     if let Some(at) = words.iter().position(is_python) {
         words.drain(..at);
-        words[0] = python(program)?;
+        words[0] = find_python(program)?;
     }
     Ok(words)
 }

@@ -2,9 +2,9 @@
 //! command uses this to decide whether the apply will get the same output.
 
 use crate::Host;
-use crate::formats::command_line::{is_volatile, program_name, words};
+use crate::formats::command_line::{candidate_names, is_volatile, program_name};
 use crate::overlay::Overlay;
-use crate::overlay::makers::HostObject;
+use crate::overlay::creators::HostObject;
 use protocol::outcome::ModuleError;
 use protocol::value::Map;
 use std::path::{Path, PathBuf};
@@ -39,10 +39,10 @@ const SYSTEM_QUERIES: [(&[&str], &[&str]); 5] = [
 impl Host {
     /// Returns true if the command `line` of a task with these arguments may print different output
     /// after the changes in `plan`.
-    pub fn may_answer_differently(&self, plan: &Overlay, line: &str, args: &Map) -> bool {
+    pub fn may_output_differ(&self, plan: &Overlay, line: &str, args: &Map) -> bool {
         let directory = args.get("chdir").map(|directory| self.expand_home(&directory.to_string()));
         let search_path: Vec<PathBuf> =
-            self.variable("PATH").unwrap_or_default().split(':').map(PathBuf::from).collect();
+            self.env_var("PATH").unwrap_or_default().split(':').map(PathBuf::from).collect();
         let is_planned_program = |name: &str| {
             let is_missing = || !search_path.iter().any(|directory| directory.join(name).exists());
             search_path.iter().any(|directory| plan.nodes.contains_key(&directory.join(name)))
@@ -67,7 +67,7 @@ impl Host {
                     && (is_planned_program(word)
                         || plan.states.keys().any(|(_, planned)| planned == word))
         };
-        is_volatile(line) || words(line).any(is_affected) || plan.ran_same_program(line)
+        is_volatile(line) || candidate_names(line).any(is_affected) || plan.ran_same_program(line)
     }
 
     /// Checks that an external program sees the same files below `path` now as it will during the
@@ -93,7 +93,9 @@ fn is_affected_path(plan: &Overlay, path: &Path, recursive: bool) -> bool {
     // The overlay is keyed by resolved paths.
     let path = path
         .ancestors()
-        .find_map(|known| Some(known.canonicalize().ok()?.join(path.strip_prefix(known).ok()?)))
+        .find_map(|ancestor| {
+            Some(ancestor.canonicalize().ok()?.join(path.strip_prefix(ancestor).ok()?))
+        })
         .unwrap_or(path);
     let has_changes_below = || {
         plan.nodes
@@ -108,7 +110,7 @@ fn is_affected_path(plan: &Overlay, path: &Path, recursive: bool) -> bool {
             !path.exists() && plan.plausible_creator_of(&path).is_some()
         }
     };
-    plan.open.contains_key(&path)
+    plan.unknown_content.contains_key(&path)
         || path.ancestors().any(|ancestor| matches!(plan.nodes.get(ancestor), Some(None)))
         || recursive && (has_changes_below() || may_be_created())
 }

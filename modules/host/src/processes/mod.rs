@@ -1,11 +1,11 @@
 //! Runs the programs of tasks, and predicts their effects in plans.
 
 pub mod background;
+pub mod check_mode;
 pub mod dumps;
 pub mod effects;
 pub mod environment;
 pub mod external_program;
-pub mod forecast;
 mod inputs;
 pub mod prompts;
 pub mod python;
@@ -14,4 +14,7 @@ pub mod shell_words;
 pub mod wait;
 
 pub use crate::command;
-pub use environment::{Moment, civil};
+pub use environment::{CivilTime, civil_from_days};
+
+#[doc(hidden)]
+pub use crate::compat::processes::*;

@@ -4,7 +4,7 @@ use crate::calls::new_terminal;
 use crate::command::{CommandContext, io_error_message, spawn};
 use crate::files::encoding;
 use crate::formats::python_regex::Pattern;
-use crate::overlay::makers::PossibleEffects;
+use crate::overlay::creators::PossibleEffects;
 use crate::{Command, Host, Output};
 use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
@@ -18,12 +18,15 @@ use std::process::Child;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
+#[doc(hidden)]
+pub use crate::compat::processes_prompts::*;
+
 /// The number of most recent output bytes that are searched for a prompt.
 const SEARCH_WINDOW_BYTES: usize = 2000;
 
 /// A prompt that a program may show, with its responses.
 #[derive(Debug)]
-pub struct Question {
+pub struct Prompt {
     /// The pattern that matches the prompt.
     pub pattern: Pattern,
     /// The responses, used once each in order unless `always` is true.
@@ -36,9 +39,9 @@ pub struct Question {
 
 /// The settings for an interactive session.
 #[derive(Debug)]
-pub struct Dialogue {
+pub struct InteractiveSettings {
     /// The expected prompts.
-    pub questions: Vec<Question>,
+    pub questions: Vec<Prompt>,
     /// If true, the terminal echoes the responses.
     pub echo: bool,
     /// The timeout for the next prompt or the program's exit, or `None` for no timeout.
@@ -47,7 +50,7 @@ pub struct Dialogue {
 
 /// The result of an interactive session.
 #[derive(Debug)]
-pub struct Ended {
+pub struct InteractiveResult {
     /// The program's output. A terminal merges stdout and stderr.
     pub output: Output,
     /// True if the program timed out and was killed.
@@ -64,12 +67,14 @@ impl Host {
     pub fn run_interactive(
         &mut self,
         command: &Command,
-        dialogue: &Dialogue,
-    ) -> Result<Option<Ended>, ModuleError> {
-        self.record(Change::new(Action::Run, "command", command.line()));
+        dialogue: &InteractiveSettings,
+    ) -> Result<Option<InteractiveResult>, ModuleError> {
+        self.record_change(Change::new(Action::Run, "command", command.command_line()));
         if !self.is_live() {
-            self.overlay()
-                .add_possible_creator(format!("`{}`", command.line()), PossibleEffects::Anything);
+            self.overlay().add_possible_creator(
+                format!("`{}`", command.command_line()),
+                PossibleEffects::Anything,
+            );
             return Ok(None);
         }
         self.require_approval()?;
@@ -83,9 +88,9 @@ impl Host {
 /// Starts a command on a new pseudo-terminal and answers its prompts until it exits or times out.
 fn run_on_terminal(
     command: &Command,
-    dialogue: &Dialogue,
+    dialogue: &InteractiveSettings,
     context: &CommandContext<'_>,
-) -> Result<Ended, ModuleError> {
+) -> Result<InteractiveResult, ModuleError> {
     let (master, slave) = open_terminal(dialogue.echo)
         .map_err(|e| ModuleError::failed(format!("cannot open a terminal: {e}")))?;
     let mut child = spawn(command, context, Some(&slave))?;
@@ -97,10 +102,10 @@ fn run_on_terminal(
         let _ = child.wait();
     }
     *context.children.running() = None;
-    if context.children.are_ended() {
+    if context.children.is_shutting_down() {
         return Err(ModuleError::failed(format!(
             "`{}` was terminated because the connection to this host ended",
-            command.line()
+            command.command_line()
         )));
     }
     session
@@ -126,10 +131,10 @@ fn open_terminal(echo: bool) -> rustix::io::Result<(OwnedFd, OwnedFd)> {
 /// `late` in the result. Fails if a prompt has no response left.
 fn answer_prompts(
     child: &mut Child,
-    dialogue: &Dialogue,
+    dialogue: &InteractiveSettings,
     context: &CommandContext<'_>,
     mut master: File,
-) -> Result<Ended, ModuleError> {
+) -> Result<InteractiveResult, ModuleError> {
     let io_failure = |e: std::io::Error| {
         ModuleError::failed(format!(
             "cannot communicate with the program: {}",
@@ -143,16 +148,16 @@ fn answer_prompts(
         || dialogue.patience.and_then(|timeout| Instant::now().checked_add(timeout));
     let (mut prompt_deadline, mut timed_out, mut exit_status) = (next_deadline(), false, None);
     loop {
-        if let Some((number, end)) = find_prompt(dialogue, &pending) {
-            pending = end;
-            let question = &dialogue.questions[number];
-            let next = if question.always {
+        if let Some((index, remaining_output)) = find_prompt(dialogue, &pending) {
+            pending = remaining_output;
+            let question = &dialogue.questions[index];
+            let response = if question.always {
                 question.answers.first()
             } else {
-                question.answers.get(prompt_counts[number])
+                question.answers.get(prompt_counts[index])
             };
-            prompt_counts[number] += 1;
-            let Some(next) = next else {
+            prompt_counts[index] += 1;
+            let Some(response) = response else {
                 let output = String::from_utf8_lossy(&transcript).into_owned();
                 return Err(ModuleError::failed(format!(
                     "No remaining responses for '{}', output was '{output}'",
@@ -160,7 +165,7 @@ fn answer_prompts(
                 )));
             };
             master
-                .write_all(format!("{}\n", next.trim_end_matches('\n')).as_bytes())
+                .write_all(format!("{}\n", response.trim_end_matches('\n')).as_bytes())
                 .map_err(io_failure)?;
             prompt_deadline = next_deadline();
             continue;
@@ -194,7 +199,10 @@ fn answer_prompts(
         .map_err(io_failure)?;
     timed_out |= status.1;
     let code = status.0.code().unwrap_or_else(|| 128 + status.0.signal().unwrap_or(0));
-    Ok(Ended { output: Output { code, stdout: transcript, ..Output::default() }, late: timed_out })
+    Ok(InteractiveResult {
+        output: Output { code, stdout: transcript, ..Output::default() },
+        late: timed_out,
+    })
 }
 
 /// Waits for the child to exit, killing it at `prompt_deadline` or the task's deadline. Returns its
@@ -224,14 +232,15 @@ fn wait_for_exit(
 
 /// Finds the earliest prompt in the pending output. Returns its index in `dialogue.questions` and
 /// the output that follows it.
-fn find_prompt(dialogue: &Dialogue, pending: &[u8]) -> Option<(usize, Vec<u8>)> {
-    let text = encoding::lossless(&pending[pending.len().saturating_sub(SEARCH_WINDOW_BYTES)..]);
+fn find_prompt(dialogue: &InteractiveSettings, pending: &[u8]) -> Option<(usize, Vec<u8>)> {
+    let text =
+        encoding::decode_lossless(&pending[pending.len().saturating_sub(SEARCH_WINDOW_BYTES)..]);
     let found = dialogue.questions.iter().enumerate().filter_map(|(number, question)| {
         let found = question.pattern.search(&text)?.get(0)?;
         Some((found.start(), number, found.end()))
     });
     let (_, number, end) = found.min()?;
-    Some((number, encoding::restored(&text[end..])))
+    Some((number, encoding::to_raw_bytes(&text[end..])))
 }
 
 /// Starts a thread that sends the terminal's output to the returned channel until the last program

@@ -10,7 +10,7 @@ mod stamp;
 use crate::command::fork_server::{ForkServer, ForkedJob};
 use crate::command::{Command, CommandContext};
 use library_cache::LibraryCache;
-use stamp::Stamp;
+use stamp::FileStamp;
 use std::ffi::OsString;
 use std::io::{self, BufRead, BufReader, Write};
 use std::os::unix::ffi::OsStringExt;
@@ -27,20 +27,20 @@ const CACHED_PREFIX: &str = "cached:";
 
 /// Returns the `_support` argument for libraries that the host caches, given their digests. The
 /// library that contains `ansible.module_utils` must be first.
-pub fn cached_support(digests: &[String]) -> String {
+pub fn encode_cached_libraries(digests: &[String]) -> String {
     format!("{CACHED_PREFIX}{}", digests.join(","))
 }
 
 /// Returns the digests in a `_support` argument from [`encode_cached_libraries`]. Returns `None`
 /// for a plain digest, which names a single archive with all libraries, to be loaded by a new
 /// interpreter.
-pub fn cached_libraries(support: &str) -> Option<Vec<&str>> {
+pub fn parse_cached_libraries(support: &str) -> Option<Vec<&str>> {
     Some(support.strip_prefix(CACHED_PREFIX)?.split(',').collect())
 }
 
 /// An agent's warm interpreters and cached libraries.
 #[derive(Default)]
-pub(crate) struct WarmPython {
+pub(crate) struct PythonPool {
     pub(super) libraries: LibraryCache,
     /// The most recently used is last.
     interpreters: Vec<Interpreter>,
@@ -53,7 +53,7 @@ pub(super) struct ModuleCall<'a> {
     /// The paths of the library archives. The first contains `ansible.module_utils`.
     pub(super) libraries: &'a [String],
     /// The directory with the files `program` and `arguments`.
-    pub(super) folder: &'a Path,
+    pub(super) directory: &'a Path,
     /// The digest of `program`.
     pub(super) digest: &'a str,
     /// The Python package that the module belongs to.
@@ -63,7 +63,7 @@ pub(super) struct ModuleCall<'a> {
 /// Everything that a new interpreter would inherit and that can differ between two tasks. The user,
 /// groups, limits and umask are the agent's, and do not change.
 #[derive(PartialEq)]
-struct Startup {
+struct StartupConfig {
     python: String,
     library: Option<String>,
     environment: Vec<(String, String)>,
@@ -74,14 +74,14 @@ struct Startup {
 }
 
 struct Interpreter {
-    startup: Startup,
+    startup: StartupConfig,
     /// `None` if this interpreter cannot be kept warm, as with Python 2 or a wrapper script.
     server: Option<ForkServer>,
     /// The files and directories that the interpreter's state was derived from.
-    sources: Vec<(PathBuf, Option<Stamp>)>,
+    sources: Vec<(PathBuf, Option<FileStamp>)>,
 }
 
-impl WarmPython {
+impl PythonPool {
     /// Forks a process that is ready to run the module. Returns `None` if the caller has to start a
     /// new interpreter instead.
     pub(super) fn fork(
@@ -89,19 +89,20 @@ impl WarmPython {
         call: &ModuleCall<'_>,
         context: &CommandContext<'_>,
     ) -> Option<ForkedJob> {
-        let startup = Startup {
+        let startup = StartupConfig {
             python: call.python.to_owned(),
             library: call.libraries.first().cloned(),
             environment: context.environment.to_vec(),
             directory: std::fs::metadata(".").ok().map(|found| (found.dev(), found.ino())),
             control_group: std::fs::read("/proc/self/cgroup").ok(),
         };
-        let known = self.interpreters.iter().position(|known| known.startup == startup);
-        let current = known.map(|at| self.interpreters.remove(at)).filter(Interpreter::is_current);
+        let matching = self.interpreters.iter().position(|known| known.startup == startup);
+        let current =
+            matching.map(|at| self.interpreters.remove(at)).filter(Interpreter::is_up_to_date);
         let interpreter = current.unwrap_or_else(|| Interpreter::start(startup, context));
         let job = serde_json::json!({
             "libraries": call.libraries,
-            "folder": call.folder.to_string_lossy(),
+            "folder": call.directory.to_string_lossy(),
             "digest": call.digest,
             "package": call.package,
         });
@@ -120,13 +121,14 @@ impl WarmPython {
 
     /// Ends the interpreters that were started with a task's environment variables.
     pub(super) fn discard_with_environment(&mut self, environment: &[(String, String)]) {
-        self.interpreters
-            .retain(|known| environment.is_empty() || known.startup.environment != environment);
+        self.interpreters.retain(|interpreter| {
+            environment.is_empty() || interpreter.startup.environment != environment
+        });
     }
 }
 
 impl Interpreter {
-    fn start(startup: Startup, context: &CommandContext<'_>) -> Interpreter {
+    fn start(startup: StartupConfig, context: &CommandContext<'_>) -> Interpreter {
         let (server, sources) = match start_server(&startup, context) {
             Ok((server, sources)) => {
                 tracing::debug!("started a warm Python");
@@ -138,15 +140,15 @@ impl Interpreter {
             }
         };
         let stamped = |path: PathBuf| {
-            let stamp = Stamp::of(&path);
+            let stamp = FileStamp::of(&path);
             (path, stamp)
         };
         Interpreter { startup, server, sources: sources.into_iter().map(stamped).collect() }
     }
 
     /// Returns true if a new interpreter would start from the same files.
-    fn is_current(&self) -> bool {
-        let is_current = self.sources.iter().all(|(path, stamp)| Stamp::of(path) == *stamp);
+    fn is_up_to_date(&self) -> bool {
+        let is_current = self.sources.iter().all(|(path, stamp)| FileStamp::of(path) == *stamp);
         if !is_current {
             tracing::debug!("discarded a warm Python whose files have changed");
         }
@@ -157,7 +159,7 @@ impl Interpreter {
 /// Starts a server and waits until it is ready. Returns it with the paths that its state was
 /// derived from.
 fn start_server(
-    startup: &Startup,
+    startup: &StartupConfig,
     context: &CommandContext<'_>,
 ) -> io::Result<(ForkServer, Vec<PathBuf>)> {
     // `-c` puts the working directory on the module search path, and others may be able to write
@@ -176,9 +178,9 @@ fn start_server(
 }
 
 /// Reads NUL-terminated paths, up to an empty one.
-fn read_paths(from: impl BufRead) -> io::Result<Vec<PathBuf>> {
+fn read_paths(reader: impl BufRead) -> io::Result<Vec<PathBuf>> {
     let mut paths = Vec::new();
-    for path in from.split(0) {
+    for path in reader.split(0) {
         let path = path?;
         if path.is_empty() {
             return Ok(paths);

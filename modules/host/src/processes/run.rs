@@ -1,11 +1,11 @@
 //! Runs programs for modules, either as read-only queries or to make changes.
 
 use crate::Host;
-use crate::command::gate::{Gate, GateOutcome};
+use crate::command::gate::{ApprovalGate, GateOutcome};
 use crate::command::{CachedQuery, Command, Output, QUERY_CACHE_TTL};
 use crate::files::{FileKind, Stat};
-use crate::formats::command_line::words;
-use crate::overlay::makers::{HostObject, PossibleEffects};
+use crate::formats::command_line::candidate_names;
+use crate::overlay::creators::{HostObject, PossibleEffects};
 use protocol::change::Change;
 use protocol::outcome::ModuleError;
 use std::path::{Path, PathBuf};
@@ -16,7 +16,7 @@ impl Host {
     ///
     /// # Errors
     /// Fails if the program cannot be started. A non-zero exit code is not an error; see
-    /// [`Output::require`].
+    /// [`Output::require_success`].
     pub fn query(&mut self, command: &Command) -> Result<Output, ModuleError> {
         self.run(command)
     }
@@ -26,7 +26,7 @@ impl Host {
     ///
     /// # Errors
     /// See [`Host::query`].
-    pub fn query_once(&mut self, command: &Command) -> Result<Output, ModuleError> {
+    pub fn query_cached(&mut self, command: &Command) -> Result<Output, ModuleError> {
         let uses_cache = !self.live;
         self.memory.query_outputs.retain(|entry| entry.cached_at.elapsed() < QUERY_CACHE_TTL);
         let is_same = |entry: &&CachedQuery| {
@@ -78,18 +78,18 @@ impl Host {
     ///
     /// A plan does not run the program and returns `None`. From then on, missing objects that the
     /// program may create are *unknown* instead of absent.
-    pub fn execute(&mut self, command: &Command) -> Result<Option<Output>, ModuleError> {
-        let change = Change::new(protocol::change::Action::Run, "command", command.line());
+    pub fn run_and_record(&mut self, command: &Command) -> Result<Option<Output>, ModuleError> {
+        let change = Change::new(protocol::change::Action::Run, "command", command.command_line());
         // A plan has no entry for a command that cannot start. The apply must report that failure
         // instead of refusing an unapproved change.
         if !self.live || self.needs_approval(&change) {
             self.require_startable(command)?;
         }
-        self.record(change);
+        self.record_change(change);
         if !self.live {
-            self.note_possible_effects(command);
+            self.record_possible_effects(command);
         }
-        let result = self.perform(command);
+        let result = self.run_mutating(command);
         self.drop_change_if_not_started(&result);
         result
     }
@@ -97,7 +97,7 @@ impl Host {
     /// In a plan, fails as the apply would if the program or its working directory is missing and
     /// no earlier task may create it.
     pub(crate) fn require_startable(&mut self, command: &Command) -> Result<(), ModuleError> {
-        let Some(program) = command.argv.first().filter(|_| !self.is_guessing()) else {
+        let Some(program) = command.argv.first().filter(|_| !self.allows_assumptions()) else {
             return Ok(());
         };
         let is_directory = |stat: Stat| stat.kind == FileKind::Directory;
@@ -127,7 +127,7 @@ impl Host {
         }
         // Also check the overlay, because programs that the plan installs are not on disk yet.
         let directories: Vec<PathBuf> =
-            self.variable("PATH").unwrap_or_default().split(':').map(PathBuf::from).collect();
+            self.env_var("PATH").unwrap_or_default().split(':').map(PathBuf::from).collect();
         !self.has_program(program)
             && self.pending_creator(HostObject::Program(program)).is_none()
             && directories.iter().all(|directory| {
@@ -137,23 +137,23 @@ impl Host {
 
     /// Records in the overlay what a command that the plan does not run may create, so that later
     /// tasks treat that as unknown.
-    fn note_possible_effects(&mut self, command: &Command) {
-        let folder = command
+    fn record_possible_effects(&mut self, command: &Command) {
+        let directory = command
             .cwd
             .clone()
             .or_else(|| std::env::current_dir().ok())
             .unwrap_or_else(|| "/".into());
-        let effects = crate::processes::effects::predict_for_command(&command.argv, &folder);
+        let effects = crate::processes::effects::predict_for_command(&command.argv, &directory);
         let paths: std::collections::BTreeSet<PathBuf> = effects
             .paths
             .into_iter()
-            .map(|path| self.files().followed(&path).unwrap_or(path))
+            .map(|path| self.files().resolve_symlinks(&path).unwrap_or(path))
             .collect();
-        let line = command.line();
-        let what = format!("`{line}`");
-        self.overlay.may_stop_units(&line, &what);
+        let line = command.command_line();
+        let description = format!("`{line}`");
+        self.overlay.mark_stopped_units_unknown(&line, &description);
         // Some of the paths in these programs' arguments are only read.
-        if !words(&line)
+        if !candidate_names(&line)
             .any(|word| matches!(word, "git" | "ln" | "openssl" | "tar" | "touch" | "unzip"))
         {
             for path in &paths {
@@ -162,7 +162,7 @@ impl Host {
                     .stat_resolved(path)
                     .is_ok_and(|stat| stat.is_some_and(|stat| stat.kind == FileKind::File))
                 {
-                    self.overlay.open.insert(path.clone(), what.clone());
+                    self.overlay.unknown_content.insert(path.clone(), description.clone());
                 }
             }
         }
@@ -178,7 +178,7 @@ impl Host {
         ];
         possible_effects.into_iter().filter(|(is_possible, _)| *is_possible).for_each(
             |(_, possible_effects)| {
-                self.overlay.add_command(what.clone(), line.clone(), possible_effects)
+                self.overlay.add_command(description.clone(), line.clone(), possible_effects)
             },
         );
     }
@@ -193,13 +193,13 @@ impl Host {
     /// Runs a modifying command whose change the caller records. A plan does not run it and returns
     /// `None`. Unlike with `run_and_record`, nothing becomes unknown, because the caller updates
     /// the overlay itself.
-    pub fn perform(&mut self, command: &Command) -> Result<Option<Output>, ModuleError> {
+    pub fn run_mutating(&mut self, command: &Command) -> Result<Option<Output>, ModuleError> {
         if !self.live {
             return Ok(None);
         }
         self.require_approval()?;
         self.memory.query_outputs.clear();
-        self.snapshot_before_command();
+        self.snapshot_login_state_before_command();
         self.persist_before_first_change();
         self.run(command).map(Some)
     }
@@ -207,15 +207,15 @@ impl Host {
     /// In an apply, runs an uninterruptible command that pauses at `gate` before it changes
     /// anything. `decide` receives the command's report, records the changes, and returns whether
     /// it may continue.
-    pub(crate) fn perform_with_gate(
+    pub(crate) fn run_mutating_with_gate(
         &mut self,
-        gate: Gate,
+        gate: ApprovalGate,
         command: &Command,
         decide: impl FnOnce(&mut Host, &str) -> Result<bool, ModuleError>,
     ) -> Result<(GateOutcome, Output), ModuleError> {
         self.require_not_refused()?;
         self.require_program(command)?;
-        self.snapshot_before_command();
+        self.snapshot_login_state_before_command();
         let paused = gate.start(command, &self.programs.command_context())?;
         let approval = paused.report.as_ref().map_or(Ok(false), |report| decide(self, report));
         let approval = self.require_not_refused().and(approval);
@@ -223,9 +223,9 @@ impl Host {
             self.memory.query_outputs.clear();
             self.persist_before_first_change();
         }
-        let ended =
+        let result =
             paused.finish(matches!(approval, Ok(true)), command, &self.programs.command_context());
-        approval.and(ended)
+        approval.and(result)
     }
 }
 
@@ -239,8 +239,8 @@ mod tests {
         let counter = bench.path("counter").display().to_string();
         let command = Command::new(["sh", "-c", "echo x >>\"$0\"; grep -c x \"$0\"", &counter]);
         let mut asked = |live: bool| {
-            bench.host.begin(live, Vec::new());
-            bench.host.query_once(&command).unwrap().text().trim().to_owned()
+            bench.host.begin_module_run(live, Vec::new());
+            bench.host.query_cached(&command).unwrap().stdout_text().trim().to_owned()
         };
         assert_eq!([asked(false), asked(false)], ["1", "1"]);
         assert_eq!([asked(true), asked(true)], ["2", "3"]);
@@ -257,8 +257,8 @@ mod tests {
         let counter = bench.path("counter").display().to_string();
         let command = Command::new(["sh", "-c", "echo x >>\"$0\"; grep -c x \"$0\"", &counter]);
         let ask = |is_live: bool| {
-            bench.host.begin(is_live, Vec::new());
-            bench.host.query_once(&command).unwrap().text().trim().to_owned()
+            bench.host.begin_module_run(is_live, Vec::new());
+            bench.host.query_cached(&command).unwrap().stdout_text().trim().to_owned()
         };
         assert_eq!([true, true, false, false, true].map(ask), ["1", "2", "3", "3", "4"]);
     }
@@ -266,27 +266,29 @@ mod tests {
     #[test]
     fn a_plan_refuses_what_cannot_even_start() {
         let mut bench = crate::test_support::TestHost::new();
-        let folder = bench.dir.path().to_path_buf();
-        let in_folder =
-            |name: &str| Command { cwd: Some(folder.join(name)), ..Command::new(["true"]) };
-        let tool = |name: &str| Command::new([folder.join(name).to_string_lossy().into_owned()]);
+        let directory = bench.dir.path().to_path_buf();
+        let in_directory =
+            |name: &str| Command { cwd: Some(directory.join(name)), ..Command::new(["true"]) };
+        let tool = |name: &str| Command::new([directory.join(name).to_string_lossy().into_owned()]);
         let host = &mut bench.host;
         let refused = |host: &mut Host, command: &Command| {
             let refused = host.require_startable(command).is_err();
-            assert_eq!(refused, host.execute(command).is_err());
-            host.forget();
+            assert_eq!(refused, host.run_and_record(command).is_err());
+            host.clear_overlay();
             refused
         };
-        for command in [in_folder("none"), tool("none"), Command::new(["engine-no-such-program"])] {
+        for command in
+            [in_directory("none"), tool("none"), Command::new(["engine-no-such-program"])]
+        {
             assert!(refused(host, &command), "{command:?}");
         }
-        assert!(!refused(host, &in_folder("")) && !refused(host, &Command::new(["true"])));
+        assert!(!refused(host, &in_directory("")) && !refused(host, &Command::new(["true"])));
         // An earlier planned command or mount may provide the missing path.
-        for command in [in_folder("data/none"), tool("data/none")] {
-            host.execute(&Command::new(["true"])).expect("planned");
-            host.execute(&Command::new(["sh", "-c", "make"])).expect("planned");
+        for command in [in_directory("data/none"), tool("data/none")] {
+            host.run_and_record(&Command::new(["true"])).expect("planned");
+            host.run_and_record(&Command::new(["sh", "-c", "make"])).expect("planned");
             assert!(!refused(host, &command), "{command:?}");
-            host.replace_directory(&folder.join("data"), Some("the mount")).expect("planned");
+            host.replace_directory(&directory.join("data"), Some("the mount")).expect("planned");
             assert!(!refused(host, &command), "{command:?}");
         }
     }

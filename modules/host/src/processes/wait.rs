@@ -14,7 +14,7 @@ pub use crate::compat::processes_wait::*;
 
 /// The timing of a polling loop.
 #[derive(Debug, Clone, Copy)]
-pub struct Polling {
+pub struct PollSettings {
     /// The delay before the first check.
     pub delay: Duration,
     /// The overall timeout, including the delay.
@@ -32,35 +32,37 @@ impl Host {
     /// is not met yet.
     pub fn wait_until<T>(
         &mut self,
-        timeouts: Polling,
-        what: &str,
+        timeouts: PollSettings,
+        condition: &str,
         mut check: impl FnMut(&mut Host) -> Result<Option<T>, ModuleError>,
     ) -> Result<Option<T>, ModuleError> {
         if !self.is_live() {
-            return check(self)?.map(Some).ok_or_else(|| ModuleError::Unknown(what.to_string()));
+            return check(self)?
+                .map(Some)
+                .ok_or_else(|| ModuleError::Unknown(condition.to_string()));
         }
-        let end = Instant::now() + timeouts.timeout;
-        self.pause(timeouts.delay)?;
+        let deadline = Instant::now() + timeouts.timeout;
+        self.sleep(timeouts.delay)?;
         loop {
             if let Some(found) = check(self)? {
                 return Ok(Some(found));
             }
-            let left = end.saturating_duration_since(Instant::now());
+            let left = deadline.saturating_duration_since(Instant::now());
             if left.is_zero() {
                 return Ok(None);
             }
-            self.pause(timeouts.interval.min(left))?;
+            self.sleep(timeouts.interval.min(left))?;
         }
     }
 
     /// Sleeps for `time` in an apply, and returns at once in a plan. Fails if the task's timeout
     /// expires.
-    pub fn rest(&mut self, time: Duration) -> Result<(), ModuleError> {
-        if self.is_live() { self.pause(time) } else { Ok(()) }
+    pub fn sleep_if_live(&mut self, time: Duration) -> Result<(), ModuleError> {
+        if self.is_live() { self.sleep(time) } else { Ok(()) }
     }
 
     /// Returns true if a TCP connection to this address and port succeeds within `timeout`.
-    pub fn accepts(&mut self, address: &str, port: u16, timeout: Duration) -> bool {
+    pub fn is_port_open(&mut self, address: &str, port: u16, timeout: Duration) -> bool {
         connect(address, port, timeout).is_some()
     }
 
@@ -68,7 +70,7 @@ impl Host {
     ///
     /// # Errors
     /// Fails if the name does not resolve.
-    pub fn addresses_of(&mut self, name: &str) -> Result<Vec<std::net::IpAddr>, ModuleError> {
+    pub fn resolve_hostname(&mut self, name: &str) -> Result<Vec<std::net::IpAddr>, ModuleError> {
         let found = (name, 0)
             .to_socket_addrs()
             .map_err(|e| ModuleError::failed(format!("cannot resolve {name}: {e}")))?;
@@ -82,19 +84,19 @@ impl Host {
         address: &str,
         port: u16,
         timeout: Duration,
-        mut enough: impl FnMut(&[u8]) -> bool,
+        mut is_complete: impl FnMut(&[u8]) -> bool,
     ) -> Option<Vec<u8>> {
-        let end = Instant::now() + timeout;
+        let deadline = Instant::now() + timeout;
         let mut stream = connect(address, port, timeout)?;
         let mut received = Vec::new();
-        let mut piece = [0; 4096];
-        while !enough(&received) {
-            let left = end.saturating_duration_since(Instant::now());
+        let mut buffer = [0; 4096];
+        while !is_complete(&received) {
+            let left = deadline.saturating_duration_since(Instant::now());
             if left.is_zero() || stream.set_read_timeout(Some(left)).is_err() {
                 break;
             }
-            match stream.read(&mut piece) {
-                Ok(length) if length > 0 => received.extend_from_slice(&piece[..length]),
+            match stream.read(&mut buffer) {
+                Ok(length) if length > 0 => received.extend_from_slice(&buffer[..length]),
                 _ => break,
             }
         }

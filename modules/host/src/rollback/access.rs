@@ -6,9 +6,9 @@
 //! rolls back only what `evidence.rs` justifies.
 
 use super::evidence::{self, Lockout};
-use super::login::{Login, login, ssh_connection};
+use super::login::{Login, controller_login, ssh_connection};
 pub use super::login_changes::may_affect_logins;
-use super::login_changes::{enabled_firewall, login_program, may_lock_out};
+use super::login_changes::{classify_login_command, enabled_firewall, may_lock_out};
 use super::login_state::{LoginState, LoginTarget};
 use super::restore_commands::{self, RollbackPhase, RollbackStep};
 use super::{
@@ -18,7 +18,7 @@ use super::{
 use crate::Host;
 use crate::command::quoted;
 use crate::firewall::{Backend, OpenPorts};
-use crate::state_files::run_lock::{ancestors, now, process_start_time};
+use crate::state_files::run_lock::{ancestor_pids, monotonic_secs, process_start_time};
 use crate::state_files::store;
 use protocol::change::Change;
 use protocol::outcome::ModuleError;
@@ -39,7 +39,7 @@ const PROBE_AFTER_SECS: u64 = 25;
 const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 /// Seconds after a firewall change from which a message from the controller proves that the change
 /// has not cut the connection.
-const SETTLE_SECS: u64 = 5;
+const FIREWALL_SETTLE_SECS: u64 = 5;
 /// When the last guarded change was made.
 static LAST_CHANGE: AtomicU64 = AtomicU64::new(0);
 /// The time of the controller's last sign of life; 0 if it sends no heartbeats.
@@ -49,7 +49,7 @@ static LAST_HEARTBEAT: AtomicU64 = AtomicU64::new(0);
 /// They are all removed after a new login succeeds.
 pub(super) const LOCKOUT_BACKUP_MARKER: &str = "access";
 /// Marks a rollback that a controller has been informed of.
-pub(super) const REPORTED: &str = "reported";
+pub(super) const REPORTED_MARKER: &str = "reported";
 /// Exists while a rollback that was scheduled when the session ended can still be cancelled.
 const SCHEDULED_TOKEN: &str = "left";
 /// Seconds for which a new login can cancel a rollback that was scheduled when the session ended.
@@ -59,18 +59,18 @@ static GUARDED_RUN: OnceLock<String> = OnceLock::new();
 
 /// The lockout tracking state of one module run.
 #[derive(Debug, Clone)]
-pub struct Access {
-    id: String,
+pub struct LockoutTracker {
+    run_id: String,
     /// True if anything that affects logins has changed.
     pub changed: bool,
     /// The login state before the first command ran.
     before: Option<LoginState>,
 }
 
-impl Access {
+impl LockoutTracker {
     /// Creates the lockout tracking state of one module run, under the ID of the playbook run.
-    pub fn of(id: String) -> Access {
-        Access { id, changed: false, before: None }
+    pub fn of(id: String) -> LockoutTracker {
+        LockoutTracker { run_id: id, changed: false, before: None }
     }
 }
 
@@ -81,7 +81,7 @@ impl Host {
     /// Enables lockout protection for the current module run: whatever affects logins is backed up
     /// under the ID `run` before it changes.
     pub fn enable_lockout_protection(&mut self, run: String) {
-        self.memory.module_run.set(Access::of(run));
+        self.memory.module_run.set(LockoutTracker::of(run));
     }
 
     /// Backs up what a change is about to replace if it may lock users out; a failed backup is only
@@ -91,18 +91,18 @@ impl Host {
             // A plan reports this at its end, once all rules are known.
             self.memory
                 .module_run
-                .get_mut::<Access>()
+                .get_mut::<LockoutTracker>()
                 .into_iter()
                 .for_each(|access| access.changed |= enabled_firewall(change).is_some());
             return;
         }
-        if self.memory.module_run.get::<Access>().is_none() || !may_lock_out(change) {
+        if self.memory.module_run.get::<LockoutTracker>().is_none() || !may_lock_out(change) {
             return;
         }
         // Take the state out, so that the backup's own commands are not tracked.
-        let Some(mut access) = self.memory.module_run.take::<Access>() else { return };
+        let Some(mut access) = self.memory.module_run.take::<LockoutTracker>() else { return };
         access.changed = true;
-        if let Err(ModuleError::Failed(failure)) = self.back_up_for_run(&access.id, change) {
+        if let Err(ModuleError::Failed(failure)) = self.back_up_for_run(&access.run_id, change) {
             self.warn(format!(
                 "if this change causes a lockout, it cannot be rolled back: {}",
                 failure.message
@@ -113,15 +113,20 @@ impl Host {
 
     /// Snapshots the login configuration before the first command of a module run, for
     /// `finish_lockout_tracking` to compare afterwards.
-    pub(crate) fn snapshot_before_command(&mut self) {
-        if self.memory.module_run.get::<Access>().is_none_or(|access| access.before.is_some()) {
+    pub(crate) fn snapshot_login_state_before_command(&mut self) {
+        if self
+            .memory
+            .module_run
+            .get::<LockoutTracker>()
+            .is_none_or(|access| access.before.is_some())
+        {
             return;
         }
-        let Some(login) = login() else { return };
+        let Some(login) = controller_login() else { return };
         let before = self.login_state(login);
         self.memory
             .module_run
-            .get_mut::<Access>()
+            .get_mut::<LockoutTracker>()
             .into_iter()
             .for_each(|access| access.before = Some(before.clone()));
     }
@@ -149,16 +154,18 @@ impl Host {
     /// has changed. Compares snapshots to find what commands changed, and saves the steps to roll
     /// that back.
     pub fn finish_lockout_tracking(&mut self) -> bool {
-        let Some(access) = self.memory.module_run.take::<Access>() else { return false };
+        let Some(access) = self.memory.module_run.take::<LockoutTracker>() else { return false };
         if access.changed {
-            LAST_CHANGE.store(now(), Ordering::Relaxed);
+            LAST_CHANGE.store(monotonic_secs(), Ordering::Relaxed);
         }
-        let (Some(login), Some(before)) = (login(), access.before) else { return access.changed };
+        let (Some(login), Some(before)) = (controller_login(), access.before) else {
+            return access.changed;
+        };
         let now = self.login_state(login);
         if !before.differs(&now) {
             return access.changed;
         }
-        let saved = self.add_rollback_steps(&access.id, |_, directory, steps| {
+        let saved = self.add_rollback_steps(&access.run_id, |_, directory, steps| {
             before.add_restore_steps(&now, directory, steps)
         });
         if let Err(ModuleError::Failed(failure)) = saved {
@@ -227,20 +234,20 @@ impl Host {
         match change.kind.as_str() {
             // The command's other effects are unknown, and running it again would not undo them.
             "command" => {
-                if let Some(backend) = login_program(&change.name).flatten()
+                if let Some(backend) = classify_login_command(&change.name).flatten()
                     && let Some(line) = self.back_up_firewall(backend, directory, steps)?
                 {
-                    steps.push(RollbackStep { turn: RollbackPhase::Firewall, line, what });
+                    steps.push(RollbackStep {
+                        phase: RollbackPhase::Firewall,
+                        command: line,
+                        resource_label: what,
+                    });
                 }
             }
-            "user" => {
-                steps.extend(self.account_restore_command(&change.name)?.map(|line| RollbackStep {
-                    turn: RollbackPhase::System,
-                    line,
-                    what,
-                }))
-            }
-            _ => self.back_up(change, directory, steps)?,
+            "user" => steps.extend(self.account_restore_command(&change.name)?.map(|line| {
+                RollbackStep { phase: RollbackPhase::System, command: line, resource_label: what }
+            })),
+            _ => self.back_up_resource(change, directory, steps)?,
         }
         if let Some(backend) = enabled_firewall(change) {
             let mark = directory.join("turned-on");
@@ -263,9 +270,9 @@ impl Host {
             "getent group {gid} >/dev/null || groupadd -g {gid} -- {quoted_name}; \
              getent passwd {quoted_name} >/dev/null || useradd -M -u {uid} -g {gid} -- {quoted_name}"
         );
-        let mut words = vec!["usermod".to_string()];
+        let mut argv = vec!["usermod".to_string()];
         let mut option =
-            |option: &str, value: String| words.extend([option.to_string(), quoted(&value)]);
+            |option: &str, value: String| argv.extend([option.to_string(), quoted(&value)]);
         option("-s", user.entry.shell);
         option("-d", user.entry.home);
         option("-g", user.entry.gid.to_string());
@@ -274,8 +281,8 @@ impl Host {
             option("-p", shadow.hash);
             option("-e", shadow.expires.map_or_else(String::new, |day| day.to_string()));
         }
-        words.push(quoted_name);
-        Ok(Some(format!("{recreate}; {}", words.join(" "))))
+        argv.push(quoted_name);
+        Ok(Some(format!("{recreate}; {}", argv.join(" "))))
     }
 }
 
@@ -288,7 +295,7 @@ fn mark_changed(directory: &Path) -> std::io::Result<()> {
 /// Writes a rollback's list of steps and its script, which restores from the copies in `backups`.
 fn write_rollback(directory: &Path, steps: &[RollbackStep], backups: &Path) -> std::io::Result<()> {
     fs::write(directory.join(STEPS_FILE), serde_json::to_vec(steps)?)?;
-    fs::write(directory.join(SCRIPT_FILE), restore_commands::script(steps, backups))
+    fs::write(directory.join(SCRIPT_FILE), restore_commands::rollback_script(steps, backups))
 }
 
 /// Queues a notice for each rollback that the host ran by itself and that no controller has been
@@ -300,7 +307,7 @@ pub fn report_rollbacks(once: bool) {
     {
         if directory.join(LOCKOUT_BACKUP_MARKER).exists()
             && directory.join(FINISHED_MARKER).exists()
-            && !directory.join(REPORTED).exists()
+            && !directory.join(REPORTED_MARKER).exists()
         {
             store::queue_notice(format!(
                 "the host detected a lockout after an apply and rolled back: {}",
@@ -308,7 +315,7 @@ pub fn report_rollbacks(once: bool) {
             ));
             if once {
                 // If this fails, the notice is repeated.
-                let _ = File::create(directory.join(REPORTED));
+                let _ = File::create(directory.join(REPORTED_MARKER));
             }
         }
     }
@@ -316,7 +323,7 @@ pub fn report_rollbacks(once: bool) {
 
 /// Records that the controller is alive, and will send heartbeats from now on.
 pub fn expect_heartbeats() {
-    LAST_HEARTBEAT.store(now().max(1), Ordering::Relaxed);
+    LAST_HEARTBEAT.store(monotonic_secs().max(1), Ordering::Relaxed);
 }
 
 /// Returns the start time of the sshd process that serves this login, in clock ticks since boot
@@ -325,7 +332,7 @@ fn login_start_ticks() -> Option<u64> {
     let is_sshd = |id: &u32| {
         fs::read_to_string(format!("/proc/{id}/comm")).is_ok_and(|name| name.starts_with("sshd"))
     };
-    ancestors(std::process::id()).into_iter().find(is_sshd).and_then(process_start_time)
+    ancestor_pids(std::process::id()).into_iter().find(is_sshd).and_then(process_start_time)
 }
 
 /// Returns the uptime in hundredths of a second, the unit of `login_start_ticks`.
@@ -339,7 +346,7 @@ fn uptime_ticks() -> Option<u64> {
 /// are cancelled, even if their process is still waiting. An older connection proves nothing: in
 /// that case an abandoned rollback runs immediately, or one in progress is awaited, so that none
 /// happens during this run.
-pub fn settle_earlier_rollbacks() {
+pub fn resolve_pending_rollbacks() {
     let (login_ticks, Some(guards_directory)) =
         (login_start_ticks(), store::state_file_path(TIMERS_DIRECTORY))
     else {
@@ -394,15 +401,16 @@ pub fn record_heartbeat() {
 /// Starts, once, a watchdog thread that rolls back the network changes of the run `id` if they cut
 /// the connection. No thread starts if the controller sends no heartbeats.
 pub(crate) fn start_watchdog(id: &str) {
-    LAST_CHANGE.store(now(), Ordering::Relaxed);
+    LAST_CHANGE.store(monotonic_secs(), Ordering::Relaxed);
     // Caches the ports while the session's processes still exist.
     ssh_connection();
     if GUARDED_RUN.set(id.to_owned()).is_err() || LAST_HEARTBEAT.load(Ordering::Relaxed) == 0 {
         return;
     }
     let id = Lockout::ConnectionCut.rollback_id(id);
-    let is_silent =
-        || now().saturating_sub(LAST_HEARTBEAT.load(Ordering::Relaxed)) >= PROBE_AFTER_SECS;
+    let is_silent = || {
+        monotonic_secs().saturating_sub(LAST_HEARTBEAT.load(Ordering::Relaxed)) >= PROBE_AFTER_SECS
+    };
     std::thread::spawn(move || {
         loop {
             std::thread::sleep(Duration::from_secs(1));
@@ -412,7 +420,7 @@ pub(crate) fn start_watchdog(id: &str) {
                 && evidence::is_connection_cut().unwrap_or(true)
                 && is_silent();
             if let Some(directory) = pending_rollback(&id).filter(|_| is_connection_lost) {
-                return run_once(&directory);
+                return run_rollback_once(&directory);
             }
             if is_silent() {
                 std::thread::sleep(PROBE_INTERVAL);
@@ -431,10 +439,10 @@ fn pending_rollback(id: &str) -> Option<std::path::PathBuf> {
 /// out. Configuration files may be applied by any later command.
 fn may_have_cut_connection(id: &str) -> bool {
     let Some(directory) = pending_rollback(id) else { return false };
-    let has_later_heartbeat =
-        LAST_HEARTBEAT.load(Ordering::Relaxed) > LAST_CHANGE.load(Ordering::Relaxed) + SETTLE_SECS;
+    let has_later_heartbeat = LAST_HEARTBEAT.load(Ordering::Relaxed)
+        > LAST_CHANGE.load(Ordering::Relaxed) + FIREWALL_SETTLE_SECS;
     let only_rules = store::read::<Vec<RollbackStep>>(&directory.join(STEPS_FILE))
-        .is_ok_and(|steps| steps.iter().all(|step| step.turn == RollbackPhase::Firewall));
+        .is_ok_and(|steps| steps.iter().all(|step| step.phase == RollbackPhase::Firewall));
     !(has_later_heartbeat && only_rules)
 }
 
@@ -459,7 +467,7 @@ pub fn handle_lost_session() {
             // A session can end although it is cut: only replies may be blocked, or sshd may have
             // timed it out.
             Lockout::ConnectionCut => {
-                evidence::exit_unless_connection_cut().filter(|_| may_have_cut_connection(&id))
+                evidence::connection_cut_check_script().filter(|_| may_have_cut_connection(&id))
             }
             Lockout::SshServerDown => evidence::is_ssh_server_down().then(String::new),
         };
@@ -479,12 +487,12 @@ pub fn handle_lost_session() {
 /// restored.
 pub fn roll_back(id: &str) -> RollbackState {
     let Some(directory) = pending_rollback(id) else { return RollbackState::PutBack(Vec::new()) };
-    run_once(&directory);
+    run_rollback_once(&directory);
     super::check_timer(id, true)
 }
 
 /// Runs a rollback unless another process has started it.
-fn run_once(directory: &Path) {
+fn run_rollback_once(directory: &Path) {
     if File::create_new(directory.join(STARTED_MARKER)).is_ok() {
         tracing::debug!("rolling back changes to login access");
         run_rollback_script(directory);
@@ -523,19 +531,19 @@ pub fn open_ssh_port(host: &mut Host, id: &str) -> Option<String> {
     let backend = [Backend::Ufw, Backend::Firewalld, Backend::Iptables]
         .into_iter()
         .find(|backend| backend.name() == enabled_backend)?;
-    let port = login().and_then(|login| login.ssh_port).unwrap_or(22);
-    host.begin(true, Vec::new());
-    let opening = OpenPorts::parse(&port.to_string(), None).ok()?;
-    let opened = host.firewall().converge(backend, &[opening], true, true, None);
-    host.finish();
+    let port = controller_login().and_then(|login| login.ssh_port).unwrap_or(22);
+    host.begin_module_run(true, Vec::new());
+    let ports = OpenPorts::parse(&port.to_string(), None).ok()?;
+    let opened = host.firewall().converge(backend, &[ports], true, true, None);
+    host.finish_module_run();
     opened.ok().map(|()| format!("port {port}/tcp of {}", backend.name()))
 }
 
 /// Returns a message that names the firewall and the port, if applying the plan would block the SSH
 /// port of this connection.
 pub fn predicted_lockout(host: &mut Host) -> Option<String> {
-    let port = login()?.ssh_port?;
-    host.begin(false, Vec::new());
+    let port = controller_login()?.ssh_port?;
+    host.begin_module_run(false, Vec::new());
     let backend = host.firewall().would_block_port(port).ok().flatten()?;
     Some(format!("{} would refuse port {port}", backend.name()))
 }

@@ -5,7 +5,7 @@
 //! can cause it. Keys, accounts and sudo rules cause neither, so they are rolled back only when the
 //! controller reports that a login was refused.
 
-use super::login::{SshConnection, bus_agent, ssh_connection};
+use super::login::{SshConnection, bus_agent_pid, ssh_connection};
 use super::login_changes::{
     is_network_path, is_network_unit, is_ssh_server_path, is_ssh_server_unit,
 };
@@ -42,8 +42,8 @@ impl Lockout {
 
     /// Returns true if the change that `step` undoes can cause this lockout.
     pub(super) fn may_be_caused_by(self, step: &RollbackStep) -> bool {
-        let (kind, name) = step.what.split_once(' ').unwrap_or_default();
-        match (self, step.turn) {
+        let (kind, name) = step.resource_label.split_once(' ').unwrap_or_default();
+        match (self, step.phase) {
             (Lockout::ConnectionCut, RollbackPhase::Firewall) => true,
             (Lockout::ConnectionCut, RollbackPhase::Path) => is_network_path(name),
             (Lockout::ConnectionCut, RollbackPhase::Service) => is_network_unit(name),
@@ -57,7 +57,7 @@ impl Lockout {
 
 /// The state of a TCP connection's outgoing data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Delivery {
+enum DeliveryState {
     Acknowledged,
     /// Recently sent, or waiting for a peer that responds but does not read.
     Pending,
@@ -69,20 +69,24 @@ enum Delivery {
 /// `GRACE_PERIOD`. The kernel of a controller that is only suspended or killed still responds.
 /// Returns `None` if the kernel does not list the connection.
 pub(super) fn is_connection_cut() -> Option<bool> {
-    if let Some(process) = bus_agent() {
+    if let Some(process) = bus_agent_pid() {
         // Its keepalives serve as probes.
-        return is_delivery_stalled(|table| bus_delivery_in(table, &socket_inodes(process)));
+        return is_delivery_stalled(|table| {
+            delivery_state_by_inodes(table, &socket_inodes(process))
+        });
     }
     let connection = ssh_connection()?;
     // sshd forwards standard error, where the controller ignores empty lines. If that is closed,
     // the session has ended anyway.
     let _ = std::io::stderr().write_all(b"\n");
-    is_delivery_stalled(|table| delivery_in(table, connection.server_port, connection.client_port))
+    is_delivery_stalled(|table| {
+        delivery_state_by_ports(table, connection.server_port, connection.client_port)
+    })
 }
 
 /// Watches a connection for `GRACE_PERIOD`, and returns true if its data stays unacknowledged.
 /// `find` looks the connection up in the kernel's table.
-fn is_delivery_stalled(find: impl Fn(&str) -> Option<Delivery>) -> Option<bool> {
+fn is_delivery_stalled(find: impl Fn(&str) -> Option<DeliveryState>) -> Option<bool> {
     let (start, mut has_stalled) = (Instant::now(), false);
     while start.elapsed() < GRACE_PERIOD {
         std::thread::sleep(POLL_INTERVAL);
@@ -90,10 +94,10 @@ fn is_delivery_stalled(find: impl Fn(&str) -> Option<Delivery>) -> Option<bool> 
         let tables = ["/proc/net/tcp", "/proc/net/tcp6"]
             .map(|table| std::fs::read_to_string(table).unwrap_or_default());
         match find(&tables.concat())? {
-            Delivery::Acknowledged => return Some(false),
+            DeliveryState::Acknowledged => return Some(false),
             // Any incoming packet resets the kernel's count of probes, so a stalled connection may
             // look pending at times.
-            delivery => has_stalled |= delivery == Delivery::Stalled,
+            delivery => has_stalled |= delivery == DeliveryState::Stalled,
         }
     }
     Some(has_stalled)
@@ -102,7 +106,7 @@ fn is_delivery_stalled(find: impl Fn(&str) -> Option<Delivery>) -> Option<bool> 
 /// Returns shell commands that exit unless the connection is cut, for a session that is ending.
 /// sshd forwards no probe then, but it sends the exit status once this process is gone. The
 /// commands check that those packets stay unacknowledged, like `delivery_state_by_ports`.
-pub(super) fn exit_unless_connection_cut() -> Option<String> {
+pub(super) fn connection_cut_check_script() -> Option<String> {
     let SshConnection { client_port, server_port } = ssh_connection()?;
     let (hex, nonzero) = ("[0-9A-F]*", "0*[1-9A-F]");
     let stalled = format!(
@@ -117,15 +121,21 @@ pub(super) fn exit_unless_connection_cut() -> Option<String> {
 }
 
 /// Looks a connection up in the format of `/proc/net/tcp` (proc_net(5)).
-fn delivery_in(table: &str, local_port: u16, remote_port: u16) -> Option<Delivery> {
+fn delivery_state_by_ports(
+    table: &str,
+    local_port: u16,
+    remote_port: u16,
+) -> Option<DeliveryState> {
     let (local, remote) = (format!(":{local_port:04X}"), format!(":{remote_port:04X}"));
-    best_delivery(table, |from, to, _| from.ends_with(&local) && to.ends_with(&remote))
+    best_delivery_state(table, |from, to, _| from.ends_with(&local) && to.ends_with(&remote))
 }
 
 /// Looks up the connection to the bus, given the inodes of the sockets of the process that holds
 /// it.
-fn bus_delivery_in(table: &str, inodes: &[String]) -> Option<Delivery> {
-    best_delivery(table, |_, _, inode| inodes.iter().any(|socket_inode| socket_inode == inode))
+fn delivery_state_by_inodes(table: &str, inodes: &[String]) -> Option<DeliveryState> {
+    best_delivery_state(table, |_, _, inode| {
+        inodes.iter().any(|socket_inode| socket_inode == inode)
+    })
 }
 
 /// Returns the inodes of a process's sockets; none if it has exited.
@@ -140,7 +150,10 @@ fn socket_inodes(process: u32) -> Vec<String> {
 
 /// Returns the best state among the connections that `is_wanted` selects by their local address,
 /// remote address and inode.
-fn best_delivery(table: &str, is_wanted: impl Fn(&str, &str, &str) -> bool) -> Option<Delivery> {
+fn best_delivery_state(
+    table: &str,
+    is_wanted: impl Fn(&str, &str, &str) -> bool,
+) -> Option<DeliveryState> {
     let is_zero = |number: &str| number.bytes().all(|digit| digit == b'0');
     let parse_line = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
         [_, from, to, _, queues, _, retransmits, _, probes, inode, ..]
@@ -149,12 +162,12 @@ fn best_delivery(table: &str, is_wanted: impl Fn(&str, &str, &str) -> bool) -> O
             // Packets that the host's own firewall drops are counted as unanswered probes, not as
             // retransmits.
             let unacknowledged = if is_zero(retransmits) && is_zero(probes) {
-                Delivery::Pending
+                DeliveryState::Pending
             } else {
-                Delivery::Stalled
+                DeliveryState::Stalled
             };
             Some(if is_zero(queues.split(':').next()?) {
-                Delivery::Acknowledged
+                DeliveryState::Acknowledged
             } else {
                 unacknowledged
             })
@@ -201,20 +214,24 @@ mod tests {
     #[test]
     fn only_unacknowledged_data_counts_as_stalled() {
         for (columns, expected) in [
-            ("00000000:00000000 02:000AFB3A 00000000 0 0", Delivery::Acknowledged),
+            ("00000000:00000000 02:000AFB3A 00000000 0 0", DeliveryState::Acknowledged),
             // Just sent, and a receiver that acknowledges probes but does not read.
-            ("00000024:00000000 01:00000014 00000000 0 0", Delivery::Pending),
-            ("0001F000:00000000 04:00000120 00000000 0 0", Delivery::Pending),
-            ("00000024:00000000 01:00000290 00000005 0 0", Delivery::Stalled),
-            ("00000024:00000000 04:00000290 00000000 0 1", Delivery::Stalled),
+            ("00000024:00000000 01:00000014 00000000 0 0", DeliveryState::Pending),
+            ("0001F000:00000000 04:00000120 00000000 0 0", DeliveryState::Pending),
+            ("00000024:00000000 01:00000290 00000005 0 0", DeliveryState::Stalled),
+            ("00000024:00000000 04:00000290 00000000 0 1", DeliveryState::Stalled),
         ] {
             let table = format!(
                 "sl local_address rem_address st\n1: 0B00630A:0016 0100630A:C350 01 {columns} 4711 4"
             );
-            assert_eq!(delivery_in(&table, 22, 50_000), Some(expected), "{columns}");
-            assert_eq!(delivery_in(&table, 22, 50_001), None);
-            assert_eq!(bus_delivery_in(&table, &["4711".into()]), Some(expected), "{columns}");
-            assert_eq!(bus_delivery_in(&table, &["4712".into()]), None);
+            assert_eq!(delivery_state_by_ports(&table, 22, 50_000), Some(expected), "{columns}");
+            assert_eq!(delivery_state_by_ports(&table, 22, 50_001), None);
+            assert_eq!(
+                delivery_state_by_inodes(&table, &["4711".into()]),
+                Some(expected),
+                "{columns}"
+            );
+            assert_eq!(delivery_state_by_inodes(&table, &["4712".into()]), None);
         }
     }
 
@@ -235,7 +252,11 @@ mod tests {
             (RollbackPhase::Service, "unit wg-quick@wg0.service", &[ConnectionCut]),
             (RollbackPhase::System, "parameter net.ipv6.conf.all.disable_ipv6", &[ConnectionCut]),
         ] {
-            let put = RollbackStep { turn, line: String::new(), what: what.to_owned() };
+            let put = RollbackStep {
+                phase: turn,
+                command: String::new(),
+                resource_label: what.to_owned(),
+            };
             let lockouts: Vec<_> =
                 Lockout::ALL.into_iter().filter(|lockout| lockout.may_be_caused_by(&put)).collect();
             assert_eq!(lockouts, expected, "{what}");

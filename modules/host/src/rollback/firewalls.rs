@@ -30,7 +30,10 @@ const FIREWALLD_RESTORE: &str = "rm -rf /etc/firewalld; cp -a {folder}/firewalld
 
 impl Host {
     /// Returns the firewall that a change affects, if any.
-    pub(super) fn firewall_of(&mut self, change: &Change) -> Result<Option<Backend>, ModuleError> {
+    pub(super) fn firewall_affected_by(
+        &mut self,
+        change: &Change,
+    ) -> Result<Option<Backend>, ModuleError> {
         let unit = change.name.strip_suffix(".service").unwrap_or(&change.name);
         match change.kind.as_str() {
             "unit" | "service" => Ok(RULE_LOADING_UNITS
@@ -55,7 +58,7 @@ impl Host {
         steps: &[RollbackStep],
     ) -> Result<Option<String>, ModuleError> {
         let file = |name: &str| directory.join(name).display().to_string();
-        let lines: Vec<(String, String)> = match backend {
+        let save_and_restore: Vec<(String, String)> = match backend {
             Backend::Iptables => ["iptables", "ip6tables"]
                 .iter()
                 .filter(|program| self.has_program(&format!("{program}-save")))
@@ -69,13 +72,13 @@ impl Host {
                 .collect(),
             Backend::Nftables => vec![(NFT_SAVE.replace("{folder}", &quoted(&directory.display().to_string())), NFT_RESTORE.into())],
             Backend::Ufw => {
-                let was_on = self.query(&Command::new(["ufw", "status"]))?.text().contains("Status: active");
+                let was_on = self.query(&Command::new(["ufw", "status"]))?.stdout_text().contains("Status: active");
                 let restore = if was_on { "ufw --force enable; ufw reload" } else { "ufw --force disable" };
                 let save = format!("cp -a /etc/ufw {}; cp -a /etc/default/ufw {}", quoted(&file("ufw")), quoted(&file("ufw.default")));
                 vec![(save, format!("cp -a {{folder}}/ufw/. /etc/ufw/; cp -a {{folder}}/ufw.default /etc/default/ufw; {restore}"))]
             }
             // The existing backup is older, and querying the daemon for its runtime rules is slow.
-            Backend::Firewalld if steps.iter().any(|step| step.line.starts_with(FIREWALLD_RESTORE)) => return Ok(None),
+            Backend::Firewalld if steps.iter().any(|step| step.command.starts_with(FIREWALLD_RESTORE)) => return Ok(None),
             Backend::Firewalld => {
                 let mut restore = vec![FIREWALLD_RESTORE.to_string()];
                 if self.query(&Command::new(["firewall-cmd", "--state"]))?.success() {
@@ -85,14 +88,17 @@ impl Host {
                 vec![(format!("cp -a /etc/firewalld {}", quoted(&file("firewalld"))), restore.join("; "))]
             }
         };
-        let restore =
-            lines.iter().map(|(_, restore)| restore.as_str()).collect::<Vec<_>>().join("; ");
-        if steps.iter().any(|step| step.line == restore) {
+        let restore = save_and_restore
+            .iter()
+            .map(|(_, restore)| restore.as_str())
+            .collect::<Vec<_>>()
+            .join("; ");
+        if steps.iter().any(|step| step.command == restore) {
             return Ok(None);
         }
-        for (save, _) in &lines {
+        for (save, _) in &save_and_restore {
             self.query(&Command::new(["/bin/sh", "-c", save]))?
-                .require("cannot back up the firewall rules")?;
+                .require_success("cannot back up the firewall rules")?;
         }
         Ok(Some(restore).filter(|restore| !restore.is_empty()))
     }

@@ -1,7 +1,7 @@
 //! The SSH login or message bus that the controller used.
 
 use crate::accounts::parse_passwd;
-use crate::state_files::run_lock::ancestors;
+use crate::state_files::run_lock::ancestor_pids;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::sync::OnceLock;
@@ -17,11 +17,11 @@ pub(super) struct Login {
 
 /// Returns the login that this agent runs under, found once from its ancestor processes; `None` if
 /// the controller uses neither SSH nor a bus.
-pub(super) fn login() -> Option<&'static Login> {
+pub(super) fn controller_login() -> Option<&'static Login> {
     static LOGIN: OnceLock<Option<Login>> = OnceLock::new();
     let find = || {
         let mut users = parse_passwd(&fs::read_to_string("/etc/passwd").ok()?).into_iter();
-        let (user, ssh_port) = if let Some(name) = inherited_variable("ENGINE_BUS_USER=") {
+        let (user, ssh_port) = if let Some(name) = inherited_env_var("ENGINE_BUS_USER=") {
             (users.find(|user| user.name == name)?, None)
         } else {
             let uid = ssh_login_uid()?;
@@ -39,7 +39,7 @@ fn ssh_login_uid() -> Option<u32> {
     let is_sshd = |id: &u32| {
         fs::read_to_string(format!("/proc/{id}/comm")).is_ok_and(|name| name.starts_with("sshd"))
     };
-    let sshd = ancestors(std::process::id()).into_iter().find(is_sshd)?;
+    let sshd = ancestor_pids(std::process::id()).into_iter().find(is_sshd)?;
     Some(fs::metadata(format!("/proc/{sshd}")).ok()?.uid())
 }
 
@@ -55,7 +55,7 @@ pub(super) struct SshConnection {
 pub(super) fn ssh_connection() -> Option<SshConnection> {
     static CONNECTION: OnceLock<Option<SshConnection>> = OnceLock::new();
     let connection_of = |id: u32| {
-        let value = variable_of(id, "SSH_CONNECTION=")?;
+        let value = process_env_var(id, "SSH_CONNECTION=")?;
         let [_, client_port, _, server_port] = value.split(' ').collect::<Vec<_>>()[..] else {
             return None;
         };
@@ -65,25 +65,28 @@ pub(super) fn ssh_connection() -> Option<SshConnection> {
         })
     };
     let own_pid = std::process::id();
-    *CONNECTION
-        .get_or_init(|| std::iter::once(own_pid).chain(ancestors(own_pid)).find_map(connection_of))
+    *CONNECTION.get_or_init(|| {
+        std::iter::once(own_pid).chain(ancestor_pids(own_pid)).find_map(connection_of)
+    })
 }
 
 /// Returns the ID of the process that connects this host to a message bus, if this agent runs
 /// under it.
-pub(super) fn bus_agent() -> Option<u32> {
-    inherited_variable("ENGINE_BUS_AGENT=")?.parse().ok()
+pub(super) fn bus_agent_pid() -> Option<u32> {
+    inherited_env_var("ENGINE_BUS_AGENT=")?.parse().ok()
 }
 
 /// Like `process_env_var`, for this process or, since `sudo` removes variables, the nearest
 /// ancestor that has it.
-fn inherited_variable(prefix: &str) -> Option<String> {
+fn inherited_env_var(prefix: &str) -> Option<String> {
     let own_pid = std::process::id();
-    std::iter::once(own_pid).chain(ancestors(own_pid)).find_map(|id| variable_of(id, prefix))
+    std::iter::once(own_pid)
+        .chain(ancestor_pids(own_pid))
+        .find_map(|id| process_env_var(id, prefix))
 }
 
 /// Returns the value that follows `prefix` in the environment that a process was started with.
-fn variable_of(process: u32, prefix: &str) -> Option<String> {
+fn process_env_var(process: u32, prefix: &str) -> Option<String> {
     let environment = fs::read(format!("/proc/{process}/environ")).ok()?;
     let value = environment
         .split(|byte| *byte == 0)

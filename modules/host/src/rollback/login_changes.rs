@@ -1,7 +1,7 @@
 //! Identifies the changes that affect login access: those to sshd, accounts, `sudo`, the network
 //! and firewalls.
 
-use super::login::{Login, login};
+use super::login::{Login, controller_login};
 use crate::firewall::Backend;
 use protocol::change::{Action, Change};
 use std::fs;
@@ -93,7 +93,7 @@ const NETWORK_UNITS: &[&str] = &[
 const SSH_SERVER_UNITS: &[&str] = &["dropbear", "ssh", "ssh.socket", "sshd", "sshd.socket"];
 
 /// Programs that can affect login access, each with the firewall that it changes, if any.
-const PROGRAMS: [(&str, Option<Backend>); 23] = [
+const LOGIN_AFFECTING_PROGRAMS: [(&str, Option<Backend>); 23] = [
     ("authselect", None),
     ("chage", None),
     ("chpasswd", None),
@@ -171,11 +171,11 @@ const MUTATING_ARGS: [&str; 24] = [
 /// traffic do not.
 pub(super) fn may_lock_out(change: &Change) -> bool {
     let (creates, name) = (change.action == Action::Create, change.name.as_str());
-    let changes_to = |field: &str, words: &[&str]| {
+    let changes_to = |field: &str, values: &[&str]| {
         change
             .fields
             .iter()
-            .any(|f| f.name == field && f.after.as_str().is_some_and(|w| words.contains(&w)))
+            .any(|f| f.name == field && f.after.as_str().is_some_and(|w| values.contains(&w)))
     };
     match change.kind.as_str() {
         "file" | "directory" | "link" => {
@@ -202,10 +202,10 @@ pub(super) fn may_lock_out(change: &Change) -> bool {
                 && LOGIN_PACKAGES.contains(&crate::packages::without_architecture(name))
                 || creates && name == "firewalld"
         }
-        "user" => name == "root" || login().is_none_or(|login| login.user == name),
+        "user" => name == "root" || controller_login().is_none_or(|login| login.user == name),
         // The sshd and sudo configurations may refer to the group.
         "group" => !creates,
-        "command" => login_program(name).is_some(),
+        "command" => classify_login_command(name).is_some(),
         _ => false,
     }
 }
@@ -232,7 +232,7 @@ fn path_affects_login(path: &str) -> bool {
                 || fs::canonicalize(home).is_ok_and(|home| is_home_or_ssh_directory(path, &home))
         };
         !is_client_config && guarded_paths().any(|start| text.starts_with(start))
-            || login().is_some_and(belongs_to_login)
+            || controller_login().is_some_and(belongs_to_login)
     };
     is_guarded(name) || real.is_some_and(|real| is_guarded(&real))
 }
@@ -242,7 +242,7 @@ fn path_affects_login(path: &str) -> bool {
 fn contains_login_path(directory: &str) -> bool {
     let is_below = |path: &str| Path::new(path).starts_with(directory);
     guarded_paths().any(is_below)
-        || login().is_some_and(|login| is_below(&login.home) || is_below(&login.shell))
+        || controller_login().is_some_and(|login| is_below(&login.home) || is_below(&login.shell))
 }
 
 /// Returns a unit's name without `.service`, or the name of the template that it is an instance of.
@@ -266,7 +266,7 @@ fn unit_affects_login(name: &str) -> bool {
 
 /// Returns `Some` if a command line runs a program that may change who can log in, with the
 /// firewall that it changes, if any. Returns `None` for other or read-only commands.
-pub(super) fn login_program(line: &str) -> Option<Option<Backend>> {
+pub(super) fn classify_login_command(line: &str) -> Option<Option<Backend>> {
     let words = || {
         line.split(|c: char| c.is_whitespace() || "'\"`;&|()".contains(c))
             .filter(|word| !word.is_empty())
@@ -283,9 +283,12 @@ pub(super) fn login_program(line: &str) -> Option<Option<Backend>> {
     let runs_service_manager = words().any(|word| matches!(word, "systemctl" | "service"));
     words().find_map(|word| {
         let name = word.rsplit('/').next().unwrap_or(word);
-        let known =
-            PROGRAMS.iter().find(|(program, _)| *program == name).map(|(_, backend)| *backend);
-        known.or_else(|| (runs_service_manager && unit_affects_login(name)).then_some(None))
+        let listed_program = LOGIN_AFFECTING_PROGRAMS
+            .iter()
+            .find(|(program, _)| *program == name)
+            .map(|(_, backend)| *backend);
+        listed_program
+            .or_else(|| (runs_service_manager && unit_affects_login(name)).then_some(None))
     })
 }
 
@@ -297,7 +300,7 @@ pub fn may_affect_logins(line: &str) -> bool {
     let only_reads = words.clone().next().is_some_and(|first| {
         ["cat", "grep", "head", "ls", "stat", "tail", "test"].contains(&first)
     });
-    login_program(line).is_some()
+    classify_login_command(line).is_some()
         || !only_reads && words.any(|word| guarded_paths().any(|start| word.starts_with(start)))
 }
 
@@ -314,9 +317,9 @@ pub(super) fn enabled_firewall(change: &Change) -> Option<Backend> {
         ("chain", _) => (Backend::Iptables, ["policy", ""]),
         _ => return None,
     };
-    let words = ["enabled", "deny", "reject", "started", "restarted", "DROP"];
+    let restrictive_values = ["enabled", "deny", "reject", "started", "restarted", "DROP"];
     let is_restrictive = |field: &protocol::change::Field| {
-        field.after.as_str().is_some_and(|word| words.contains(&word))
+        field.after.as_str().is_some_and(|word| restrictive_values.contains(&word))
     };
     change
         .fields

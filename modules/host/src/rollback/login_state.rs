@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// Files that affect logins, and directories in which every file does.
-const FILES: [&str; 7] = [
+const LOGIN_FILES: [&str; 7] = [
     "/etc/doas.conf",
     "/etc/hosts.allow",
     "/etc/hosts.deny",
@@ -22,10 +22,10 @@ const FILES: [&str; 7] = [
     "/etc/sudoers",
     "/run/nologin",
 ];
-const DIRECTORIES: [&str; 5] =
+const LOGIN_DIRECTORIES: [&str; 5] =
     ["/etc/doas.d", "/etc/pam.d", "/etc/ssh", "/etc/ssh/sshd_config.d", "/etc/sudoers.d"];
 /// Programs that are needed to log in or to escalate privileges.
-const PROGRAMS: [&str; 6] = [
+const LOGIN_PROGRAMS: [&str; 6] = [
     "/bin/su",
     "/bin/sh",
     "/usr/bin/doas",
@@ -48,34 +48,39 @@ pub(super) struct LoginTarget<'a> {
 
 /// A snapshot of one path.
 #[derive(Debug, Clone)]
-struct Entry {
+struct PathSnapshot {
     /// Detects writes without reading the file.
     stamp: [i64; 4],
-    owner: [u32; 3],
-    is_folder: bool,
+    uid_gid_mode: [u32; 3],
+    is_directory: bool,
     content: Option<Arc<Vec<u8>>>,
 }
 
-impl Entry {
+impl PathSnapshot {
     /// Returns true if both snapshots have the same owner, group, mode, type and content.
-    fn same_as(&self, other: &Entry) -> bool {
-        (self.owner, self.is_folder, &self.content)
-            == (other.owner, other.is_folder, &other.content)
+    fn same_as(&self, other: &PathSnapshot) -> bool {
+        (self.uid_gid_mode, self.is_directory, &self.content)
+            == (other.uid_gid_mode, other.is_directory, &other.content)
     }
 
     /// Snapshots a path's owner, mode and content. Reuses the content of the earlier snapshot
     /// `previous` if the file is unchanged since.
-    fn read(path: &Path, meta: &Metadata, previous: Option<&Entry>) -> Entry {
+    fn read(path: &Path, meta: &Metadata, previous: Option<&PathSnapshot>) -> PathSnapshot {
         let stamp = stamp(meta);
-        let known = previous
+        let cached_content = previous
             .filter(|previous| previous.stamp == stamp)
             .map(|previous| previous.content.clone());
         let saves_content = meta.is_file()
             && meta.size() <= MAX_SAVED_FILE_BYTES
-            && !PROGRAMS.iter().any(|program| path == Path::new(program));
+            && !LOGIN_PROGRAMS.iter().any(|program| path == Path::new(program));
         let read = || if saves_content { fs::read(path).ok().map(Arc::new) } else { None };
-        let owner = [meta.uid(), meta.gid(), meta.mode() & 0o7777];
-        Entry { stamp, owner, is_folder: meta.is_dir(), content: known.unwrap_or_else(read) }
+        let uid_gid_mode = [meta.uid(), meta.gid(), meta.mode() & 0o7777];
+        PathSnapshot {
+            stamp,
+            uid_gid_mode,
+            is_directory: meta.is_dir(),
+            content: cached_content.unwrap_or_else(read),
+        }
     }
 }
 
@@ -87,15 +92,15 @@ fn stamp(meta: &Metadata) -> [i64; 4] {
 /// A snapshot of everything that affects logins.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct LoginState {
-    paths: BTreeMap<PathBuf, Entry>,
+    paths: BTreeMap<PathBuf, PathSnapshot>,
     /// For the logged-in user and root: the command that restores the account.
     accounts: BTreeMap<String, String>,
     /// Detects writes to the account databases without reading them.
-    databases: Vec<Option<[i64; 4]>>,
+    account_file_stamps: Vec<Option<[i64; 4]>>,
     /// True if something is listening on the port of the SSH connection.
     is_listening: bool,
     /// The nftables generation number, which counts changes to the kernel's rules.
-    rules: Option<u32>,
+    nftables_generation: Option<u32>,
 }
 
 impl LoginState {
@@ -113,23 +118,24 @@ impl LoginState {
         let entries_of = |directory: &&str| {
             fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path())
         };
-        let all = FILES.iter().chain(&DIRECTORIES).chain(&PROGRAMS).map(PathBuf::from);
+        let all =
+            LOGIN_FILES.iter().chain(&LOGIN_DIRECTORIES).chain(&LOGIN_PROGRAMS).map(PathBuf::from);
         let all = all
-            .chain(DIRECTORIES.iter().flat_map(entries_of))
+            .chain(LOGIN_DIRECTORIES.iter().flat_map(entries_of))
             .chain(USER_SSHD_FILES.iter().map(|name| ssh.join(name)));
         let all = all.chain([ssh.clone(), target.home.to_path_buf(), target.shell.to_path_buf()]);
         let entry = |path: PathBuf| {
             let meta = fs::metadata(&path).ok()?;
-            let entry = Entry::read(&path, &meta, last.paths.get(&path));
+            let entry = PathSnapshot::read(&path, &meta, last.paths.get(&path));
             Some((path, entry))
         };
         let paths = all.filter(|path| !is_client_config(path)).filter_map(entry).collect();
-        let databases = ["/etc/passwd", "/etc/shadow", "/etc/group"]
+        let account_file_stamps = ["/etc/passwd", "/etc/shadow", "/etc/group"]
             .map(|file| fs::metadata(file).ok().map(|meta| stamp(&meta)))
             .to_vec();
         let account =
             |name: &str| Some((name.to_owned(), host.account_restore_command(name).ok()??));
-        let accounts = match databases == last.databases {
+        let accounts = match account_file_stamps == last.account_file_stamps {
             true => last.accounts.clone(),
             false => [target.user]
                 .into_iter()
@@ -141,9 +147,9 @@ impl LoginState {
         LoginState {
             paths,
             accounts,
-            databases,
+            account_file_stamps,
             is_listening: target.ssh_port.is_some_and(is_listening),
-            rules: nftables_generation(),
+            nftables_generation: nftables_generation(),
         }
     }
 
@@ -158,7 +164,7 @@ impl LoginState {
         !are_paths_unchanged
             || self.accounts != now.accounts
             || self.is_listening && !now.is_listening
-            || self.rules != now.rules
+            || self.nftables_generation != now.nftables_generation
     }
 
     /// Appends to `steps` the commands that restore this snapshot where `now` differs, saving old
@@ -170,7 +176,7 @@ impl LoginState {
         directory: &Path,
         steps: &mut Vec<RollbackStep>,
     ) -> Result<(), ModuleError> {
-        let mut restarts = self.is_listening && !now.is_listening;
+        let mut needs_sshd_restart = self.is_listening && !now.is_listening;
         let mut names: Vec<&PathBuf> = self.paths.keys().chain(now.paths.keys()).collect();
         // Path steps run in reverse order, so a directory's content is added before the directory.
         names.sort();
@@ -180,10 +186,10 @@ impl LoginState {
             if before.zip(after).is_some_and(|(before, after)| before.same_as(after)) {
                 continue;
             }
-            restarts |= path.starts_with("/etc/ssh");
+            needs_sshd_restart |= path.starts_with("/etc/ssh");
             let name = path.display().to_string();
             let line = match before {
-                None if after.is_some_and(|after| after.is_folder) => {
+                None if after.is_some_and(|after| after.is_directory) => {
                     format!("rmdir -- {}", quoted(&name))
                 }
                 None => format!("rm -f -- {}", quoted(&name)),
@@ -191,38 +197,45 @@ impl LoginState {
             };
             let what = format!(
                 "{} {name}",
-                if before.or(after).is_some_and(|entry| entry.is_folder) {
+                if before.or(after).is_some_and(|entry| entry.is_directory) {
                     "directory"
                 } else {
                     "file"
                 }
             );
             // The first backup holds the original state.
-            if !steps.iter().any(|step| step.turn == RollbackPhase::Path && step.what == what) {
-                steps.push(RollbackStep { turn: RollbackPhase::Path, line, what });
+            if !steps
+                .iter()
+                .any(|step| step.phase == RollbackPhase::Path && step.resource_label == what)
+            {
+                steps.push(RollbackStep {
+                    phase: RollbackPhase::Path,
+                    command: line,
+                    resource_label: what,
+                });
             }
         }
         let changed_accounts =
             self.accounts.iter().filter(|(name, line)| now.accounts.get(*name) != Some(line));
         steps.extend(changed_accounts.map(|(name, line)| RollbackStep {
-            turn: RollbackPhase::System,
-            line: line.clone(),
-            what: format!("user {name}"),
+            phase: RollbackPhase::System,
+            command: line.clone(),
+            resource_label: format!("user {name}"),
         }));
-        if restarts {
+        if needs_sshd_restart {
             let line = "systemctl restart ssh 2>/dev/null || systemctl restart sshd 2>/dev/null || service ssh restart 2>/dev/null || \
                 service sshd restart";
             steps.push(RollbackStep {
-                turn: RollbackPhase::Service,
-                line: line.into(),
-                what: "service ssh".into(),
+                phase: RollbackPhase::Service,
+                command: line.into(),
+                resource_label: "service ssh".into(),
             });
         }
         Ok(())
     }
 }
 
-impl Entry {
+impl PathSnapshot {
     /// Returns the shell command that restores the path `name` to this snapshot, after saving its
     /// content as `directory/number`.
     fn restore_command(
@@ -231,12 +244,12 @@ impl Entry {
         directory: &Path,
         number: usize,
     ) -> Result<String, ModuleError> {
-        let ([uid, gid, mode], name) = (self.owner, quoted(name));
+        let ([uid, gid, mode], name) = (self.uid_gid_mode, quoted(name));
         let set_owner_and_mode =
             |name: &str| format!("chown {uid}:{gid} -- {name}; chmod {mode:o} -- {name}");
         let Some(content) = &self.content else {
             let mkdir =
-                if self.is_folder { format!("mkdir -p -- {name}; ") } else { String::new() };
+                if self.is_directory { format!("mkdir -p -- {name}; ") } else { String::new() };
             return Ok(mkdir + &set_owner_and_mode(&name));
         };
         let copy = directory.join(number.to_string());

@@ -23,17 +23,20 @@ pub(super) enum RollbackPhase {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(super) struct RollbackStep {
     /// The phase in which the step runs.
-    pub(super) turn: RollbackPhase,
+    #[serde(rename = "turn")]
+    pub(super) phase: RollbackPhase,
     /// The shell command that undoes the change.
-    pub(super) line: String,
+    #[serde(rename = "line")]
+    pub(super) command: String,
     /// The resource's kind and name.
-    pub(super) what: String,
+    #[serde(rename = "what")]
+    pub(super) resource_label: String,
 }
 
 /// Returns true if a change can be rolled back. A command qualifies only with `reruns_command`,
 /// because running it again applies the restored state.
 pub(super) fn can_roll_back(change: &Change, reruns_command: bool) -> bool {
-    let known = [
+    let restorable_kinds = [
         "file",
         "directory",
         "link",
@@ -46,25 +49,25 @@ pub(super) fn can_roll_back(change: &Change, reruns_command: bool) -> bool {
         "chain",
     ];
     let firewalls = ["firewall", "firewall rule", "firewalld", "firewalld zone"];
-    known.contains(&change.kind.as_str())
+    restorable_kinds.contains(&change.kind.as_str())
         || firewalls.contains(&change.kind.as_str())
         || reruns_command && change.kind == "command"
 }
 
 /// Builds the rollback shell script: paths, system settings, services, then firewalls. Each group
 /// is undone last change first, except services, which keep their order.
-pub(super) fn script(steps: &[RollbackStep], directory: &Path) -> String {
+pub(super) fn rollback_script(steps: &[RollbackStep], directory: &Path) -> String {
     let directory = quoted(&directory.display().to_string());
     // Only these phases use backups in the directory. The others may contain users' own commands.
     let line = |step: &RollbackStep| {
-        if matches!(step.turn, RollbackPhase::Path | RollbackPhase::Firewall) {
-            substitute_directory(&step.line, &directory)
+        if matches!(step.phase, RollbackPhase::Path | RollbackPhase::Firewall) {
+            substitute_directory(&step.command, &directory)
         } else {
-            step.line.clone()
+            step.command.clone()
         }
     };
     let lines_of_phase =
-        |phase: RollbackPhase| steps.iter().filter(move |step| step.turn == phase).map(line);
+        |phase: RollbackPhase| steps.iter().filter(move |step| step.phase == phase).map(line);
     let mut lines =
         ["#!/bin/sh", "# Restores the state from before a change that locked engine out."]
             .map(str::to_owned)
@@ -79,7 +82,7 @@ pub(super) fn script(steps: &[RollbackStep], directory: &Path) -> String {
     format!("{}\n", lines.join("\n"))
 }
 
-/// Replaces each `{folder}` in a shell command with a directory, except inside quotes, which
+/// Replaces each `{directory}` in a shell command with a directory, except inside quotes, which
 /// contain users' file names.
 fn substitute_directory(line: &str, directory: &str) -> String {
     let (mut filled, mut quote, mut is_escaped) = (String::new(), None, false);
@@ -102,24 +105,31 @@ fn substitute_directory(line: &str, directory: &str) -> String {
 impl Host {
     /// Backs up what a change replaces in `directory`, and appends its undo command to `steps`
     /// unless it is already there.
-    pub(super) fn back_up(
+    pub(super) fn back_up_resource(
         &mut self,
         change: &Change,
         directory: &Path,
         steps: &mut Vec<RollbackStep>,
     ) -> Result<(), ModuleError> {
         let what = format!("{} {}", change.kind, change.name);
-        if let Some(backend) = self.firewall_of(change)?
+        if let Some(backend) = self.firewall_affected_by(change)?
             && let Some(line) = self.back_up_firewall(backend, directory, steps)?
         {
-            steps.push(RollbackStep { turn: RollbackPhase::Firewall, line, what: what.clone() });
+            steps.push(RollbackStep {
+                phase: RollbackPhase::Firewall,
+                command: line,
+                resource_label: what.clone(),
+            });
         }
         let number = steps.len();
         let (phase, line) = match change.kind.as_str() {
             "file" | "directory" | "link" => {
                 if steps.iter().any(|step| {
-                    step.turn == RollbackPhase::Path
-                        && step.what.split_once(' ').is_some_and(|(_, name)| name == change.name)
+                    step.phase == RollbackPhase::Path
+                        && step
+                            .resource_label
+                            .split_once(' ')
+                            .is_some_and(|(_, name)| name == change.name)
                 }) {
                     return Ok(());
                 }
@@ -142,8 +152,8 @@ impl Host {
             "mount" => (RollbackPhase::System, undo_mount_command(change)),
             _ => return Ok(()),
         };
-        if let Some(line) = line.filter(|line| !steps.iter().any(|step| step.line == *line)) {
-            steps.push(RollbackStep { turn: phase, line, what });
+        if let Some(line) = line.filter(|line| !steps.iter().any(|step| step.command == *line)) {
+            steps.push(RollbackStep { phase, command: line, resource_label: what });
         }
         Ok(())
     }
@@ -182,7 +192,7 @@ impl Host {
         );
         let copy = directory.join(number.to_string()).display().to_string();
         self.query(&Command::new(["cp", "-a", "--", &from, &copy]))?
-            .require(&format!("cannot back up {from}"))?;
+            .require_success(&format!("cannot back up {from}"))?;
         if stat.is_dir() {
             return Ok(format!("[ -e {name} ] || cp -a -- {{folder}}/{number} {name}"));
         }

@@ -1,16 +1,19 @@
 //! Manages OpenRC and sysvinit services through their init scripts.
 
-use crate::overlay::makers::HostObject;
-use crate::services::systemd::Run;
+use crate::overlay::creators::HostObject;
+use crate::services::systemd::RunState;
 use crate::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use std::path::Path;
 
+#[doc(hidden)]
+pub use crate::compat::services_init_scripts::*;
+
 /// An init system other than systemd.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Init {
+pub enum InitSystem {
     /// `rc-service`, `rc-update`.
     Openrc,
     /// `/etc/init.d`, `update-rc.d` or `chkconfig`.
@@ -19,57 +22,57 @@ pub enum Init {
 
 const KIND: &str = "service";
 
-impl Init {
+impl InitSystem {
     /// Returns `Openrc` if the host has `openrc-run`, and `Sysvinit` otherwise.
-    pub fn detect() -> Init {
+    pub fn detect() -> InitSystem {
         if Path::new("/sbin/openrc-run").exists() || Path::new("/usr/sbin/openrc-run").exists() {
-            Init::Openrc
+            InitSystem::Openrc
         } else {
-            Init::Sysvinit
+            InitSystem::Sysvinit
         }
     }
 
     /// Builds the command that runs an action such as `start` or `status` on a service.
     fn control_command(self, name: &str, verb: &str) -> Command {
         match self {
-            Init::Openrc => Command::new(["rc-service", "--", name, verb]),
+            InitSystem::Openrc => Command::new(["rc-service", "--", name, verb]),
             // On systemd hosts, `service` delegates to systemd, which only tracks the script
             // actions that it ran itself.
-            Init::Sysvinit
+            InitSystem::Sysvinit
                 if is_installed("service") && !Path::new("/run/systemd/system").exists() =>
             {
                 Command::new(["service", name, verb])
             }
-            Init::Sysvinit => Command::new([format!("/etc/init.d/{name}"), verb.to_string()]),
+            InitSystem::Sysvinit => Command::new([format!("/etc/init.d/{name}"), verb.to_string()]),
         }
     }
 
     /// Builds the commands that enable or disable a service at boot in these runlevels.
-    fn enable(self, name: &str, enabled: bool, runlevels: &[String]) -> Vec<Command> {
-        let words = |words: &[&str]| {
+    fn enable_commands(self, name: &str, enabled: bool, runlevels: &[String]) -> Vec<Command> {
+        let with_runlevels = |words: &[&str]| {
             Command::new(words.iter().copied().chain(runlevels.iter().map(String::as_str)))
         };
         match self {
-            Init::Openrc => {
-                vec![words(&["rc-update", if enabled { "add" } else { "delete" }, name])]
+            InitSystem::Openrc => {
+                vec![with_runlevels(&["rc-update", if enabled { "add" } else { "delete" }, name])]
             }
             // `update-rc.d enable` only toggles existing links, so create them first.
-            Init::Sysvinit if is_installed("update-rc.d") && enabled => {
+            InitSystem::Sysvinit if is_installed("update-rc.d") && enabled => {
                 vec![
                     Command::new(["update-rc.d", name, "defaults"]),
-                    words(&["update-rc.d", name, "enable"]),
+                    with_runlevels(&["update-rc.d", name, "enable"]),
                 ]
             }
-            Init::Sysvinit if is_installed("update-rc.d") => {
-                vec![words(&["update-rc.d", name, "disable"])]
+            InitSystem::Sysvinit if is_installed("update-rc.d") => {
+                vec![with_runlevels(&["update-rc.d", name, "disable"])]
             }
-            Init::Sysvinit => {
+            InitSystem::Sysvinit => {
                 let level_options = ["--level".to_string(), runlevels.concat()]
                     .into_iter()
                     .filter(|_| !runlevels.is_empty());
-                let words = [name.to_string(), if enabled { "on" } else { "off" }.to_string()];
+                let args = [name.to_string(), if enabled { "on" } else { "off" }.to_string()];
                 vec![Command::new(
-                    std::iter::once("chkconfig".to_string()).chain(level_options).chain(words),
+                    std::iter::once("chkconfig".to_string()).chain(level_options).chain(args),
                 )]
             }
         }
@@ -85,20 +88,20 @@ fn is_installed(name: &str) -> bool {
 
 /// A service's state: whether it is running, and whether it starts at boot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct State {
+struct ServiceState {
     running: bool,
     enabled: bool,
 }
 
 /// The desired state of a service.
 #[derive(Debug, Clone)]
-pub struct Service {
+pub struct DesiredService {
     /// The init system.
-    pub init: Init,
+    pub init: InitSystem,
     /// The service name.
     pub name: String,
     /// The desired run state.
-    pub run: Option<Run>,
+    pub run: Option<RunState>,
     /// Whether it starts at boot.
     pub enabled: Option<bool>,
     /// The runlevels in which it starts; by default, those in the script. OpenRC requires one.
@@ -113,37 +116,39 @@ pub struct Service {
 
 impl Host {
     /// Converges the run state and boot setting of an OpenRC or sysvinit service.
-    pub fn converge_service(&mut self, service: &Service) -> Result<(), ModuleError> {
-        let Service { init, name, run, enabled, .. } = service;
+    pub fn converge_service(&mut self, service: &DesiredService) -> Result<(), ModuleError> {
+        let DesiredService { init, name, run, enabled, .. } = service;
         if name.starts_with('-') || name.contains('/') {
             return Err(ModuleError::failed(format!("`{name}` cannot be the name of a service")));
         }
         let mut state = self.service_state(service)?;
         if let Some(enabled) = enabled.filter(|e| *e != state.enabled) {
-            self.record(Change::new(Action::Update, KIND, name).field(
+            self.record_change(Change::new(Action::Update, KIND, name).field(
                 "enabled",
                 state.enabled,
                 enabled,
             ));
             let error_context =
                 format!("cannot {} {name}", if enabled { "enable" } else { "disable" });
-            for command in init.enable(name, enabled, &service.runlevels) {
+            for command in init.enable_commands(name, enabled, &service.runlevels) {
                 self.run_service_command(command, &error_context)?;
             }
             state.enabled = enabled;
         }
         let (verb, after) = match run {
             None => ("", ""),
-            Some(Run::Started) if state.running => ("", ""),
-            Some(Run::Stopped) if !state.running => ("", ""),
-            Some(Run::Stopped) => ("stop", "stopped"),
-            Some(Run::Restarted) => ("restart", "restarted"),
-            Some(Run::Reloaded) if state.running => ("reload", "reloaded"),
-            Some(Run::Started | Run::Reloaded) => ("start", "started"),
+            Some(RunState::Started) if state.running => ("", ""),
+            Some(RunState::Stopped) if !state.running => ("", ""),
+            Some(RunState::Stopped) => ("stop", "stopped"),
+            Some(RunState::Restarted) => ("restart", "restarted"),
+            Some(RunState::Reloaded) if state.running => ("reload", "reloaded"),
+            Some(RunState::Started | RunState::Reloaded) => ("start", "started"),
         };
         if !verb.is_empty() {
             let before = if state.running { "running" } else { "stopped" };
-            self.record(Change::new(Action::Update, KIND, name).field("state", before, after));
+            self.record_change(
+                Change::new(Action::Update, KIND, name).field("state", before, after),
+            );
             let pause = service.pause.filter(|_| verb == "restart" && state.running);
             let verbs = if pause.is_some() { vec!["stop", "start"] } else { vec![verb] };
             for verb in verbs {
@@ -151,10 +156,10 @@ impl Host {
                 command.argv.extend(service.arguments.iter().cloned());
                 self.run_service_command(command, &format!("cannot {verb} {name}"))?;
                 if verb == "stop" && pause.is_some() {
-                    self.rest(std::time::Duration::from_secs(pause.unwrap_or_default()))?;
+                    self.sleep_if_live(std::time::Duration::from_secs(pause.unwrap_or_default()))?;
                 }
             }
-            state.running = *run != Some(Run::Stopped);
+            state.running = *run != Some(RunState::Stopped);
         }
         if !self.is_live() {
             let value =
@@ -180,14 +185,17 @@ impl Host {
         command: Command,
         error_context: &str,
     ) -> Result<(), ModuleError> {
-        self.perform(&command)?.map(|o| o.require(error_context)).transpose().map(|_| ())
+        self.run_mutating(&command)?
+            .map(|o| o.require_success(error_context))
+            .transpose()
+            .map(|_| ())
     }
 
-    fn service_state(&mut self, service: &Service) -> Result<State, ModuleError> {
-        let Service { init, name, runlevels, .. } = service;
+    fn service_state(&mut self, service: &DesiredService) -> Result<ServiceState, ModuleError> {
+        let DesiredService { init, name, runlevels, .. } = service;
         if let Some(state) = self.planned_state(KIND, name) {
             let flag = |key: &str| state.get(key).and_then(Value::as_bool).unwrap_or_default();
-            return Ok(State { running: flag("running"), enabled: flag("enabled") });
+            return Ok(ServiceState { running: flag("running"), enabled: flag("enabled") });
         }
         if self.files().stat_followed(&Path::new("/etc/init.d").join(name))?.is_none() {
             return Err(match self.pending_creator(HostObject::Unit(name)) {
@@ -204,17 +212,17 @@ impl Host {
             None => self.query(&init.control_command(name, "status"))?.success(),
         };
         let enabled = match init {
-            Init::Sysvinit if runlevels.is_empty() => {
+            InitSystem::Sysvinit if runlevels.is_empty() => {
                 RUNLEVELS.iter().any(|level| starts_in_runlevel(level, name))
             }
             _ => {
                 let starts = |level: &String| match init {
-                    Init::Openrc => Path::new("/etc/runlevels")
+                    InitSystem::Openrc => Path::new("/etc/runlevels")
                         .join(level)
                         .join(name)
                         .symlink_metadata()
                         .is_ok(),
-                    Init::Sysvinit => starts_in_runlevel(level, name),
+                    InitSystem::Sysvinit => starts_in_runlevel(level, name),
                 };
                 // The service must be enabled in all of the runlevels, or in none.
                 if service.enabled == Some(false) {
@@ -224,7 +232,7 @@ impl Host {
                 }
             }
         };
-        Ok(State { running, enabled })
+        Ok(ServiceState { running, enabled })
     }
 }
 

@@ -2,7 +2,7 @@
 //! copies of it exist.
 
 use crate::state_files::store;
-use protocol::messages::PlanUse;
+use protocol::messages::AppliedPlanRecord;
 use serde::{Deserialize, Serialize};
 
 #[doc(hidden)]
@@ -19,13 +19,16 @@ struct AppliedPlan {
     /// The run that applied it.
     run: String,
     /// When it was applied.
-    when: String,
+    #[serde(rename = "when")]
+    applied_at: String,
     /// Who applied it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
-    by: String,
+    #[serde(rename = "by")]
+    applied_by: String,
     /// True if it was applied completely, on all of its hosts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    whole: bool,
+    #[serde(rename = "whole")]
+    is_complete: bool,
 }
 
 /// Records that the run `run` applies a saved plan on this host. If another run has already applied
@@ -41,25 +44,25 @@ pub fn claim_plan(plan: &str, run: &str, when: &str, by: &str) -> Result<Option<
         |plans: &mut Vec<AppliedPlan>| match plans.iter().find(|applied| applied.plan == plan) {
             Some(applied) if applied.run == run => {}
             Some(applied) => {
-                earlier = Some(if applied.by.is_empty() {
-                    applied.when.clone()
+                earlier = Some(if applied.applied_by.is_empty() {
+                    applied.applied_at.clone()
                 } else {
-                    format!("{} by {}", applied.when, applied.by)
+                    format!("{} by {}", applied.applied_at, applied.applied_by)
                 })
             }
             None => {
                 plans.push(AppliedPlan {
                     plan: plan.into(),
                     run: run.into(),
-                    when: when.into(),
-                    by: by.into(),
-                    whole: false,
+                    applied_at: when.into(),
+                    applied_by: by.into(),
+                    is_complete: false,
                 });
                 let excess = plans.len().saturating_sub(MAX_PLANS);
                 plans.drain(..excess);
             }
         };
-    store::change(&file, write, Vec::is_empty)?;
+    store::edit(&file, write, Vec::is_empty)?;
     Ok(earlier)
 }
 
@@ -68,26 +71,28 @@ pub fn claim_plan(plan: &str, run: &str, when: &str, by: &str) -> Result<Option<
 ///
 /// # Errors
 /// Returns the path and the reason if the file cannot be read.
-pub fn find(plan: &str) -> Result<Option<PlanUse>, String> {
+pub fn find(plan: &str) -> Result<Option<AppliedPlanRecord>, String> {
     let Some(file) = store::state_file_path("plans.json") else { return Ok(None) };
     let plans: Vec<AppliedPlan> = store::read(&file)?;
     let found = plans.into_iter().find(|applied| applied.plan == plan);
-    Ok(found.map(|AppliedPlan { when, by, whole, .. }| PlanUse { when, by, whole }))
+    Ok(found.map(|AppliedPlan { applied_at: when, applied_by: by, is_complete: whole, .. }| {
+        AppliedPlanRecord { when, by, whole }
+    }))
 }
 
 /// Records that a plan was applied completely, on all of its hosts.
 ///
 /// # Errors
 /// Returns the path and the reason if the file cannot be written.
-pub fn finish(plan: &str) -> Result<(), String> {
+pub fn mark_fully_applied(plan: &str) -> Result<(), String> {
     let Some(file) = store::state_file_path("plans.json") else { return Ok(()) };
     let write = |plans: &mut Vec<AppliedPlan>| {
         plans
             .iter_mut()
             .filter(|applied| applied.plan == plan)
-            .for_each(|applied| applied.whole = true)
+            .for_each(|applied| applied.is_complete = true)
     };
-    store::change(&file, write, Vec::is_empty)
+    store::edit(&file, write, Vec::is_empty)
 }
 
 #[cfg(test)]
@@ -103,6 +108,6 @@ mod tests {
             old,
             "an older program reads what it wrote itself"
         );
-        assert!(!read[0].whole, "nobody wrote down that it was");
+        assert!(!read[0].is_complete, "nobody wrote down that it was");
     }
 }

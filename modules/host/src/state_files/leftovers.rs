@@ -18,7 +18,7 @@ pub use crate::compat::state_files_leftovers::*;
 
 /// The directory for this process's links. It is unset while the process is read-only.
 static REGISTRY_DIRECTORY: OnceLock<Option<PathBuf>> = OnceLock::new();
-static COUNT: AtomicU64 = AtomicU64::new(0);
+static NEXT_ID: AtomicU64 = AtomicU64::new(0);
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
 fn registry_directory() -> Option<PathBuf> {
@@ -60,16 +60,16 @@ fn has_process_ended(name: &str, entry: &Path) -> bool {
         let now = id.and_then(|id| run_lock::process_start_time(id.parse().ok()?));
         return now.is_none() || now != start_time.and_then(|start_time| start_time.parse().ok());
     }
-    !boot.is_empty() && !origin_boot.is_empty() && origin_boot != boot || is_old(entry)
+    !boot.is_empty() && !origin_boot.is_empty() && origin_boot != boot || is_over_a_day_old(entry)
 }
 
-fn is_old(entry: &Path) -> bool {
+fn is_over_a_day_old(entry: &Path) -> bool {
     let modified_at = fs::symlink_metadata(entry).and_then(|meta| meta.modified()).ok();
     modified_at.and_then(|modified_at| modified_at.elapsed().ok()).is_some_and(|age| age > DAY)
 }
 
 /// Enables the tracking of temporary files, because this process may change the host from now on.
-pub fn watch() {
+pub fn enable_tracking() {
     REGISTRY_DIRECTORY.get_or_init(registry_directory);
 }
 
@@ -85,7 +85,7 @@ pub(crate) fn register_temp_file(path: &Path) -> TempFileRegistration {
     };
     let Ok(path) = std::path::absolute(path) else { return TempFileRegistration::default() };
     let link =
-        directory.join(format!("{}-{}", process_tag(), COUNT.fetch_add(1, Ordering::Relaxed)));
+        directory.join(format!("{}-{}", process_tag(), NEXT_ID.fetch_add(1, Ordering::Relaxed)));
     let create_link = || std::os::unix::fs::symlink(&path, &link);
     // If the link cannot be created, the file is left behind only if this process is killed.
     let created =
@@ -102,8 +102,8 @@ impl Drop for TempFileRegistration {
 
 /// Returns a new, unique name for a temporary directory, which identifies this process as its
 /// owner.
-pub(crate) fn name() -> String {
-    format!("engine-{}-{}", process_tag(), COUNT.fetch_add(1, Ordering::Relaxed))
+pub(crate) fn unique_temp_name() -> String {
+    format!("engine-{}-{}", process_tag(), NEXT_ID.fetch_add(1, Ordering::Relaxed))
 }
 
 /// Returns the possible parents of temporary directories: the system's, and this executable's own
@@ -121,7 +121,7 @@ pub(crate) fn temp_directories() -> Vec<PathBuf> {
 }
 
 /// Removes the temporary files and directories that dead processes left behind.
-pub fn clear() {
+pub fn remove_stale() {
     if let Some(directory) = registry_directory() {
         remove_leftovers_in(&directory);
     }
@@ -143,7 +143,7 @@ pub fn clear() {
         let is_stale = if has_boot_id {
             has_process_ended(name, &entry.path())
         } else {
-            !name.split('-').next().is_some_and(exists) && is_old(&entry.path())
+            !name.split('-').next().is_some_and(process_exists) && is_over_a_day_old(&entry.path())
         };
         if is_stale
             && fs::symlink_metadata(entry.path())
@@ -160,7 +160,7 @@ fn is_number(text: &str) -> bool {
 }
 
 /// Returns true if a process with this PID exists.
-fn exists(id: &str) -> bool {
+fn process_exists(id: &str) -> bool {
     Path::new("/proc").join(id).exists()
 }
 
@@ -200,7 +200,7 @@ mod tests {
 
     #[test]
     fn only_leftovers_of_killed_processes_are_removed() {
-        let dir = tempfile::tempdir().expect("a folder");
+        let dir = tempfile::tempdir().expect("a directory");
         let (links, file) = (dir.path().join("temporary"), |name: &str| dir.path().join(name));
         fs::create_dir(&links).expect("made");
         let mut child = std::process::Command::new("true").spawn().expect("a process");

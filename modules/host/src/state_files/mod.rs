@@ -4,6 +4,6 @@ pub mod applied_plans;
 pub(crate) mod journal_files;
 pub mod leftovers;
 pub mod pending_handlers;
-pub mod private_folder;
+pub mod private_directory;
 pub mod run_lock;
 pub mod store;

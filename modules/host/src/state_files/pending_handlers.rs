@@ -14,6 +14,9 @@ use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
+#[doc(hidden)]
+pub use crate::compat::state_files_pending_handlers::*;
+
 /// Up to this size, the file is simply rewritten.
 const SMALL_FILE_BYTES: u64 = 4096;
 
@@ -26,18 +29,18 @@ enum Update {
 }
 
 /// Returns the path of this user's file of pending handlers; `None` without a home.
-pub fn place() -> Option<PathBuf> {
+pub fn file_path() -> Option<PathBuf> {
     store::state_file_path("handlers.json")
 }
 
 /// Returns the handlers that earlier runs notified but did not run. An unreadable file yields none
 /// and a notice, and is renamed as damaged if `may_modify` is true.
-pub fn known(may_modify: bool) -> Vec<PendingHandler> {
-    let Some(file) = place() else { return Vec::new() };
+pub fn load(may_modify: bool) -> Vec<PendingHandler> {
+    let Some(file) = file_path() else { return Vec::new() };
     read(&file).unwrap_or_else(|why| {
         let why = format!("the handlers left pending by earlier runs are unknown: {why}");
         // Report the problem even if the file cannot be moved.
-        if !may_modify || store::set_aside(&file, &why).is_err() {
+        if !may_modify || store::rename_as_damaged(&file, &why).is_err() {
             store::queue_notice(why);
         }
         Vec::new()
@@ -57,34 +60,34 @@ pub(crate) fn add(file: &Path, handlers: &[PendingHandler]) -> Result<(), String
 ///
 /// # Errors
 /// Returns the path and the OS error.
-pub fn settle(file: &Path, done: &[PendingHandler]) -> Result<(), String> {
+pub fn remove(file: &Path, done: &[PendingHandler]) -> Result<(), String> {
     update(file, Update::Remove(done.to_vec()))
 }
 
 /// Merges the log, if there is one, into the file.
 pub(crate) fn merge_log(file: &Path) -> Result<(), String> {
-    if log_of(file).exists() {
-        store::locked(file, |directory| merge(file, directory, None))
+    if log_path(file).exists() {
+        store::with_directory_lock(file, |directory| merge(file, directory, None))
     } else {
         Ok(())
     }
 }
 
-fn log_of(file: &Path) -> PathBuf {
+fn log_path(file: &Path) -> PathBuf {
     file.with_extension("log")
 }
 
 fn read(file: &Path) -> Result<Vec<PendingHandler>, String> {
     // The log comes first, in case another agent is merging it. Applying it twice does no harm.
     let updates = read_log(file)
-        .map_err(|error| format!("{} cannot be read: {error}", log_of(file).display()))?;
+        .map_err(|error| format!("{} cannot be read: {error}", log_path(file).display()))?;
     let mut handlers = store::read(file)?;
-    apply(&mut handlers, updates);
+    apply_updates(&mut handlers, updates);
     Ok(handlers)
 }
 
 fn read_log(file: &Path) -> io::Result<Vec<Update>> {
-    match fs::read(log_of(file)) {
+    match fs::read(log_path(file)) {
         // A line is only incomplete if the agent died while writing it, before the change that it
         // announces.
         Ok(log) => Ok(log
@@ -97,7 +100,7 @@ fn read_log(file: &Path) -> io::Result<Vec<Update>> {
 }
 
 /// Applies additions and removals to `handlers`, keeping their order and dropping duplicates.
-fn apply(handlers: &mut Vec<PendingHandler>, updates: Vec<Update>) {
+fn apply_updates(handlers: &mut Vec<PendingHandler>, updates: Vec<Update>) {
     let mut pending: HashSet<PendingHandler> = handlers.iter().cloned().collect();
     for update in updates {
         match update {
@@ -115,14 +118,14 @@ fn apply(handlers: &mut Vec<PendingHandler>, updates: Vec<Update>) {
 /// Stores an update under the directory's lock: rewrites a small file, or appends to the log of a
 /// large one.
 fn update(file: &Path, update: Update) -> Result<(), String> {
-    store::locked(file, |directory| {
+    store::with_directory_lock(file, |directory| {
         let size = |path: &Path| fs::metadata(path).map_or(0, |metadata| metadata.len());
-        let (file_bytes, log_bytes) = (size(file), size(&log_of(file)));
+        let (file_bytes, log_bytes) = (size(file), size(&log_path(file)));
         if file_bytes <= SMALL_FILE_BYTES && log_bytes == 0 {
             return merge(file, directory, Some(update));
         }
         let mut log =
-            OpenOptions::new().append(true).create(true).mode(0o600).open(log_of(file))?;
+            OpenOptions::new().append(true).create(true).mode(0o600).open(log_path(file))?;
         log.write_all(&[b"\n", &serde_json::to_vec(&update)?[..]].concat())?;
         log.sync_data()?;
         if log_bytes == 0 {
@@ -139,11 +142,11 @@ fn merge(file: &Path, directory: &File, last: Option<Update>) -> io::Result<()> 
     store::rewrite_locked(
         file,
         directory,
-        |handlers| apply(handlers, updates),
+        |handlers| apply_updates(handlers, updates),
         Vec::is_empty,
         true,
     )?;
-    match fs::remove_file(log_of(file)) {
+    match fs::remove_file(log_path(file)) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
         _ => Ok(()),
     }
@@ -164,17 +167,17 @@ mod tests {
 
     #[test]
     fn pending_handlers_stay_until_settled() {
-        let dir = tempfile::tempdir().expect("a folder");
+        let dir = tempfile::tempdir().expect("a directory");
         let file = dir.path().join("engine/handlers.json");
-        settle(&file, &[owed("none")]).expect("nothing to do");
+        remove(&file, &[owed("none")]).expect("nothing to do");
         assert!(!file.exists());
         add(&file, &[owed("a"), owed("b")]).expect("written");
         add(&file, &[owed("a")]).expect("written");
         let read = |file: &Path| store::read::<Vec<PendingHandler>>(file).expect("whole");
         assert_eq!(read(&file), [owed("a"), owed("b")]);
-        settle(&file, &[owed("a")]).expect("written");
+        remove(&file, &[owed("a")]).expect("written");
         assert_eq!(read(&file), [owed("b")]);
-        settle(&file, &[owed("b")]).expect("written");
+        remove(&file, &[owed("b")]).expect("written");
         assert!(!file.exists(), "nothing is left behind");
         std::fs::write(&file, "{").expect("written");
         add(&file, &[owed("c")]).expect("a damaged file is set aside");
@@ -196,16 +199,16 @@ mod tests {
 
         OpenOptions::new()
             .append(true)
-            .open(log_of(&file))
+            .open(log_path(&file))
             .expect("a log")
             .write_all(b"\n{\"add\":[{")
             .expect("an incomplete line");
         all[..290]
             .iter()
-            .for_each(|handler| settle(&file, std::slice::from_ref(handler)).expect("appended"));
+            .for_each(|handler| remove(&file, std::slice::from_ref(handler)).expect("appended"));
         assert_eq!(read(&file).expect("readable"), all[290..]);
         merge_log(&file).expect("merged");
         assert_eq!(store::read::<Vec<PendingHandler>>(&file).expect("readable"), all[290..]);
-        assert!(!log_of(&file).exists());
+        assert!(!log_path(&file).exists());
     }
 }

@@ -12,7 +12,7 @@
 
 use crate::calls::abstract_socket_address;
 use crate::state_files::store;
-use protocol::messages::{LockAnswer, RunIdentity};
+use protocol::messages::{LockResponse, RunIdentity};
 use rustix::process::Pid;
 use serde::{Deserialize, Serialize};
 use std::io;
@@ -32,21 +32,27 @@ const HEARTBEAT_TIMEOUT_SECS: u64 = 60;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 struct LockHolder {
     /// The run that the process belongs to.
-    claim: RunIdentity,
+    #[serde(rename = "claim")]
+    identity: RunIdentity,
     /// The PID.
-    process: u32,
+    #[serde(rename = "process")]
+    pid: u32,
     /// The process's start time in ticks since boot, because PIDs are reused.
-    began: u64,
+    #[serde(rename = "began")]
+    start_ticks: u64,
     /// The kernel's boot ID; empty if it could not be read.
-    boot: String,
+    #[serde(rename = "boot")]
+    boot_id: String,
     /// The time of the run's last heartbeat, in seconds since boot. Older versions send no
     /// heartbeats.
     #[serde(default = "never_expires")]
-    heard: u64,
+    #[serde(rename = "heard")]
+    last_heartbeat: u64,
     /// The uninterruptible program that keeps the lock held until it finishes, even if its run is
     /// gone or its agent is killed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    doing: Option<String>,
+    #[serde(rename = "doing")]
+    running_program: Option<String>,
     /// The PID of the agent that started that program; 0 for agents themselves.
     #[serde(default)]
     agent: u32,
@@ -55,13 +61,13 @@ struct LockHolder {
 /// A process's details from `/proc`.
 struct Process {
     parent: u32,
-    began: u64,
+    start_time: u64,
     dead: bool,
 }
 
 /// The path of the proc file system.
 #[derive(Clone, Copy)]
-struct Processes<'a>(&'a Path);
+struct ProcFs<'a>(&'a Path);
 
 const PROC_PATH: &str = "/proc";
 /// The environment variable that passes ancestor PIDs to a task's programs if `/proc` is
@@ -81,7 +87,7 @@ fn liveness_address(run: &str, process: u32) -> io::Result<SocketAddr> {
 
 /// Binds an abstract socket by which others can see, without `/proc`, that this process is alive
 /// and works for `run`.
-pub fn show(run: &str) {
+pub fn bind_liveness_socket(run: &str) {
     let mut sockets = LIVENESS_SOCKETS.lock().unwrap_or_else(PoisonError::into_inner);
     if sockets.iter().all(|(known, _)| known != run) {
         // If binding fails, other processes must rely on `/proc`.
@@ -97,15 +103,15 @@ fn lock_file_path() -> Option<PathBuf> {
 
 /// Takes the lock for a run until [`release`]. If another run holds it, the answer names that run
 /// and any program that it is finishing (`doing`). An error is returned in `trouble`.
-pub fn take(claim: &RunIdentity) -> LockAnswer {
+pub fn acquire(identity: &RunIdentity) -> LockResponse {
     match lock_file_path()
-        .map_or(Ok(None), |file| acquire_in(&file, claim, Processes(Path::new(PROC_PATH))))
+        .map_or(Ok(None), |file| acquire_in(&file, identity, ProcFs(Path::new(PROC_PATH))))
     {
-        Ok(Some(LockHolder { claim, doing, .. })) => {
-            LockAnswer { holder: Some(claim), doing, ..LockAnswer::default() }
+        Ok(Some(LockHolder { identity: claim, running_program: doing, .. })) => {
+            LockResponse { holder: Some(claim), doing, ..LockResponse::default() }
         }
-        Ok(None) => LockAnswer::default(),
-        Err(why) => LockAnswer { trouble: Some(why), ..LockAnswer::default() },
+        Ok(None) => LockResponse::default(),
+        Err(why) => LockResponse { trouble: Some(why), ..LockResponse::default() },
     }
 }
 
@@ -113,7 +119,9 @@ pub fn take(claim: &RunIdentity) -> LockAnswer {
 pub fn release() {
     if let Some(file) = lock_file_path().filter(|file| file.exists()) {
         // A leftover entry is recognised as belonging to a dead process.
-        let _ = change(&file, |all| all.retain(|holder| holder.process != std::process::id()));
+        let _ = update_lock_file(&file, |holders| {
+            holders.retain(|holder| holder.pid != std::process::id())
+        });
     }
 }
 
@@ -121,46 +129,48 @@ pub fn release() {
 fn update_if_exists(update: impl FnOnce(&mut Vec<LockHolder>)) {
     if let Some(file) = lock_file_path().filter(|file| file.exists()) {
         // If the file is not writable, the lock could not have been taken either.
-        let _ = change(&file, update);
+        let _ = update_lock_file(&file, update);
     }
 }
 
 /// Refreshes the time of this process's last heartbeat (`heard`) in the lock file.
 pub fn record_heartbeat() {
-    update_if_exists(|all| {
-        all.iter_mut()
-            .filter(|holder| holder.process == std::process::id())
-            .for_each(|holder| holder.heard = now())
+    update_if_exists(|holders| {
+        holders
+            .iter_mut()
+            .filter(|holder| holder.pid == std::process::id())
+            .for_each(|holder| holder.last_heartbeat = monotonic_secs())
     });
 }
 
 /// Marks this process's lock entry as exempt from the heartbeat timeout, so that it can finish its
 /// work although its controller is gone.
-pub fn finish() {
+pub fn disable_heartbeat_timeout() {
     let own_pid = std::process::id();
-    update_if_exists(|all| {
-        let running_program = all
+    update_if_exists(|holders| {
+        let running_program = holders
             .iter()
-            .find(|holder| holder.process != own_pid && holder.agent == own_pid)
-            .and_then(|holder| holder.doing.clone());
-        for holder in all.iter_mut().filter(|holder| holder.process == own_pid) {
-            (holder.heard, holder.doing) = (never_expires(), running_program.clone());
+            .find(|holder| holder.pid != own_pid && holder.agent == own_pid)
+            .and_then(|holder| holder.running_program.clone());
+        for holder in holders.iter_mut().filter(|holder| holder.pid == own_pid) {
+            (holder.last_heartbeat, holder.running_program) =
+                (never_expires(), running_program.clone());
         }
     });
 }
 
 /// Adds the child process `id`, which must not be interrupted, to the lock file, so that it holds
 /// the lock even if this agent is killed.
-pub(crate) fn add_worker_process(id: u32, program: &str) {
+pub(crate) fn add_child_holder(id: u32, program: &str) {
     let own_pid = std::process::id();
-    update_if_exists(|all| {
-        if let Some(holder) = all.iter().find(|holder| holder.process == own_pid).cloned() {
+    update_if_exists(|holders| {
+        if let Some(holder) = holders.iter().find(|holder| holder.pid == own_pid).cloned() {
             let start_time = process_start_time(id).unwrap_or_default();
-            all.push(LockHolder {
-                process: id,
-                began: start_time,
-                heard: never_expires(),
-                doing: Some(program.to_owned()),
+            holders.push(LockHolder {
+                pid: id,
+                start_ticks: start_time,
+                last_heartbeat: never_expires(),
+                running_program: Some(program.to_owned()),
                 agent: own_pid,
                 ..holder
             });
@@ -169,8 +179,8 @@ pub(crate) fn add_worker_process(id: u32, program: &str) {
 }
 
 /// Removes the child process `id`, which has exited, from the lock file.
-pub(crate) fn remove_worker_process(id: u32) {
-    update_if_exists(|all| all.retain(|holder| holder.process != id));
+pub(crate) fn remove_child_holder(id: u32) {
+    update_if_exists(|holders| holders.retain(|holder| holder.pid != id));
 }
 
 /// Returns the heartbeat time that never expires.
@@ -179,20 +189,20 @@ fn never_expires() -> u64 {
 }
 
 /// Returns the seconds since boot, excluding time spent suspended.
-pub(crate) fn now() -> u64 {
+pub(crate) fn monotonic_secs() -> u64 {
     rustix::time::clock_gettime(rustix::time::ClockId::Monotonic).tv_sec.unsigned_abs()
 }
 
 /// Kills a lock holder whose last heartbeat (`heard`) is over `HEARTBEAT_TIMEOUT_SECS` seconds old,
 /// and returns true if it did. A holder with a running child is spared, because its controller may
 /// only be suspended.
-fn kill_if_stale(holder: &LockHolder, processes: Processes<'_>) -> bool {
-    let stale_pid = to_pid(holder.process).filter(|_| {
-        holder.process != std::process::id()
-            && now().saturating_sub(holder.heard) > HEARTBEAT_TIMEOUT_SECS
+fn kill_if_stale(holder: &LockHolder, processes: ProcFs<'_>) -> bool {
+    let stale_pid = to_pid(holder.pid).filter(|_| {
+        holder.pid != std::process::id()
+            && monotonic_secs().saturating_sub(holder.last_heartbeat) > HEARTBEAT_TIMEOUT_SECS
     });
     let stale_pid =
-        stale_pid.filter(|_| processes.is_readable() && !processes.has_live_child(holder.process));
+        stale_pid.filter(|_| processes.is_readable() && !processes.has_live_child(holder.pid));
     stale_pid
         .is_some_and(|id| rustix::process::kill_process(id, rustix::process::Signal::KILL).is_ok())
 }
@@ -201,36 +211,36 @@ fn kill_if_stale(holder: &LockHolder, processes: Processes<'_>) -> bool {
 /// another run that holds it, or `None` on success.
 fn acquire_in(
     file: &Path,
-    claim: &RunIdentity,
-    processes: Processes<'_>,
+    identity: &RunIdentity,
+    processes: ProcFs<'_>,
 ) -> Result<Option<LockHolder>, String> {
     let own_pid = std::process::id();
     let boot = boot_id();
     let mut blocker = None;
-    show(&claim.run);
-    change(file, |all| {
+    bind_liveness_socket(&identity.run);
+    update_lock_file(file, |holders| {
         // Either process may have been unable to read the boot ID.
-        all.retain(|holder| {
-            (holder.boot == boot || holder.boot.is_empty() || boot.is_empty())
+        holders.retain(|holder| {
+            (holder.boot_id == boot || holder.boot_id.is_empty() || boot.is_empty())
                 && processes.is_alive(holder)
         });
         // A task may apply playbooks itself. A nested run does not wait for the outer one.
         let ancestor_ids = processes.ancestors_of(own_pid);
         let is_same_run = |holder: &&LockHolder| {
-            (&holder.claim.run, &holder.claim.by) == (&claim.run, &claim.by)
-                || ancestor_ids.contains(&holder.process)
+            (&holder.identity.run, &holder.identity.by) == (&identity.run, &identity.by)
+                || ancestor_ids.contains(&holder.pid)
         };
-        all.retain(|holder| is_same_run(&holder) || !kill_if_stale(holder, processes));
-        blocker = all.iter().find(|holder| !is_same_run(holder)).cloned();
-        if blocker.is_none() && !all.iter().any(|holder| holder.process == own_pid) {
-            let start_time = processes.find(own_pid).map_or(0, |process| process.began);
-            all.push(LockHolder {
-                claim: claim.clone(),
-                process: own_pid,
-                began: start_time,
-                boot,
-                heard: now(),
-                doing: None,
+        holders.retain(|holder| is_same_run(&holder) || !kill_if_stale(holder, processes));
+        blocker = holders.iter().find(|holder| !is_same_run(holder)).cloned();
+        if blocker.is_none() && !holders.iter().any(|holder| holder.pid == own_pid) {
+            let start_time = processes.find(own_pid).map_or(0, |process| process.start_time);
+            holders.push(LockHolder {
+                identity: identity.clone(),
+                pid: own_pid,
+                start_ticks: start_time,
+                boot_id: boot,
+                last_heartbeat: monotonic_secs(),
+                running_program: None,
                 agent: 0,
             });
         }
@@ -238,8 +248,8 @@ fn acquire_in(
     Ok(blocker)
 }
 
-fn change(file: &Path, update: impl FnOnce(&mut Vec<LockHolder>)) -> Result<(), String> {
-    store::change_volatile(file, update, Vec::is_empty)
+fn update_lock_file(file: &Path, update: impl FnOnce(&mut Vec<LockHolder>)) -> Result<(), String> {
+    store::edit_volatile(file, update, Vec::is_empty)
 }
 
 /// Returns the kernel's boot id; empty if it cannot be read.
@@ -254,7 +264,7 @@ fn to_pid(id: u32) -> Option<Pid> {
     i32::try_from(id).ok().and_then(Pid::from_raw)
 }
 
-impl Processes<'_> {
+impl ProcFs<'_> {
     /// Reads a process's state, parent and start time: fields 3, 4 and 22 of `/proc/PID/stat`
     /// (proc(5)). They follow the name, which may contain any character.
     fn find(self, id: u32) -> Option<Process> {
@@ -262,7 +272,7 @@ impl Processes<'_> {
         let fields: Vec<&str> = stat.get(stat.rfind(')')? + 1..)?.split_whitespace().collect();
         Some(Process {
             parent: fields.get(1)?.parse().ok()?,
-            began: fields.get(19)?.parse().ok()?,
+            start_time: fields.get(19)?.parse().ok()?,
             dead: matches!(fields.first(), Some(&("Z" | "X"))),
         })
     }
@@ -275,16 +285,18 @@ impl Processes<'_> {
     /// Returns true if the process of a lock entry is still alive. Its start time (`began`) must
     /// match, because PIDs are reused.
     fn is_alive(self, holder: &LockHolder) -> bool {
-        match self.find(holder.process) {
-            Some(now) if holder.began != 0 => !now.dead && now.began == holder.began,
-            None if holder.began != 0 && self.is_readable() => false,
+        match self.find(holder.pid) {
+            Some(now) if holder.start_ticks != 0 => {
+                !now.dead && now.start_time == holder.start_ticks
+            }
+            None if holder.start_ticks != 0 && self.is_readable() => false,
             // A program that must not be interrupted was started in its own session.
             _ if holder.agent != 0 => {
-                to_pid(holder.process).is_some_and(|id| rustix::process::getsid(Some(id)) == Ok(id))
+                to_pid(holder.pid).is_some_and(|id| rustix::process::getsid(Some(id)) == Ok(id))
             }
             _ => {
                 let connect = |name| UnixDatagram::unbound()?.connect_addr(&name);
-                liveness_address(&holder.claim.run, holder.process).and_then(connect).is_ok()
+                liveness_address(&holder.identity.run, holder.pid).and_then(connect).is_ok()
             }
         }
     }
@@ -312,20 +324,20 @@ impl Processes<'_> {
 
 /// Returns a process's start time in ticks since boot; `None` if it has exited.
 pub(crate) fn process_start_time(id: u32) -> Option<u64> {
-    Processes(Path::new(PROC_PATH))
+    ProcFs(Path::new(PROC_PATH))
         .find(id)
         .filter(|process| !process.dead)
-        .map(|process| process.began)
+        .map(|process| process.start_time)
 }
 
-pub(crate) fn ancestors(id: u32) -> Vec<u32> {
-    Processes(Path::new(PROC_PATH)).ancestors_of(id)
+pub(crate) fn ancestor_pids(id: u32) -> Vec<u32> {
+    ProcFs(Path::new(PROC_PATH)).ancestors_of(id)
 }
 
 /// Returns the environment variable that lists this process and its ancestors for a task's
 /// programs; `None` if they can read `/proc` instead.
 pub(crate) fn ancestor_processes_variable() -> Option<(&'static str, String)> {
-    let (own_pid, processes) = (std::process::id(), Processes(Path::new(PROC_PATH)));
+    let (own_pid, processes) = (std::process::id(), ProcFs(Path::new(PROC_PATH)));
     let all = || {
         std::iter::once(own_pid)
             .chain(processes.ancestors_of(own_pid))
@@ -350,27 +362,27 @@ mod tests {
 
     fn held(run: &str, process: u32, start_time: u64, boot: &str) -> LockHolder {
         LockHolder {
-            claim: claim(run),
-            process,
-            began: start_time,
-            boot: boot.into(),
-            heard: now(),
-            doing: None,
+            identity: claim(run),
+            pid: process,
+            start_ticks: start_time,
+            boot_id: boot.into(),
+            last_heartbeat: monotonic_secs(),
+            running_program: None,
             agent: 0,
         }
     }
 
     fn acquire_in(file: &Path, claim: &RunIdentity) -> Result<Option<RunIdentity>, String> {
-        super::acquire_in(file, claim, Processes(Path::new(PROC_PATH)))
-            .map(|held| held.map(|held| held.claim))
+        super::acquire_in(file, claim, ProcFs(Path::new(PROC_PATH)))
+            .map(|held| held.map(|held| held.identity))
     }
 
     fn process(id: u32) -> Option<Process> {
-        Processes(Path::new(PROC_PATH)).find(id)
+        ProcFs(Path::new(PROC_PATH)).find(id)
     }
 
     fn works(id: u32) -> bool {
-        Processes(Path::new(PROC_PATH)).has_live_child(id)
+        ProcFs(Path::new(PROC_PATH)).has_live_child(id)
     }
 
     fn child_of(id: u32) -> rustix::process::Pid {
@@ -383,13 +395,13 @@ mod tests {
 
     #[test]
     fn lock_is_exclusive_and_dead_runs_hold_nothing() {
-        let dir = tempfile::tempdir().expect("a folder");
+        let dir = tempfile::tempdir().expect("a directory");
         let file = dir.path().join("engine/lock.json");
         assert_eq!(acquire_in(&file, &claim("one")), Ok(None));
         assert_eq!(acquire_in(&file, &claim("one")), Ok(None), "another agent of the same run");
         assert_eq!(acquire_in(&file, &claim("two")), Ok(Some(claim("one"))));
         let mut child = std::process::Command::new("sleep").arg("60").spawn().expect("a process");
-        let start_time = |id| process(id).expect("it runs").began;
+        let start_time = |id| process(id).expect("it runs").start_time;
         let write = |held: &LockHolder| {
             std::fs::write(&file, serde_json::to_string(&[held]).expect("json")).expect("written")
         };
@@ -397,8 +409,8 @@ mod tests {
         write(&alive);
         assert_eq!(acquire_in(&file, &claim("two")), Ok(Some(claim("other"))));
         for gone in [
-            LockHolder { boot: "another".into(), ..alive.clone() },
-            LockHolder { began: alive.began + 1, ..alive.clone() },
+            LockHolder { boot_id: "another".into(), ..alive.clone() },
+            LockHolder { start_ticks: alive.start_ticks + 1, ..alive.clone() },
         ] {
             write(&gone);
             assert_eq!(acquire_in(&file, &claim("two")), Ok(None), "{gone:?}");
@@ -411,7 +423,7 @@ mod tests {
             std::thread::sleep(std::time::Duration::from_millis(5));
         }
         write(&LockHolder {
-            heard: 0,
+            last_heartbeat: 0,
             ..held("busy", busy.id(), start_time(busy.id()), &boot_id())
         });
         assert_eq!(
@@ -422,7 +434,7 @@ mod tests {
         rustix::process::kill_process(child_of(busy.id()), rustix::process::Signal::KILL)
             .expect("there");
         busy.wait().expect("ended");
-        write(&LockHolder { heard: 0, ..alive.clone() });
+        write(&LockHolder { last_heartbeat: 0, ..alive.clone() });
         assert_eq!(
             acquire_in(&file, &claim("two")),
             Ok(None),
@@ -431,32 +443,33 @@ mod tests {
         child.wait().expect("ended");
         write(&alive);
         assert_eq!(acquire_in(&file, &claim("two")), Ok(None), "its process was killed");
-        let around = ancestors(std::process::id())[0];
+        let around = ancestor_pids(std::process::id())[0];
         write(&held("outer", around, start_time(around), &boot_id()));
         assert_eq!(acquire_in(&file, &claim("inner")), Ok(None), "a run within the run");
     }
 
     #[test]
     fn runs_detect_each_other_without_process_information() {
-        let dir = tempfile::tempdir().expect("a folder");
+        let dir = tempfile::tempdir().expect("a directory");
         let file = dir.path().join("engine/lock.json");
-        let nothing = Processes(dir.path());
+        let nothing = ProcFs(dir.path());
         let acquire_in = |run: &str| {
-            super::acquire_in(&file, &claim(run), nothing).map(|held| held.map(|held| held.claim))
+            super::acquire_in(&file, &claim(run), nothing)
+                .map(|held| held.map(|held| held.identity))
         };
         let write = |held: &LockHolder| {
             std::fs::write(&file, serde_json::to_string(&[held]).expect("json")).expect("written")
         };
         assert_eq!(acquire_in("one"), Ok(None));
         let all: Vec<LockHolder> = store::read(&file).expect("written");
-        assert_eq!((all.len(), all[0].began), (1, 0), "when it began is not known");
+        assert_eq!((all.len(), all[0].start_ticks), (1, 0), "when it began is not known");
 
         let mut other = std::process::Command::new("sleep").arg("60").spawn().expect("a process");
         let held = |start_time| held("other", other.id(), start_time, &boot_id());
         let socket =
             UnixDatagram::bind_addr(&liveness_address("other", other.id()).expect("a name"))
                 .expect("free");
-        for start_time in [0, process(other.id()).expect("it runs").began] {
+        for start_time in [0, process(other.id()).expect("it runs").start_time] {
             write(&held(start_time));
             assert_eq!(
                 acquire_in("two"),
@@ -464,7 +477,7 @@ mod tests {
                 "whether or not it could read when it began"
             );
         }
-        write(&LockHolder { heard: 0, ..held(0) });
+        write(&LockHolder { last_heartbeat: 0, ..held(0) });
         assert_eq!(
             acquire_in("two"),
             Ok(Some(claim("other"))),

@@ -86,18 +86,18 @@ pub fn take_notices() -> Vec<String> {
 }
 
 /// The marker in the names of files that `rename_as_damaged` has renamed.
-pub(crate) const DAMAGED: &str = ".damaged-";
+pub(crate) const DAMAGED_MARKER: &str = ".damaged-";
 
 /// Renames an unreadable state file to `NAME.damaged-TIME`, and queues a notice with the reason
 /// `why`.
 ///
 /// # Errors
 /// The file cannot be renamed.
-pub(crate) fn set_aside(file: &Path, why: &str) -> io::Result<()> {
+pub(crate) fn rename_as_damaged(file: &Path, why: &str) -> io::Result<()> {
     let now =
         SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
     let mut name = file.as_os_str().to_owned();
-    name.push(format!("{DAMAGED}{now}"));
+    name.push(format!("{DAMAGED_MARKER}{now}"));
     fs::rename(file, &name)?;
     queue_notice(format!(
         "{why}; it is kept as {}, and a new file is started",
@@ -111,7 +111,7 @@ pub(crate) fn set_aside(file: &Path, why: &str) -> io::Result<()> {
 ///
 /// # Errors
 /// Returns the path and the OS error.
-pub(crate) fn change<T>(
+pub(crate) fn edit<T>(
     file: &Path,
     update: impl FnOnce(&mut T),
     is_empty: impl FnOnce(&T) -> bool,
@@ -127,7 +127,7 @@ where
 ///
 /// # Errors
 /// As for [`edit`].
-pub(crate) fn change_volatile<T>(
+pub(crate) fn edit_volatile<T>(
     file: &Path,
     update: impl FnOnce(&mut T),
     is_empty: impl FnOnce(&T) -> bool,
@@ -148,7 +148,7 @@ fn rewrite<T>(
 where
     T: Serialize + DeserializeOwned + Default + Clone + PartialEq,
 {
-    locked(file, |directory| rewrite_locked(file, directory, update, is_empty, sync))
+    with_directory_lock(file, |directory| rewrite_locked(file, directory, update, is_empty, sync))
 }
 
 thread_local! {
@@ -169,7 +169,7 @@ impl Drop for LockedGuard {
 
 /// Runs `work` while holding the lock of the directory that contains `file`. `work` receives the
 /// open directory.
-pub(super) fn locked(
+pub(super) fn with_directory_lock(
     file: &Path,
     work: impl FnOnce(&File) -> io::Result<()>,
 ) -> Result<(), String> {
@@ -202,7 +202,7 @@ where
     let before: T = match read(file) {
         Ok(before) => before,
         Err(why) => {
-            set_aside(file, &why)?;
+            rename_as_damaged(file, &why)?;
             T::default()
         }
     };
@@ -234,7 +234,7 @@ mod tests {
 
     #[test]
     fn unreadable_file_is_reported_and_kept() {
-        let dir = tempfile::tempdir().expect("a folder");
+        let dir = tempfile::tempdir().expect("a directory");
         let file = dir.path().join("names.json");
         assert_eq!(read::<Vec<String>>(&file), Ok(Vec::new()), "missing is nothing");
         for (content, why) in [
@@ -249,13 +249,14 @@ mod tests {
                 output.starts_with(&file.display().to_string()) && output.contains(why),
                 "{output}"
             );
-            change(&file, |all: &mut Vec<String>| all.push("new".into()), Vec::is_empty)
+            edit(&file, |all: &mut Vec<String>| all.push("new".into()), Vec::is_empty)
                 .expect("begun anew");
             assert_eq!(read::<Vec<String>>(&file), Ok(vec!["new".to_string()]));
             let kept =
                 || fs::read_dir(dir.path()).expect("there").flatten().map(|entry| entry.path());
-            let aside =
-                kept().find(|path| path.display().to_string().contains(DAMAGED)).expect("kept");
+            let aside = kept()
+                .find(|path| path.display().to_string().contains(DAMAGED_MARKER))
+                .expect("kept");
             assert_eq!(fs::read_to_string(&aside).expect("there"), content);
             assert!(
                 take_notices().iter().any(|notice| notice.contains(&aside.display().to_string()))
@@ -272,11 +273,10 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let (outer, inner) = (dir.path().join("outer.json"), dir.path().join("inner.json"));
         let change_both = |numbers: &mut Vec<u8>| {
-            change(&inner, |numbers: &mut Vec<u8>| numbers.push(2), Vec::is_empty)
-                .expect("written");
+            edit(&inner, |numbers: &mut Vec<u8>| numbers.push(2), Vec::is_empty).expect("written");
             numbers.push(1);
         };
-        change(&outer, change_both, Vec::is_empty).expect("written");
+        edit(&outer, change_both, Vec::is_empty).expect("written");
         assert_eq!([read::<Vec<u8>>(&outer), read(&inner)], [Ok(vec![1]), Ok(vec![2])]);
     }
 }

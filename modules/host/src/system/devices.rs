@@ -1,9 +1,9 @@
 //! Block devices and image files: resolves their names, and checks their content before they are
 //! overwritten.
 
-use super::mount_table::{MountPoint, is_from, mount_points, unescaped};
+use super::mount_table::{MountPoint, decode_octal_escapes, is_mount_of_device, mount_points};
 use crate::calls::{device_number, device_parts};
-use crate::overlay::makers::HostObject;
+use crate::overlay::creators::HostObject;
 use crate::{Command, Host};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
@@ -12,6 +12,9 @@ use std::fs;
 use std::os::unix::ffi::OsStringExt;
 use std::os::unix::fs::{FileTypeExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
+
+#[doc(hidden)]
+pub use crate::compat::system_devices::*;
 
 /// The overlay's kind for the signatures that a plan expects on devices.
 const KIND: &str = "device";
@@ -51,7 +54,7 @@ pub(crate) enum Device {
 impl Device {
     /// Returns the device at a path, following links; `None` if it is neither a block device nor a
     /// file.
-    pub(crate) fn at(path: &Path) -> Option<Device> {
+    pub(crate) fn from_path(path: &Path) -> Option<Device> {
         let metadata = fs::metadata(path).ok()?;
         match metadata.file_type() {
             kind if kind.is_block_device() => Some(Device::from_number(metadata.rdev())),
@@ -61,14 +64,14 @@ impl Device {
     }
 
     /// Resolves a path, or an fstab tag such as `UUID=…` for which udev has created a link.
-    pub(crate) fn named(name: &str) -> Option<Device> {
+    pub(crate) fn from_name(name: &str) -> Option<Device> {
         match split_tag(name) {
             Some((_, links, value)) => {
                 // Escape special characters as udev does.
                 let link = value.replace('\\', "\\x5c").replace('/', "\\x2f").replace(' ', "\\x20");
-                Device::at(&Path::new("/dev/disk").join(links).join(link))
+                Device::from_path(&Path::new("/dev/disk").join(links).join(link))
             }
-            None => Device::at(Path::new(name)),
+            None => Device::from_path(Path::new(name)),
         }
     }
 
@@ -86,7 +89,7 @@ impl Device {
         file.map_or(Device::Block(number), |file| Device::Image(file.dev(), file.ino()))
     }
 
-    fn key(self) -> String {
+    fn overlay_key(self) -> String {
         format!("{self:?}")
     }
 }
@@ -105,15 +108,15 @@ fn sysfs_directory(number: u64) -> PathBuf {
 }
 
 /// Returns true if a signature belongs to a partition table.
-pub fn is_table(signature: &str) -> bool {
+pub fn is_partition_table(signature: &str) -> bool {
     PARTITION_TABLE_SIGNATURES.contains(&signature)
 }
 
 /// Describes libblkid signatures in words, for messages and changes. Saved plans store the wording
 /// as an attribute value.
-pub fn described(signatures: &[String]) -> String {
-    let word = |signature: &String| match signature.as_str() {
-        table if is_table(table) => format!("a table of partitions ({table})"),
+pub fn describe_signatures(signatures: &[String]) -> String {
+    let describe = |signature: &String| match signature.as_str() {
+        table if is_partition_table(table) => format!("a table of partitions ({table})"),
         "LVM2_member" => "a physical volume of LVM (LVM2_member)".to_string(),
         member if member.ends_with("_member") => format!("a member of something else ({member})"),
         "crypto_LUKS" => "an encrypted volume (crypto_LUKS)".to_string(),
@@ -121,7 +124,7 @@ pub fn described(signatures: &[String]) -> String {
     };
     // A `gpt` table always includes a protective MBR.
     let descriptions = signatures.iter().filter(|kind| *kind != "PMBR" || signatures.len() == 1);
-    descriptions.map(word).collect::<Vec<_>>().join(" and ")
+    descriptions.map(describe).collect::<Vec<_>>().join(" and ")
 }
 
 /// Returns the distinct signatures in the output of `wipefs --parsable`, whose last column is the
@@ -139,25 +142,27 @@ fn parse_signatures(text: &str) -> Vec<String> {
 
 impl Host {
     /// Resolves a path or an fstab tag such as `UUID=…`; `None` if there is no such device.
-    pub(crate) fn device(&mut self, name: &str) -> Option<Device> {
-        Device::named(name).or_else(|| {
+    pub(crate) fn resolve_device(&mut self, name: &str) -> Option<Device> {
+        Device::from_name(name).or_else(|| {
             // Without udev, there are no links.
             let (tag, _, value) = split_tag(name)?;
             let output =
                 self.query(&Command::new(["findfs".to_string(), format!("{tag}{value}")])).ok()?;
-            Device::at(Path::new(output.text().trim())).filter(|_| output.success())
+            Device::from_path(Path::new(output.stdout_text().trim())).filter(|_| output.success())
         })
     }
 
     /// Returns true if two names refer to the same device.
     pub(crate) fn is_same_device(&mut self, first: &str, second: &str) -> bool {
         first == second
-            || self.device(first).is_some_and(|device| self.device(second) == Some(device))
+            || self
+                .resolve_device(first)
+                .is_some_and(|device| self.resolve_device(second) == Some(device))
     }
 
     /// Returns the path with the kernel's name for a block device, if that path refers to the same
     /// device. Otherwise returns `path`.
-    pub fn kernel_name(&self, path: &Path) -> PathBuf {
+    pub fn kernel_device_path(&self, path: &Path) -> PathBuf {
         let number = |path: &Path| {
             fs::metadata(path)
                 .ok()
@@ -218,9 +223,9 @@ impl Host {
     ///
     /// # Errors
     /// The signatures cannot be read. The device must not be written to in that case.
-    pub fn signatures(&mut self, device: &str) -> Result<Vec<String>, ModuleError> {
-        let overlay_key =
-            Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
+    pub fn device_signatures(&mut self, device: &str) -> Result<Vec<String>, ModuleError> {
+        let overlay_key = Device::from_path(Path::new(device))
+            .map_or_else(|| device.to_string(), Device::overlay_key);
         if let Some(planned) = self.planned_state(KIND, &overlay_key) {
             return Ok(planned
                 .as_list()
@@ -233,38 +238,40 @@ impl Host {
             return Ok(Vec::new());
         }
         if !self.has_program("wipefs") {
-            return Err(self.missing_program(
+            return Err(self.missing_program_error(
                 "wipefs",
                 "it is needed to detect a device's contents: install the package `util-linux`, or `wipefs`",
             ));
         }
         let output = self.query(&Command::new(["wipefs", "--parsable", "--", device]))?;
         Ok(parse_signatures(
-            &output.require(&format!("cannot detect the contents of {device}"))?.text(),
+            &output
+                .require_success(&format!("cannot detect the contents of {device}"))?
+                .stdout_text(),
         ))
     }
 
     /// Returns true if this plan has rewritten the device's signatures, as by making a new file
     /// system on it.
-    pub(super) fn is_planned_empty(&mut self, device: &str) -> bool {
-        let overlay_key =
-            Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
+    pub(super) fn has_planned_signatures(&mut self, device: &str) -> bool {
+        let overlay_key = Device::from_path(Path::new(device))
+            .map_or_else(|| device.to_string(), Device::overlay_key);
         self.planned_state(KIND, &overlay_key).is_some()
     }
 
     /// Returns true if this plan has made a device an LVM physical volume, so LVM does not list it
     /// yet.
-    pub fn is_planned_physical(&mut self, device: &str) -> bool {
-        let overlay_key =
-            Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
+    pub fn is_planned_physical_volume(&mut self, device: &str) -> bool {
+        let overlay_key = Device::from_path(Path::new(device))
+            .map_or_else(|| device.to_string(), Device::overlay_key);
         self.planned_state(KIND, &overlay_key)
             .is_some_and(|planned| planned == Value::list([Value::str("LVM2_member")]))
     }
 
     /// Records in a plan's overlay the signatures that a device will have.
-    pub fn plan_signatures(&mut self, device: &str, signatures: &[&str]) {
-        let overlay_key =
-            Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
+    pub fn set_planned_signatures(&mut self, device: &str, signatures: &[&str]) {
+        let overlay_key = Device::from_path(Path::new(device))
+            .map_or_else(|| device.to_string(), Device::overlay_key);
         self.set_planned_state(
             KIND,
             &overlay_key,
@@ -277,14 +284,20 @@ impl Host {
     ///
     /// # Errors
     /// The device is in use, regardless of `force`; or it has signatures and `force` is false.
-    pub fn claim_device(&mut self, device: &str, force: bool) -> Result<Vec<String>, ModuleError> {
-        self.require_unused(device)?;
-        let found = self.signatures(device)?;
+    pub fn require_overwritable_device(
+        &mut self,
+        device: &str,
+        force: bool,
+    ) -> Result<Vec<String>, ModuleError> {
+        self.require_device_unused(device)?;
+        let found = self.device_signatures(device)?;
         if found.is_empty() || force {
             return Ok(found);
         }
-        let failure =
-            Failure::new(format!("{device} is not empty: it contains {}", described(&found)));
+        let failure = Failure::new(format!(
+            "{device} is not empty: it contains {}",
+            describe_signatures(&found)
+        ));
         Err(self.failure_or_unknown(
             failure.hint("is it the right device? `force: true` destroys its contents"),
         ))
@@ -295,7 +308,7 @@ impl Host {
     ///
     /// # Errors
     /// The message describes how the device is used.
-    pub fn require_unused(&mut self, device: &str) -> Result<(), ModuleError> {
+    pub fn require_device_unused(&mut self, device: &str) -> Result<(), ModuleError> {
         let Some(why) = self.describe_use(device) else { return Ok(()) };
         let failure = Failure::new(format!("{device} is in use: {why}"));
         Err(self.failure_or_unknown(failure.hint("stop using it first, if it is the right device")))
@@ -341,7 +354,7 @@ impl Host {
             .collect();
         let mounts = mount_points();
         while let Some(number) = pending.pop() {
-            if let Some(usage) = self.direct_use(number, &mounts) {
+            if let Some(usage) = self.describe_direct_use(number, &mounts) {
                 let failure = Failure::new(format!("cannot remove {device}: it is {usage}"));
                 return Err(self.failure_or_unknown(
                     failure.hint("stop using it first, if it is the right device"),
@@ -357,8 +370,8 @@ impl Host {
     }
 
     /// Describes where a block device itself is mounted, or that it is used as swap.
-    fn direct_use(&mut self, number: u64, mounts: &[MountPoint]) -> Option<String> {
-        for point in mounts.iter().filter(|point| is_from(point, number)) {
+    fn describe_direct_use(&mut self, number: u64, mounts: &[MountPoint]) -> Option<String> {
+        for point in mounts.iter().filter(|point| is_mount_of_device(point, number)) {
             let planned = self.planned_state("mount", &point.path.display().to_string());
             if planned.is_none_or(|state| !matches!(state, Value::Null)) {
                 return Some(format!("mounted at {}", point.path.display()));
@@ -382,7 +395,7 @@ impl Host {
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let subject =
             if is_whole_device { "it".to_string() } else { format!("its partition {name}") };
-        if let Some(usage) = self.direct_use(number, mounts) {
+        if let Some(usage) = self.describe_direct_use(number, mounts) {
             return Some(format!("{subject} is {usage}"));
         }
         if let Some(holder) =
@@ -448,7 +461,8 @@ fn is_swap(metadata: &fs::Metadata) -> bool {
         .split(|byte| *byte == b'\n')
         .skip(1)
         .filter_map(|line| line.split(|byte| byte.is_ascii_whitespace()).next());
-    let mut swaps = names.filter_map(|name| fs::metadata(OsString::from_vec(unescaped(name))).ok());
+    let mut swaps =
+        names.filter_map(|name| fs::metadata(OsString::from_vec(decode_octal_escapes(name))).ok());
     swaps.any(|swap| match metadata.file_type().is_block_device() {
         true => swap.rdev() == metadata.rdev() && swap.file_type().is_block_device(),
         false => (swap.dev(), swap.ino()) == (metadata.dev(), metadata.ino()),
@@ -470,7 +484,7 @@ mod tests {
         assert_eq!(parse_signatures("# offset,uuid,label,type\n0xff6,d804,,swap\n"), ["swap"]);
         assert_eq!(parse_signatures(""), [""; 0]);
         assert_eq!(
-            described(&["dos".into(), "ext4".into()]),
+            describe_signatures(&["dos".into(), "ext4".into()]),
             "a table of partitions (dos) and ext4"
         );
     }
@@ -492,7 +506,7 @@ mod tests {
     #[test]
     fn planned_devices() {
         let mut bench = TestHost::new();
-        bench.host.begin(false, Vec::new());
+        bench.host.begin_module_run(false, Vec::new());
         bench.host.set_planned_state("logical volume", "data/my-home size", Value::from(1_i64));
         bench.host.set_planned_state("partition", "/dev/nvme0n1 2 state", Value::str("present"));
         bench.host.set_planned_state("partition", "/dev/sdb 1 state", Value::Null);

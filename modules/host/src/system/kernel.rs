@@ -8,7 +8,7 @@ use protocol::value::Value;
 impl Host {
     /// Sets a kernel parameter with `sysctl -w` and returns the output; `None` in a plan. With
     /// `record`, records the change from `before`.
-    pub fn set_parameter(
+    pub fn set_sysctl(
         &mut self,
         name: &str,
         before: &str,
@@ -20,13 +20,19 @@ impl Host {
             return Ok(None);
         }
         if record {
-            self.record(Change::new(Action::Update, KIND, name).field("value", before, value));
+            self.record_change(
+                Change::new(Action::Update, KIND, name).field("value", before, value),
+            );
         }
         if !self.is_live() {
             self.overlay().set_state(KIND, name, Value::str(value));
         }
         self.before_parameter_change(name);
-        self.perform(&Command::new(["sysctl".to_string(), "-w".into(), format!("{name}={value}")]))
+        self.run_mutating(&Command::new([
+            "sysctl".to_string(),
+            "-w".into(),
+            format!("{name}={value}"),
+        ]))
     }
 
     /// Sets the kernel's hostname if it differs.
@@ -37,7 +43,7 @@ impl Host {
         if current == name {
             return Ok(());
         }
-        self.record(Change::new(Action::Update, KIND, name).field("name", current, name));
+        self.record_change(Change::new(Action::Update, KIND, name).field("name", current, name));
         if !self.is_live() {
             self.overlay().set_state(KIND, "", Value::str(name));
             return Ok(());

@@ -3,7 +3,7 @@
 
 use super::devices::Device;
 use super::mount_table::{MountPoint, is_same_file, mount_points};
-use super::mounts::{KIND, Line, Mounted, Mounts, matches_fs_type};
+use super::mounts::{ActiveMount, FstabEntry, KIND, Mounts, matches_fs_type};
 use crate::calls::device_parts;
 use protocol::outcome::{Failure, ModuleError};
 use std::path::{Path, PathBuf};
@@ -17,8 +17,8 @@ impl Mounts<'_> {
     /// be the mounted one.
     pub(super) fn has_different_source(
         &mut self,
-        mounted: &Mounted,
-        line: &Line,
+        mounted: &ActiveMount,
+        line: &FstabEntry,
         line_changed: bool,
     ) -> bool {
         let path = Path::new(&line.path);
@@ -27,7 +27,7 @@ impl Mounts<'_> {
                 && !self.host.is_same_device(&mounted.source, &line.source);
         }
         let point = topmost_mount(path);
-        if line.bind() {
+        if line.is_bind() {
             // Both sides of a bind mount are the same directory or file.
             return !is_same_file(path, Path::new(&line.source));
         }
@@ -44,10 +44,10 @@ impl Mounts<'_> {
             return false;
         };
         let mounted_device = match device_parts(point.device).0 {
-            0 => Device::at(Path::new(&point.source)),
+            0 => Device::from_path(Path::new(&point.source)),
             _ => Some(Device::from_number(point.device)),
         };
-        match self.host.device(&line.source) {
+        match self.host.resolve_device(&line.source) {
             // Only a subdirectory is mounted instead of the whole file system. This is normal for
             // btrfs subvolumes.
             Some(wanted) => {
@@ -60,7 +60,7 @@ impl Mounts<'_> {
 
     /// Describes the source of a mount for messages; a bind mount of a subdirectory reads
     /// `DIRECTORY of SOURCE`.
-    pub(super) fn shown_source(&self, mounted: &Mounted) -> String {
+    pub(super) fn describe_source(&self, mounted: &ActiveMount) -> String {
         match topmost_mount(Path::new(&mounted.path)).filter(|point| point.root != Path::new("/")) {
             Some(point) => format!("{} of {}", point.root.display(), mounted.source),
             None => mounted.source.clone(),
@@ -69,8 +69,9 @@ impl Mounts<'_> {
 
     /// Fails if other file systems are mounted below `path`.
     pub(super) fn require_no_submounts(&mut self, path: &Path) -> Result<(), ModuleError> {
-        let at = std::fs::canonicalize(path).unwrap_or_else(|_| path.to_path_buf());
-        let Some(submount) = self.host.mounts_within(&at).into_iter().find(|other| *other != at)
+        let real_path = std::fs::canonicalize(path).unwrap_or_else(|_| path.to_path_buf());
+        let Some(submount) =
+            self.host.mounts_within(&real_path).into_iter().find(|other| *other != real_path)
         else {
             return Ok(());
         };
@@ -83,9 +84,9 @@ impl Mounts<'_> {
     }
 
     /// Fails if the directory or device to mount does not exist.
-    pub(super) fn require_source(&mut self, line: &Line) -> Result<(), ModuleError> {
+    pub(super) fn require_source(&mut self, line: &FstabEntry) -> Result<(), ModuleError> {
         let source = &line.source;
-        let is_path = line.bind() && source.starts_with('/') || source.starts_with("/dev/");
+        let is_path = line.is_bind() && source.starts_with('/') || source.starts_with("/dev/");
         if !is_path
             || self.host.is_planned_device(source)
             || self.host.files().stat_followed(Path::new(source))?.is_some()
@@ -101,19 +102,19 @@ impl Mounts<'_> {
 
     /// Test-mounts a line at a temporary directory and unmounts it again, so that the existing
     /// mount is kept if the new one fails. Does nothing in a plan or for a bind mount of a file.
-    pub(super) fn test_mount(&mut self, line: &Line) -> Result<(), ModuleError> {
+    pub(super) fn test_mount(&mut self, line: &FstabEntry) -> Result<(), ModuleError> {
         if !self.host.is_live() {
             return Ok(());
         }
         let directory = TestMountPoint::new()?;
         let mount_path = directory.0.display().to_string();
         let mut source = line.source.clone();
-        if line.bind() && Path::new(&source).is_file() {
+        if line.is_bind() && Path::new(&source).is_file() {
             // A file can only be mounted on a file, so only its existence can be checked in
             // advance.
             return Ok(());
         }
-        if line.bind() {
+        if line.is_bind() {
             source =
                 std::fs::canonicalize(&source).map_or(source, |real| real.display().to_string());
         }
@@ -145,13 +146,13 @@ struct TestMountPoint(PathBuf);
 impl TestMountPoint {
     fn new() -> Result<TestMountPoint, ModuleError> {
         use std::os::unix::fs::DirBuilderExt;
-        let mounted = std::time::SystemTime::now()
+        let timestamp = std::time::SystemTime::now()
             .duration_since(std::time::UNIX_EPOCH)
             .unwrap_or_default()
             .as_nanos();
         let base =
             ["/run", "/tmp"].into_iter().find(|base| Path::new(base).is_dir()).unwrap_or("/");
-        let path = Path::new(base).join(format!("engine-mount-{}-{mounted}", std::process::id()));
+        let path = Path::new(base).join(format!("engine-mount-{}-{timestamp}", std::process::id()));
         let created = std::fs::DirBuilder::new().mode(0o700).create(&path);
         created.map_err(|e| {
             ModuleError::failed(format!("cannot create the directory {}: {e}", path.display()))

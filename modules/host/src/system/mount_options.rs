@@ -1,7 +1,7 @@
 //! Compares mount options with those in force. Only options that the kernel reports reliably are
 //! compared.
 
-use super::mounts::Mounted;
+use super::mounts::ActiveMount;
 
 /// Flags that the kernel reports, each with the options that clear it.
 const FLAGS: [(&str, &[&str]); 8] = [
@@ -23,7 +23,7 @@ const MAX_PAGE_BYTES: u64 = 64 << 10;
 
 /// Returns those of the `wanted` options that are not in force. `defaults` asks for nothing:
 /// lifting a restriction that an administrator or the kernel has added is not safe.
-pub(super) fn inactive_options<'a>(mounted: &Mounted, wanted: &'a str) -> Vec<&'a str> {
+pub(super) fn inactive_options<'a>(mounted: &ActiveMount, wanted: &'a str) -> Vec<&'a str> {
     let is_bind = wanted.split(',').any(|option| matches!(option, "bind" | "rbind"));
     let mut missing = Vec::new();
     for (flag, opposites) in FLAGS {
@@ -39,7 +39,8 @@ pub(super) fn inactive_options<'a>(mounted: &Mounted, wanted: &'a str) -> Vec<&'
     }
     if mounted.fstype == "tmpfs"
         && !is_bind
-        && let (Some((_, current)), Some((option, bytes))) = (size(&mounted.options), size(wanted))
+        && let (Some((_, current)), Some((option, bytes))) =
+            (size_option(&mounted.options), size_option(wanted))
         && current.abs_diff(bytes) >= MAX_PAGE_BYTES
     {
         missing.push(option);
@@ -64,7 +65,7 @@ fn deciding_option<'a>(options: &'a str, flag: &str, opposites: &[&str]) -> Opti
 }
 
 /// Returns the `size` option and its value in bytes; `None` for a percentage.
-fn size(options: &str) -> Option<(&str, u64)> {
+fn size_option(options: &str) -> Option<(&str, u64)> {
     let option = options.rsplit(',').find(|option| option.starts_with("size="))?;
     let value = option.strip_prefix("size=")?.to_ascii_lowercase();
     let digits = value.trim_end_matches(char::is_alphabetic);
@@ -95,7 +96,7 @@ mod tests {
             ("tmpfs", "rw,size=8192k", "size=1g", "size=1g"),
             ("tmpfs", "rw,size=8192k", "size=10%", ""),
         ] {
-            let mounted = Mounted {
+            let mounted = ActiveMount {
                 path: "/mnt".into(),
                 source: "x".into(),
                 fstype: fstype.into(),

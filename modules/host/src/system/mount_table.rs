@@ -28,12 +28,12 @@ pub(crate) struct MountPoint {
 
 /// Returns all mounts in the order in which they were mounted; empty if the table cannot be read.
 pub(crate) fn mount_points() -> Vec<MountPoint> {
-    parse(&table().unwrap_or_default())
+    parse(&read_mountinfo().unwrap_or_default())
 }
 
 /// Reads the raw `mountinfo` of this thread, which may differ from its process's; falls back to the
 /// process's.
-pub(crate) fn table() -> std::io::Result<Vec<u8>> {
+pub(crate) fn read_mountinfo() -> std::io::Result<Vec<u8>> {
     std::fs::read("/proc/thread-self/mountinfo").or_else(|_| std::fs::read("/proc/self/mountinfo"))
 }
 
@@ -43,7 +43,8 @@ fn parse(table: &[u8]) -> Vec<MountPoint> {
         // There is a variable number of optional fields between the options and the type.
         let after = fields.iter().position(|field| *field == b"-")?;
         let (major, minor) = std::str::from_utf8(fields.get(2)?).ok()?.split_once(':')?;
-        let text = |at: usize| fields.get(at).map(|field| OsString::from_vec(unescaped(field)));
+        let text =
+            |at: usize| fields.get(at).map(|field| OsString::from_vec(decode_octal_escapes(field)));
         Some(MountPoint {
             path: text(4)?.into(),
             device: device_number(major.parse().ok()?, minor.parse().ok()?),
@@ -56,7 +57,7 @@ fn parse(table: &[u8]) -> Vec<MountPoint> {
 }
 
 /// Decodes the octal escapes, such as `\040` for a space, of the kernel's mount tables.
-pub(crate) fn unescaped(raw: &[u8]) -> Vec<u8> {
+pub(crate) fn decode_octal_escapes(raw: &[u8]) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(raw.len());
     let mut at = 0;
     while let Some(byte) = raw.get(at) {
@@ -82,11 +83,11 @@ pub(crate) fn unescaped(raw: &[u8]) -> Vec<u8> {
 impl Host {
     /// Returns the mount points at or below `root`, which must contain no links, including those
     /// that this plan would mount.
-    pub fn mounts_within(&mut self, at: &Path) -> Vec<PathBuf> {
+    pub fn mounts_within(&mut self, root: &Path) -> Vec<PathBuf> {
         let mut found: Vec<PathBuf> = mount_points()
             .into_iter()
             .map(|point| point.path)
-            .filter(|path| path.starts_with(at))
+            .filter(|path| path.starts_with(root))
             .collect();
         if !self.is_live() {
             let planned: Vec<(PathBuf, bool)> = self
@@ -96,7 +97,7 @@ impl Host {
                 .collect();
             for (path, mounted) in planned {
                 found.retain(|other| *other != path);
-                if mounted && path.starts_with(at) {
+                if mounted && path.starts_with(root) {
                     found.push(path);
                 }
             }
@@ -117,7 +118,7 @@ pub fn is_same_file(first: &Path, second: &Path) -> bool {
 
 /// Returns true if a mount comes from the block device `number`: by its device number or, for file
 /// systems without one such as btrfs, by its source path.
-pub(crate) fn is_from(point: &MountPoint, number: u64) -> bool {
+pub(crate) fn is_mount_of_device(point: &MountPoint, number: u64) -> bool {
     use std::os::unix::fs::{FileTypeExt, MetadataExt};
     let matches_source_path = || {
         let source = Path::new(&point.source);

@@ -5,12 +5,15 @@ use super::mount_options;
 use crate::files::edit::lines;
 use crate::files::edit::lines::Lines;
 use crate::files::encoding;
-use crate::files::{Content, Desired, Entry, FileKind};
+use crate::files::{Content, DesiredPath, Entry, FileKind};
 use crate::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use std::path::{Path, PathBuf};
+
+#[doc(hidden)]
+pub use crate::compat::system_mounts::*;
 
 pub(super) const KIND: &str = "mount";
 
@@ -28,7 +31,7 @@ impl Host {
 
 /// One mounted file system.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Mounted {
+pub struct ActiveMount {
     /// The mount point.
     pub path: String,
     /// The source, such as a device or `host:/export`.
@@ -42,7 +45,7 @@ pub struct Mounted {
 /// One line of fstab.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the field names are those of fstab(5)")]
-pub struct Line {
+pub struct FstabEntry {
     pub source: String,
     pub path: String,
     pub fstype: String,
@@ -51,8 +54,8 @@ pub struct Line {
     pub passno: String,
 }
 
-impl Line {
-    fn parse(text: &str) -> Option<Line> {
+impl FstabEntry {
+    fn parse(text: &str) -> Option<FstabEntry> {
         if text.trim_start_matches([' ', '\t']).starts_with('#') {
             return None;
         }
@@ -61,7 +64,7 @@ impl Line {
         let [source, path, fstype, rest @ ..] = f.as_slice() else { return None };
         let field =
             |i: usize, default: &str| rest.get(i).cloned().unwrap_or_else(|| default.to_string());
-        Some(Line {
+        Some(FstabEntry {
             source: source.clone(),
             path: path.clone(),
             fstype: fstype.clone(),
@@ -73,11 +76,11 @@ impl Line {
 
     /// Formats the fstab line, with octal escapes such as `\040` as in fstab(5). Fails if a field
     /// is empty.
-    fn text(&self) -> Result<String, ModuleError> {
-        let Line { source, path, fstype, options, dump, passno } = self;
+    fn to_line(&self) -> Result<String, ModuleError> {
+        let FstabEntry { source, path, fstype, options, dump, passno } = self;
         let fields = [source, path, fstype, options, dump, passno];
         match fields.iter().find(|field| field.is_empty()) {
-            Some(field) => Err(lines::refused(
+            Some(field) => Err(lines::invalid_value_error(
                 field,
                 "cannot be empty: the next field would be read in its place",
             )),
@@ -90,30 +93,32 @@ impl Line {
 
     /// Returns true if this line describes the same mount as `wanted`. Swap has no mount point, so
     /// it is matched by its source.
-    fn is_same_mount(&self, wanted: &Line) -> bool {
-        let path = |l: &Line| {
+    fn is_same_mount(&self, wanted: &FstabEntry) -> bool {
+        let path = |l: &FstabEntry| {
             if l.path == "/" { l.path.clone() } else { l.path.trim_end_matches('/').to_string() }
         };
         path(self) == path(wanted)
-            && (self.fstype != "swap" || wanted.source == "none" || self.is_from(wanted))
+            && (self.fstype != "swap" || wanted.source == "none" || self.has_same_source(wanted))
     }
 
     /// Returns true if both lines refer to the same device, even by different names.
-    fn is_from(&self, wanted: &Line) -> bool {
+    fn has_same_source(&self, wanted: &FstabEntry) -> bool {
         self.source == wanted.source
-            || Device::named(&self.source)
-                .is_some_and(|device| Device::named(&wanted.source) == Some(device))
+            || Device::from_name(&self.source)
+                .is_some_and(|device| Device::from_name(&wanted.source) == Some(device))
     }
 
     /// Returns true if the options include `bind` or `rbind`.
-    pub(super) fn bind(&self) -> bool {
+    pub(super) fn is_bind(&self) -> bool {
         self.options.split(',').any(|o| matches!(o, "bind" | "rbind"))
     }
 }
 
 /// Decodes the octal escapes of fstab and the kernel, such as `\040` for a space.
 pub fn unescape(text: &str) -> String {
-    encoding::lossless(&super::mount_table::unescaped(&encoding::restored(text)))
+    encoding::decode_lossless(&super::mount_table::decode_octal_escapes(&encoding::to_raw_bytes(
+        text,
+    )))
 }
 
 fn escape(text: &str) -> String {
@@ -124,7 +129,7 @@ fn escape(text: &str) -> String {
 }
 
 /// Parses `/proc/self/mountinfo`.
-pub fn parse_mountinfo(text: &str) -> Vec<Mounted> {
+pub fn parse_mountinfo(text: &str) -> Vec<ActiveMount> {
     let mounted = |line: &str| {
         let (before, after) = line.split_once(" - ")?;
         let before: Vec<&str> = before.split(' ').collect();
@@ -144,7 +149,7 @@ pub fn parse_mountinfo(text: &str) -> Vec<Mounted> {
             }
             None => before.get(5)?.to_string(),
         };
-        Some(Mounted {
+        Some(ActiveMount {
             path: unescape(before.get(4)?),
             source: unescape(after.get(1)?),
             fstype: after.first()?.to_string(),
@@ -156,31 +161,31 @@ pub fn parse_mountinfo(text: &str) -> Vec<Mounted> {
 
 /// Replaces the line for the same mount, or appends a new one. If `is_present` is false, removes it
 /// instead. Comments, blank lines and the lines of other mounts are preserved.
-fn edit(lines: &mut Lines, wanted: &Line, is_present: bool) -> Result<(), ModuleError> {
+fn edit_fstab(lines: &mut Lines, wanted: &FstabEntry, is_present: bool) -> Result<(), ModuleError> {
     let (mut is_written, mut at) = (false, 0);
     while let Some(text) = lines.text(at) {
-        match Line::parse(text).filter(|line| line.is_same_mount(wanted)) {
+        match FstabEntry::parse(text).filter(|line| line.is_same_mount(wanted)) {
             None => at += 1,
             Some(found) if is_present && !is_written => {
                 // Leave an equivalent line as it is formatted.
                 if found != *wanted {
-                    lines.set(at, &wanted.text()?)?;
+                    lines.set(at, &wanted.to_line()?)?;
                 }
                 (is_written, at) = (true, at + 1);
             }
             Some(_) => lines.remove(at),
         }
     }
-    if is_present && !is_written { lines.push(&wanted.text()?) } else { Ok(()) }
+    if is_present && !is_written { lines.push(&wanted.to_line()?) } else { Ok(()) }
 }
 
 impl Mounts<'_> {
     /// Returns the current or planned mount at a path; the topmost one if there are several.
-    pub fn mounted(&mut self, path: &Path) -> Result<Option<Mounted>, ModuleError> {
+    pub fn active_mount_at(&mut self, path: &Path) -> Result<Option<ActiveMount>, ModuleError> {
         let name = path.to_string_lossy().into_owned();
         if let Some(state) = self.host.planned_state(KIND, &name) {
             let text = |key: &str| state.get(key).map(Value::to_string).unwrap_or_default();
-            let current = Mounted {
+            let current = ActiveMount {
                 path: name,
                 source: text("source"),
                 fstype: text("fstype"),
@@ -189,7 +194,7 @@ impl Mounts<'_> {
             return Ok((!matches!(state, Value::Null)).then_some(current));
         }
         let real = std::fs::canonicalize(path).unwrap_or_else(|_| path.to_path_buf());
-        let text = super::mount_table::table()
+        let text = super::mount_table::read_mountinfo()
             .map_err(|e| ModuleError::failed(format!("cannot read /proc/self/mountinfo: {e}")))?;
         let table = parse_mountinfo(&String::from_utf8_lossy(&text));
         Ok(table.into_iter().rev().find(|m| Path::new(&m.path) == real))
@@ -200,7 +205,7 @@ impl Mounts<'_> {
     pub fn converge_fstab(
         &mut self,
         fstab: &Path,
-        line: &Line,
+        line: &FstabEntry,
         is_present: bool,
         backup: bool,
     ) -> Result<(bool, Option<PathBuf>), ModuleError> {
@@ -208,18 +213,18 @@ impl Mounts<'_> {
         if before.is_none() && !is_present {
             return Ok((false, None));
         }
-        let existing_lines = Lines::of(before.as_deref().unwrap_or_default());
+        let existing_lines = Lines::from_bytes(before.as_deref().unwrap_or_default());
         let mut after = existing_lines.clone();
-        edit(&mut after, line, is_present)?;
+        edit_fstab(&mut after, line, is_present)?;
         if after == existing_lines {
             return Ok((false, None));
         }
         let backup_path =
             if backup && before.is_some() { Some(self.host.files().backup(fstab)?) } else { None };
-        let desired = Desired {
-            entry: Some(Entry::File(Content::of(after.bytes()))),
+        let desired = DesiredPath {
+            entry: Some(Entry::File(Content::of(after.to_bytes()))),
             follow: true,
-            ..Desired::default()
+            ..DesiredPath::default()
         };
         Ok((self.host.files().converge(fstab, &desired)?, backup_path))
     }
@@ -228,25 +233,25 @@ impl Mounts<'_> {
     /// there. `force_remount` remounts it even if it is mounted, because its line changed.
     pub fn mount(
         &mut self,
-        line: &Line,
+        line: &FstabEntry,
         fstab: Option<&Path>,
         force_remount: bool,
     ) -> Result<(), ModuleError> {
-        self.host.declare(KIND, &*line.path, false);
+        self.host.declare_resource(KIND, &*line.path, false);
         let path = PathBuf::from(&line.path);
-        let current = self.mounted(&path)?;
+        let current = self.active_mount_at(&path)?;
         let is_other_source = match &current {
             Some(current) => self.has_different_source(current, line, force_remount),
             None => false,
         };
         if let Some(current) = current.as_ref().filter(|_| !is_other_source && !force_remount) {
-            return self.restore_options(line, current);
+            return self.remount_if_options_inactive(line, current);
         }
         self.require_source(line)?;
         if self.host.files().stat_followed(&path)?.is_none() {
             self.host.files().converge(
                 &path,
-                &Desired { entry: Some(Entry::Directory), ..Desired::default() },
+                &DesiredPath { entry: Some(Entry::Directory), ..DesiredPath::default() },
             )?;
         }
         let mut change = Change::new(Action::Update, KIND, &*line.path);
@@ -255,12 +260,13 @@ impl Mounts<'_> {
                 if current.is_some() { ("mounted", "remounted") } else { ("unmounted", "mounted") };
             change = change.field("state", before, after);
         }
-        if let Some(m) =
-            current.as_ref().filter(|m| is_other_source || m.source != line.source && !line.bind())
+        if let Some(m) = current
+            .as_ref()
+            .filter(|m| is_other_source || m.source != line.source && !line.is_bind())
         {
-            change = change.field("source", self.shown_source(m), line.source.as_str());
+            change = change.field("source", self.describe_source(m), line.source.as_str());
         }
-        self.host.record(change);
+        self.host.record_change(change);
         if is_other_source {
             self.require_no_submounts(&path)?;
             self.test_mount(line)?;
@@ -269,7 +275,7 @@ impl Mounts<'_> {
                 &format!("cannot unmount {}", line.path),
             )?;
         } else if current.is_some() {
-            let remount_output = self.host.perform(&Command::new([
+            let remount_output = self.host.run_mutating(&Command::new([
                 "mount",
                 "-o",
                 &format!("remount,{}", line.options),
@@ -305,13 +311,13 @@ impl Mounts<'_> {
         if !self.host.is_live() {
             return self.predict_mount_content(line);
         }
-        match self.mounted(&path)? {
+        match self.active_mount_at(&path)? {
             None => Err(ModuleError::failed(format!(
                 "{} did not converge: mount reported no error, but nothing is mounted there",
                 line.path
             ))),
             Some(current) if self.has_different_source(&current, line, false) => {
-                let (path, mounted_source) = (&line.path, self.shown_source(&current));
+                let (path, mounted_source) = (&line.path, self.describe_source(&current));
                 Err(ModuleError::failed(format!(
                     "{path} did not converge: {mounted_source} is mounted there, not {}",
                     line.source
@@ -323,7 +329,11 @@ impl Mounts<'_> {
 
     /// Remounts a file system on which some of the line's options are not in force. It is never
     /// unmounted for that.
-    fn restore_options(&mut self, line: &Line, current: &Mounted) -> Result<(), ModuleError> {
+    fn remount_if_options_inactive(
+        &mut self,
+        line: &FstabEntry,
+        current: &ActiveMount,
+    ) -> Result<(), ModuleError> {
         let missing = mount_options::inactive_options(current, &line.options);
         // The helper of a FUSE file system decides which options reach the kernel, and cannot
         // remount.
@@ -331,7 +341,7 @@ impl Mounts<'_> {
             return Ok(());
         }
         let missing = missing.join(",");
-        self.host.record(Change::new(Action::Update, KIND, &*line.path).field(
+        self.host.record_change(Change::new(Action::Update, KIND, &*line.path).field(
             "state",
             format!("mounted without {missing}"),
             "remounted",
@@ -341,7 +351,7 @@ impl Mounts<'_> {
             &format!("Error remounting {}", line.path),
         )?;
         self.store_prediction(line, true);
-        let after = self.mounted(Path::new(&line.path))?;
+        let after = self.active_mount_at(Path::new(&line.path))?;
         if after
             .is_some_and(|after| !mount_options::inactive_options(&after, &line.options).is_empty())
         {
@@ -355,14 +365,14 @@ impl Mounts<'_> {
 
     /// Mounts a line without an fstab entry, or remounts it if generic options such as `ro` differ.
     /// Fails if another source is mounted there.
-    pub fn mount_without_fstab(&mut self, line: &Line) -> Result<(), ModuleError> {
-        let current = self.mounted(Path::new(&line.path))?;
+    pub fn mount_without_fstab(&mut self, line: &FstabEntry) -> Result<(), ModuleError> {
+        let current = self.active_mount_at(Path::new(&line.path))?;
         if let Some(other) = &current
             && self.has_different_source(other, line, false)
         {
             let message = format!(
                 "{} is mounted at {} already, not {}",
-                self.shown_source(other),
+                self.describe_source(other),
                 line.path,
                 line.source
             );
@@ -377,13 +387,13 @@ impl Mounts<'_> {
     }
 
     /// Remounts the file system with the line's options, unconditionally.
-    pub fn remount(&mut self, line: &Line) -> Result<(), ModuleError> {
-        if self.mounted(Path::new(&line.path))?.is_none() {
+    pub fn remount(&mut self, line: &FstabEntry) -> Result<(), ModuleError> {
+        if self.active_mount_at(Path::new(&line.path))?.is_none() {
             let failure =
                 Failure::new(format!("cannot remount {}: nothing is mounted there", line.path));
             return Err(failure.hint("`state: mounted` mounts it").into());
         }
-        self.host.record(Change::new(Action::Update, KIND, &*line.path).field(
+        self.host.record_change(Change::new(Action::Update, KIND, &*line.path).field(
             "state",
             "mounted",
             "remounted",
@@ -395,14 +405,14 @@ impl Mounts<'_> {
     }
 
     /// Unmounts the file system if it is mounted.
-    pub fn unmount(&mut self, line: &Line) -> Result<(), ModuleError> {
-        self.host.declare(KIND, &*line.path, true);
+    pub fn unmount(&mut self, line: &FstabEntry) -> Result<(), ModuleError> {
+        self.host.declare_resource(KIND, &*line.path, true);
         let path = Path::new(&line.path);
-        if self.mounted(path)?.is_none() {
+        if self.active_mount_at(path)?.is_none() {
             return Ok(());
         }
         self.require_no_submounts(path)?;
-        self.host.record(Change::new(Action::Update, KIND, &*line.path).field(
+        self.host.record_change(Change::new(Action::Update, KIND, &*line.path).field(
             "state",
             "mounted",
             "unmounted",
@@ -417,7 +427,7 @@ impl Mounts<'_> {
             let cause = format!("the directory hidden by the mount {}", line.path);
             return self.host.replace_directory(path, Some(&cause));
         }
-        if self.mounted(path)?.is_some() {
+        if self.active_mount_at(path)?.is_some() {
             return Err(ModuleError::failed(format!(
                 "{} did not converge: something is still mounted there",
                 line.path
@@ -427,7 +437,7 @@ impl Mounts<'_> {
     }
 
     /// Stores in a plan's overlay whether the line is mounted. Does nothing in an apply.
-    fn store_prediction(&mut self, line: &Line, mounted: bool) {
+    fn store_prediction(&mut self, line: &FstabEntry, mounted: bool) {
         if !self.host.is_live() {
             let text = |t: &str| Value::str(t);
             let state = Value::map([
@@ -445,7 +455,7 @@ impl Mounts<'_> {
 
     /// Updates a plan's overlay for a new mount: the mount point's old content is hidden, and its
     /// new content is unknown unless the source is known to be empty.
-    fn predict_mount_content(&mut self, line: &Line) -> Result<(), ModuleError> {
+    fn predict_mount_content(&mut self, line: &FstabEntry) -> Result<(), ModuleError> {
         let (path, source) = (Path::new(&line.path), Path::new(&line.source));
         let cause = format!("the mount {}", line.path);
         if self
@@ -457,11 +467,13 @@ impl Mounts<'_> {
             self.host.mark_content_unknown(Some(&line.path), &cause);
             return Ok(());
         }
-        let is_empty = match line.bind() {
-            true => matches!(self.host.files().names(source), Ok(Some(names)) if names.is_empty()),
+        let is_empty = match line.is_bind() {
+            true => {
+                matches!(self.host.files().entry_names(source), Ok(Some(names)) if names.is_empty())
+            }
             false => {
                 matches!(line.fstype.as_str(), "tmpfs" | "ramfs")
-                    || self.host.is_planned_empty(&line.source)
+                    || self.host.has_planned_signatures(&line.source)
             }
         };
         self.host.replace_directory(path, Some(cause.as_str()).filter(|_| !is_empty))
@@ -475,8 +487,8 @@ impl Mounts<'_> {
         error_context: &str,
     ) -> Result<(), ModuleError> {
         self.host
-            .perform(&Command::new(argv.iter().copied()))?
-            .map(|o| o.require(error_context))
+            .run_mutating(&Command::new(argv.iter().copied()))?
+            .map(|o| o.require_success(error_context))
             .transpose()
             .map(|_| ())
     }
@@ -499,14 +511,14 @@ mod tests {
     use super::*;
     use crate::test_support::SeededRandom;
 
-    fn edit(text: &str, wanted: &Line, is_present: bool) -> String {
-        let mut lines = Lines::read(text);
-        super::edit(&mut lines, wanted, is_present).unwrap();
-        lines.whole()
+    fn edit(text: &str, wanted: &FstabEntry, is_present: bool) -> String {
+        let mut lines = Lines::parse(text);
+        super::edit_fstab(&mut lines, wanted, is_present).unwrap();
+        lines.to_text()
     }
 
-    fn line(source: &str, path: &str, options: &str) -> Line {
-        Line::parse(&format!("{source} {path} ext4 {options} 0 2")).unwrap()
+    fn line(source: &str, path: &str, options: &str) -> FstabEntry {
+        FstabEntry::parse(&format!("{source} {path} ext4 {options} 0 2")).unwrap()
     }
 
     const FSTAB: &str = "# static\nUUID=1  /      ext4  errors=remount-ro  0 1\n\n/dev/sdb1\t/data\\040x ext4 defaults 0 2 # old\nnone none swap sw 0 0\n";
@@ -554,7 +566,7 @@ mod tests {
         ];
         for _ in 0..3000 {
             let mut field = || chance.text(&pieces, 5) + "x";
-            let line = Line {
+            let line = FstabEntry {
                 source: field(),
                 path: field(),
                 fstype: field(),
@@ -562,9 +574,9 @@ mod tests {
                 dump: field(),
                 passno: field(),
             };
-            let text = line.text().unwrap();
+            let text = line.to_line().unwrap();
             assert!(!text.contains(['\n', '\r', '\t']), "{text:?}");
-            assert_eq!(Line::parse(&text), Some(line), "{text:?}");
+            assert_eq!(FstabEntry::parse(&text), Some(line), "{text:?}");
             parse_mountinfo(&chance.text(&pieces, 40));
         }
     }
@@ -573,7 +585,7 @@ mod tests {
     fn swap_is_identified_by_source() {
         let two = "/a none swap sw 0 0\n/b none swap sw 0 0\n";
         let wanted =
-            |source: &str| Line { fstype: "auto".into(), ..line(source, "none", "defaults") };
+            |source: &str| FstabEntry { fstype: "auto".into(), ..line(source, "none", "defaults") };
         assert_eq!(edit(two, &wanted("/a"), false), "/b none swap sw 0 0\n");
         assert_eq!(edit(two, &wanted("none"), false), "");
     }
@@ -599,7 +611,7 @@ mod tests {
         );
         assert_eq!(
             table[0],
-            Mounted {
+            ActiveMount {
                 path: "/mnt/a b".into(),
                 source: "/dev/root".into(),
                 fstype: "ext3".into(),

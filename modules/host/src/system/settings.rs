@@ -1,13 +1,16 @@
 //! Settings that are read and changed through external programs, such as dpkg selections, iptables
 //! rules and kernel modules.
 
-use crate::overlay::makers::HostObject;
+use crate::overlay::creators::HostObject;
 use crate::{Command, Host, Output};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+
+#[doc(hidden)]
+pub use crate::compat::system_settings::*;
 
 /// Identifies a setting, as shown in changes.
 #[derive(Debug, Clone, Copy)]
@@ -22,7 +25,7 @@ pub struct Setting<'a> {
 
 /// The result of converging a setting.
 #[derive(Debug, Default)]
-pub struct Settled {
+pub struct ConvergedSetting {
     /// The previous value.
     pub before: Value,
     /// True if it differed from the desired value.
@@ -38,7 +41,7 @@ type ChangeSetting<'a> =
 impl Host {
     /// Returns a setting's value: the one that this plan has set, else what `observe` reads. It is
     /// unknown if reading it depends on something that the plan only assumes.
-    pub fn setting(
+    pub fn read_setting(
         &mut self,
         setting: Setting<'_>,
         observe: impl FnOnce(&mut Host) -> Result<Value, ModuleError>,
@@ -71,9 +74,9 @@ impl Host {
         wanted: &Value,
         observe: impl Fn(&mut Host) -> Result<Value, ModuleError>,
         commands: impl FnOnce(&Value) -> Vec<Command>,
-    ) -> Result<Settled, ModuleError> {
+    ) -> Result<ConvergedSetting, ModuleError> {
         let Setting { kind, name, field } = setting;
-        self.settle(setting, wanted, observe, |host, before| {
+        self.converge_setting_with(setting, wanted, observe, |host, before| {
             let mut outputs = Vec::new();
             for command in commands(before) {
                 let error_context = format!(
@@ -81,8 +84,8 @@ impl Host {
                     command.argv.first().map_or("", String::as_str)
                 );
                 outputs.extend(
-                    host.perform(&command.whole())?
-                        .map(|o| o.require(&error_context))
+                    host.run_mutating(&command.uninterruptible())?
+                        .map(|o| o.require_success(&error_context))
                         .transpose()?,
                 );
             }
@@ -92,13 +95,13 @@ impl Host {
 
     /// Like `converge_setting`, but makes the change with the closure `work`, which receives the
     /// previous value and is not called in a plan.
-    pub fn settle(
+    pub fn converge_setting_with(
         &mut self,
         setting: Setting<'_>,
         wanted: &Value,
         observe: impl Fn(&mut Host) -> Result<Value, ModuleError>,
         work: impl FnOnce(&mut Host, &Value) -> Result<Vec<Output>, ModuleError>,
-    ) -> Result<Settled, ModuleError> {
+    ) -> Result<ConvergedSetting, ModuleError> {
         self.converge_setting_dyn(setting, wanted, &observe, Box::new(work))
     }
 
@@ -109,12 +112,12 @@ impl Host {
         wanted: &Value,
         observe: &dyn Fn(&mut Host) -> Result<Value, ModuleError>,
         work: ChangeSetting<'_>,
-    ) -> Result<Settled, ModuleError> {
+    ) -> Result<ConvergedSetting, ModuleError> {
         let Setting { kind, name, field } = setting;
-        self.declare(kind, name, matches!(wanted, Value::Null));
-        let before = self.setting(setting, observe)?;
+        self.declare_resource(kind, name, matches!(wanted, Value::Null));
+        let before = self.read_setting(setting, observe)?;
         if before == *wanted {
-            return Ok(Settled { before, ..Settled::default() });
+            return Ok(ConvergedSetting { before, ..ConvergedSetting::default() });
         }
         let action = match (&before, wanted) {
             (Value::Null, _) => Action::Create,
@@ -124,13 +127,13 @@ impl Host {
         };
         let prerequisite =
             before.first_unknown().is_some().then(|| self.pending_prerequisite()).flatten();
-        self.record(Change {
+        self.record_change(Change {
             brought_by: prerequisite,
             ..Change::new(action, kind, name).field(field, before.clone(), wanted.clone())
         });
         if !self.is_live() {
             self.overlay().set_state(kind, &format!("{name} {field}"), wanted.clone());
-            return Ok(Settled { before, differed: true, outputs: Vec::new() });
+            return Ok(ConvergedSetting { before, differed: true, outputs: Vec::new() });
         }
         self.require_approval()?;
         let outputs = work(self, &before)?;
@@ -141,7 +144,7 @@ impl Host {
             );
             return Err(Failure::new(message).into());
         }
-        Ok(Settled { before, differed: true, outputs })
+        Ok(ConvergedSetting { before, differed: true, outputs })
     }
 
     /// Records the changes of several resources and runs the one command that makes them all;
@@ -149,33 +152,29 @@ impl Host {
     ///
     /// # Errors
     /// The command fails.
-    pub fn converge_together(
+    pub fn converge_batch(
         &mut self,
         kind_and_field: (&str, &str),
         steps: &[(String, Value, Value)],
         command: &Command,
         error_context: &str,
     ) -> Result<Option<Output>, ModuleError> {
-        self.record_together(kind_and_field, steps);
-        self.perform(&command.clone().whole())?
-            .map(|output| output.require(error_context))
+        self.record_batch(kind_and_field, steps);
+        self.run_mutating(&command.clone().uninterruptible())?
+            .map(|output| output.require_success(error_context))
             .transpose()
     }
 
     /// Records changes to several resources of one kind. Each step is a name with the field's value
     /// before and after.
-    pub fn record_together(
-        &mut self,
-        (kind, field): (&str, &str),
-        steps: &[(String, Value, Value)],
-    ) {
+    pub fn record_batch(&mut self, (kind, field): (&str, &str), steps: &[(String, Value, Value)]) {
         for (name, before, after) in steps {
             let action = match (before, after) {
                 (Value::Null, _) => Action::Create,
                 (_, Value::Null) => Action::Delete,
                 _ => Action::Update,
             };
-            self.record(Change::new(action, kind, name.as_str()).field(
+            self.record_change(Change::new(action, kind, name.as_str()).field(
                 field,
                 before.clone(),
                 after.clone(),
@@ -191,15 +190,16 @@ impl Host {
     /// install the program.
     pub fn require_program(&mut self, command: &Command) -> Result<(), ModuleError> {
         let program = command.argv.first().map_or("", String::as_str);
-        if !self.is_guessing() || program.contains('/') || self.finds_program(program) {
+        if !self.allows_assumptions() || program.contains('/') || self.is_program_installed(program)
+        {
             return Ok(());
         }
-        Err(self.missing_program(program, "is its package installed?"))
+        Err(self.missing_program_error(program, "is its package installed?"))
     }
 
     /// Returns the error for a missing program: `Unknown` in a plan where an earlier task may
     /// install it, otherwise a failure with `hint`.
-    pub fn missing_program(&mut self, program: &str, hint: &str) -> ModuleError {
+    pub fn missing_program_error(&mut self, program: &str, hint: &str) -> ModuleError {
         match self.pending_creator(HostObject::Program(program)) {
             Some(why) => ModuleError::Unknown(format!("the program {program} ({why})")),
             None => Failure::new(format!("Failed to find required executable \"{program}\""))
@@ -211,13 +211,13 @@ impl Host {
     /// Returns true if the host has a program. Within `with_assumption`, a program that an earlier
     /// task of the plan may install also counts.
     pub fn has_program(&self, program: &str) -> bool {
-        self.finds_program(program)
-            || self.is_guessing()
+        self.is_program_installed(program)
+            || self.allows_assumptions()
                 && self.overlay.provider_of(HostObject::Program(program)).is_some()
     }
 
-    fn finds_program(&self, program: &str) -> bool {
-        let path = self.variable("PATH").unwrap_or_default();
+    fn is_program_installed(&self, program: &str) -> bool {
+        let path = self.env_var("PATH").unwrap_or_default();
         let standard_directories =
             ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
         let is_program = |path: PathBuf| {
@@ -241,7 +241,7 @@ mod tests {
         let setting = Setting { kind: "thing", name: "x", field: "state" };
         let observe = |_: &mut Host| Ok(Value::str("off"));
         let none = |_: &Value| Vec::new();
-        bench.host.begin(false, Vec::new());
+        bench.host.begin_module_run(false, Vec::new());
         assert!(
             bench
                 .host
@@ -256,7 +256,7 @@ mod tests {
                 .expect("planned")
                 .differed
         );
-        bench.host.begin(true, Vec::new());
+        bench.host.begin_module_run(true, Vec::new());
         let Err(ModuleError::Failed(failure)) =
             bench.host.converge_setting(setting, &Value::str("on"), observe, none)
         else {

@@ -1,6 +1,6 @@
 //! The argument types, parsed with Ansible's coercions.
 
-use super::{FromValue, Kind, path_names};
+use super::{ArgumentType, FromValue, path_expansion};
 use crate::byte_text;
 use crate::value::{Map, Value};
 use std::ffi::OsString;
@@ -18,7 +18,7 @@ fn type_mismatch(kind: &str, value: &Value) -> String {
 }
 
 impl FromValue for String {
-    const KIND: Kind = Kind::of("string");
+    const KIND: ArgumentType = ArgumentType::of("string");
 
     fn from_value(value: &Value) -> Result<Self, String> {
         match value.reveal() {
@@ -37,16 +37,16 @@ impl FromValue for String {
 /// A path. As in Ansible's `path` type, `~` expands to the user's home and `$NAME` to an
 /// environment variable.
 impl FromValue for PathBuf {
-    const KIND: Kind = Kind::of("path");
+    const KIND: ArgumentType = ArgumentType::of("path");
 
     fn from_value(value: &Value) -> Result<Self, String> {
         let text = String::from_value(value).map_err(|_| type_mismatch("path", value.reveal()))?;
         if text.is_empty() {
             return Err("must be a path, not empty".into());
         }
-        let path = expand_path(&text, path_names::variable, path_names::home);
+        let path = expand_path(&text, path_expansion::variable, path_expansion::home);
         // A non-UTF-8 name comes from a result such as that of `find`. Restore its original bytes.
-        Ok(PathBuf::from(OsString::from_vec(byte_text::restored(&path))))
+        Ok(PathBuf::from(OsString::from_vec(byte_text::to_raw_bytes(&path))))
     }
     fn blank() -> Self {
         PathBuf::new()
@@ -104,9 +104,9 @@ fn expand_path(
 
 /// A required string that may be null, for example if a lookup found nothing.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Nullable(Option<String>);
+pub struct NullableString(Option<String>);
 
-impl Nullable {
+impl NullableString {
     /// Returns true if the task specified `null`.
     pub fn is_null(&self) -> bool {
         self.0.is_none()
@@ -114,29 +114,29 @@ impl Nullable {
 }
 
 /// The string; empty for null.
-impl std::ops::Deref for Nullable {
+impl std::ops::Deref for NullableString {
     type Target = str;
     fn deref(&self) -> &str {
         self.0.as_deref().unwrap_or_default()
     }
 }
 
-impl FromValue for Nullable {
-    const KIND: Kind = String::KIND;
+impl FromValue for NullableString {
+    const KIND: ArgumentType = String::KIND;
 
     fn from_value(value: &Value) -> Result<Self, String> {
-        String::from_value(value).map(|text| Nullable(Some(text)))
+        String::from_value(value).map(|text| NullableString(Some(text)))
     }
     fn from_null() -> Result<Self, String> {
-        Ok(Nullable(None))
+        Ok(NullableString(None))
     }
     fn blank() -> Self {
-        Nullable(None)
+        NullableString(None)
     }
 }
 
 impl FromValue for bool {
-    const KIND: Kind = Kind::of("boolean");
+    const KIND: ArgumentType = ArgumentType::of("boolean");
 
     fn from_value(value: &Value) -> Result<Self, String> {
         let v = value.reveal();
@@ -161,7 +161,7 @@ impl FromValue for bool {
 }
 
 impl FromValue for i64 {
-    const KIND: Kind = Kind::of("integer");
+    const KIND: ArgumentType = ArgumentType::of("integer");
 
     fn from_value(value: &Value) -> Result<Self, String> {
         let v = value.reveal();
@@ -180,7 +180,7 @@ impl FromValue for i64 {
 }
 
 impl FromValue for u64 {
-    const KIND: Kind = Kind::of("integer");
+    const KIND: ArgumentType = ArgumentType::of("integer");
 
     fn from_value(value: &Value) -> Result<Self, String> {
         u64::try_from(i64::from_value(value)?)
@@ -192,7 +192,7 @@ impl FromValue for u64 {
 }
 
 impl FromValue for u16 {
-    const KIND: Kind = Kind::of("integer");
+    const KIND: ArgumentType = ArgumentType::of("integer");
 
     fn from_value(value: &Value) -> Result<Self, String> {
         u16::try_from(i64::from_value(value)?)
@@ -204,7 +204,7 @@ impl FromValue for u16 {
 }
 
 impl FromValue for f64 {
-    const KIND: Kind = Kind::of("number");
+    const KIND: ArgumentType = ArgumentType::of("number");
 
     fn from_value(value: &Value) -> Result<Self, String> {
         let v = value.reveal();
@@ -222,7 +222,7 @@ impl FromValue for f64 {
 }
 
 impl FromValue for Value {
-    const KIND: Kind = Kind::of("any");
+    const KIND: ArgumentType = ArgumentType::of("any");
 
     fn from_value(value: &Value) -> Result<Self, String> {
         Ok(value.clone())
@@ -233,7 +233,7 @@ impl FromValue for Value {
 }
 
 impl FromValue for Map {
-    const KIND: Kind = Kind::of("dictionary");
+    const KIND: ArgumentType = ArgumentType::of("dictionary");
 
     fn from_value(value: &Value) -> Result<Self, String> {
         value.as_map().cloned().ok_or_else(|| type_mismatch("dictionary", value.reveal()))
@@ -244,7 +244,7 @@ impl FromValue for Map {
 }
 
 impl<T: FromValue> FromValue for Option<T> {
-    const KIND: Kind = T::KIND;
+    const KIND: ArgumentType = T::KIND;
     const OPTIONAL: bool = true;
     const CHOICES: &'static [&'static str] = T::CHOICES;
 
@@ -258,11 +258,11 @@ impl<T: FromValue> FromValue for Option<T> {
 
 /// A list. As in Ansible, a single scalar is a list of one, and a string is split at commas.
 impl<T: FromValue> FromValue for Vec<T> {
-    const KIND: Kind = T::KIND.listed();
+    const KIND: ArgumentType = T::KIND.into_list();
     const CHOICES: &'static [&'static str] = T::CHOICES;
 
     fn from_value(value: &Value) -> Result<Self, String> {
-        items(value, T::from_value)
+        coerce_list(value, T::from_value)
     }
     /// Null is an empty list, so there is nothing to do.
     fn from_null() -> Result<Self, String> {
@@ -275,7 +275,7 @@ impl<T: FromValue> FromValue for Vec<T> {
 
 /// Converts a value to a list by applying `convert` to each item. As in Ansible, a string is split
 /// at commas and another value is a list of one.
-pub(super) fn items<T>(
+pub(super) fn coerce_list<T>(
     value: &Value,
     convert: impl Fn(&Value) -> Result<T, String>,
 ) -> Result<Vec<T>, String> {

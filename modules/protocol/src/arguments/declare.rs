@@ -41,14 +41,14 @@ macro_rules! arguments {
         &[$( $crate::arguments::Argument {
             name: $crate::arguments!(@name $field $($rename)?),
             aliases: &[$($($alias),*)?],
-            kind: <$ty as $crate::arguments::FromValue>::KIND $(.with({
+            kind: <$ty as $crate::arguments::FromValue>::KIND $(.with_options({
                 const OPTIONS: &[$crate::arguments::Argument] = $crate::arguments!(@declared $($option)*);
                 OPTIONS
             }))?,
             required: $crate::arguments!(@text $($default)?).is_none() && !<$ty as $crate::arguments::FromValue>::OPTIONAL,
-            default: $crate::arguments::shown($crate::arguments!(@text $($default)?)),
+            default: $crate::arguments::default_unless_agent($crate::arguments!(@text $($default)?)),
             choices: <$ty as $crate::arguments::FromValue>::CHOICES,
-            doc: $crate::arguments::page(concat!($($doc, "\n",)*)),
+            doc: $crate::arguments::doc_unless_agent(concat!($($doc, "\n",)*)),
         } ),*]
     };
     (
@@ -77,7 +77,7 @@ macro_rules! arguments {
             fn parse(module: &str, given: &$crate::value::Map) -> Result<Self, $crate::arguments::ArgumentError> {
                 let mut reading = $crate::arguments::ArgumentParser::of(module, given, <Self as $crate::arguments::Arguments>::declared());
                 let args = Self { $( $field: reading.next::<$ty>($crate::arguments!(@default $(|| -> $ty { $default })?)) ),* };
-                reading.end(args)
+                reading.finish(args)
             }
         }
     };
@@ -104,11 +104,11 @@ macro_rules! choices {
             }
         }
         impl $crate::arguments::FromValue for $name {
-            const KIND: $crate::arguments::Kind = $crate::arguments::Kind::of("string");
+            const KIND: $crate::arguments::ArgumentType = $crate::arguments::ArgumentType::of("string");
             const CHOICES: &'static [&'static str] = &[$( $first $(, $other)* ),*];
             fn from_value(value: &$crate::value::Value) -> Result<Self, String> {
                 const VARIANTS: &[$name] = &[$( $name::$variant $(, { let _ = $other; $name::$variant })* ),*];
-                $crate::arguments::chosen(value, <Self as $crate::arguments::FromValue>::CHOICES).map(|at| VARIANTS[at])
+                $crate::arguments::choice_index(value, <Self as $crate::arguments::FromValue>::CHOICES).map(|at| VARIANTS[at])
             }
             fn blank() -> Self {
                 [$( $name::$variant ),*][0]

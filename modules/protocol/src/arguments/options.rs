@@ -1,19 +1,19 @@
 //! Suboptions of dictionary arguments, which are validated and coerced like top-level arguments.
 
-use super::conversion::items;
-use super::{Argument, ArgumentError, FromValue, chosen, find, nearest};
+use super::conversion::coerce_list;
+use super::{Argument, ArgumentError, FromValue, choice_index, closest_match, find};
 use crate::value::{Map, Value};
 use std::borrow::Cow;
 use std::path::PathBuf;
 
 /// Rejects undeclared suboptions in any argument, and suggests the closest declared one.
-pub(super) fn refuse_unknown(
+pub(super) fn reject_unknown(
     module: &str,
-    given: &Map,
+    args: &Map,
     declared: &[Argument],
 ) -> Result<(), ArgumentError> {
     for argument in declared.iter().filter(|argument| !argument.kind.options.is_empty()) {
-        let Some((name, value)) = find(given, argument) else { continue };
+        let Some((name, value)) = find(args, argument) else { continue };
         find_unknown_option(module, name, value, argument.kind.options)
             .map_or(Ok(()), |error| Err(ArgumentError { argument: Some(name.into()), ..error }))?;
     }
@@ -28,7 +28,7 @@ fn find_unknown_option(
     value: &Value,
     options: &[Argument],
 ) -> Option<ArgumentError> {
-    let given = match value.reveal() {
+    let dictionary = match value.reveal() {
         Value::List(items) => {
             return items.iter().find_map(|item| find_unknown_option(module, path, item, options));
         }
@@ -42,47 +42,52 @@ fn find_unknown_option(
             .flat_map(|option| std::iter::once(&option.name).chain(option.aliases))
             .copied()
     };
-    let Some(key) = given.keys().find(|key| !names().any(|name| key.as_str() == Some(name))) else {
+    let Some(key) = dictionary.keys().find(|key| !names().any(|name| key.as_str() == Some(name)))
+    else {
         let nested_options = options.iter().filter(|option| !option.kind.options.is_empty());
-        let mut found = nested_options
-            .filter_map(|option| find(given, option).map(|(name, value)| (option, name, value)));
+        let mut found = nested_options.filter_map(|option| {
+            find(dictionary, option).map(|(name, value)| (option, name, value))
+        });
         return found.find_map(|(option, name, value)| {
             find_unknown_option(module, &format!("{path}.{name}"), value, option.kind.options)
         });
     };
     let key = key.to_string();
-    let mut known: Vec<&str> = options.iter().map(|option| option.name).collect();
-    let hint = nearest(&key, names()).map_or_else(
-        || format!("it takes: {}", known.join(", ")),
+    let mut supported: Vec<&str> = options.iter().map(|option| option.name).collect();
+    let hint = closest_match(&key, names()).map_or_else(
+        || format!("it takes: {}", supported.join(", ")),
         |suggestion| format!("did you mean `{suggestion}`?"),
     );
-    known.sort_unstable();
-    let known = known.join(", ");
+    supported.sort_unstable();
+    let supported = supported.join(", ");
     Some(ArgumentError {
         argument: None,
         message: format!("argument `{path}` of `{module}` has no option `{key}`"),
         hint: Some(hint),
         familiar: Some(format!(
-            "Unsupported parameters for ({module}) module: {path}.{key}. Supported parameters include: {known}."
+            "Unsupported parameters for ({module}) module: {path}.{key}. Supported parameters include: {supported}."
         )),
     })
 }
 
 /// Normalises an argument's value: declared suboptions get their canonical names and are coerced to
 /// their types. Other values are returned as they are.
-pub(super) fn typed<'v>(argument: &Argument, value: &'v Value) -> Result<Cow<'v, Value>, String> {
+pub(super) fn coerce_suboptions<'v>(
+    argument: &Argument,
+    value: &'v Value,
+) -> Result<Cow<'v, Value>, String> {
     if argument.kind.options.is_empty() {
         Ok(Cow::Borrowed(value))
     } else {
-        read(argument, value).map(Cow::Owned)
+        coerce(argument, value).map(Cow::Owned)
     }
 }
 
 /// Coerces a value, or each item of a list, to the argument's declared type.
-fn read(argument: &Argument, value: &Value) -> Result<Value, String> {
-    match argument.kind.lists {
+fn coerce(argument: &Argument, value: &Value) -> Result<Value, String> {
+    match argument.kind.list_depth {
         0 => coerce_single(argument, value),
-        _ => items(value, |item| coerce_single(argument, item)).map(Value::from),
+        _ => coerce_list(value, |item| coerce_single(argument, item)).map(Value::from),
     }
 }
 
@@ -90,9 +95,9 @@ fn read(argument: &Argument, value: &Value) -> Result<Value, String> {
 fn coerce_single(argument: &Argument, value: &Value) -> Result<Value, String> {
     let Argument { kind, choices, .. } = argument;
     if !choices.is_empty() {
-        return chosen(value, choices).map(|at| Value::str(choices[at]));
+        return choice_index(value, choices).map(|at| Value::str(choices[at]));
     }
-    Ok(match kind.word {
+    Ok(match kind.name {
         "boolean" => bool::from_value(value)?.into(),
         "integer" => i64::from_value(value)?.into(),
         "number" => f64::from_value(value)?.into(),
@@ -112,12 +117,12 @@ fn coerce_single(argument: &Argument, value: &Value) -> Result<Value, String> {
 
 /// Coerces a dictionary's suboptions to their types under their canonical names. Fails if a
 /// required one is missing.
-fn coerce_dictionary(options: &[Argument], given: &Map) -> Result<Value, String> {
+fn coerce_dictionary(options: &[Argument], dictionary: &Map) -> Result<Value, String> {
     let mut out = Map::default();
     for option in options {
-        match find(given, option) {
+        match find(dictionary, option) {
             Some((name, value)) => {
-                let value = read(option, value)
+                let value = coerce(option, value)
                     .map_err(|why| format!("has the option `{name}`, which {why}"))?;
                 out.insert(Value::str(option.name), value);
             }

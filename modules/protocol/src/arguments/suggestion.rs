@@ -1,11 +1,14 @@
 //! Suggests corrections for mistyped names.
 
 /// Returns the name in `candidates` that is closest to `misspelled`, if any is close enough.
-pub fn nearest<'a>(misspelled: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+pub fn closest_match<'a>(
+    misspelled: &str,
+    candidates: impl IntoIterator<Item = &'a str>,
+) -> Option<&'a str> {
     let with_distance = |name: &'a str| {
         Some((distance_up_to(1 + name.len().max(misspelled.len()) / 4, misspelled, name)?, name))
     };
-    known.into_iter().filter_map(with_distance).min_by_key(|(d, _)| *d).map(|(_, name)| name)
+    candidates.into_iter().filter_map(with_distance).min_by_key(|(d, _)| *d).map(|(_, name)| name)
 }
 
 /// Returns true if `wrong` is a single typo away from `name`: one letter added, removed or
@@ -26,12 +29,12 @@ fn distance_up_to(max_distance: usize, a: &str, b: &str) -> Option<usize> {
         .iter()
         .fold((0, 0), |(more, fewer), count| (more + count.max(&0), fewer - count.min(&0)));
     (more.max(fewer).unsigned_abs() <= max_distance)
-        .then(|| distance(a, b))
+        .then(|| edit_distance(a, b))
         .filter(|distance| *distance <= max_distance)
 }
 
 /// Damerau-Levenshtein distance (adjacent transpositions count once).
-fn distance(a: &str, b: &str) -> usize {
+fn edit_distance(a: &str, b: &str) -> usize {
     let (a, b): (Vec<char>, Vec<char>) = (a.chars().collect(), b.chars().collect());
     let mut rows = vec![(0..=b.len()).collect::<Vec<_>>()];
     for i in 1..=a.len() {
@@ -63,7 +66,7 @@ mod tests {
             for most in 0..4 {
                 assert_eq!(
                     distance_up_to(most, a, b),
-                    Some(distance(a, b)).filter(|found| *found <= most),
+                    Some(edit_distance(a, b)).filter(|found| *found <= most),
                     "{a} {b} {most}"
                 );
             }

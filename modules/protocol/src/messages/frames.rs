@@ -22,10 +22,10 @@ const COMPRESSED_FLAG: u32 = 1 << 31;
 const MIN_COMPRESSED_BYTES: usize = 4096;
 
 /// Writes one frame and flushes.
-pub fn write_frame<T: Serialize>(to: &mut impl Write, message: &T) -> io::Result<()> {
+pub fn write_frame<T: Serialize>(writer: &mut impl Write, message: &T) -> io::Result<()> {
     let bytes = encode(message)?;
-    to.write_all(&bytes)?;
-    to.flush()
+    writer.write_all(&bytes)?;
+    writer.flush()
 }
 
 /// Encodes a message as a frame, including its length prefix.
@@ -53,7 +53,7 @@ pub fn encode_with_capacity<T: Serialize>(message: &T, content: usize) -> io::Re
 
 /// Compresses a frame's message if that makes it smaller. Only the controller compresses, so the
 /// agent does not include a compressor.
-pub fn compressed(frame: Vec<u8>) -> Vec<u8> {
+pub fn compress_frame(frame: Vec<u8>) -> Vec<u8> {
     let message = frame.get(4..).unwrap_or_default();
     if message.len() < MIN_COMPRESSED_BYTES {
         return frame;
@@ -66,7 +66,7 @@ pub fn compressed(frame: Vec<u8>) -> Vec<u8> {
     }
 }
 
-fn decompressed(message: &[u8]) -> io::Result<Vec<u8>> {
+fn decompress(message: &[u8]) -> io::Result<Vec<u8>> {
     let size = zstd::zstd_safe::get_frame_content_size(message)
         .ok()
         .flatten()
@@ -79,9 +79,9 @@ fn decompressed(message: &[u8]) -> io::Result<Vec<u8>> {
 }
 
 /// Reads one frame; `None` at the end of the stream.
-pub fn read_frame<T: for<'de> Deserialize<'de>>(from: &mut impl Read) -> io::Result<Option<T>> {
+pub fn read_frame<T: for<'de> Deserialize<'de>>(reader: &mut impl Read) -> io::Result<Option<T>> {
     let mut length = [0; 4];
-    match from.read_exact(&mut length) {
+    match reader.read_exact(&mut length) {
         Err(e) if e.kind() == io::ErrorKind::UnexpectedEof => return Ok(None),
         other => other?,
     }
@@ -95,9 +95,9 @@ pub fn read_frame<T: for<'de> Deserialize<'de>>(from: &mut impl Read) -> io::Res
         ));
     }
     let mut bytes = vec![0; length];
-    from.read_exact(&mut bytes)?;
+    reader.read_exact(&mut bytes)?;
     if is_compressed {
-        bytes = decompressed(&bytes)?;
+        bytes = decompress(&bytes)?;
     }
     decode(&bytes).map(Some)
 }
@@ -149,10 +149,10 @@ mod tests {
             (0..MAX_CONTENT_CHUNK_BYTES).map(|_| noise()).collect(),
         ];
         for data in plain {
-            assert_eq!(compressed(blob(data.clone())), blob(data));
+            assert_eq!(compress_frame(blob(data.clone())), blob(data));
         }
         let data = "a line\n".repeat(MAX_CONTENT_CHUNK_BYTES / 7).into_bytes();
-        let mut frames = compressed(blob(data.clone()));
+        let mut frames = compress_frame(blob(data.clone()));
         assert!(frames.len() < data.len() / 100, "{}", frames.len());
         frames.extend(encode(&ToAgent::Stop).expect("encoded"));
         let mut from = frames.as_slice();

@@ -1,8 +1,8 @@
 //! The controller's request to run a module.
 
 use super::{PendingHandler, bytes};
-use crate::change::Named;
-use crate::ledger::{Record, Resource, Task};
+use crate::change::ResourcePattern;
+use crate::ledger::{Resource, Task, TaskMetadata};
 use crate::value::Map;
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
@@ -50,7 +50,7 @@ pub struct Request {
     pub owes: Vec<PendingHandler>,
     /// The task's details for the ledger; `None` if it is not recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub record: Option<Record>,
+    pub record: Option<TaskMetadata>,
     /// True if its arguments contain a secret, which makes the files that it writes secret too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub secret: bool,
@@ -64,7 +64,7 @@ pub struct Request {
     pub remembered: bool,
     /// A task to undo, instead of running a module.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub undo: Option<Box<Undo>>,
+    pub undo: Option<Box<UndoRequest>>,
     /// Its position in the queue; `None` for a request that is never refused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub turn: Option<QueuePosition>,
@@ -78,11 +78,11 @@ pub struct Request {
     /// The targeted resources. A task that manages none of them is only planned, not applied.
     /// `None` targets everything.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub only: Option<Vec<Named>>,
+    pub only: Option<Vec<ResourcePattern>>,
     /// Identifies the step in the host's journal, so that the run can be resumed; `None` if it is
     /// not journalled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub step: Option<Box<Step>>,
+    pub step: Option<Box<JournalStep>>,
     /// In a plan: set if [`crate::value::UNKNOWN_PLACEHOLDER`] replaces some values in the
     /// arguments, and describes what they depend on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -134,7 +134,7 @@ pub struct RollbackTimer {
 
 /// A step of a run that changes hosts.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Step {
+pub struct JournalStep {
     /// The run under which it is journalled: this run, or the one that it resumes.
     pub run: String,
     /// The project.
@@ -154,7 +154,7 @@ pub struct Step {
 
 /// A task to undo.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Undo {
+pub struct UndoRequest {
     /// The task.
     pub task: Task,
     /// The files of all tasks that are removed along with it.

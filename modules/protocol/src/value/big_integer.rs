@@ -22,7 +22,7 @@ fn is_decimal(text: &str) -> bool {
 
 impl Value {
     /// Parses a decimal integer of any size; `None` if `decimal` is not one.
-    pub fn integer(decimal: &str) -> Option<Value> {
+    pub fn parse_integer(decimal: &str) -> Option<Value> {
         if let Ok(small) = decimal.parse() {
             return Some(Value::Int(small));
         }
@@ -30,13 +30,13 @@ impl Value {
             return None;
         }
         let digits: Arc<str> = decimal.into();
-        let mut known = BIG_INTEGERS.lock().unwrap_or_else(PoisonError::into_inner);
-        if known.len() == known.capacity() {
-            known.retain(|_, digits| digits.strong_count() > 0);
-            let live = known.len();
-            known.reserve(live);
+        let mut registry = BIG_INTEGERS.lock().unwrap_or_else(PoisonError::into_inner);
+        if registry.len() == registry.capacity() {
+            registry.retain(|_, digits| digits.strong_count() > 0);
+            let live = registry.len();
+            registry.reserve(live);
         }
-        known.insert(digits.as_ptr().addr(), Arc::downgrade(&digits));
+        registry.insert(digits.as_ptr().addr(), Arc::downgrade(&digits));
         Some(Value::Str(digits))
     }
 
@@ -62,7 +62,7 @@ mod tests {
 
     #[test]
     fn a_big_integer_differs_from_a_string_of_the_same_digits() {
-        let both = Value::list([Value::integer(DIGITS).unwrap(), Value::str(DIGITS)]);
+        let both = Value::list([Value::parse_integer(DIGITS).unwrap(), Value::str(DIGITS)]);
         let over_the_wire: Value =
             rmp_serde::from_slice(&rmp_serde::to_vec_named(&both).unwrap()).unwrap();
         let from_json = Value::parse_json(&format!("[{DIGITS}, \"{DIGITS}\"]")).unwrap();
@@ -73,15 +73,15 @@ mod tests {
 
     #[test]
     fn only_decimal_integers_are_accepted() {
-        assert!(matches!(Value::integer("-12"), Some(Value::Int(-12))));
+        assert!(matches!(Value::parse_integer("-12"), Some(Value::Int(-12))));
         for text in ["", "-", "1.5", "0123456789012345678901234567890", "12345678901234567890x"] {
-            assert_eq!(Value::integer(text), None, "{text}");
+            assert_eq!(Value::parse_integer(text), None, "{text}");
         }
     }
 
     #[test]
     fn dropped_integers_are_forgotten() {
-        (0..100_000).for_each(|_| drop(Value::integer(DIGITS)));
+        (0..100_000).for_each(|_| drop(Value::parse_integer(DIGITS)));
         assert!(BIG_INTEGERS.lock().unwrap().len() < 1000);
     }
 }

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 ///
 /// # Errors
 /// The text is not valid JSON.
-pub fn json(text: &str) -> Result<serde_json::Value, serde_json::Error> {
+pub fn parse_json_lossless(text: &str) -> Result<serde_json::Value, serde_json::Error> {
     serde_json::from_str(&quote_big_integers(text, ""))
 }
 
@@ -26,7 +26,7 @@ fn restore_integers(value: &Value) -> Value {
     match value {
         Value::Str(text) => text.strip_prefix(INTEGER_TAG).map_or_else(
             || value.clone(),
-            |digits| Value::integer(digits).unwrap_or(digits.into()),
+            |digits| Value::parse_integer(digits).unwrap_or(digits.into()),
         ),
         Value::List(items) => Value::list(items.iter().map(restore_integers)),
         Value::Map(map) => map

@@ -8,12 +8,12 @@ use std::fmt;
 use std::sync::Arc;
 
 /// Keys that mark unknown and secret values on the wire. No key in a playbook starts with NUL.
-const UNKNOWN: &str = "\0unknown";
-const SECRET: &str = "\0secret";
+const UNKNOWN_KEY: &str = "\0unknown";
+const SECRET_KEY: &str = "\0secret";
 /// The key of a secret's displayable form. It precedes the secret's key.
-const SHOWN: &str = "\0shown";
+const REDACTED_FORM_KEY: &str = "\0shown";
 /// The key that marks the digits of an integer beyond 64 bits.
-const INTEGER: &str = "\0integer";
+const INTEGER_KEY: &str = "\0integer";
 
 impl Serialize for Value {
     fn serialize<S: Serializer>(&self, s: S) -> Result<S::Ok, S::Error> {
@@ -24,7 +24,7 @@ impl Serialize for Value {
             Value::Float(f) => s.serialize_f64(*f),
             Value::Str(digits) if !s.is_human_readable() && self.as_big_integer().is_some() => {
                 let mut map = s.serialize_map(Some(1))?;
-                map.serialize_entry(INTEGER, digits.as_ref())?;
+                map.serialize_entry(INTEGER_KEY, digits.as_ref())?;
                 map.end()
             }
             Value::Str(t) => s.serialize_str(t),
@@ -44,17 +44,18 @@ impl Serialize for Value {
             }
             Value::Unknown(what) => {
                 let mut map = s.serialize_map(Some(1))?;
-                map.serialize_entry(UNKNOWN, what.as_ref())?;
+                map.serialize_entry(UNKNOWN_KEY, what.as_ref())?;
                 map.end()
             }
             // Human-readable formats are output, not the wire, so secrets are redacted.
             Value::Secret(_) if s.is_human_readable() => s.serialize_str("(sensitive)"),
             Value::Secret(v) => {
-                let mut map = s.serialize_map(Some(1 + usize::from(v.shown().is_some())))?;
-                if let Some(shown) = v.shown() {
-                    map.serialize_entry(SHOWN, shown.as_ref())?;
+                let mut map =
+                    s.serialize_map(Some(1 + usize::from(v.redacted_form().is_some())))?;
+                if let Some(redacted_form) = v.redacted_form() {
+                    map.serialize_entry(REDACTED_FORM_KEY, redacted_form.as_ref())?;
                 }
-                map.serialize_entry(SECRET, v.reveal())?;
+                map.serialize_entry(SECRET_KEY, v.reveal())?;
                 map.end()
             }
         }
@@ -94,7 +95,7 @@ impl<'de> Deserialize<'de> for Value {
                 Ok(Value::str(s))
             }
             fn visit_bytes<E: de::Error>(self, b: &[u8]) -> Result<Value, E> {
-                Ok(Value::str(crate::byte_text::lossless(b)))
+                Ok(Value::str(crate::byte_text::decode_lossless(b)))
             }
             fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Value, A::Error> {
                 let mut items = Vec::new();
@@ -104,17 +105,19 @@ impl<'de> Deserialize<'de> for Value {
                 Ok(Value::list(items))
             }
             fn visit_map<A: MapAccess<'de>>(self, mut access: A) -> Result<Value, A::Error> {
-                let (mut map, mut shown) = (Map::default(), None);
+                let (mut map, mut redacted_form) = (Map::default(), None);
                 while let Some((k, v)) = access.next_entry::<Value, Value>()? {
                     match k.as_str() {
-                        Some(UNKNOWN) => return Ok(Value::unknown(v.as_str().unwrap_or_default())),
-                        Some(INTEGER) => {
-                            return Ok(v.as_str().and_then(Value::integer).unwrap_or(v));
+                        Some(UNKNOWN_KEY) => {
+                            return Ok(Value::unknown(v.as_str().unwrap_or_default()));
                         }
-                        Some(SHOWN) => shown = Some(v),
-                        Some(SECRET) => {
-                            return Ok(match shown.as_ref().and_then(Value::as_str) {
-                                Some(shown) => v.into_secret_shown_as(shown),
+                        Some(INTEGER_KEY) => {
+                            return Ok(v.as_str().and_then(Value::parse_integer).unwrap_or(v));
+                        }
+                        Some(REDACTED_FORM_KEY) => redacted_form = Some(v),
+                        Some(SECRET_KEY) => {
+                            return Ok(match redacted_form.as_ref().and_then(Value::as_str) {
+                                Some(redacted_form) => v.into_secret_shown_as(redacted_form),
                                 None => v.into_secret(),
                             });
                         }

@@ -2,14 +2,14 @@
 
 use contract::{arguments, module};
 use host::Host;
-use host::clients::http::without_password;
+use host::clients::http::without_credentials;
 use host::files::edit::lines;
 use host::files::edit::lines::Lines;
 use host::files::encoding;
-use host::files::{Content, Desired, Entry, Mode};
+use host::files::{Content, DesiredPath, Entry, Mode};
 use host::formats::authorized_keys::Key;
-use host::ledger::{Part, PartKind};
-use protocol::arguments::Nullable;
+use host::ledger::{FilePart, FilePartKind};
+use protocol::arguments::NullableString;
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
@@ -25,7 +25,7 @@ arguments! {
         user: String,
         /// Public keys, one per line, or a URL that the host downloads them from. If `null`, the
         /// task does nothing.
-        key: Nullable,
+        key: NullableString,
         /// The file to edit instead of `~/.ssh/authorized_keys`.
         path: Option<String>,
         /// If true, create the file's directory and set its owner and permissions.
@@ -65,7 +65,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let is_url =
         ["http://", "https://", "file://"].iter().any(|scheme| args.key.starts_with(scheme));
     let key_text = match is_url {
-        true => encoding::lossless(&host.download_from(args.key.trim_end(), args.validate_certs)?),
+        true => encoding::decode_lossless(
+            &host.download_with_tls_option(args.key.trim_end(), args.validate_certs)?,
+        ),
         false => args.key.to_string(),
     };
     let lines = key_text.lines().map(str::trim).filter(|l| !l.is_empty() && !l.starts_with('#'));
@@ -83,36 +85,36 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     host.files().refuse_unsafe_symlink(&file)?;
     let before = host.files().read(&file)?;
-    let existing = Lines::of(before.as_deref().unwrap_or_default());
+    let existing = Lines::from_bytes(before.as_deref().unwrap_or_default());
     let has_no_keys = keys.is_empty() && args.state == State::Present;
     // Roles pass an empty list for users who have no key, so that is allowed. But a URL without
     // keys is the wrong URL, and an empty list must not lock anyone out.
     if has_no_keys
         && (is_url || args.exclusive && existing.texts().any(|line| Key::parse(line).is_some()))
     {
-        let from = if is_url {
-            format!("the response from {} contains", without_password(args.key.trim_end()))
+        let subject = if is_url {
+            format!("the response from {} contains", without_credentials(args.key.trim_end()))
         } else {
             "argument `key` of `authorized_key` contains".into()
         };
-        return Err(Failure::new(format!("{from} no key, but `state: present` requires one"))
+        return Err(Failure::new(format!("{subject} no key, but `state: present` requires one"))
             .hint("is the list of keys empty? To remove keys, name them with `state: absent`")
             .into());
     }
-    let text = existing.whole();
+    let text = existing.to_text();
     for key in keys.iter().filter(|_| args.state == State::Present) {
         let name = if key.comment.is_empty() { &key.content } else { &key.comment };
         host.declare_part(
             &file,
             &text,
-            &Part::new(PartKind::SshKey, &key.content, "SSH key", name),
+            &FilePart::new(FilePartKind::SshKey, &key.content, "SSH key", name),
         )?;
     }
-    let after = edit(existing.clone(), &keys, args.state == State::Present, args.exclusive)?;
+    let after = edit_keys(existing.clone(), &keys, args.state == State::Present, args.exclusive)?;
     if after != existing || (args.state == State::Present && before.is_none()) {
         let group = host.accounts().primary_group_of(&user);
-        let group = host.names().group_id(&group)?.map(|_| group);
-        write_keys_file(args, group, host, &file, before.is_none(), after.bytes())?;
+        let group = host.account_lookup().group_id(&group)?.map(|_| group);
+        write_keys_file(args, group, host, &file, before.is_none(), after.to_bytes())?;
     }
     let string_or_null = |text: &Option<String>| text.as_deref().map_or(Value::Null, Value::str);
     let outcome = Outcome::new()
@@ -128,7 +130,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("manage_dir", args.manage_dir)
         .with("validate_certs", args.validate_certs);
     // Add the file attributes that every module with a `path` returns.
-    if args.path.is_some() { host.describe(&file, outcome) } else { Ok(outcome) }
+    if args.path.is_some() { host.with_path_info(&file, outcome) } else { Ok(outcome) }
 }
 
 /// Writes the keys file and, with `manage_dir`, creates its directory. Sets the owner and mode 0600
@@ -141,25 +143,27 @@ fn write_keys_file(
     is_new: bool,
     text: Vec<u8>,
 ) -> Result<(), ModuleError> {
-    let with_ownership = |entry: Entry, mode: u32| Desired {
+    let with_ownership = |entry: Entry, mode: u32| DesiredPath {
         entry: Some(entry),
         owner: Some(args.user.clone()),
         group: group.clone(),
         mode: Some(Mode::Bits(mode)),
         follow: args.follow,
-        ..Desired::default()
+        ..DesiredPath::default()
     };
     if args.manage_dir
         && let Some(dir) = file.parent()
     {
-        host.files()
-            .converge(dir, &Desired { follow: true, ..with_ownership(Entry::Directory, 0o700) })?;
+        host.files().converge(
+            dir,
+            &DesiredPath { follow: true, ..with_ownership(Entry::Directory, 0o700) },
+        )?;
     }
     let content = Entry::File(Content::of(text));
     let desired = if is_new || args.manage_dir {
         with_ownership(content, 0o600)
     } else {
-        Desired { entry: Some(content), follow: args.follow, ..Desired::default() }
+        DesiredPath { entry: Some(content), follow: args.follow, ..DesiredPath::default() }
     };
     host.files().converge(&PathBuf::from(file), &desired).map(|_| ())
 }
@@ -178,12 +182,12 @@ fn parse_key(line: &str, args: &Args) -> Result<Key, ModuleError> {
         key.comment = comment.trim().to_string();
     }
     // Reject line breaks, which would inject another key.
-    lines::one(&key.options)?;
-    lines::one(&key.comment)?;
+    lines::require_single_line(&key.options)?;
+    lines::require_single_line(&key.comment)?;
     // sshd uses the first thing that looks like a key and treats the rest as its comment.
-    match Key::parse(&key.text()).as_ref() == Some(&key) {
+    match Key::parse(&key.to_line()).as_ref() == Some(&key) {
         true => Ok(key),
-        false => Err(lines::refused(
+        false => Err(lines::invalid_value_error(
             &key.options,
             "must not contain unquoted whitespace: the text after it would be read as the key",
         )),
@@ -201,7 +205,7 @@ fn deduplicate(mut keys: Vec<Key>) -> Vec<Key> {
 
 /// Returns the file's lines with `keys` added or updated if `present`, else removed. With `present`
 /// and `exclusive`, all other keys are removed.
-fn edit(
+fn edit_keys(
     mut lines: Lines,
     keys: &[Key],
     present: bool,
@@ -224,7 +228,7 @@ fn edit(
         is_kept
     });
     for key in keys_to_add.into_iter().filter(|_| present) {
-        lines.push(&key.text())?;
+        lines.push(&key.to_line())?;
     }
     Ok(lines)
 }
@@ -241,7 +245,7 @@ mod tests {
     }
 
     fn edit(text: &str, keys: &[Key], present: bool, exclusive: bool) -> String {
-        super::edit(Lines::read(text), keys, present, exclusive).unwrap().whole()
+        super::edit_keys(Lines::parse(text), keys, present, exclusive).unwrap().to_text()
     }
 
     #[test]
@@ -254,7 +258,7 @@ mod tests {
         for _ in 0..5000 {
             let line = rng.text(&pieces, 12);
             if let Some(key) = Key::parse(&line) {
-                assert_eq!(Key::parse(&key.text()), Some(key), "{line:?}");
+                assert_eq!(Key::parse(&key.to_line()), Some(key), "{line:?}");
             }
         }
     }
@@ -276,7 +280,7 @@ mod tests {
 
     #[test]
     fn file_with_the_keys_is_unchanged() {
-        let mut bench = contract::test_support::Bench::new();
+        let mut bench = contract::test_support::ModuleHarness::new();
         bench.write("k", "ssh-rsa AAA me\n");
         bench.write("other.pub", "ssh-rsa CCC they\n");
         let address = format!("file://{}", bench.path("other.pub").display());
@@ -286,7 +290,7 @@ mod tests {
         };
         assert_eq!((changed("ssh-rsa AAA me"), changed("ssh-rsa BBB you")), (0, 1));
         assert_eq!((changed(&address), changed(&address)), (1, 0), "a file of the host");
-        let reason = bench.failure(
+        let reason = bench.expect_failure(
             &MODULE,
             serde_json::json!({"user": "root", "key": "http://127.0.0.1:9/keys"}),
         );
@@ -320,7 +324,7 @@ mod tests {
 
     #[test]
     fn empty_key_list_cannot_lock_out_users() {
-        let mut bench = contract::test_support::Bench::new();
+        let mut bench = contract::test_support::ModuleHarness::new();
         bench.write("k", "ssh-rsa AAA me\n");
         bench.write("none.pub", "# nobody\n\n");
         let file = format!("file://{}", bench.path("none.pub").display());
@@ -328,7 +332,7 @@ mod tests {
             for exclusive in [true, false] {
                 let given = serde_json::json!({"user": "root", "path": "/scratch/k", "key": key, "exclusive": exclusive, "manage_dir": false});
                 match exclusive || !matches!(key, "" | "\n" | "# nobody") {
-                    true => _ = bench.failure(&MODULE, given),
+                    true => _ = bench.expect_failure(&MODULE, given),
                     false => assert_eq!(
                         bench.apply(&MODULE, given).1.len(),
                         0,
@@ -346,7 +350,7 @@ mod tests {
 
     #[test]
     fn options_and_comments_add_no_key() {
-        let mut bench = contract::test_support::Bench::new();
+        let mut bench = contract::test_support::ModuleHarness::new();
         for (argument, value) in [
             ("key_options", "no-pty\nssh-rsa BBB you"),
             ("key_options", "no-pty ssh-rsa BBB you"),
@@ -355,7 +359,7 @@ mod tests {
         ] {
             let mut given = serde_json::json!({"user": "root", "path": "/scratch/k", "key": "ssh-rsa AAA me", "manage_dir": false});
             given[argument] = value.into();
-            let reason = bench.failure(&MODULE, given);
+            let reason = bench.expect_failure(&MODULE, given);
             assert!(
                 reason.starts_with(&format!("argument `{argument}` of `authorized_key` ")),
                 "{reason}"
@@ -367,7 +371,7 @@ mod tests {
     #[test]
     fn links_are_followed_or_replaced() {
         for follow in [true, false] {
-            let mut bench = contract::test_support::Bench::new();
+            let mut bench = contract::test_support::ModuleHarness::new();
             bench.write("real", "ssh-rsa AAA me\n");
             std::os::unix::fs::symlink(bench.path("real"), bench.path("link")).unwrap();
             let given = serde_json::json!({
@@ -381,13 +385,13 @@ mod tests {
 
     #[test]
     fn returns_the_key_as_given() {
-        let mut bench = contract::test_support::Bench::new();
+        let mut bench = contract::test_support::ModuleHarness::new();
         bench.write("me.pub", "ssh-rsa AAA me\n");
         let url = format!("file://{}\n", bench.path("me.pub").display());
         for key in ["ssh-rsa AAA me\n", url.as_str()] {
             let given = serde_json::json!({"user": "root\n", "path": "/scratch/k", "key": key, "manage_dir": false});
             let (outcome, _) = bench.apply(&MODULE, given);
-            assert_eq!(contract::test_support::returned(&outcome, "key"), key);
+            assert_eq!(contract::test_support::return_value_text(&outcome, "key"), key);
             assert_eq!(bench.read("k").as_deref(), Some("ssh-rsa AAA me\n"));
         }
     }

@@ -5,8 +5,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use contract::{arguments, module};
 use host::files::Content;
-use host::files::edit::lines::{field, one};
-use host::ledger::{Part, PartKind};
+use host::files::edit::lines::{require_single_field, require_single_line};
+use host::ledger::{FilePart, FilePartKind};
 use host::{Command, Host};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -53,13 +53,13 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    if args.state != State::Absent && field(&args.name, |c| c == ':')?.is_empty() {
+    if args.state != State::Absent && require_single_field(&args.name, |c| c == ':')?.is_empty() {
         return Err(ModuleError::failed("the name of a user cannot be empty"));
     }
-    let path = host.resolve(&args.path)?;
+    let path = host.follow_symlink(&args.path)?;
     let exists = host.files().stat_followed(&path)?.is_some();
-    let shown = args.path.display();
-    let mut lines = host.lines(&path)?;
+    let display_path = args.path.display();
+    let mut lines = host.read_lines(&path)?;
     let found = lines.texts().enumerate().find_map(|(at, line)| {
         Some((at, line.split_once(':').filter(|(user, _)| *user == args.name)?.1))
     });
@@ -67,8 +67,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state == State::Absent {
         if !exists {
             return Ok(Outcome::new()
-                .with("msg", format!("{shown} not present"))
-                .warn(format!("{shown} does not exist")));
+                .with("msg", format!("{display_path} not present"))
+                .warn(format!("{display_path} does not exist")));
         }
         lines.retain(|line| line.split_once(':').is_none_or(|(user, _)| user != args.name));
         let msg = if existing.is_some() {
@@ -76,31 +76,33 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         } else {
             format!("{} not present", args.name)
         };
-        host.edit(&path, Content::of(lines.bytes()), args.desired(), false, None)?;
+        host.write_file(&path, Content::of(lines.to_bytes()), args.desired(), false, None)?;
         return Ok(Outcome::new().with("msg", msg));
     }
     if !exists && !args.create {
-        return Err(Failure::new(format!("Destination {shown} does not exist")).into());
+        return Err(Failure::new(format!("Destination {display_path} does not exist")).into());
     }
     host.declare_part(
         &path,
-        &lines.whole(),
-        &Part::new(PartKind::Password, &args.name, "password of", &args.name),
+        &lines.to_text(),
+        &FilePart::new(FilePartKind::Password, &args.name, "password of", &args.name),
     )?;
     let msg = match (&args.password, &existing) {
         (None, None) => {
             return Err(Failure::new("password is required when adding a new user").into());
         }
         (None, Some(_)) => format!("{} already present", args.name),
-        (Some(password), Some((_, hash))) if password_matches(one(password)?, hash, host)? => {
+        (Some(password), Some((_, hash)))
+            if password_matches(require_single_line(password)?, hash, host)? =>
+        {
             format!("{} already present", args.name)
         }
         (Some(password), _) => {
             // Servers read a plaintext password only up to the first colon.
             let password = if args.hash_scheme == Scheme::Plaintext {
-                field(password, |c| c == ':')?
+                require_single_field(password, |c| c == ':')?
             } else {
-                one(password)?
+                require_single_line(password)?
             };
             let hash = hash_password(
                 args.hash_scheme,
@@ -122,7 +124,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     // Keep the password hashes out of plans and diffs.
     host.with_hidden_content("(users with hashes of their passwords)", |host| {
-        host.edit(&path, Content::of(lines.bytes()), args.desired(), false, None)
+        host.write_file(&path, Content::of(lines.to_bytes()), args.desired(), false, None)
     })?;
     Ok(Outcome::new().with("msg", msg))
 }
@@ -169,7 +171,7 @@ fn openssl_passwd(
     host: &mut Host,
 ) -> Result<String, ModuleError> {
     if !host.has_program("openssl") {
-        return Err(host.missing_program(
+        return Err(host.missing_program_error(
             "openssl",
             "install the package `openssl`, or choose `hash_scheme: ldap_sha1`",
         ));
@@ -178,7 +180,12 @@ fn openssl_passwd(
         stdin: Some(format!("{password}\n").into_bytes()),
         ..Command::new(["openssl", "passwd", flag, "-salt", salt, "-stdin"])
     };
-    Ok(host.query(&command)?.require("cannot hash the password")?.text().trim().to_string())
+    Ok(host
+        .query(&command)?
+        .require_success("cannot hash the password")?
+        .stdout_text()
+        .trim()
+        .to_string())
 }
 
 /// Returns true if `hash`, taken from the file, matches `password`.
@@ -200,12 +207,12 @@ fn password_matches(password: &str, hash: &str, host: &mut Host) -> Result<bool,
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     #[test]
     fn users_and_passwords() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let given = |user: &str, password: &str, scheme: &str| json!({"path": "/scratch/p", "name": user, "password": password, "hash_scheme": scheme});
         for (n, scheme) in
             ["apr_md5_crypt", "sha256_crypt", "ldap_sha1", "plaintext"].iter().enumerate()
@@ -235,17 +242,18 @@ mod tests {
         assert!(!bench.read("p").unwrap().contains("u1:"));
         assert!(
             bench
-                .failure(&MODULE, json!({"path": "/scratch/p", "name": "new"}))
+                .expect_failure(&MODULE, json!({"path": "/scratch/p", "name": "new"}))
                 .contains("password is required")
         );
         assert!(
             bench
-                .failure(
+                .expect_failure(
                     &MODULE,
                     json!({"path": "/scratch/none", "name": "a", "password": "b", "create": false})
                 )
                 .contains("does not exist")
         );
-        bench.failure(&MODULE, json!({"path": "/scratch/p", "name": "a:b", "password": "b"}));
+        bench
+            .expect_failure(&MODULE, json!({"path": "/scratch/p", "name": "a:b", "password": "b"}));
     }
 }

@@ -4,7 +4,7 @@ use crate::files::edit::lineinfile::create_parents;
 use contract::{arguments, module};
 use host::Host;
 use host::files::Content;
-use host::files::edit::lines::{Lines, one, word};
+use host::files::edit::lines::{Lines, require_single_line, require_single_word};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::PathBuf;
@@ -75,25 +75,28 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ))
         .into());
     }
-    let path = host.resolve(&args.dest)?;
+    let path = host.follow_symlink(&args.dest)?;
     if host.files().stat_followed(&path)?.is_none() {
         create_parents(host, &path)?;
     }
-    let mut lines = host.lines(&path)?;
-    let msg = edit(args, &mut lines)?;
+    let mut lines = host.read_lines(&path)?;
+    let msg = set_limit(args, &mut lines)?;
     let backup_path =
-        host.edit(&path, Content::of(lines.bytes()), args.desired(), args.backup, None)?;
+        host.write_file(&path, Content::of(lines.to_bytes()), args.desired(), args.backup, None)?;
     let outcome = Outcome::new().with("msg", msg + "\n");
-    Ok(host.with_copy(outcome, backup_path))
+    Ok(host.with_backup_file(outcome, backup_path))
 }
 
 /// Sets the task's limit in the file's lines, removing duplicates, and returns the resulting line.
-fn edit(args: &Args, lines: &mut Lines) -> Result<String, ModuleError> {
+fn set_limit(args: &Args, lines: &mut Lines) -> Result<String, ModuleError> {
     let (domain, kind, item) =
-        (word(&args.domain)?, args.limit_type.word(), args.limit_item.word());
-    word(&args.value)?;
-    let comment =
-        if args.comment.is_empty() { String::new() } else { format!("\t#{}", one(&args.comment)?) };
+        (require_single_word(&args.domain)?, args.limit_type.word(), args.limit_item.word());
+    require_single_word(&args.value)?;
+    let comment = if args.comment.is_empty() {
+        String::new()
+    } else {
+        format!("\t#{}", require_single_line(&args.comment)?)
+    };
     let line = |value: &str| format!("{domain}\t{kind}\t{item}\t{value}{comment}");
     let (mut result_line, mut at) = (None, 0);
     while let Some(old) = lines.text(at) {
@@ -151,23 +154,23 @@ fn value_to_write<'a>(args: &'a Args, existing: &'a str) -> &'a str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::merged;
+    use contract::test_support::merge_arguments;
     use protocol::arguments::Arguments;
     use protocol::value::Value;
     use serde_json::json;
 
     fn edit(more: serde_json::Value, text: &str) -> String {
-        let given = merged(
+        let given = merge_arguments(
             json!({"domain": "app", "limit_type": "-", "limit_item": "nofile", "value": "100"}),
             &more,
         );
-        let mut lines = Lines::read(text);
-        super::edit(
+        let mut lines = Lines::parse(text);
+        super::set_limit(
             &Args::parse("pam_limits", Value::from_json(&given).as_map().unwrap()).unwrap(),
             &mut lines,
         )
         .unwrap();
-        lines.whole()
+        lines.to_text()
     }
 
     #[test]

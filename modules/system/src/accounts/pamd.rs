@@ -3,9 +3,9 @@
 use crate::files::edit::lineinfile::{read_text, split_lines};
 use contract::{arguments, module};
 use host::Host;
-use host::files::edit::lines::{bare, one};
+use host::files::edit::lines::{require_single_line, strip_line_ending};
 use host::files::encoding;
-use host::files::{Content, Desired};
+use host::files::{Content, DesiredPath};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::PathBuf;
@@ -107,7 +107,7 @@ impl Rule {
     /// Formats the rule as a line that ends with `line_ending`. Fails if it would be parsed back as
     /// a different rule.
     fn to_checked_line(&self, line_ending: &str) -> Result<String, ModuleError> {
-        let line = one(&self.to_line())?.to_string();
+        let line = require_single_line(&self.to_line())?.to_string();
         match Rule::parse(&line).as_ref() == Some(self) {
             true => Ok(line + line_ending),
             false => {
@@ -161,24 +161,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             missing.join(", ")
         )));
     }
-    let shown = args.path.join(&args.name);
-    let path = host.resolve(&shown)?;
-    let Some(before) = read_text(host, &path, &shown, "utf-8")? else {
+    let requested_path = args.path.join(&args.name);
+    let path = host.follow_symlink(&requested_path)?;
+    let Some(before) = read_text(host, &path, &requested_path, "utf-8")? else {
         return Err(Failure::new(format!(
             "Unable to open/read PAM module file {}: there is no such file",
-            shown.display()
+            requested_path.display()
         ))
         .into());
     };
     let (after, count) = edit_rules(args, &before)?;
-    let backup_path = host.edit(
+    let backup_path = host.write_file(
         &path,
-        Content::of(encoding::restored(&after)),
-        Desired::default(),
+        Content::of(encoding::to_raw_bytes(&after)),
+        DesiredPath::default(),
         args.backup,
         None,
     )?;
-    let backup_path = backup_path.map_or_else(|| "".into(), |copy| host.copy_name(&copy));
+    let backup_path = backup_path.map_or_else(|| "".into(), |copy| host.backup_file_value(&copy));
     Ok(Outcome::new().with("change_count", count as i64).with("backupdest", backup_path))
 }
 
@@ -186,7 +186,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 fn logical_lines(text: &str) -> Vec<String> {
     let mut all: Vec<String> = Vec::new();
     for line in split_lines(text) {
-        match all.last_mut().filter(|last| bare(last).ends_with('\\')) {
+        match all.last_mut().filter(|last| strip_line_ending(last).ends_with('\\')) {
             Some(last) => last.push_str(&line),
             None => all.push(line),
         }
@@ -196,7 +196,10 @@ fn logical_lines(text: &str) -> Vec<String> {
 
 /// Returns the edited file content and the number of rules changed.
 fn edit_rules(args: &Args, text: &str) -> Result<(String, usize), ModuleError> {
-    args.module_arguments.iter().flatten().try_for_each(|text| one(text).map(drop))?;
+    args.module_arguments
+        .iter()
+        .flatten()
+        .try_for_each(|text| require_single_line(text).map(drop))?;
     let task_arguments: Vec<String> =
         args.module_arguments.iter().flatten().flat_map(|text| split_words(text)).collect();
     // Always end lines with LF: PAM treats a carriage return as part of the last word.
@@ -288,7 +291,7 @@ fn apply_state(args: &Args, rule: &Rule, task_arguments: &[String]) -> Rule {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged, returned};
+    use contract::test_support::{ModuleHarness, merge_arguments, return_value_text};
     use serde_json::json;
 
     const FILE: &str = "#%PAM-1.0\nauth        required      pam_env.so\nauth\tsufficient pam_unix.so nullok try_first_pass # why\n\
@@ -350,9 +353,9 @@ mod tests {
             ),
             (json!({"module_path": "none.so", "new_control": "required"}), "", "", "0"),
         ] {
-            let mut bench = Bench::new();
+            let mut bench = ModuleHarness::new();
             bench.write("f", FILE);
-            let given = merged(
+            let given = merge_arguments(
                 json!({"path": "/scratch", "name": "f", "type": "auth", "control": "sufficient", "module_path": "pam_unix.so"}),
                 &args,
             );
@@ -362,7 +365,7 @@ mod tests {
                 None => bench.assert_converges(&MODULE, given),
             };
             assert_eq!(
-                (bench.read("f").unwrap(), returned(&outcome, "change_count")),
+                (bench.read("f").unwrap(), return_value_text(&outcome, "change_count")),
                 (FILE.replacen(old, new, 1), count.into()),
                 "{args}"
             );
@@ -371,14 +374,14 @@ mod tests {
 
     #[test]
     fn rules_are_inserted_next_to_others() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("f", FILE);
         let of = |state: &str, module: &str| {
             json!({"path": "/scratch", "name": "f", "type": "auth", "control": "sufficient", "module_path": "pam_unix.so", "state": state,
                    "new_type": "auth", "new_control": "required", "new_module_path": module, "module_arguments": "x y", "backup": true})
         };
         let (outcome, _) = bench.assert_converges(&MODULE, of("before", "pam_a.so"));
-        assert!(returned(&outcome, "backupdest").contains("/f."));
+        assert!(return_value_text(&outcome, "backupdest").contains("/f."));
         bench.assert_converges(&MODULE, of("after", "pam_b.so"));
         let text = bench.read("f").unwrap();
         assert!(
@@ -387,7 +390,7 @@ mod tests {
         );
         assert!(text.contains("# why\nauth       required pam_b.so x y\npassword"), "{text}");
         assert_eq!(bench.apply(&MODULE, of("before", "pam_a.so")).1, []);
-        let missing = bench.failure(
+        let missing = bench.expect_failure(
             &MODULE,
             json!({"path": "/scratch", "name": "f", "type": "auth", "control": "a", "module_path": "b", "state": "after"}),
         );
@@ -395,7 +398,7 @@ mod tests {
             missing,
             "state is after but all of the following are missing: new_control, new_module_path, new_type"
         );
-        let none = bench.failure(&MODULE, json!({"path": "/scratch", "name": "none", "type": "auth", "control": "a", "module_path": "b"}));
+        let none = bench.expect_failure(&MODULE, json!({"path": "/scratch", "name": "none", "type": "auth", "control": "a", "module_path": "b"}));
         assert!(none.starts_with("Unable to open/read PAM module file"), "{none}");
     }
 }

@@ -3,8 +3,8 @@
 use crate::added_arguments::module_with_added_arguments;
 use contract::arguments;
 use host::Host;
-use host::files::edit::lines::{one, refused};
-use host::files::{Content, Desired, Entry, Mode};
+use host::files::edit::lines::{invalid_value_error, require_single_line};
+use host::files::{Content, DesiredPath, Entry, Mode};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::{Path, PathBuf};
@@ -68,23 +68,27 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
         return Err(ModuleError::failed(format!("`{}` cannot be the name of a file", args.name)));
     }
     if args.state == State::Absent {
-        host.files()
-            .converge(&file, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+        host.files().converge(
+            &file,
+            &DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() },
+        )?;
         return Ok(Outcome::new());
     }
     let rule = format_rule(args, &added.defaults)?;
     let has_visudo = host.has_program("visudo");
     if !has_visudo && args.validation == Validation::Required {
-        return Err(host.missing_program("visudo", "install the package `sudo`"));
+        return Err(host.missing_program_error("visudo", "install the package `sudo`"));
     }
     if has_visudo && args.validation != Validation::Absent {
         host.files().validate(rule.as_bytes(), "visudo -c -f %s").map_err(|error| {
-            error.returning(format!("Failed to validate sudoers rule: {}", rule.trim_end()))
+            error.with_msg(format!("Failed to validate sudoers rule: {}", rule.trim_end()))
         })?;
     }
     let entry = Some(Entry::File(Content::of(rule.into_bytes())));
-    host.files()
-        .converge(&file, &Desired { entry, mode: Some(Mode::Bits(0o440)), ..Desired::default() })?;
+    host.files().converge(
+        &file,
+        &DesiredPath { entry, mode: Some(Mode::Bits(0o440)), ..DesiredPath::default() },
+    )?;
     let outcome = Outcome::new();
     Ok(if args.name.contains('.') || args.name.ends_with('~') {
         outcome.warn(ignored_file_warning(&file))
@@ -105,14 +109,14 @@ fn ignored_file_warning(file: &Path) -> String {
 fn format_rule(args: &Args, defaults: &[String]) -> Result<String, ModuleError> {
     // Whitespace would end the field, unless it is escaped or follows a comma in a list.
     let validate_names = |text: &str| -> Result<(), ModuleError> {
-        let text = one(text)?.replace("\\\\", "").replace(", ", ",");
+        let text = require_single_line(text)?.replace("\\\\", "").replace(", ", ",");
         let delimiters =
             text.match_indices(|c: char| c.is_whitespace() || matches!(c, '=' | '(' | ')' | '#'));
         match delimiters
             .into_iter()
             .any(|(at, character)| !(text[..at].ends_with('\\') || character == "#" && at == 0))
         {
-            true => Err(refused(
+            true => Err(invalid_value_error(
                 &text,
                 "must contain only names: escape whitespace and sudoers(5) special characters with a backslash",
             )),
@@ -140,13 +144,13 @@ fn format_rule(args: &Args, defaults: &[String]) -> Result<String, ModuleError> 
             "state is present but all of the following are missing: commands",
         ));
     };
-    commands.iter().try_for_each(|command| one(command).map(drop))?;
+    commands.iter().try_for_each(|command| require_single_line(command).map(drop))?;
     let runas = args.runas.as_ref().map_or_else(String::new, |runas| format!("({runas})"));
     let tags = [(args.noexec, "NOEXEC:"), (args.nopassword, "NOPASSWD:"), (args.setenv, "SETENV:")];
     let tags: String = tags.into_iter().filter(|(on, _)| *on).map(|(_, tag)| tag).collect();
     let mut settings = String::new();
     for setting in defaults {
-        settings += &format!("Defaults:{principal} {}\n", one(setting)?);
+        settings += &format!("Defaults:{principal} {}\n", require_single_line(setting)?);
     }
     Ok(format!(
         "{settings}{principal} {}={runas}{tags} {}\n",
@@ -183,12 +187,12 @@ fn escape_command(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     #[test]
     fn rules_are_written_as_sudo_reads_them() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         for (args, rule) in [
             (json!({"user": "bob", "commands": "/usr/bin/ls"}), "bob ALL=NOPASSWD: /usr/bin/ls\n"),
             (
@@ -215,7 +219,7 @@ mod tests {
         ] {
             let mut args = json!({"name": "rule", "user": "bob", "commands": "ls", "sudoers_path": "/scratch"});
             args[argument] = value.into();
-            let reason = bench.failure(&MODULE, args);
+            let reason = bench.expect_failure(&MODULE, args);
             assert!(
                 reason.starts_with(&format!("argument `{argument}` of `sudoers` ")),
                 "{reason}"
@@ -223,14 +227,14 @@ mod tests {
         }
         assert!(
             bench
-                .failure(
+                .expect_failure(
                     &MODULE,
                     json!({"name": "r", "user": "bob", "commands": [], "sudoers_path": "/scratch"})
                 )
                 .contains("commands")
         );
         let nobody = json!({"name": "rule", "commands": "ALL", "sudoers_path": "/scratch"});
-        assert_eq!(bench.failure(&MODULE, nobody), "the rule has no user or group");
+        assert_eq!(bench.expect_failure(&MODULE, nobody), "the rule has no user or group");
     }
 
     #[test]
@@ -249,11 +253,11 @@ mod tests {
 
     #[test]
     fn visudo_validates_unless_disabled() {
-        let mut bench = Bench::new();
-        bench.program("visudo", "#!/bin/sh\nexit 1\n");
+        let mut bench = ModuleHarness::new();
+        bench.install_program("visudo", "#!/bin/sh\nexit 1\n");
         let args = |validation: &str| json!({"name": "rule", "user": "bob", "commands": "ls", "sudoers_path": "/scratch", "validation": validation});
         for validation in ["detect", "required"] {
-            let message = bench.failure(&MODULE, args(validation));
+            let message = bench.expect_failure(&MODULE, args(validation));
             assert!(message.starts_with("`visudo -c -f %s` rejected"), "{message}");
             assert_eq!(bench.read("rule"), None);
         }

@@ -2,10 +2,10 @@
 
 use contract::{arguments, module};
 use host::Host;
-use host::accounts::{Ageing, DesiredUser, KeyPair, User};
+use host::accounts::{Ageing, DesiredKeyPair, DesiredUser, User};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
-use protocol::value::{GAP, Value};
+use protocol::value::{UNKNOWN_PLACEHOLDER, Value};
 use std::path::PathBuf;
 
 choices! { pub enum State { Present = "present", Absent = "absent" } }
@@ -127,7 +127,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Outcome::new().with("name", args.name.as_str()).with("state", args.state.word());
     if args.state == State::Absent {
         host.accounts().remove_user(&args.name, args.remove, args.force, args.local)?;
-        return Ok(if host.changed() {
+        return Ok(if host.has_changes() {
             base_outcome.with("remove", args.remove).with("force", args.force)
         } else {
             base_outcome
@@ -165,12 +165,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Fails if `local` is combined with `umask`, `uid_min` or `uid_max`, which the local tools do not
 /// support.
 fn validate_local_args(args: &Args) -> Result<(), ModuleError> {
-    let given = [
+    let unsupported_args = [
         ("umask", args.umask.is_some()),
         ("uid_min", args.uid_min.is_some()),
         ("uid_max", args.uid_max.is_some()),
     ];
-    match given.iter().find(|(_, given)| args.local && *given) {
+    match unsupported_args.iter().find(|(_, is_set)| args.local && *is_set) {
         Some((name, _)) => {
             Err(Failure::new(format!("'{name}' can not be used with 'local'")).into())
         }
@@ -182,7 +182,7 @@ fn validate_local_args(args: &Args) -> Result<(), ModuleError> {
 /// `groups`.
 fn with_warnings(args: &Args, outcome: Outcome) -> Outcome {
     let outcome = match &args.password {
-        Some(password) if !is_hash(password) && !password.contains(GAP) => outcome.warn(
+        Some(password) if !is_hash(password) && !password.contains(UNKNOWN_PLACEHOLDER) => outcome.warn(
             "The input password appears not to have been hashed. The 'password' argument must be encrypted for this module to work properly.",
         ),
         _ => outcome,
@@ -256,9 +256,9 @@ fn desired_user(args: &Args) -> Result<DesiredUser, ModuleError> {
 
 /// Builds the description of the user's SSH key pair from the `ssh_key_*` arguments and their
 /// defaults.
-fn ssh_key_spec(args: &Args) -> KeyPair {
+fn ssh_key_spec(args: &Args) -> DesiredKeyPair {
     let nodename = rustix::system::uname().nodename().to_string_lossy().into_owned();
-    KeyPair {
+    DesiredKeyPair {
         file: args
             .ssh_key_file
             .clone()
@@ -304,7 +304,7 @@ fn add_return_values(args: &Args, base_outcome: Outcome, user: &User, existed: b
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     #[test]
@@ -327,17 +327,19 @@ mod tests {
 
     #[test]
     fn local_tools_support_no_ranges_or_umask() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         for argument in ["umask", "uid_min", "uid_max"] {
-            let message = bench
-                .failure(&MODULE, json!({"name": "no-such-user", "local": true, argument: 70}));
+            let message = bench.expect_failure(
+                &MODULE,
+                json!({"name": "no-such-user", "local": true, argument: 70}),
+            );
             assert_eq!(message, format!("'{argument}' can not be used with 'local'"));
         }
     }
 
     #[test]
     fn planned_user_is_remembered() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let args = json!({"name": "engine-no-such-user", "password_expire_max": 9, "password_lock": true, "expires": 0, "append": true});
         let ran = bench.run(false, &MODULE, args.clone());
         assert_eq!(ran.changes.len(), 1, "{:?}", ran.changes);
@@ -354,7 +356,7 @@ mod tests {
 
     #[test]
     fn fields_cannot_inject_other_fields() {
-        let mut bench = contract::test_support::Bench::new();
+        let mut bench = contract::test_support::ModuleHarness::new();
         for (argument, value) in [
             ("password", "$6$a$b\nroot:$6$a$b"),
             ("password", "a:b"),

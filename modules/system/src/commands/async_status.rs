@@ -2,7 +2,7 @@
 
 use contract::{arguments, module};
 use host::Host;
-use host::processes::background::FOLDER;
+use host::processes::background::DEFAULT_ASYNC_DIR;
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
@@ -41,15 +41,15 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let dir = args.folder.as_deref().unwrap_or(FOLDER);
+    let dir = args.folder.as_deref().unwrap_or(DEFAULT_ASYNC_DIR);
     if args.mode == Mode::Cleanup {
-        let file = host.forget_job(dir, &args.jid)?;
+        let file = host.remove_job_results(dir, &args.jid)?;
         let outcome = Outcome::new().with("ansible_job_id", args.jid.as_str());
         return Ok(outcome.with("erased", file.display().to_string()));
     }
-    let progress = host.job(dir, &args.jid)?;
-    let mut state = progress.state;
-    host.adopt(progress.changes);
+    let job_status = host.job_status(dir, &args.jid)?;
+    let mut state = job_status.state;
+    host.record_job_changes(job_status.changes);
     if state.shift_remove("failed").is_some_and(|failed| failed.truthy()) {
         let message = state.shift_remove("msg").map(|m| m.to_string()).unwrap_or_default();
         return Err(Failure { returns: state, ..Failure::new(message) }.into());

@@ -2,7 +2,7 @@
 
 use contract::{arguments, module};
 use host::files::encoding;
-use host::processes::environment::Moment;
+use host::processes::environment::CivilTime;
 use host::processes::shell_words;
 use host::{Command, Host, Output};
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -62,7 +62,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let (mut argv, shown) = resolve_argv(args)?;
+    let (mut argv, reported_cmd) = resolve_argv(args)?;
     if let Some(executable) = &args.executable {
         host.warn(format!("The parameter 'executable' is no longer supported with the 'command' module. Not using '{executable}'."));
     }
@@ -70,24 +70,29 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         host.warn(WARN_REMOVED_MESSAGE.to_string());
     }
     let chdir = args.chdir.as_deref().map(|d| host.expand_home(d));
-    let conditions = Conditions {
+    let conditions = SkipConditions {
         creates: args.creates.as_deref(),
         removes: args.removes.as_deref(),
         chdir: chdir.as_deref(),
     };
     if let Some(reason) = conditions.skip_reason(host)? {
-        return Ok(skipped_outcome(shown, reason));
+        return Ok(skipped_outcome(reported_cmd, reason));
     }
     if args.expand_argument_vars {
         for word in &mut argv {
-            *word = encoding::lossless(
+            *word = encoding::decode_lossless(
                 host.expand_home(&expand_variables(word, host)).as_os_str().as_bytes(),
             );
         }
     }
     let stdin = stdin_bytes(args.stdin.as_deref(), args.stdin_add_newline);
-    run_and_report(host, shown, args.strip_empty_ends, COMMAND_FAILED, |host| {
-        host.execute(&Command { cwd: chdir.clone(), stdin, of_task: true, ..Command::new(argv) })
+    run_and_report(host, reported_cmd, args.strip_empty_ends, COMMAND_FAILED, |host| {
+        host.run_and_record(&Command {
+            cwd: chdir.clone(),
+            stdin,
+            of_task: true,
+            ..Command::new(argv)
+        })
     })
 }
 
@@ -120,8 +125,8 @@ fn resolve_argv(args: &Args) -> Result<(Vec<String>, Value), ModuleError> {
             .with("rc", 256)
             .into());
     }
-    let shown = Value::list(argv.iter().map(Value::str));
-    Ok((argv, shown))
+    let reported_cmd = Value::list(argv.iter().map(Value::str));
+    Ok((argv, reported_cmd))
 }
 
 impl Args {
@@ -132,7 +137,7 @@ impl Args {
 }
 
 /// The conditions under which a command is skipped.
-pub(crate) struct Conditions<'a> {
+pub(crate) struct SkipConditions<'a> {
     /// A path or pattern that the command creates.
     pub(crate) creates: Option<&'a str>,
     /// A path or pattern that the command removes.
@@ -148,7 +153,7 @@ pub(crate) struct SkipReason {
     pub(crate) script_message: String,
 }
 
-impl Conditions<'_> {
+impl SkipConditions<'_> {
     /// Returns why `creates` or `removes` skips the command, or `None` if it has to run. Checks the
     /// files in plans too.
     pub(crate) fn skip_reason(&self, host: &mut Host) -> Result<Option<SkipReason>, ModuleError> {
@@ -221,7 +226,7 @@ pub(crate) fn expand_glob(host: &mut Host, pattern: &Path) -> Result<Vec<PathBuf
         let mut next = Vec::new();
         for dir in found {
             if has_wildcard(&part) {
-                let names = host.files().names(&dir).ok().flatten().unwrap_or_default();
+                let names = host.files().entry_names(&dir).ok().flatten().unwrap_or_default();
                 let include_hidden = part.starts_with('.');
                 let matches_part = |name: &str| {
                     (include_hidden || !name.starts_with('.')) && wildcard::matches(&part, name)
@@ -254,7 +259,7 @@ fn expand_variables(word: &str, host: &Host) -> String {
         let unbraced_length = after.len()
             - after.trim_start_matches(|c: char| c.is_ascii_alphanumeric() || c == '_').len();
         let (name, length) = braced.unwrap_or((&after[..unbraced_length], unbraced_length));
-        match host.variable(name).filter(|_| !name.is_empty()) {
+        match host.env_var(name).filter(|_| !name.is_empty()) {
             Some(value) => out.push_str(&value),
             None => out.push_str(&rest[at..at + 1 + length]),
         }
@@ -266,7 +271,7 @@ fn expand_variables(word: &str, host: &Host) -> String {
 /// Returns the bytes for stdin; `add_newline` appends a newline unless the text ends with one.
 pub(crate) fn stdin_bytes(text: Option<&str>, add_newline: bool) -> Option<Vec<u8>> {
     text.map(|t| {
-        let mut bytes = encoding::restored(t);
+        let mut bytes = encoding::to_raw_bytes(t);
         if add_newline && !t.ends_with('\n') {
             bytes.push(b'\n');
         }
@@ -311,7 +316,11 @@ pub(crate) fn run_and_report(
     };
     let utc_offset = host.time_zone().0;
     let format_timestamp = |t: SystemTime| {
-        Moment::at(t.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default(), utc_offset).stamp()
+        CivilTime::from_unix_time(
+            t.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default(),
+            utc_offset,
+        )
+        .format_timestamp()
     };
     let mut returns = output_fields(&output, strip);
     returns.insert(Value::str("cmd"), cmd);
@@ -375,8 +384,8 @@ fn add_start_failure_fields(error: ModuleError, cmd: &Value) -> ModuleError {
 pub(crate) fn output_fields(output: &Output, strip: bool) -> Map {
     let mut returns = Map::default();
     for (name, text) in [
-        ("stdout", encoding::lossless(&output.stdout)),
-        ("stderr", encoding::lossless(&output.stderr)),
+        ("stdout", encoding::decode_lossless(&output.stdout)),
+        ("stderr", encoding::decode_lossless(&output.stderr)),
     ] {
         let text = if strip { text.trim_end_matches(['\r', '\n']) } else { &text };
         returns.insert(Value::str(name), text.into());
@@ -396,7 +405,7 @@ mod tests {
 
     #[test]
     fn removed_arguments_are_reported() {
-        let mut bench = contract::test_support::Bench::new();
+        let mut bench = contract::test_support::ModuleHarness::new();
         for module in [&MODULE, &crate::commands::shell::MODULE] {
             bench.apply(module, serde_json::json!({"cmd": "true", "warn": false}));
             assert_eq!(bench.host.take_warnings(), [WARN_REMOVED_MESSAGE], "{}", module.name);
@@ -412,7 +421,7 @@ mod tests {
         };
         let returns = output_fields(&output, true);
         assert_eq!(returns.get("stdout"), Some(&Value::str("a\nb")));
-        assert_eq!(returns.get("stderr"), Some(&Value::from(encoding::lossless(b"\xff"))));
+        assert_eq!(returns.get("stderr"), Some(&Value::from(encoding::decode_lossless(b"\xff"))));
         assert_eq!(output_fields(&output, false).get("stdout"), Some(&Value::str("a\nb\r\n\n")));
         assert_eq!(format_timedelta(std::time::Duration::from_millis(61_500)), "0:01:01.500000");
     }

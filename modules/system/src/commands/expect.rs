@@ -1,9 +1,9 @@
 //! The `expect` module: runs an interactive program and answers its prompts.
 
-use crate::commands::command::{Conditions, run_and_report, skipped_outcome};
+use crate::commands::command::{SkipConditions, run_and_report, skipped_outcome};
 use contract::{arguments, module};
 use host::formats::python_regex::{Flags, Pattern};
-use host::processes::prompts::{Dialogue, Question};
+use host::processes::prompts::{InteractiveSettings, Prompt};
 use host::processes::shell_words;
 use host::{Command, Host};
 use protocol::outcome::{Failure, ModuleError, NON_ZERO_EXIT, Outcome};
@@ -48,20 +48,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.command.trim().is_empty() {
         return Err(Failure::new("no command given").with("rc", 256).into());
     }
-    let shown = Value::str(&args.command);
+    let reported_cmd = Value::str(&args.command);
     let chdir = args.chdir.as_deref().map(|d| host.expand_home(d));
-    let conditions = Conditions {
+    let conditions = SkipConditions {
         creates: args.creates.as_deref(),
         removes: args.removes.as_deref(),
         chdir: chdir.as_deref(),
     };
     if let Some(reason) = conditions.skip_reason(host)? {
-        return Ok(skipped_outcome(shown, reason));
+        return Ok(skipped_outcome(reported_cmd, reason));
     }
     let argv = shell_words::split(&args.command).map_err(|reason| {
         ModuleError::failed(format!("cannot split the command line `{}`: {reason}", args.command))
     })?;
-    let dialogue = Dialogue {
+    let settings = InteractiveSettings {
         questions: args
             .responses
             .iter()
@@ -71,9 +71,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         patience: u64::try_from(args.timeout).ok().map(Duration::from_secs),
     };
     let mut timed_out = false;
-    let result = run_and_report(host, shown, true, NON_ZERO_EXIT, |host| {
+    let result = run_and_report(host, reported_cmd, true, NON_ZERO_EXIT, |host| {
         let session_result =
-            host.run_interactive(&Command { cwd: chdir.clone(), ..Command::new(argv) }, &dialogue)?;
+            host.run_interactive(&Command { cwd: chdir.clone(), ..Command::new(argv) }, &settings)?;
         timed_out = session_result.as_ref().is_some_and(|session_result| session_result.late);
         Ok(session_result.map(|session_result| session_result.output))
     });
@@ -101,7 +101,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Compiles one entry of `responses`: the prompt's regular expression, with either one answer that
 /// is used every time or a list of answers that are used in order.
-fn compile_response(prompt_regex: &str, answer: &Value) -> Result<Question, ModuleError> {
+fn compile_response(prompt_regex: &str, answer: &Value) -> Result<Prompt, ModuleError> {
     let pattern = Pattern::new(prompt_regex, Flags { dotall: true, ..Flags::default() })
         .map_err(ModuleError::failed)?;
     let (answers, repeats) = match answer.reveal() {
@@ -110,36 +110,40 @@ fn compile_response(prompt_regex: &str, answer: &Value) -> Result<Question, Modu
         }
         response => (vec![response.to_string()], true),
     };
-    Ok(Question { pattern, answers, always: repeats, shown: prompt_regex.to_string() })
+    Ok(Prompt { pattern, answers, always: repeats, shown: prompt_regex.to_string() })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged, returned};
+    use contract::test_support::{ModuleHarness, merge_arguments, return_value_text};
     use serde_json::json;
 
     #[test]
     fn prompts_are_answered() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let line = |script: &str, more: serde_json::Value| {
-            merged(
+            merge_arguments(
                 json!({"command": format!("/bin/sh -c '{script}'"), "responses": {"(?i)name:": "bob"}}),
                 &more,
             )
         };
         let hello = r#"printf "Name: "; read n; echo "hi $n""#;
         let (outcome, changes) = bench.apply(&MODULE, line(hello, json!({})));
-        assert_eq!(returned(&outcome, "stdout"), "Name: hi bob");
+        assert_eq!(return_value_text(&outcome, "stdout"), "Name: hi bob");
         assert_eq!(
-            (returned(&outcome, "rc"), returned(&outcome, "stderr"), changes.len()),
+            (
+                return_value_text(&outcome, "rc"),
+                return_value_text(&outcome, "stderr"),
+                changes.len()
+            ),
             ("0".into(), "(none)".into(), 1)
         );
         let (outcome, _) = bench.apply(&MODULE, line(hello, json!({"echo": true})));
-        assert_eq!(returned(&outcome, "stdout"), "Name: bob\r\nhi bob");
+        assert_eq!(return_value_text(&outcome, "stdout"), "Name: bob\r\nhi bob");
         let thrice = r#"for i in 1 2 3; do printf "Q: "; read n; echo "<$n>"; done"#;
         let message =
-            bench.failure(&MODULE, line(thrice, json!({"responses": {"Q:": ["a", "b"]}})));
+            bench.expect_failure(&MODULE, line(thrice, json!({"responses": {"Q:": ["a", "b"]}})));
         assert!(
             message.starts_with("No remaining responses for 'Q:', output was 'Q: <a>"),
             "{message}"
@@ -148,16 +152,16 @@ mod tests {
             &MODULE,
             line(thrice, json!({"responses": {"Q:": ["a", "b", "c"], "never": "x"}})),
         );
-        assert!(returned(&outcome, "stdout").ends_with("Q: <c>"));
+        assert!(return_value_text(&outcome, "stdout").ends_with("Q: <c>"));
         let (outcome, _) = bench.apply(&MODULE, line("test -t 0 && tty", json!({})));
-        assert!(returned(&outcome, "stdout").starts_with("/dev/pts/"));
+        assert!(return_value_text(&outcome, "stdout").starts_with("/dev/pts/"));
         let (outcome, _) = bench.apply(&MODULE, line("sleep 60 & echo done", json!({})));
-        assert_eq!(returned(&outcome, "stdout"), "done");
+        assert_eq!(return_value_text(&outcome, "stdout"), "done");
     }
 
     #[test]
     fn exits_and_failures() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         for (args, message) in [
             (json!({"command": "sh -c 'exit 3'", "responses": {}}), "non-zero return code"),
             (
@@ -171,7 +175,7 @@ mod tests {
             (json!({"command": " ", "responses": {}}), "no command given"),
             (json!({"command": "ls", "responses": {"(": "x"}}), "is not a regular expression"),
         ] {
-            let error_message = bench.failure(&MODULE, args.clone());
+            let error_message = bench.expect_failure(&MODULE, args.clone());
             assert!(error_message.contains(message), "{args}: {error_message}");
         }
         let (outcome, changes) = bench.assert_converges(

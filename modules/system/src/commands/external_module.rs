@@ -3,9 +3,9 @@
 mod source;
 
 use host::formats::shell::single_quoted;
-use host::processes::external_program::Program;
-use host::processes::forecast::{Influence, UNKNOWN_RESULT};
-use host::processes::python::cached_libraries;
+use host::processes::check_mode::{PlanInfluence, UNKNOWN_RESULT_KEY};
+use host::processes::external_program::ExternalModule;
+use host::processes::python::parse_cached_libraries;
 use host::{CONTENT_NOT_RECORDED, Host, Output};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -68,22 +68,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .into());
     };
     let source = host.module_source(blob)?;
-    let libraries = args._support.as_deref().and_then(cached_libraries).unwrap_or_default();
+    let libraries = args._support.as_deref().and_then(parse_cached_libraries).unwrap_or_default();
     let support = args._support.as_ref().filter(|_| libraries.is_empty());
-    let support = support.map(|hash| host.content(hash)).transpose()?;
+    let support = support.map(|hash| host.fetch_content(hash)).transpose()?;
     let mut arguments = args.arguments.clone();
     // The controller cannot know when an apply dry-runs the module, so set check mode here.
     if let Some(check_mode) = arguments.get_mut("_ansible_check_mode").filter(|_| !host.is_live()) {
         *check_mode = Value::Bool(true);
     }
-    let json = Value::from(arguments).revealed().to_json();
+    let json = Value::from(arguments).reveal_deep().to_json();
     let (source, arguments) = match args._kind {
         Kind::Packed => (source, serde_json::json!({ "ANSIBLE_MODULE_ARGS": json }).to_string()),
         Kind::Json => (source, json.to_string()),
         Kind::Inserted => (insert_json_args(&source, &json.to_string()), json.to_string()),
         Kind::Pairs => (source, format_key_value_args(&args.arguments)),
     };
-    let program = Program {
+    let program = ExternalModule {
         name: &args.module,
         source: &source,
         arguments: arguments.as_bytes(),
@@ -92,11 +92,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         python: args._interpreter.as_deref(),
     };
     if host.is_live() {
-        let output = host.run_program_with_libraries(&program, &libraries, args._aware)?;
+        let output = host.run_module_with_libraries(&program, &libraries, args._aware)?;
         let Some(output) = output else { return Ok(unknown_outcome()) };
-        let outcome = parse_result(args, host, &output, Influence::None)?;
+        let outcome = parse_result(args, host, &output, PlanInfluence::None)?;
         if is_repeatable(args, &source) && !outcome.skipped {
-            host.keep_for_drift(blob, &source);
+            host.cache_for_drift_checks(blob, &source);
         }
         return Ok(outcome);
     }
@@ -106,7 +106,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(ModuleError::Unknown(CONTENT_NOT_RECORDED.into()));
     }
     Ok(predicted?.unwrap_or_else(|| {
-        host.would_run(&args.module);
+        host.record_planned_module_run(&args.module);
         unknown_outcome()
     }))
 }
@@ -132,7 +132,7 @@ fn is_repeatable(args: &Args, source: &[u8]) -> bool {
 fn dry_run(
     args: &Args,
     host: &mut Host,
-    program: &Program<'_>,
+    program: &ExternalModule<'_>,
     libraries: &[&str],
 ) -> Result<Option<Outcome>, ModuleError> {
     // A plan (`_plans`) or a dry run within an apply needs a prediction. If the user asked for
@@ -152,12 +152,12 @@ fn dry_run(
         return Ok(None);
     }
     let influence = if args._plans {
-        host.influence_on(&args.module, &args.arguments)
+        host.plan_influence_on(&args.module, &args.arguments)
     } else {
-        Influence::None
+        PlanInfluence::None
     };
-    let plan = host.set_plan_aside();
-    let output = host.run_program_with_libraries(program, libraries, true);
+    let plan = host.suspend_plan();
+    let output = host.run_module_with_libraries(program, libraries, true);
     host.restore_plan(plan);
     let parsed = match output {
         Ok(Some(output)) => parse_result(args, host, &output, influence),
@@ -166,15 +166,16 @@ fn dry_run(
     };
     let outcome = match parsed {
         // An earlier task may provide what is missing, including Python itself.
-        Err(ModuleError::Failed(_)) if influence > Influence::None => return Ok(None),
+        Err(ModuleError::Failed(_)) if influence > PlanInfluence::None => return Ok(None),
         parsed => parsed?,
     };
-    if outcome.skipped && is_prediction || influence == Influence::Likely && !host.changed() {
+    if outcome.skipped && is_prediction || influence == PlanInfluence::Likely && !host.has_changes()
+    {
         return Ok(None);
     }
     Ok(Some(match influence {
-        Influence::None => outcome,
-        _ => Outcome::new().with(UNKNOWN_RESULT, true),
+        PlanInfluence::None => outcome,
+        _ => Outcome::new().with(UNKNOWN_RESULT_KEY, true),
     }))
 }
 
@@ -217,18 +218,19 @@ fn parse_result(
     args: &Args,
     host: &mut Host,
     output: &Output,
-    influence: Influence,
+    influence: PlanInfluence,
 ) -> Result<Outcome, ModuleError> {
-    let text = output.text();
+    let text = output.stdout_text();
     let Some(result) = extract_json_object(&text) else {
-        let diagnostics = if output.stderr.is_empty() { text.clone() } else { output.errors() };
+        let diagnostics =
+            if output.stderr.is_empty() { text.clone() } else { output.stderr_text() };
         let last = diagnostics.trim_end().lines().last().unwrap_or_default().to_string();
         return Err(Failure::new(format!(
             "the module `{}` ended without a result (exit code {}): {last}",
             args.module, output.code
         ))
         .with("module_stdout", text)
-        .with("module_stderr", output.errors())
+        .with("module_stderr", output.stderr_text())
         .with("rc", output.code)
         .with("msg", "MODULE FAILURE\nSee stdout/stderr for the exact error")
         .into());
@@ -246,7 +248,8 @@ fn parse_result(
     }
     if flag("changed") {
         let mut change = reported_change(args, &result);
-        change.brought_by = (influence >= Influence::Possible).then(|| "an earlier change".into());
+        change.brought_by =
+            (influence >= PlanInfluence::Possible).then(|| "an earlier change".into());
         host.record_module_change(&args.module, change);
     }
     let mut returns: Map = result
@@ -318,39 +321,39 @@ fn reported_change(args: &Args, result: &Map) -> Change {
 #[cfg(test)]
 mod tests {
     use super::MODULE;
-    use contract::test_support::{Bench, returned};
+    use contract::test_support::{ModuleHarness, return_value_text};
     use protocol::outcome::ModuleError;
     use serde_json::json;
 
     #[test]
     fn runs_modules_of_every_kind() {
-        let mut bench = Bench::new();
-        let pairs = bench.blob(b"#!/bin/sh\n. \"$1\"\necho noise\necho \"{\\\"msg\\\": \\\"Hi, $name!\\\", \\\"changed\\\": true}\"\n");
+        let mut bench = ModuleHarness::new();
+        let pairs = bench.add_blob(b"#!/bin/sh\n. \"$1\"\necho noise\necho \"{\\\"msg\\\": \\\"Hi, $name!\\\", \\\"changed\\\": true}\"\n");
         let args = json!({"module": "greet", "arguments": {"name": "it's me"}, "_blob": pairs, "_kind": "pairs"});
         let (outcome, changes) = bench.apply(&MODULE, args.clone());
-        assert_eq!((returned(&outcome, "msg"), changes.len()), ("Hi, it's me!".into(), 1));
+        assert_eq!((return_value_text(&outcome, "msg"), changes.len()), ("Hi, it's me!".into(), 1));
         let planned = bench.run(false, &MODULE, args);
         assert!(planned.result.is_ok_and(|outcome| {
             outcome.returns.get("msg").is_some_and(|msg| msg.first_unknown().is_some())
         }));
         let json_args =
-            bench.blob(b"#!/bin/sh\n# WANT_JSON\necho '{\"got\": '; cat \"$1\"; echo '}'\n");
+            bench.add_blob(b"#!/bin/sh\n# WANT_JSON\necho '{\"got\": '; cat \"$1\"; echo '}'\n");
         let (outcome, changes) = bench
             .apply(&MODULE, json!({"module": "echo", "arguments": {"a": [1]}, "_blob": json_args}));
-        assert_eq!((returned(&outcome, "got"), changes.len()), ("{'a': [1]}".into(), 0));
-        let inserted = bench.blob(b"#!/bin/sh\necho '<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>'\n");
+        assert_eq!((return_value_text(&outcome, "got"), changes.len()), ("{'a': [1]}".into(), 0));
+        let inserted = bench.add_blob(b"#!/bin/sh\necho '<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>'\n");
         let (outcome, _) = bench.apply(
             &MODULE,
             json!({"module": "e", "arguments": {"b": "c"}, "_blob": inserted, "_kind": "inserted"}),
         );
-        assert_eq!(returned(&outcome, "b"), "c");
+        assert_eq!(return_value_text(&outcome, "b"), "c");
     }
 
     #[test]
     fn output_after_the_result_is_reported() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let noisy_module =
-            bench.blob(b"#!/bin/sh\necho first; echo '{\"changed\": false}'; echo last\n");
+            bench.add_blob(b"#!/bin/sh\necho first; echo '{\"changed\": false}'; echo last\n");
         bench.apply(&MODULE, json!({"module": "t", "_blob": noisy_module}));
         assert_eq!(
             bench.host.take_warnings(),
@@ -360,7 +363,7 @@ mod tests {
 
     #[test]
     fn structured_warnings_and_deprecations_become_text() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let result = json!({
             "warnings": [
                 {"event": {"msg": "nearly full", "__ansible_type": "Event"}, "__ansible_type": "WarningSummary"},
@@ -373,11 +376,11 @@ mod tests {
                 "__ansible_type": "DeprecationSummary",
             }],
         });
-        let blob = bench.blob(format!("#!/bin/sh\necho '{result}'\n").as_bytes());
+        let blob = bench.add_blob(format!("#!/bin/sh\necho '{result}'\n").as_bytes());
         let (outcome, _) = bench.apply(&MODULE, json!({"module": "disk", "_blob": blob}));
         assert_eq!(bench.host.take_warnings(), ["nearly full", "plain"]);
         assert_eq!(
-            returned(&outcome, "deprecations"),
+            return_value_text(&outcome, "deprecations"),
             "[{'msg': 'old', 'collection_name': 'a.b', 'version': '9.0', \
              'deprecator': {'resolved_name': 'a.b', 'type': None}}]"
         );
@@ -385,9 +388,10 @@ mod tests {
 
     #[test]
     fn reports_failures() {
-        let mut bench = Bench::new();
-        let fails = bench
-            .blob(b"#!/bin/sh\necho '{\"failed\": true, \"msg\": \"no\", \"rc\": 3}'; exit 1\n");
+        let mut bench = ModuleHarness::new();
+        let fails = bench.add_blob(
+            b"#!/bin/sh\necho '{\"failed\": true, \"msg\": \"no\", \"rc\": 3}'; exit 1\n",
+        );
         let Err(ModuleError::Failed(failure)) =
             bench.run(true, &MODULE, json!({"module": "f", "_blob": fails})).result
         else {
@@ -397,8 +401,9 @@ mod tests {
             (failure.message.as_str(), failure.returns.get("rc").map(ToString::to_string)),
             ("no", Some("3".into()))
         );
-        let failing_module = bench.blob(b"#!/bin/sh\necho broken >&2; exit 4\n");
-        let message = bench.failure(&MODULE, json!({"module": "f", "_blob": failing_module}));
+        let failing_module = bench.add_blob(b"#!/bin/sh\necho broken >&2; exit 4\n");
+        let message =
+            bench.expect_failure(&MODULE, json!({"module": "f", "_blob": failing_module}));
         assert_eq!(message, "the module `f` ended without a result (exit code 4): broken");
     }
 
@@ -406,8 +411,8 @@ mod tests {
     fn modules_without_check_mode_are_planned_to_run() {
         // Use a fresh host each time: once a command would run, later state is uncertain.
         let run = |plans: bool| {
-            let mut bench = Bench::new();
-            let blob = bench.blob(b"#!/bin/sh\n# WANT_JSON\necho '{\"skipped\": true, \"msg\": \"does not support check mode\"}'\n");
+            let mut bench = ModuleHarness::new();
+            let blob = bench.add_blob(b"#!/bin/sh\n# WANT_JSON\necho '{\"skipped\": true, \"msg\": \"does not support check mode\"}'\n");
             bench.run(
                 false,
                 &MODULE,
@@ -428,9 +433,9 @@ mod tests {
 
     #[test]
     fn plan_runs_modules_that_support_check_mode() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let blob =
-            bench.blob(b"#!/bin/sh\n# WANT_JSON check_mode\necho '{\"changed\": true, \"diff\": {\"before\": \"a\", \"after\": \"b\"}}'\n");
+            bench.add_blob(b"#!/bin/sh\n# WANT_JSON check_mode\necho '{\"changed\": true, \"diff\": {\"before\": \"a\", \"after\": \"b\"}}'\n");
         let args =
             json!({"module": "f", "arguments": {"name": "x"}, "_blob": blob, "_aware": true});
         let planned = bench.run(false, &MODULE, args.clone());

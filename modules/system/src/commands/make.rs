@@ -42,7 +42,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let command = Command { cwd: Some(dir.clone()), ..Command::new(make_argv(args, false)) };
     let outcome = Outcome::new()
         .with("chdir", dir.display().to_string())
-        .with("command", command.line())
+        .with("command", command.command_line())
         .with("file", args.file.clone())
         .with("jobs", args.jobs.map_or(Value::Null, Value::from))
         .with("target", args.target.clone())
@@ -57,45 +57,47 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let question_output = host.query(&question_command)?;
     if question_output.success() {
         return Ok(outcome
-            .with("stdout", question_output.text().trim_end())
-            .with("stderr", question_output.errors().trim_end()));
+            .with("stdout", question_output.stdout_text().trim_end())
+            .with("stderr", question_output.stderr_text().trim_end()));
     }
-    let Some(output) = host.execute(&command)? else {
+    let Some(output) = host.run_and_record(&command)? else {
         return Ok(["stdout", "stderr"]
             .iter()
             .fold(outcome, |outcome, name| outcome.with_unknown(name)));
     };
-    let output = output.require("`make` failed")?;
-    Ok(outcome.with("stdout", output.text().trim_end()).with("stderr", output.errors().trim_end()))
+    let output = output.require_success("`make` failed")?;
+    Ok(outcome
+        .with("stdout", output.stdout_text().trim_end())
+        .with("stderr", output.stderr_text().trim_end()))
 }
 
 /// Builds the argv of `make`; `question_mode` adds `--question`, which only checks whether the
 /// targets are up to date.
 fn make_argv(args: &Args, question_mode: bool) -> Vec<String> {
-    let mut words = vec![args.make.clone().unwrap_or_else(|| "make".into())];
+    let mut argv = vec![args.make.clone().unwrap_or_else(|| "make".into())];
     if question_mode {
-        words.push("--question".into());
+        argv.push("--question".into());
     }
     if let Some(jobs) = args.jobs {
-        words.extend(["-j".into(), jobs.to_string()]);
+        argv.extend(["-j".into(), jobs.to_string()]);
     }
     if let Some(file) = &args.file {
-        words.extend(["-f".into(), file.clone()]);
+        argv.extend(["-f".into(), file.clone()]);
     }
-    words.extend(args.target.clone());
-    words.extend(args.targets.clone().unwrap_or_default());
+    argv.extend(args.target.clone());
+    argv.extend(args.targets.clone().unwrap_or_default());
     let format_param = |(name, value): (&Value, &Value)| match value {
         Value::Null => name.to_string(),
         value => format!("{name}={}", value.reveal()),
     };
-    words.extend(args.params.iter().flatten().map(format_param));
-    words
+    argv.extend(args.params.iter().flatten().map(format_param));
+    argv
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use protocol::arguments::Arguments;
     use serde_json::json;
 
@@ -110,10 +112,10 @@ mod tests {
 
     #[test]
     fn builds_outdated_targets() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         // A fake `make`, which test machines may lack: the target `made` is up to date once it
         // exists.
-        bench.program(
+        bench.install_program(
             "make",
             "#!/bin/sh\ncase \"$1\" in --question) test -e made ;; *) touch made ;; esac\n",
         );

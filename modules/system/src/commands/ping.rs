@@ -29,14 +29,20 @@ fn converge(args: &Args, _host: &mut Host) -> Result<Outcome, ModuleError> {
 #[cfg(test)]
 mod tests {
     use super::MODULE;
-    use contract::test_support::{Bench, returned};
+    use contract::test_support::{ModuleHarness, return_value_text};
     use serde_json::json;
 
     #[test]
     fn returns_pong() {
-        let mut bench = Bench::new();
-        assert_eq!(returned(&bench.assert_converges(&MODULE, json!({})).0, "ping"), "pong");
-        assert_eq!(returned(&bench.assert_converges(&MODULE, json!({"data": 5})).0, "ping"), "5");
-        assert!(bench.failure(&MODULE, json!({"data": "crash"})).ends_with("boom"));
+        let mut bench = ModuleHarness::new();
+        assert_eq!(
+            return_value_text(&bench.assert_converges(&MODULE, json!({})).0, "ping"),
+            "pong"
+        );
+        assert_eq!(
+            return_value_text(&bench.assert_converges(&MODULE, json!({"data": 5})).0, "ping"),
+            "5"
+        );
+        assert!(bench.expect_failure(&MODULE, json!({"data": "crash"})).ends_with("boom"));
     }
 }

@@ -1,6 +1,6 @@
 //! The `script` module: runs a script from the playbook's directory on the host.
 
-use crate::commands::command::{Conditions, run_and_report, skipped_outcome};
+use crate::commands::command::{SkipConditions, run_and_report, skipped_outcome};
 use contract::{arguments, module};
 use host::Host;
 use host::processes::shell_words;
@@ -61,17 +61,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .hint("write its path after `script:` or as `cmd`")
             .with("msg", NO_SCRIPT)
     })?;
-    let words = shell_words::split(line).map_err(|reason| {
+    let argv = shell_words::split(line).map_err(|reason| {
         ModuleError::failed(format!("cannot split the command line `{line}`: {reason}"))
     })?;
     let name = args
         ._source_name
         .as_deref()
-        .or(words.first().map(String::as_str))
+        .or(argv.first().map(String::as_str))
         .unwrap_or("script")
         .to_string();
     let chdir = args.chdir.as_deref().map(|d| host.expand_home(d));
-    let conditions = Conditions {
+    let conditions = SkipConditions {
         creates: args.creates.as_deref(),
         removes: args.removes.as_deref(),
         chdir: chdir.as_deref(),
@@ -86,6 +86,6 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let interpreter =
         shell_words::split(args.executable.as_deref().unwrap_or_default()).unwrap_or_default();
     run_and_report(host, Value::str(line), false, NON_ZERO_EXIT, |host| {
-        host.execute_script(&name, blob, &interpreter, words.get(1..).unwrap_or_default(), chdir)
+        host.execute_script(&name, blob, &interpreter, argv.get(1..).unwrap_or_default(), chdir)
     })
 }

@@ -1,8 +1,8 @@
 //! The `shell` module: runs a command line in a shell.
 
 use crate::commands::command::{
-    COMMAND_FAILED, Conditions, NO_COMMAND, WARN_REMOVED_MESSAGE, run_and_report, skipped_outcome,
-    stdin_bytes,
+    COMMAND_FAILED, NO_COMMAND, SkipConditions, WARN_REMOVED_MESSAGE, run_and_report,
+    skipped_outcome, stdin_bytes,
 };
 use contract::{arguments, module};
 use host::{Command, Host};
@@ -73,7 +73,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .into());
     };
     let chdir = args.chdir.as_deref().map(|d| host.expand_home(d));
-    let conditions = Conditions {
+    let conditions = SkipConditions {
         creates: args.creates.as_deref(),
         removes: args.removes.as_deref(),
         chdir: chdir.as_deref(),
@@ -85,6 +85,6 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let stdin = stdin_bytes(args.stdin.as_deref(), args.stdin_add_newline);
     let command = Command { cwd: chdir.clone(), stdin, ..Command::new([shell, "-c", line]) };
     run_and_report(host, Value::str(line), args.strip_empty_ends, COMMAND_FAILED, |host| {
-        host.execute(&command)
+        host.run_and_record(&command)
     })
 }

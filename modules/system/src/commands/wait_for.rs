@@ -2,7 +2,7 @@
 
 use host::Host;
 use host::formats::python_regex::{Flags, Pattern};
-use host::processes::wait::Polling;
+use host::processes::wait::PollSettings;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::cell::RefCell;
@@ -65,16 +65,16 @@ contract::module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let started_at = Instant::now();
     validate_args(args)?;
-    let groups = RefCell::new(Groups::default());
+    let groups = RefCell::new(CaptureGroups::default());
     if args.port.is_none() && args.path.is_none() {
-        host.rest(Duration::from_secs(args.delay.saturating_add(args.timeout)))?;
+        host.sleep_if_live(Duration::from_secs(args.delay.saturating_add(args.timeout)))?;
     } else {
         let pattern = args
             .search_regex
             .as_deref()
             .map(|source| Pattern::new(source, Flags { multiline: true, ..Flags::default() }));
         let pattern = pattern.transpose().map_err(ModuleError::failed)?;
-        let retry_policy = Polling {
+        let retry_policy = PollSettings {
             delay: Duration::from_secs(args.delay),
             timeout: Duration::from_secs(args.timeout),
             interval: Duration::from_secs(args.sleep),
@@ -103,8 +103,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// The capture groups of `search_regex`, for the result.
 #[derive(Default)]
-struct Groups {
-    listed: Vec<Value>,
+struct CaptureGroups {
+    positional: Vec<Value>,
     named: Vec<(String, Value)>,
 }
 
@@ -168,15 +168,18 @@ fn timeout_message(args: &Args) -> String {
 }
 
 /// Returns true if the pattern matches in `text`, and then stores its capture groups in `groups`.
-fn search_and_capture(pattern: &Pattern, text: &str, groups: &RefCell<Groups>) -> bool {
+fn search_and_capture(pattern: &Pattern, text: &str, groups: &RefCell<CaptureGroups>) -> bool {
     let Some(found) = pattern.search(text) else {
         return false;
     };
     let text_of =
         |group: Option<fancy_regex::Match<'_>>| Value::from(group.map(|m| m.as_str().to_string()));
-    *groups.borrow_mut() = Groups {
-        listed: (1..found.len()).map(|number| text_of(found.get(number))).collect(),
-        named: pattern.names().map(|name| (name.to_string(), text_of(found.name(name)))).collect(),
+    *groups.borrow_mut() = CaptureGroups {
+        positional: (1..found.len()).map(|number| text_of(found.get(number))).collect(),
+        named: pattern
+            .group_names()
+            .map(|name| (name.to_string(), text_of(found.name(name))))
+            .collect(),
     };
     true
 }
@@ -188,7 +191,7 @@ fn file_is_ready(
     host: &mut Host,
     path: &Path,
     pattern: Option<&Pattern>,
-    groups: &RefCell<Groups>,
+    groups: &RefCell<CaptureGroups>,
 ) -> Result<bool, ModuleError> {
     let exists = host.files().stat_followed(path)?.is_some();
     if args.state == State::Absent || !exists {
@@ -206,13 +209,13 @@ fn port_is_ready(
     host: &mut Host,
     port: u16,
     pattern: Option<&Pattern>,
-    groups: &RefCell<Groups>,
+    groups: &RefCell<CaptureGroups>,
 ) -> Result<bool, ModuleError> {
     let timeout = Duration::from_secs(args.connect_timeout);
     Ok(match (args.state, pattern) {
-        (State::Absent | State::Stopped, _) => !host.accepts(&args.host, port, timeout),
+        (State::Absent | State::Stopped, _) => !host.is_port_open(&args.host, port, timeout),
         (State::Drained, _) => count_connections(args, host, port)? == 0,
-        (_, None) => host.accepts(&args.host, port, timeout),
+        (_, None) => host.is_port_open(&args.host, port, timeout),
         (_, Some(pattern)) => {
             let matches = |received: &[u8]| {
                 search_and_capture(pattern, &String::from_utf8_lossy(received), groups)
@@ -228,7 +231,7 @@ fn port_is_ready(
 fn count_connections(args: &Args, host: &mut Host, port: u16) -> Result<usize, ModuleError> {
     let mut excluded = Vec::new();
     for name in args.exclude_hosts.iter().flatten() {
-        match host.addresses_of(name) {
+        match host.resolve_hostname(name) {
             // A missing exclusion can only make the wait longer, so do not fail.
             Err(ModuleError::Failed(failure)) => {
                 host.warn(format!("`exclude_hosts`: {}", failure.message))
@@ -291,7 +294,7 @@ fn parse_address(hex: &str) -> Option<IpAddr> {
 fn build_outcome(
     args: &Args,
     host: &mut Host,
-    groups: &Groups,
+    groups: &CaptureGroups,
     started_at: Instant,
 ) -> Result<Outcome, ModuleError> {
     let path = args.path.as_ref().map(|path| path.display().to_string());
@@ -299,12 +302,12 @@ fn build_outcome(
         .with("state", args.state.word())
         .with("port", args.port.map(i64::from))
         .with("search_regex", args.search_regex.clone())
-        .with("match_groups", Value::list(groups.listed.clone()))
+        .with("match_groups", Value::list(groups.positional.clone()))
         .with("match_groupdict", Value::map(groups.named.clone()))
         .with("path", path)
         .with("elapsed", started_at.elapsed().as_secs());
     match &args.path {
-        Some(path) => host.describe(path, outcome),
+        Some(path) => host.with_path_info(path, outcome),
         None => Ok(outcome),
     }
 }
@@ -312,27 +315,30 @@ fn build_outcome(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, returned};
+    use contract::test_support::{ModuleHarness, return_value_text};
     use serde_json::json;
     use std::io::Write;
     use std::net::TcpListener;
 
     #[test]
     fn waits_for_files() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("f", "port = 80\n");
         let (outcome, _) = bench.assert_converges(
             &MODULE,
             json!({"path": "/scratch/f", "search_regex": r"^port = (?P<n>\d+)$"}),
         );
         assert_eq!(
-            (returned(&outcome, "match_groups"), returned(&outcome, "match_groupdict")),
+            (
+                return_value_text(&outcome, "match_groups"),
+                return_value_text(&outcome, "match_groupdict")
+            ),
             ("['80']".into(), "{'n': '80'}".into())
         );
         bench.assert_converges(&MODULE, json!({"path": "/scratch/no", "state": "absent"}));
         assert!(
             bench
-                .failure(&MODULE, json!({"path": "/scratch/no", "timeout": 0}))
+                .expect_failure(&MODULE, json!({"path": "/scratch/no", "timeout": 0}))
                 .starts_with("Timeout when waiting for file ")
         );
         assert!(matches!(
@@ -343,18 +349,18 @@ mod tests {
 
     #[test]
     fn waits_for_a_time_after_the_delay() {
-        let (outcome, _) = Bench::new().apply(&MODULE, json!({"delay": 1, "timeout": 0}));
-        assert_eq!(returned(&outcome, "elapsed"), "1");
+        let (outcome, _) = ModuleHarness::new().apply(&MODULE, json!({"delay": 1, "timeout": 0}));
+        assert_eq!(return_value_text(&outcome, "elapsed"), "1");
     }
 
     #[test]
     fn waits_for_ports() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.assert_converges(&MODULE, json!({"port": port}));
         assert_eq!(
-            bench.failure(&MODULE, json!({"port": port, "state": "stopped", "timeout": 0})),
+            bench.expect_failure(&MODULE, json!({"port": port, "state": "stopped", "timeout": 0})),
             format!("Timeout when waiting for 127.0.0.1:{port} to stop.")
         );
         let greeter = std::thread::spawn(move || {
@@ -365,7 +371,7 @@ mod tests {
         });
         let (outcome, _) =
             bench.apply(&MODULE, json!({"port": port, "search_regex": "SSH-(.*)-", "timeout": 20}));
-        assert_eq!(returned(&outcome, "match_groups"), "['2.0']");
+        assert_eq!(return_value_text(&outcome, "match_groups"), "['2.0']");
         drop(greeter);
     }
 
@@ -390,13 +396,13 @@ mod tests {
         let address = listener.local_addr().unwrap();
         let _both_ends =
             (std::net::TcpStream::connect(address).unwrap(), listener.accept().unwrap());
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let drained = |excluded: &str| json!({"port": address.port(), "state": "drained", "timeout": 1, "exclude_hosts": [excluded]});
         bench.apply(&MODULE, drained("localhost"));
-        assert!(bench.failure(&MODULE, drained("::1")).contains("to drain"));
+        assert!(bench.expect_failure(&MODULE, drained("::1")).contains("to drain"));
         // This name is rejected without a DNS query.
         assert!(
-            bench.failure(&MODULE, drained("no\0name")).contains("to drain"),
+            bench.expect_failure(&MODULE, drained("no\0name")).contains("to drain"),
             "the wait goes on without it"
         );
     }

@@ -4,7 +4,7 @@
 
 use contract::{arguments, module};
 use host::Host;
-use host::clients::docker::escaped;
+use host::clients::docker::url_encode;
 use host::clients::http::Request;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
@@ -52,7 +52,7 @@ struct Collector<'a> {
 /// Gets an IMDSv2 token from the metadata service at `root` and returns metadata, user data and
 /// tags as `ansible_ec2_…` facts.
 fn gather(root: &str, ttl: u64, host: &mut Host) -> Result<Map, ModuleError> {
-    let mut request = request(&format!("{root}/api/token"));
+    let mut request = metadata_request(&format!("{root}/api/token"));
     request.method = "PUT".into();
     request.headers.push(("X-aws-ec2-metadata-token-ttl-seconds".into(), ttl.to_string()));
     let response = host.send_read_only(&request)?;
@@ -80,7 +80,7 @@ fn gather(root: &str, ttl: u64, host: &mut Host) -> Result<Map, ModuleError> {
     let mut tags = Map::default();
     for name in collector.fetch_path("meta-data/tags/instance", host)?.unwrap_or_default().lines() {
         let value =
-            collector.fetch_path(&format!("meta-data/tags/instance/{}", escaped(name)), host)?;
+            collector.fetch_path(&format!("meta-data/tags/instance/{}", url_encode(name)), host)?;
         tags.insert(Value::str(name), value.into());
     }
     let names = Value::list(tags.keys().cloned());
@@ -96,14 +96,14 @@ fn gather(root: &str, ttl: u64, host: &mut Host) -> Result<Map, ModuleError> {
 }
 
 /// Builds a GET request with a timeout of 5 seconds that bypasses proxies.
-fn request(url: &str) -> Request {
+fn metadata_request(url: &str) -> Request {
     Request { timeout: Duration::from_secs(5), use_proxy: false, ..Request::get(url) }
 }
 
 impl Collector<'_> {
     /// Fetches one metadata path; `None` unless the status is 200.
     fn fetch_path(&self, path: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
-        let mut request = request(&format!("{}/{path}", self.root));
+        let mut request = metadata_request(&format!("{}/{path}", self.root));
         request.headers.push(("X-aws-ec2-metadata-token".into(), self.token.clone()));
         let response = host.send_read_only(&request)?;
         Ok((response.status == Some(200))
@@ -125,7 +125,7 @@ impl Collector<'_> {
         // Public keys are listed as `0=NAME`, which is not their path.
         for entry in listing.lines().filter(|entry| !entry.is_empty() && !entry.contains('=')) {
             let (child_path, fact) = (
-                format!("{path}{}", escaped(entry.trim_end_matches('/'))),
+                format!("{path}{}", url_encode(entry.trim_end_matches('/'))),
                 format!("{name}{}", entry.trim_end_matches('/')),
             );
             if entry.ends_with('/') {
@@ -166,7 +166,7 @@ impl Collector<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, Server};
+    use contract::test_support::{ModuleHarness, Server};
 
     #[test]
     fn folders_become_names() {
@@ -192,7 +192,8 @@ mod tests {
             ("/meta-data/tags/instance/Name", ok, "web"),
             ("/user-data", ok, "#!/bin/sh\n"),
         ]);
-        let facts = Value::from(gather(&server.url, 60, &mut Bench::new().host).expect("facts"));
+        let facts =
+            Value::from(gather(&server.url, 60, &mut ModuleHarness::new().host).expect("facts"));
         let fact = |name: &str| {
             facts.get(&format!("ansible_ec2_{name}")).map(ToString::to_string).unwrap_or_default()
         };

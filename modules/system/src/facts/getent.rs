@@ -1,7 +1,7 @@
 //! The `getent` module: queries the host's name service databases.
 
 use contract::{arguments, module};
-use host::overlay::makers::HostObject;
+use host::overlay::creators::HostObject;
 use host::{Command, Host};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
@@ -56,7 +56,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let key = args.key.as_deref().unwrap_or_default();
     let name = format!("getent_{}", args.database);
-    let mut found = parse_entries(&output.text(), &args.database, args.split.as_deref());
+    let mut found = parse_entries(&output.stdout_text(), &args.database, args.split.as_deref());
     if !host.is_live()
         && matches!(output.code, 0 | 2)
         && !apply_planned_changes(args, host, &mut found)?
@@ -92,7 +92,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         3 => return Err(Failure::new("Enumeration not supported on this database.").into()),
         _ => {
             return Err(output
-                .require("getent failed")
+                .require_success("getent failed")
                 .err()
                 .unwrap_or_else(|| ModuleError::failed("getent failed")));
         }
@@ -218,7 +218,7 @@ fn parse_entries(text: &str, database: &str, split: Option<&str>) -> Map {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     #[test]
@@ -233,20 +233,22 @@ mod tests {
     }
     #[test]
     fn empty_separator_does_not_split_fields() {
-        let message = Bench::new().failure(&MODULE, json!({"database": "group", "split": ""}));
+        let message =
+            ModuleHarness::new().expect_failure(&MODULE, json!({"database": "group", "split": ""}));
         assert_eq!(message, "Invalid split value. The value must be a non-empty string");
     }
 
     #[test]
     fn supports_a_getent_without_options() {
-        let mut bench = Bench::new();
-        bench.program("bin/getent", "#!/bin/sh\n[ \"$1\" = group ] && echo wheel:x:10:\n");
+        let mut bench = ModuleHarness::new();
+        bench.install_program("bin/getent", "#!/bin/sh\n[ \"$1\" = group ] && echo wheel:x:10:\n");
         let (outcome, _) = bench.apply(&MODULE, json!({"database": "group"}));
         assert_eq!(
-            contract::test_support::returned(&outcome, "ansible_facts"),
+            contract::test_support::return_value_text(&outcome, "ansible_facts"),
             "{'getent_group': {'wheel': ['x', '10', '']}}"
         );
-        let message = bench.failure(&MODULE, json!({"database": "group", "service": "files"}));
+        let message =
+            bench.expect_failure(&MODULE, json!({"database": "group", "service": "files"}));
         assert!(message.contains("`files` not supported"), "{message}");
     }
 }

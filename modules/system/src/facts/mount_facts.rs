@@ -1,7 +1,7 @@
 //! The `mount_facts` module: gathers mounts from fstab, the kernel or `mount`.
 
 use contract::{arguments, module};
-use host::facts::mounted::{sizes_within, uuids};
+use host::facts::mount_facts::{size_facts_with_timeout, uuids_by_device};
 use host::system::mounts::unescape;
 use host::{Command, Host};
 use protocol::choices;
@@ -64,7 +64,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         // Read each file only once, even if it is listed under several names.
         let canonical_source = match mount_program(args, &source) {
             Some(program) => PathBuf::from(program),
-            None => host.files().followed(Path::new(&source))?,
+            None => host.files().resolve_symlinks(Path::new(&source))?,
         };
         if seen_sources.insert(canonical_source) {
             mounts.extend(read_mounts(args, host, &source)?);
@@ -80,7 +80,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         matches_patterns(&args.devices, "device", mount)
             && matches_patterns(&args.fstypes, "fstype", mount)
     });
-    let uuids = uuids();
+    let uuids = uuids_by_device();
     let (mut mount_points, mut aggregate, mut duplicates) =
         (Map::default(), Vec::new(), Vec::new());
     for mount in mounts {
@@ -165,12 +165,12 @@ fn read_mounts(args: &Args, host: &mut Host, source: &str) -> Result<Vec<MountEn
         host.has_program(program)
     };
     if !program_exists {
-        return Err(host.missing_program(program, "`mount_binary` names the program"));
+        return Err(host.missing_program_error(program, "`mount_binary` names the program"));
     }
     let output = host.query(&Command { timeout: timeout(args)?, ..Command::new([program]) })?;
     Ok(output
-        .require("cannot list the mounts")?
-        .text()
+        .require_success("cannot list the mounts")?
+        .stdout_text()
         .lines()
         .filter_map(|line| parse_mount_line(line, source))
         .collect())
@@ -237,7 +237,7 @@ fn mount_details(
         .or_else(|| uuids.get(&device).map(String::as_str))
         .map(Value::str);
     fields.insert(Value::str("uuid"), uuid.unwrap_or(Value::Null));
-    match (sizes_within(&mount_point, timeout(args)?), args.on_timeout) {
+    match (size_facts_with_timeout(&mount_point, timeout(args)?), args.on_timeout) {
         (Some(sizes), _) => fields.extend(sizes),
         (None, Late::Ignore) => {}
         (None, Late::Warn) => {
@@ -257,12 +257,12 @@ fn mount_details(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     const TABLE: &str = "# comment\nUUID=ab-12 / ext4 errors=remount-ro 0 1 # root\n/dev/x /mnt/a\\040b ext4 defaults\nhost:/srv / nfs ro 0 0\n";
 
-    fn facts(bench: &mut Bench, args: serde_json::Value) -> (Value, Vec<String>) {
+    fn facts(bench: &mut ModuleHarness, args: serde_json::Value) -> (Value, Vec<String>) {
         let (outcome, changes) = bench.apply(&MODULE, args);
         assert!(changes.is_empty());
         (outcome.returns.get("ansible_facts").cloned().expect("facts"), outcome.warnings)
@@ -270,7 +270,7 @@ mod tests {
 
     #[test]
     fn first_mount_at_a_path_wins() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("fstab", TABLE);
         let (all, warnings) = facts(
             &mut bench,
@@ -310,18 +310,18 @@ mod tests {
     #[test]
     fn an_empty_source_is_refused() {
         assert_eq!(
-            Bench::new().failure(&MODULE, json!({"sources": [""]})),
+            ModuleHarness::new().expect_failure(&MODULE, json!({"sources": [""]})),
             "sources contains an empty string"
         );
     }
 
     #[test]
     fn out_of_range_timeouts_do_not_panic() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("fstab", TABLE);
         let args = |seconds: f64| json!({"sources": "/scratch/fstab", "timeout": seconds});
         let (all, _) = facts(&mut bench, args(1e30));
         assert!(all.get("mount_points").is_some());
-        assert_eq!(bench.failure(&MODULE, args(-1.0)), "`timeout` cannot be -1 seconds");
+        assert_eq!(bench.expect_failure(&MODULE, args(-1.0)), "`timeout` cannot be -1 seconds");
     }
 }

@@ -47,20 +47,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
         requested_managers.extend(expanded);
     }
-    let (mut found, mut found_manager): (Map, bool) = (Map::default(), false);
+    let (mut versions_by_name, mut found_manager): (Map, bool) = (Map::default(), false);
     for manager in &requested_managers {
         // A manager with no packages is not the one that the host uses.
         let Some(packages) = list_installed(*manager, host)?.filter(|p| !p.is_empty()) else {
             continue;
         };
         for (name, package) in packages {
-            let mut versions = found
+            let mut versions = versions_by_name
                 .get(name.as_str())
                 .and_then(Value::as_list)
                 .map(<[Value]>::to_vec)
                 .unwrap_or_default();
             versions.push(package);
-            found.insert(Value::str(name), Value::list(versions));
+            versions_by_name.insert(Value::str(name), Value::list(versions));
         }
         found_manager = true;
         if args.strategy == Strategy::First {
@@ -80,8 +80,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     host.planned_resources("package")
         .into_iter()
-        .for_each(|(name, version)| apply_planned_change(&mut found, &name, version));
-    Ok(Outcome::new().with("ansible_facts", Value::map([("packages", Value::from(found))])))
+        .for_each(|(name, version)| apply_planned_change(&mut versions_by_name, &name, version));
+    Ok(Outcome::new()
+        .with("ansible_facts", Value::map([("packages", Value::from(versions_by_name))])))
 }
 
 /// Applies a planned installation, upgrade or removal (a null `version`) to the facts.
@@ -98,7 +99,7 @@ fn apply_planned_change(packages: &mut Map, name: &str, version: Value) {
         .and_then(|versions| versions.as_list()?.first()?.as_map().cloned())
         .unwrap_or_default();
     let has_whole_version = field_template.get("source").and_then(Value::as_str) == Some("apt");
-    let field = |(field, value): (Value, Value)| match field.as_str() {
+    let planned_field = |(field, value): (Value, Value)| match field.as_str() {
         Some("name") => (field, name.into()),
         Some("source") => (field, value),
         Some("version") if has_whole_version => (field, version.clone()),
@@ -106,7 +107,7 @@ fn apply_planned_change(packages: &mut Map, name: &str, version: Value) {
     };
     packages.insert(
         name.into(),
-        Value::list([field_template.into_iter().map(field).collect::<Map>().into()]),
+        Value::list([field_template.into_iter().map(planned_field).collect::<Map>().into()]),
     );
 }
 
@@ -140,7 +141,9 @@ fn list_installed(manager: Manager, host: &mut Host) -> Result<Option<Packages>,
         return Ok(None);
     }
     // A program that cannot be executed does not count as a package manager.
-    let Ok(output) = host.query_once(&Command::new(argv.iter().copied())) else { return Ok(None) };
+    let Ok(output) = host.query_cached(&Command::new(argv.iter().copied())) else {
+        return Ok(None);
+    };
     if !output.success() {
         return Ok(None);
     }
@@ -150,7 +153,7 @@ fn list_installed(manager: Manager, host: &mut Host) -> Result<Option<Packages>,
         Manager::Apk => parse_apk,
         _ => parse_pacman,
     };
-    Ok(Some(output.text().lines().filter_map(parse).collect()))
+    Ok(Some(output.stdout_text().lines().filter_map(parse).collect()))
 }
 
 /// Builds the map of one package's facts from its fields.
@@ -177,13 +180,13 @@ fn parse_apt(line: &str) -> Option<(String, Value)> {
 fn parse_rpm(line: &str) -> Option<(String, Value)> {
     let fields: Vec<&str> = line.split('\t').collect();
     let [name, version, release, epoch, arch] = fields.as_slice() else { return None };
-    let number = epoch.parse::<i64>().map_or(Value::Null, Value::from);
+    let epoch_value = epoch.parse::<i64>().map_or(Value::Null, Value::from);
     let text = |v: &str| Value::str(v);
     let details = [
         ("name", text(name)),
         ("version", text(version)),
         ("release", text(release)),
-        ("epoch", number),
+        ("epoch", epoch_value),
         ("arch", if *arch == "(none)" { Value::Null } else { text(arch) }),
         ("source", text("rpm")),
     ];
@@ -194,10 +197,10 @@ fn parse_apk(line: &str) -> Option<(String, Value)> {
     // `NAME-VERSION-rRELEASE`
     let (rest, release) = line.trim().rsplit_once('-')?;
     let (name, version) = rest.rsplit_once('-')?;
-    let full = format!("{version}-{release}");
+    let full_version = format!("{version}-{release}");
     let details = [
         ("name", Value::str(name)),
-        ("version", Value::str(full)),
+        ("version", Value::str(full_version)),
         ("release", Value::str(release)),
         ("source", Value::str("apk")),
     ];

@@ -16,7 +16,7 @@ impl Arguments for Args {
         &[]
     }
     fn parse(module: &str, given: &Map) -> Result<Args, ArgumentError> {
-        arguments::refuse_unknown(module, given, &[]).map(|()| Args)
+        arguments::reject_unknown(module, given, &[]).map(|()| Args)
     }
 }
 
@@ -40,15 +40,15 @@ fn converge(_: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut services = Map::default();
     if host.has_program("service") && !host.has_program("rc-status") {
         let listed = host
-            .query_once(&Command::new(["service", "--status-all"]))
-            .map(|o| o.text())
+            .query_cached(&Command::new(["service", "--status-all"]))
+            .map(|o| o.stdout_text())
             .unwrap_or_default();
         services.extend(parse_sysv(&listed));
     }
     if host.has_program("rc-status") {
         let listed = host
-            .query_once(&Command::new(["rc-status", "-a", "-s"]))
-            .map(|o| o.text())
+            .query_cached(&Command::new(["rc-status", "-a", "-s"]))
+            .map(|o| o.stdout_text())
             .unwrap_or_default();
         services.extend(parse_openrc(&listed));
     }
@@ -64,11 +64,11 @@ fn converge(_: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 "service",
                 "--all",
             ];
-            host.query_once(&Command {
+            host.query_cached(&Command {
                 environment: vec![("LC_ALL".into(), "C".into())],
                 ..Command::new(argv)
             })
-            .map(|o| o.text())
+            .map(|o| o.stdout_text())
         };
         let units = list(host, "list-units")?;
         let files = list(host, "list-unit-files")?;
@@ -111,12 +111,12 @@ fn apply_planned_changes(host: &mut Host, services: &mut Map) -> Result<(), Modu
             Value::unknown(format!("the status of {name}")),
         );
         let unit = if name.contains('.') { name.clone() } else { format!("{name}.service") };
-        let short = unit.trim_end_matches(".service");
-        if services.contains_key(short) {
+        let sysv_name = unit.trim_end_matches(".service");
+        if services.contains_key(sysv_name) {
             services.insert(
-                short.into(),
+                sysv_name.into(),
                 Value::map([
-                    ("name", short.into()),
+                    ("name", sysv_name.into()),
                     ("state", state.clone()),
                     ("source", "sysv".into()),
                 ]),
@@ -149,8 +149,9 @@ fn fill_active_states(host: &mut Host, services: &mut Map) -> Result<(), ModuleE
         return Ok(());
     }
     let argv = ["systemctl", "show", "--property=ActiveState", "--"].map(str::to_owned);
-    let output =
-        host.query_once(&Command::new(argv.into_iter().chain(names.iter().cloned())))?.text();
+    let output = host
+        .query_cached(&Command::new(argv.into_iter().chain(names.iter().cloned())))?
+        .stdout_text();
     // The output has one block per name, in the same order.
     for (name, block) in names.iter().zip(output.split("\n\n").chain(std::iter::repeat(""))) {
         let state = block.trim().strip_prefix("ActiveState=").unwrap_or("unknown");
@@ -167,23 +168,23 @@ fn fill_active_states(host: &mut Host, services: &mut Map) -> Result<(), ModuleE
 /// Builds one entry of the `services` fact, as name and details; an empty `status` is left out.
 fn service_entry(name: &str, state: &str, status: &str, source: &str) -> (Value, Value) {
     let fields = [("name", name), ("state", state), ("status", status), ("source", source)];
-    let given = fields.into_iter().filter(|(k, v)| *k != "status" || !v.is_empty());
-    (Value::str(name), Value::map(given.map(|(k, v)| (k, Value::str(v)))))
+    let included = fields.into_iter().filter(|(k, v)| *k != "status" || !v.is_empty());
+    (Value::str(name), Value::map(included.map(|(k, v)| (k, Value::str(v)))))
 }
 
 /// Parses lines such as ` [ + ]  ssh`, where `+` means running, `-` stopped and `?` unknown.
 fn parse_sysv(text: &str) -> Map {
-    let line = |line: &str| {
+    let parse_line = |line: &str| {
         let (status_symbol, name) = line.trim().strip_prefix('[')?.split_once(']')?;
         let state = if status_symbol.trim() == "+" { "running" } else { "stopped" };
         Some(service_entry(name.trim(), state, "", "sysv"))
     };
-    text.lines().filter_map(line).collect()
+    text.lines().filter_map(parse_line).collect()
 }
 
 /// Parses lines such as ` sshd    [  started  ]`.
 fn parse_openrc(text: &str) -> Map {
-    let line = |line: &str| {
+    let parse_line = |line: &str| {
         let (name, state) = line.trim().split_once('[')?;
         let state = if state.trim_matches([' ', ']']).starts_with("started") {
             "running"
@@ -192,7 +193,7 @@ fn parse_openrc(text: &str) -> Map {
         };
         Some(service_entry(name.trim(), state, "", "openrc"))
     };
-    text.lines().filter_map(line).collect()
+    text.lines().filter_map(parse_line).collect()
 }
 
 /// Parses `units` (`UNIT LOAD ACTIVE SUB DESCRIPTION`) and unit `files` (`UNIT STATE PRESET`).
@@ -203,9 +204,9 @@ fn parse_systemd(units: &str, files: &str) -> Map {
         line.and_then(|l| l.split_whitespace().nth(1))
     };
     for line in units.lines() {
-        let words: Vec<&str> =
+        let columns: Vec<&str> =
             line.trim_start_matches(['●', '*', ' ']).split_whitespace().collect();
-        let [name, load, active, sub, ..] = words.as_slice() else { continue };
+        let [name, load, active, sub, ..] = columns.as_slice() else { continue };
         if !name.contains('.') {
             continue;
         }
@@ -220,8 +221,8 @@ fn parse_systemd(units: &str, files: &str) -> Map {
         found.insert(key, value);
     }
     for line in files.lines() {
-        let mut words = line.split_whitespace();
-        let (Some(name), Some(status)) = (words.next(), words.next()) else { continue };
+        let mut columns = line.split_whitespace();
+        let (Some(name), Some(status)) = (columns.next(), columns.next()) else { continue };
         if !found.contains_key(name) {
             // Templates have no state. For other units, leave it empty so that systemd is queried
             // later.

@@ -2,7 +2,7 @@
 
 use contract::{arguments, module};
 use host::Host;
-use host::facts::{Choice, DISCOVERED};
+use host::facts::{FactSelection, INTERPRETER_FACT};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use protocol::wildcard;
@@ -32,7 +32,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let choice = Choice::of(&args.gather_subset).map_err(|reason| {
+    let subset = FactSelection::of(&args.gather_subset).map_err(|reason| {
         Failure::new(format!("argument `gather_subset` of `setup`: {reason}"))
             .hint("the valid groups include all, min, hardware, network and virtual")
     })?;
@@ -44,26 +44,28 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .map(String::as_str)
         .filter(|f| !matches!(*f, "" | "*"))
         .collect();
-    let wanted = |name: &str| {
+    let matches_filter = |name: &str| {
         filter.is_empty()
             || filter.iter().any(|f| {
                 wildcard::matches(f, name)
                     || wildcard::matches(f, name.trim_start_matches("ansible_"))
             })
     };
-    let mut all = Map::default();
-    for group in choice.groups() {
-        let found = host.facts(&[group], &fact_path)?;
-        all.extend(found.into_iter().filter(|(name, _)| choice.holds(group, &name.to_string())));
+    let mut gathered = Map::default();
+    for group in subset.subsets() {
+        let found = host.gather_facts(&[group], &fact_path)?;
+        gathered.extend(
+            found.into_iter().filter(|(name, _)| subset.includes(group, &name.to_string())),
+        );
     }
     let mut facts = Map::default();
-    for (name, value) in all {
-        let name = if name.as_str() == Some(DISCOVERED) {
+    for (name, value) in gathered {
+        let name = if name.as_str() == Some(INTERPRETER_FACT) {
             name.to_string()
         } else {
             format!("ansible_{name}")
         };
-        if wanted(&name) {
+        if matches_filter(&name) {
             facts.insert(Value::str(name), value);
         }
     }

@@ -68,9 +68,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let option = if args.state == State::Present { "-m" } else { "-x" };
         let test_output =
             host.query(&Command::new(setfacl_argv(args, &["--test", option, &entry])))?;
-        let test_output = test_output.require("`setfacl` rejected the entry")?;
+        let test_output = test_output.require_success("`setfacl` rejected the entry")?;
         // `setfacl --test` prints `*` for an unchanged list.
-        if test_output.text().lines().any(|line| !line.trim_end().ends_with("*,*")) {
+        if test_output.stdout_text().lines().any(|line| !line.trim_end().ends_with("*,*")) {
             let (before, after) = if args.state == State::Present {
                 (None, Some(entry.clone()))
             } else {
@@ -84,7 +84,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             )?;
         }
     }
-    let listed = host.query(&Command::new(getfacl_argv(args)))?.text();
+    let listed = host.query(&Command::new(getfacl_argv(args)))?.stdout_text();
     // Blank lines separate the files.
     let lines = listed.trim_end().lines().map(|line| Value::str(line.trim()));
     Ok(Outcome::new().with("acl", Value::list(lines)).with("msg", msg))
@@ -100,27 +100,27 @@ fn getfacl_argv(args: &Args) -> Vec<String> {
     let flags =
         [(default, "--default"), (args.recursive, "--recursive"), (!args.follow, "--physical")];
     let base_argv = ["getfacl", "--omit-header", "--absolute-names"];
-    let words = base_argv
+    let argv = base_argv
         .into_iter()
-        .chain(flags.into_iter().filter_map(|(given, flag)| given.then_some(flag)))
+        .chain(flags.into_iter().filter_map(|(enabled, flag)| enabled.then_some(flag)))
         .map(str::to_string);
-    words.chain([args.path.display().to_string()]).collect()
+    argv.chain([args.path.display().to_string()]).collect()
 }
 
 /// Returns the `setfacl` command line with the task's flags, the arguments `extra_args` and the
 /// path.
 fn setfacl_argv(args: &Args, extra_args: &[&str]) -> Vec<String> {
-    let mut words = vec!["setfacl".to_string()];
-    words.extend(args.recursive.then(|| "--recursive".to_string()));
-    words.extend((!args.follow).then(|| "--physical".to_string()));
-    words.extend(match args.recalculate_mask {
+    let mut argv = vec!["setfacl".to_string()];
+    argv.extend(args.recursive.then(|| "--recursive".to_string()));
+    argv.extend((!args.follow).then(|| "--physical".to_string()));
+    argv.extend(match args.recalculate_mask {
         Mask::Default => None,
         Mask::Mask => Some("--mask".to_string()),
         Mask::NoMask => Some("--no-mask".to_string()),
     });
-    words.extend(extra_args.iter().map(ToString::to_string));
-    words.push(args.path.display().to_string());
-    words
+    argv.extend(extra_args.iter().map(ToString::to_string));
+    argv.push(args.path.display().to_string());
+    argv
 }
 
 /// Builds the ACL entry for `setfacl` from `entry`, or from `etype`, `entity` and `permissions`.
@@ -140,9 +140,10 @@ fn build_entry(args: &Args) -> Result<String, ModuleError> {
             ""
         };
         // An entry to remove has no permissions: `[default:]user:name`.
-        let parts = if entry.starts_with("default:") || entry.starts_with("d:") { 3 } else { 2 };
+        let part_count =
+            if entry.starts_with("default:") || entry.starts_with("d:") { 3 } else { 2 };
         let entry = if is_removal {
-            entry.splitn(parts + 1, ':').take(parts).collect::<Vec<_>>().join(":")
+            entry.splitn(part_count + 1, ':').take(part_count).collect::<Vec<_>>().join(":")
         } else {
             entry.clone()
         };

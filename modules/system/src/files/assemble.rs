@@ -1,7 +1,7 @@
 //! The `assemble` module: builds one file from the fragments in a directory.
 
 use host::Host;
-use host::files::{Content, Desired, FileKind, Mode};
+use host::files::{Content, DesiredPath, FileKind, Mode};
 use host::formats::python_regex::{Flags, Pattern};
 use protocol::byte_text;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -51,23 +51,23 @@ contract::module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let shown = args.src.display().to_string();
+    let src_text = args.src.display().to_string();
     let pattern = args.regexp.as_deref().map(|source| Pattern::new(source, Flags::default()));
     let pattern =
         pattern.transpose().map_err(|reason| Failure::new(format!("Invalid Regexp ({reason})")))?;
     let mut out: Vec<u8> = Vec::new();
     for (name, content) in read_fragments(args, host)? {
         let hidden = args.ignore_hidden && name.starts_with('.');
-        if hidden || pattern.as_ref().is_some_and(|pattern| !pattern.found(&name)) {
+        if hidden || pattern.as_ref().is_some_and(|pattern| !pattern.is_found_in(&name)) {
             continue;
         }
         let bytes = match content {
             Content::Bytes(bytes) => bytes,
-            Content::Blob(hash) => host.content(&hash)?,
+            Content::Blob(hash) => host.fetch_content(&hash)?,
         };
         append_fragment(&mut out, &bytes, args.delimiter.as_deref());
     }
-    let mut desired = Desired { follow: false, ..args.desired() };
+    let mut desired = DesiredPath { follow: false, ..args.desired() };
     // A file that replaces a symlink inherits the owner, group and mode of the link's target.
     if let Some(old) =
         host.files().stat_followed(&args.dest)?.filter(|_| rustix::process::geteuid().is_root())
@@ -76,19 +76,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         desired.group.get_or_insert(old.gid.to_string());
         desired.mode.get_or_insert(Mode::Bits(old.mode));
     }
-    let backup_path =
-        host.edit(&args.dest, Content::of(out), desired, args.backup, args.validate.as_deref())?;
+    let backup_path = host.write_file(
+        &args.dest,
+        Content::of(out),
+        desired,
+        args.backup,
+        args.validate.as_deref(),
+    )?;
     let outcome = Outcome::new()
-        .with("src", shown)
+        .with("src", src_text)
         .with("dest", args.dest.display().to_string())
         .with("msg", "OK");
-    let mut outcome = host.with_copy(outcome, backup_path);
+    let mut outcome = host.with_backup_file(outcome, backup_path);
     for (field, algorithm) in [("checksum", "sha1"), ("md5sum", "md5")] {
         if let Some(digest) = host.files().digest(&args.dest, algorithm)? {
             outcome = outcome.with(field, digest);
         }
     }
-    host.describe(&args.dest, outcome)
+    host.with_path_info(&args.dest, outcome)
 }
 
 /// Returns the fragments with their names, sorted by name.
@@ -99,24 +104,24 @@ fn read_fragments(args: &Args, host: &mut Host) -> Result<Vec<(String, Content)>
         let file = |item: &Map| Some((text(item, "path")?, Content::Blob(text(item, "blob")?)));
         return Ok(tree.iter().filter_map(file).filter(|(name, _)| !name.contains('/')).collect());
     }
-    let shown = args.src.display().to_string();
+    let src_text = args.src.display().to_string();
     match host.files().stat_followed(&args.src)? {
-        None => return Err(ModuleError::failed(format!("Source ({shown}) does not exist"))),
+        None => return Err(ModuleError::failed(format!("Source ({src_text}) does not exist"))),
         Some(stat) if stat.kind != FileKind::Directory => {
-            return Err(ModuleError::failed(format!("Source ({shown}) is not a directory")));
+            return Err(ModuleError::failed(format!("Source ({src_text}) is not a directory")));
         }
         Some(_) => {}
     }
-    let mut found = Vec::new();
-    for name in host.files().names(&args.src)?.unwrap_or_default() {
+    let mut fragments = Vec::new();
+    for name in host.files().entry_names(&args.src)?.unwrap_or_default() {
         let path = args.src.join(&name);
         let name = name.to_string_lossy().into_owned();
         if host.files().stat_followed(&path)?.is_some_and(|stat| stat.kind == FileKind::File) {
             host.inherit_secrecy(&path);
-            found.push((name, Content::of(host.files().read(&path)?.unwrap_or_default())));
+            fragments.push((name, Content::of(host.files().read(&path)?.unwrap_or_default())));
         }
     }
-    Ok(found)
+    Ok(fragments)
 }
 
 /// Appends a fragment, starting on a new line. The delimiter goes on its own line between
@@ -135,7 +140,7 @@ fn append_fragment(out: &mut Vec<u8>, fragment: &[u8], delimiter: Option<&str>) 
     if let Some(delimiter) = delimiter {
         // As in Ansible, `\n` and `\t` in a delimiter are escape sequences.
         let text = delimiter.replace("\\n", "\n").replace("\\t", "\t");
-        out.extend(byte_text::restored(&text));
+        out.extend(byte_text::to_raw_bytes(&text));
         end_line(out);
     }
     out.extend_from_slice(fragment);
@@ -144,12 +149,12 @@ fn append_fragment(out: &mut Vec<u8>, fragment: &[u8], delimiter: Option<&str>) 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, returned};
+    use contract::test_support::{ModuleHarness, return_value_text};
     use serde_json::json;
 
     #[test]
     fn joins_in_order() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("parts/b", "2\n");
         bench.write("parts/a", "1");
         bench.write("parts/.c", "3\n");
@@ -158,7 +163,7 @@ mod tests {
             json!({"src": "/scratch/parts", "dest": "/scratch/out", "mode": "0600"}),
         );
         assert_eq!(
-            (bench.read("out").as_deref(), returned(&outcome, "mode")),
+            (bench.read("out").as_deref(), return_value_text(&outcome, "mode")),
             (Some("3\n1\n2\n"), "0600".into())
         );
         bench.assert_converges(&MODULE, json!({"src": "/scratch/parts", "dest": "/scratch/out", "ignore_hidden": true, "delimiter": "# --"}));
@@ -168,7 +173,7 @@ mod tests {
             json!({"src": "/scratch/parts", "dest": "/scratch/out", "regexp": "^a$"}),
         );
         assert_eq!(bench.read("out").as_deref(), Some("1"));
-        let tree = json!([{"path": "a", "blob": bench.blob(b"x")}, {"path": "b", "blob": bench.blob(b"y")}]);
+        let tree = json!([{"path": "a", "blob": bench.add_blob(b"x")}, {"path": "b", "blob": bench.add_blob(b"y")}]);
         bench.assert_converges(
             &MODULE,
             json!({"src": "parts", "dest": "/scratch/out", "remote_src": false, "_tree": tree}),
@@ -176,7 +181,7 @@ mod tests {
         assert_eq!(bench.read("out").as_deref(), Some("x\ny"));
         assert!(
             bench
-                .failure(&MODULE, json!({"src": "/scratch/no", "dest": "/scratch/out"}))
+                .expect_failure(&MODULE, json!({"src": "/scratch/no", "dest": "/scratch/out"}))
                 .ends_with("does not exist")
         );
     }

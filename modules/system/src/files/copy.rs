@@ -4,9 +4,9 @@
 mod tree;
 
 use host::Host;
-use host::files::{Content, Desired, Entry, FileKind, Flags, Mode};
+use host::files::{ChattrFlags, Content, DesiredPath, Entry, FileKind, Mode};
 use host::formats::digest;
-use protocol::arguments::{FromValue, Kind};
+use protocol::arguments::{ArgumentType, FromValue};
 use protocol::byte_text;
 use protocol::change::Change;
 use protocol::listing::Listing;
@@ -28,7 +28,7 @@ pub enum CopyMode {
 }
 
 impl FromValue for CopyMode {
-    const KIND: Kind = Mode::KIND;
+    const KIND: ArgumentType = Mode::KIND;
 
     fn from_value(value: &Value) -> Result<Self, String> {
         match value.as_str() {
@@ -90,7 +90,7 @@ contract::arguments! {
         selevel: Option<String>,
         /// File attributes in `chattr` syntax: letters after `+`, `-` or `=`. Without an operator,
         /// exactly these attributes are set.
-        attributes ["attr"]: Option<Flags>,
+        attributes ["attr"]: Option<ChattrFlags>,
         /// If true, write the file in place if it cannot be replaced atomically, e.g. because a
         /// container engine has mounted it. This is unsafe: a failure can leave the file half
         /// written. Defaults to `ANSIBLE_UNSAFE_WRITES`.
@@ -207,13 +207,13 @@ fn content_bytes(content: &Value) -> Result<Vec<u8>, ModuleError> {
         v @ (Value::Map(_) | Value::List(_)) => {
             let mut text = Vec::new();
             let mut writer = serde_json::Serializer::with_formatter(&mut text, PythonJsonFormatter);
-            let written = v.revealed().to_json().serialize(&mut writer);
+            let written = v.reveal_deep().to_json().serialize(&mut writer);
             written.map_err(|e| {
                 ModuleError::failed(format!("`content` cannot be written as JSON: {e}"))
             })?;
             Ok(text)
         }
-        v => Ok(byte_text::restored(&v.to_string())),
+        v => Ok(byte_text::to_raw_bytes(&v.to_string())),
     }
 }
 
@@ -266,32 +266,32 @@ fn resolve_if_following(
     path: PathBuf,
 ) -> Result<PathBuf, ModuleError> {
     match args.follow && host.files().stat_followed(&path)?.is_some() {
-        true => host.resolve(&path),
+        true => host.follow_symlink(&path),
         false => Ok(path),
     }
 }
 
 /// Returns the attributes for created directories.
-fn directory_attributes(args: &Args) -> Desired {
-    Desired {
+fn directory_attributes(args: &Args) -> DesiredPath {
+    DesiredPath {
         entry: Some(Entry::Directory),
         owner: args.owner.clone(),
         group: args.group.clone(),
         mode: args.directory_mode.clone(),
         follow: true,
-        ..Desired::default()
+        ..DesiredPath::default()
     }
 }
 
 /// Returns the file attributes that the task asks for; `source_mode` is the source's mode, used by
 /// `mode: preserve`.
-fn file_attributes(args: &Args, source_mode: Option<Mode>) -> Desired {
+fn file_attributes(args: &Args, source_mode: Option<Mode>) -> DesiredPath {
     let mode = match &args.mode {
         Some(CopyMode::Exactly(mode)) => Some(mode.clone()),
         Some(CopyMode::Preserve) => source_mode,
         None => None,
     };
-    Desired {
+    DesiredPath {
         owner: args.owner.clone(),
         group: args.group.clone(),
         mode,
@@ -299,7 +299,7 @@ fn file_attributes(args: &Args, source_mode: Option<Mode>) -> Desired {
         secret: args.secret,
         in_place: args.unsafe_writes,
         flags: args.attributes,
-        ..Desired::default()
+        ..DesiredPath::default()
     }
 }
 
@@ -315,14 +315,14 @@ fn copy_one_file(
     if let Some(expected) = &args.checksum {
         let bytes = match &content {
             Content::Bytes(bytes) => bytes.clone(),
-            Content::Blob(hash) => host.content(hash)?,
+            Content::Blob(hash) => host.fetch_content(hash)?,
         };
-        let found = digest::hex("sha1", &bytes).unwrap_or_default();
-        if !found.eq_ignore_ascii_case(expected) {
+        let actual = digest::hex("sha1", &bytes).unwrap_or_default();
+        if !actual.eq_ignore_ascii_case(expected) {
             return Err(Failure::new(
                 "Copied file does not match the expected checksum. Transfer failed.",
             )
-            .with("checksum", found)
+            .with("checksum", actual)
             .with("expected_checksum", expected.as_str())
             .into());
         }
@@ -332,7 +332,7 @@ fn copy_one_file(
     let mut outcome = Outcome::new().with("dest", dest.display().to_string()).with("src", src);
     if !args.force && host.files().stat(&dest)?.is_some() {
         host.declare_path(&dest)?;
-        return host.describe(&dest, outcome.with("msg", "file already exists"));
+        return host.with_path_info(&dest, outcome.with("msg", "file already exists"));
     }
     if let Some(stat) = host.files().stat_followed(&dest)?
         && stat.kind == FileKind::Directory
@@ -345,12 +345,13 @@ fn copy_one_file(
     // Unless the task's result is unused, compute both digests now, so that a large file is read
     // only once. Read errors are reported below, where the digests are used.
     if !host.unseen {
-        let _ = host.files().digests(&dest, &[digest::CONTENT, "sha1"]);
+        let _ = host.files().digests(&dest, &[digest::CONTENT_ALGORITHM, "sha1"]);
     }
     // `dest` has already been resolved if `follow` is set.
-    let desired = Desired { follow: false, ..file_attributes(args, source_mode) };
-    let backup_path = host.edit(&dest, content, desired, args.backup, args.validate.as_deref())?;
-    outcome = host.with_copy(outcome, backup_path);
+    let desired = DesiredPath { follow: false, ..file_attributes(args, source_mode) };
+    let backup_path =
+        host.write_file(&dest, content, desired, args.backup, args.validate.as_deref())?;
+    outcome = host.with_backup_file(outcome, backup_path);
     let changes_content =
         |change: &Change| change.fields.iter().any(|field| field.name == "content");
     if !host.changes().iter().any(changes_content) {
@@ -359,14 +360,14 @@ fn copy_one_file(
     // Computing the digests takes longer than writing the file, so skip them if the result is
     // unused.
     let outcome = if host.unseen { outcome } else { with_digests(host, &dest, outcome)? };
-    host.describe(&dest, outcome)
+    host.with_path_info(&dest, outcome)
 }
 
 /// Adds the file's SHA-1 to the result as `checksum`, and its MD5 as `md5sum` if the task changed
 /// something.
 fn with_digests(host: &mut Host, path: &Path, outcome: Outcome) -> Result<Outcome, ModuleError> {
     let (fields, algorithms) = (["checksum", "md5sum"], ["sha1", "md5"]);
-    let digest_count = if host.changed() { 2 } else { 1 };
+    let digest_count = if host.has_changes() { 2 } else { 1 };
     let digests = match host.files().digests(path, &algorithms[..digest_count]) {
         // The content is too large to be sent for a plan.
         Err(ModuleError::Unknown(reason)) => vec![Value::unknown(reason); digest_count],
@@ -381,7 +382,7 @@ fn with_digests(host: &mut Host, path: &Path, outcome: Outcome) -> Result<Outcom
 /// Refuses to copy a directory into itself, because each run would copy the previous copy one level
 /// deeper.
 fn refuse_copy_into_itself(host: &mut Host, source: &Path, dest: &Path) -> Result<(), ModuleError> {
-    let (from, to) = (host.files().followed(source)?, host.files().followed(dest)?);
+    let (from, to) = (host.files().resolve_symlinks(source)?, host.files().resolve_symlinks(dest)?);
     if to == from || !to.starts_with(&from) {
         return Ok(());
     }
@@ -411,7 +412,7 @@ fn copy_remote_src(args: &Args, host: &mut Host, src: &str) -> Result<Outcome, M
     if stat.kind == FileKind::File {
         host.inherit_secrecy(&path);
         let bytes = host.files().read_large(&path)?.unwrap_or_default();
-        let mode = host.files().plain_mode(&path, &stat)?;
+        let mode = host.files().mode_without_acl(&path, &stat)?;
         return copy_one_file(
             args,
             host,

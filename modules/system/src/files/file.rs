@@ -1,9 +1,9 @@
 //! The `file` module: manages files, directories and links, and their attributes.
 
 use host::Host;
-use host::files::edit::whole_file::normal;
+use host::files::edit::whole_file::normalise_path;
 use host::files::encoding;
-use host::files::{Desired, Entry, FileKind, Mode, Stat, shown_path};
+use host::files::{DesiredPath, Entry, FileKind, Mode, Stat, display_path};
 use host::formats::calendar::days_from_civil;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
@@ -71,7 +71,7 @@ contract::module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    if args.state == Some(State::Absent) && host.files().is_closed(&args.path) {
+    if args.state == Some(State::Absent) && host.files().is_inaccessible(&args.path) {
         host.warn(format!(
             "Insufficient permissions to access {}. Treating as absent",
             args.path.display()
@@ -81,7 +81,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // A plan that cannot tell whether an earlier task creates the path assumes that it exists, if
     // this task would remove it or only set its attributes.
     let may_remove = args.state == Some(State::Absent)
-        && !(host.is_guessing() && host.files().remains_missing(&args.path)?);
+        && !(host.allows_assumptions() && host.files().remains_missing(&args.path)?);
     if may_remove || args.state == Some(State::File) || args.state.is_none() && !args.recurse {
         host.assume_file_exists();
     }
@@ -113,7 +113,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Absent => {
             host.files().converge(
                 &args.path,
-                &Desired { entry: Some(Entry::Absent), ..Desired::default() },
+                &DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() },
             )?;
             Ok(Outcome::new().with("path", lossless_path(&args.path)).with("state", "absent"))
         }
@@ -123,13 +123,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Link => ensure_symlink(args, host, existing),
         State::Hard => ensure_hard_link(args, host, existing),
     }?;
-    let is_now = |given: &Option<String>| {
-        given.as_deref().map_or(state == State::Touch, |time| time == "now")
+    let is_now = |time_argument: &Option<String>| {
+        time_argument.as_deref().map_or(state == State::Touch, |time| time == "now")
     };
     let times = [("accessed", &args.access_time), ("modified", &args.modification_time)];
     times
         .into_iter()
-        .filter(|(_, given)| is_now(given))
+        .filter(|(_, time_argument)| is_now(time_argument))
         .for_each(|(field, _)| host.mark_time_unknown(field));
     let diff = build_diff(args, host, removed_tree.flatten());
     Ok(outcome.with("_diff", diff))
@@ -138,11 +138,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Implements `_diff_peek`: reports as `appears_binary` whether the first 8 KiB hold a NUL byte,
 /// and changes nothing.
 fn peek_is_binary(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let path = host.files().followed(&args.path)?;
+    let path = host.files().resolve_symlinks(&args.path)?;
     let is_file = host.files().stat(&path)?.is_some_and(|stat| stat.kind == FileKind::File);
     let start = if is_file { host.files().read(&path)?.unwrap_or_default() } else { Vec::new() };
     let binary = start.iter().take(8 << 10).any(|byte| *byte == 0);
-    host.describe(
+    host.with_path_info(
         &path,
         Outcome::new().with("path", lossless_path(&args.path)).with("appears_binary", binary),
     )
@@ -161,7 +161,7 @@ fn list_tree(host: &mut Host, path: &Path) -> Result<Option<Value>, ModuleError>
         (Vec::new(), Vec::new(), vec![path.to_path_buf()]);
     while let Some(dir) = pending.pop() {
         // Ignore read errors here; the removal reports them.
-        for name in host.files().names(&dir).ok().flatten().unwrap_or_default() {
+        for name in host.files().entry_names(&dir).ok().flatten().unwrap_or_default() {
             let path = dir.join(name);
             let is_directory =
                 host.files().stat(&path)?.is_some_and(|stat| stat.kind == FileKind::Directory);
@@ -202,14 +202,9 @@ fn build_diff(args: &Args, host: &Host, removed_tree: Option<Value>) -> Value {
     Value::map([("before", Value::from(before)), ("after", Value::from(after))])
 }
 
-/// Formats a path for messages.
-fn display_path(path: &Path) -> String {
-    shown_path(path)
-}
-
 /// Encodes a path as text for results, losslessly even if it is not UTF-8.
 fn lossless_path(path: &Path) -> String {
-    encoding::lossless(path.as_os_str().as_bytes())
+    encoding::decode_lossless(path.as_os_str().as_bytes())
 }
 
 /// Returns a task failure with this message and `path` in its result.
@@ -228,10 +223,10 @@ fn kind_name(stat: &Stat) -> &'static str {
 }
 
 /// Returns the attributes and timestamps that the task asks for.
-fn desired_attributes(args: &Args, touch: bool) -> Result<Desired, ModuleError> {
+fn desired_attributes(args: &Args, touch: bool) -> Result<DesiredPath, ModuleError> {
     let default = if touch { "now" } else { "preserve" };
-    let time = |given: &Option<String>, format: &str| {
-        match given.as_deref().unwrap_or(default) {
+    let parse_time_argument = |argument: &Option<String>, format: &str| {
+        match argument.as_deref().unwrap_or(default) {
         "preserve" => Ok(None),
         "now" => Ok(Some(SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64())),
         text => parse_time(text, format).map(Some).ok_or_else(|| {
@@ -239,9 +234,10 @@ fn desired_attributes(args: &Args, touch: bool) -> Result<Desired, ModuleError> 
         }),
     }
     };
-    let modification = time(&args.modification_time, &args.modification_time_format)?;
-    let access = time(&args.access_time, &args.access_time_format)?;
-    Ok(Desired { follow: args.follow, times: (access, modification), ..args.desired() })
+    let modification =
+        parse_time_argument(&args.modification_time, &args.modification_time_format)?;
+    let access = parse_time_argument(&args.access_time, &args.access_time_format)?;
+    Ok(DesiredPath { follow: args.follow, times: (access, modification), ..args.desired() })
 }
 
 /// Parses a UTC time in a `strptime` format with `%Y %m %d %H %M %S %%` into seconds since the Unix
@@ -268,8 +264,8 @@ fn parse_time(text: &str, format: &str) -> Option<f64> {
             _ => return None,
         };
         // As in C, every field except the year may omit its leading zero.
-        let found = rest.bytes().take(digits).take_while(u8::is_ascii_digit).count();
-        let digits = if slot == 0 { digits } else { found };
+        let available = rest.bytes().take(digits).take_while(u8::is_ascii_digit).count();
+        let digits = if slot == 0 { digits } else { available };
         fields[slot] = rest.get(..digits)?.parse().ok()?;
         rest = &rest[digits..];
     }
@@ -287,7 +283,7 @@ fn parse_time(text: &str, format: &str) -> Option<f64> {
 /// Implements `state: directory`: creates the directory and any missing parents, and sets its
 /// attributes. With `recurse`, also sets them on everything beneath it.
 fn ensure_directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let path = if args.follow { host.resolve(&args.path)? } else { args.path.clone() };
+    let path = if args.follow { host.follow_symlink(&args.path)? } else { args.path.clone() };
     if let Some(stat) = host.files().stat(&path)?
         && stat.kind != FileKind::Directory
     {
@@ -297,7 +293,7 @@ fn ensure_directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError
         ));
     }
     let attributes = desired_attributes(args, false)?;
-    let to_create = Desired { entry: Some(Entry::Directory), ..attributes.clone() };
+    let to_create = DesiredPath { entry: Some(Entry::Directory), ..attributes.clone() };
     // Missing parents get the same attributes, as in Ansible.
     let mut missing = Vec::new();
     for parent in path.ancestors().skip(1).filter(|p| !p.as_os_str().is_empty()) {
@@ -315,32 +311,32 @@ fn ensure_directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError
             set_attributes_recursively(host, &path, &attributes, args.follow, &mut BTreeSet::new())
         })?;
         let attribute_labels =
-            [args.owner.clone(), args.group.clone(), args.mode.as_ref().map(Mode::shown)];
+            [args.owner.clone(), args.group.clone(), args.mode.as_ref().map(Mode::to_text)];
         let attribute_labels: Vec<String> = attribute_labels.into_iter().flatten().collect();
         if !attribute_labels.is_empty() {
             host.plan_recursive_change(&path, &attribute_labels.join(" "))?;
         }
     }
-    host.describe(&path, Outcome::new().with("path", lossless_path(&path)))
+    host.with_path_info(&path, Outcome::new().with("path", lossless_path(&path)))
 }
 
 /// Recursively sets the attributes of a directory's contents. `seen` guards against symlink loops.
 fn set_attributes_recursively(
     host: &mut Host,
     dir: &Path,
-    desired: &Desired,
+    desired: &DesiredPath,
     follow: bool,
     seen: &mut BTreeSet<PathBuf>,
 ) -> Result<(), ModuleError> {
     if !seen.insert(dir.to_path_buf()) {
         return Ok(());
     }
-    for name in host.files().names(dir)?.unwrap_or_default() {
+    for name in host.files().entry_names(dir)?.unwrap_or_default() {
         let path = dir.join(name);
         let Some(stat) = host.files().stat(&path)? else { continue };
         if stat.kind == FileKind::Link {
             host.files()
-                .converge(&path, &Desired { follow: false, mode: None, ..desired.clone() })?;
+                .converge(&path, &DesiredPath { follow: false, mode: None, ..desired.clone() })?;
             if !follow {
                 continue;
             }
@@ -351,7 +347,7 @@ fn set_attributes_recursively(
                 host.warn(format!("{link} is not followed: the link belongs to another user, who does not own its target {target}"));
                 continue;
             }
-            let target = host.resolve(&path)?;
+            let target = host.follow_symlink(&path)?;
             let Some(target_stat) = host.files().stat(&target)? else { continue };
             host.files().converge(&target, desired)?;
             if target_stat.kind == FileKind::Directory {
@@ -370,10 +366,10 @@ fn set_attributes_recursively(
 /// Implements `state: file`: sets the attributes of an existing file. Fails if it is missing, a
 /// directory or an unfollowed link.
 fn ensure_file(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let path = if args.follow { host.resolve(&args.path)? } else { args.path.clone() };
+    let path = if args.follow { host.follow_symlink(&args.path)? } else { args.path.clone() };
     match host.files().stat(&path)? {
         None => {
-            host.files().look_up_accounts(&args.desired())?;
+            host.files().check_owner_and_group(&args.desired())?;
             return Err(Failure::new(format!("file ({}) is absent, cannot continue", display_path(&args.path)))
                 .hint("`state: file` only sets attributes; `state: touch` creates an empty file, and `copy` creates a file with content")
                 .with("path", lossless_path(&args.path))
@@ -393,19 +389,19 @@ fn ensure_file(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(_) => {}
     }
     host.files().converge(&path, &desired_attributes(args, false)?)?;
-    host.describe(&path, Outcome::new().with("path", lossless_path(&args.path)))
+    host.with_path_info(&path, Outcome::new().with("path", lossless_path(&args.path)))
 }
 
 /// Implements `state: touch`: creates an empty file if needed, and sets times and attributes.
 fn touch(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let path = if args.follow { host.resolve(&args.path)? } else { args.path.clone() };
+    let path = if args.follow { host.follow_symlink(&args.path)? } else { args.path.clone() };
     let attributes = desired_attributes(args, true)?;
     let entry = match host.files().stat(&path)? {
         Some(_) => None,
         None => Some(Entry::File(host::files::Content::of(Vec::new()))),
     };
-    host.files().converge(&path, &Desired { entry, ..attributes })?;
-    host.describe(&args.path, Outcome::new().with("dest", lossless_path(&args.path)))
+    host.files().converge(&path, &DesiredPath { entry, ..attributes })?;
+    host.with_path_info(&args.path, Outcome::new().with("dest", lossless_path(&args.path)))
 }
 
 /// Refuses to replace a file or directory with a symlink, unless `force` is set.
@@ -457,7 +453,7 @@ fn ensure_symlink(
     } else {
         args.path.parent().unwrap_or(Path::new("/"))
     };
-    let resolved_target = normal(&base.join(&src));
+    let resolved_target = normalise_path(&base.join(&src));
     let assumptions_before = host.assumption_count();
     // Assume that a target which an earlier task may create exists. The apply fails if it does not.
     if !args.force
@@ -477,15 +473,19 @@ fn ensure_symlink(
     require_replaceable(args, host, existing.as_ref())?;
     let mut outcome =
         Outcome::new().with("dest", lossless_path(&args.path)).with("src", src.as_str());
-    let to_create = Desired { entry: Some(Entry::Link(PathBuf::from(&src))), ..Desired::default() };
+    let to_create =
+        DesiredPath { entry: Some(Entry::Link(PathBuf::from(&src))), ..DesiredPath::default() };
     host.files().converge(&args.path, &to_create)?;
     let attributes = desired_attributes(args, false)?;
     let has_attributes = attributes.owner.is_some()
         || attributes.group.is_some()
         || attributes.mode.is_some()
         || attributes.flags.is_some();
-    let resolved_target =
-        if args.follow && has_attributes { Some(host.files().followed(&args.path)?) } else { None };
+    let resolved_target = if args.follow && has_attributes {
+        Some(host.files().resolve_symlinks(&args.path)?)
+    } else {
+        None
+    };
     if resolved_target
         .is_some_and(|target| host.files().stat(&target).is_ok_and(|stat| stat.is_none()))
     {
@@ -496,9 +496,9 @@ fn ensure_symlink(
     } else if has_attributes {
         // On Linux, a symlink has no mode of its own.
         let mode: Option<Mode> = attributes.mode.clone().filter(|_| args.follow);
-        host.files().converge(&args.path, &Desired { mode, ..attributes })?;
+        host.files().converge(&args.path, &DesiredPath { mode, ..attributes })?;
     }
-    host.describe(&args.path, outcome)
+    host.with_path_info(&args.path, outcome)
 }
 
 /// Implements `state: hard`: hard-links the path to `src` and sets attributes. `existing` is what
@@ -540,9 +540,9 @@ fn ensure_hard_link(
     }
     host.files().converge(
         &args.path,
-        &Desired { entry: Some(Entry::Hard(source)), ..desired_attributes(args, false)? },
+        &DesiredPath { entry: Some(Entry::Hard(source)), ..desired_attributes(args, false)? },
     )?;
-    host.describe(
+    host.with_path_info(
         &args.path,
         Outcome::new().with("dest", lossless_path(&args.path)).with("src", src.as_str()),
     )
@@ -551,7 +551,7 @@ fn ensure_hard_link(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, returned};
+    use contract::test_support::{ModuleHarness, return_value_text};
     use serde_json::json;
 
     #[test]
@@ -565,7 +565,7 @@ mod tests {
 
     #[test]
     fn creates_directories_with_parents() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let (outcome, changes) = bench.assert_converges(
             &MODULE,
             json!({"path": "/scratch/a/b", "state": "directory", "mode": "0750"}),
@@ -573,31 +573,37 @@ mod tests {
         assert_eq!(changes.len(), 2);
         assert_eq!(bench.tree(), ["a/ 750", "a/b/ 750"]);
         assert_eq!(
-            (returned(&outcome, "mode"), returned(&outcome, "state")),
+            (return_value_text(&outcome, "mode"), return_value_text(&outcome, "state")),
             ("0750".into(), "directory".into())
         );
     }
 
     #[test]
     fn links_and_refuses() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("target", "x");
         let (outcome, _) = bench.assert_converges(
             &MODULE,
             json!({"path": "/scratch/l", "src": "target", "state": "link"}),
         );
         assert_eq!(
-            (returned(&outcome, "src"), returned(&outcome, "state")),
+            (return_value_text(&outcome, "src"), return_value_text(&outcome, "state")),
             ("target".into(), "link".into())
         );
         assert!(
             bench
-                .failure(&MODULE, json!({"path": "/scratch/m", "src": "no", "state": "link"}))
+                .expect_failure(
+                    &MODULE,
+                    json!({"path": "/scratch/m", "src": "no", "state": "link"})
+                )
                 .starts_with("src file does not exist")
         );
         assert!(
             bench
-                .failure(&MODULE, json!({"path": "/scratch/target", "src": "l", "state": "link"}))
+                .expect_failure(
+                    &MODULE,
+                    json!({"path": "/scratch/target", "src": "l", "state": "link"})
+                )
                 .starts_with("refusing to convert")
         );
         bench.assert_converges(
@@ -613,10 +619,10 @@ mod tests {
 
     #[test]
     fn only_touch_creates_files() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         assert!(
             bench
-                .failure(&MODULE, json!({"path": "/scratch/no"}))
+                .expect_failure(&MODULE, json!({"path": "/scratch/no"}))
                 .contains("is absent, cannot continue")
         );
         let keep = json!({"path": "/scratch/f", "state": "touch", "modification_time": "preserve", "access_time": "preserve"});
@@ -633,14 +639,14 @@ mod tests {
         assert_eq!(bench.tree(), ["f 600 "]);
         assert!(
             bench
-                .failure(&MODULE, json!({"path": "/scratch/f", "state": "directory"}))
+                .expect_failure(&MODULE, json!({"path": "/scratch/f", "state": "directory"}))
                 .ends_with("already exists as a file")
         );
     }
 
     #[test]
     fn sets_attributes_of_lsattr() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("f", "x");
         let (_, changes) = bench.assert_converges(
             &MODULE,
@@ -658,14 +664,14 @@ mod tests {
         );
         assert!(
             bench
-                .failure(&MODULE, json!({"path": "/dev/null", "attributes": "+d"}))
+                .expect_failure(&MODULE, json!({"path": "/dev/null", "attributes": "+d"}))
                 .ends_with("its file system does not support them")
         );
     }
 
     #[test]
     fn recurses_and_removes() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("d/e/f", "x");
         bench.assert_converges(&MODULE, json!({"path": "/scratch/d", "state": "directory", "recurse": true, "mode": "u=rwX,go="}));
         assert_eq!(bench.tree(), ["d/ 700", "d/e/ 700", "d/e/f 600 x"]);

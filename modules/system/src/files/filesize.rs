@@ -1,7 +1,7 @@
 //! The `filesize` module: creates or resizes a file, e.g. for swap or a file system image.
 
 use contract::{arguments, module};
-use host::files::{Content, Desired, Entry, FileKind};
+use host::files::{Content, DesiredPath, Entry, FileKind};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -47,7 +47,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         parse_size_argument(given, 1)
             .and_then(|size| if size > 0 { Ok(size) } else { Err(NOT_A_SIZE_MESSAGE) })
     });
-    let given = given.transpose().map_err(|reason| match reason {
+    let requested_block_size = given.transpose().map_err(|reason| match reason {
         FRACTIONAL_BYTES_MESSAGE => invalid_size(
             "blocksize",
             args.blocksize.as_ref(),
@@ -55,14 +55,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ),
         reason => invalid_size("blocksize", args.blocksize.as_ref(), reason),
     })?;
-    let size = parse_size_argument(&args.size, given.unwrap_or(DEFAULT_BLOCK_BYTES))
+    let size = parse_size_argument(&args.size, requested_block_size.unwrap_or(DEFAULT_BLOCK_BYTES))
         .map_err(|reason| invalid_size("size", Some(&args.size), reason))?;
-    let block = given.unwrap_or_else(|| default_block_size(&args.size.to_string(), size));
-    let path = host.resolve(&args.path)?;
+    let block_size =
+        requested_block_size.unwrap_or_else(|| default_block_size(&args.size.to_string(), size));
+    let path = host.follow_symlink(&args.path)?;
     let existing = host.files().stat(&path)?;
     if let Some(stat) = existing.as_ref().filter(|stat| stat.kind != FileKind::File) {
         let failure = Failure::new(format!("{} exists but is not a regular file", path.display()));
-        return Err(failure.hint(format!("it is a {}", stat.kind.word())).into());
+        return Err(failure.hint(format!("it is a {}", stat.kind.as_str())).into());
     }
     if existing.is_none()
         && host.files().stat_followed(path.parent().unwrap_or(Path::new("/")))?.is_none()
@@ -71,19 +72,21 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "parent directory of the file must exist prior to run this module",
         )));
     }
-    let shown = path.display().to_string();
+    let path_text = path.display().to_string();
     let empty = existing.is_none().then(|| Entry::File(Content::of(Vec::new())));
-    host.files().converge(&path, &Desired { entry: empty, ..args.desired() })?;
+    host.files().converge(&path, &DesiredPath { entry: empty, ..args.desired() })?;
     // A plan tracks only the file's size, not its content.
-    let before = match host.planned_state("sized file", &shown).and_then(|size| size.as_int()) {
+    let before = match host.planned_state("sized file", &path_text).and_then(|size| size.as_int()) {
         Some(planned) => planned as u64,
         None => existing.as_ref().map_or(0, |stat| stat.size),
     };
     let mut outcome = Outcome::new();
-    let steps = resize_commands(args, &path, if args.force { 0 } else { before }, size, block);
+    let commands =
+        resize_commands(args, &path, if args.force { 0 } else { before }, size, block_size);
     if before != size || args.force || existing.is_none() {
-        let fallback_command = || format!("truncate -s {size} -- {shown}");
-        outcome = outcome.with("cmd", steps.last().map_or_else(fallback_command, Command::line));
+        let fallback_command = || format!("truncate -s {size} -- {path_text}");
+        outcome = outcome
+            .with("cmd", commands.last().map_or_else(fallback_command, Command::command_line));
     }
     if before != size || args.force {
         let after = if before == size {
@@ -91,18 +94,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         } else {
             Value::from(size)
         };
-        host.record(
-            Change::new(Action::Update, "file", shown.as_str()).field("size", before, after),
+        host.record_change(
+            Change::new(Action::Update, "file", path_text.as_str()).field("size", before, after),
         );
-        host.set_planned_state("sized file", &shown, Value::from(size));
+        host.set_planned_state("sized file", &path_text, Value::from(size));
         let error_context = format!(
-            "creating file {shown} with size {} from source {}",
+            "creating file {path_text} with size {} from source {}",
             args.size,
             args.source.display()
         );
-        let result = host.run_unrecorded(&steps);
+        let result = host.run_unrecorded(&commands);
         result.map_err(|error| {
-            error.returning(format!("dd error while {error_context}: see stderr for details"))
+            error.with_msg(format!("dd error while {error_context}: see stderr for details"))
         })?;
         let length = if host.is_live() {
             host.files().stat(&path)?.map_or(0, |stat| stat.size)
@@ -116,16 +119,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     }
     let sizes = Value::map([
-        ("blocks", Value::from(size / block)),
-        ("blocksize", Value::from(block)),
+        ("blocks", Value::from(size / block_size)),
+        ("blocksize", Value::from(block_size)),
         ("bytes", Value::from(size)),
         ("iec", Value::from(format_size(size, 1024, "iB"))),
         ("si", Value::from(format_size(size, 1000, "B"))),
     ]);
     let difference = size as i64 - before as i64;
-    let outcome = host.describe(
+    let outcome = host.with_path_info(
         &path,
-        outcome.with("path", shown).with("filesize", sizes).with("size_diff", difference),
+        outcome.with("path", path_text).with("filesize", sizes).with("size_diff", difference),
     )?;
     Ok(outcome.with("size", size))
 }
@@ -136,37 +139,37 @@ const INVALID_UNIT_MESSAGE: &str = "invalid size unit";
 const FRACTIONAL_BYTES_MESSAGE: &str = "byte is the smallest unit and requires an integer value";
 
 /// Returns the error for the argument `name`, whose value is not a valid size.
-fn invalid_size(name: &str, given: Option<&Value>, reason: &str) -> ModuleError {
-    let given = given.map(Value::to_string).unwrap_or_default();
-    let failure = Failure::new(format!("{name}: `{given}` is not a valid size: {reason}"))
+fn invalid_size(name: &str, value: Option<&Value>, reason: &str) -> ModuleError {
+    let value = value.map(Value::to_string).unwrap_or_default();
+    let failure = Failure::new(format!("{name}: `{value}` is not a valid size: {reason}"))
         .with("msg", reason);
     failure.hint("write a number with a unit: 512, 10M, 1.5GiB, 8GB").into()
 }
 
 /// Parses a size argument into bytes; a number without a unit counts blocks of `block` bytes.
-fn parse_size_argument(given: &Value, block: u64) -> Result<u64, &'static str> {
-    match given {
+fn parse_size_argument(value: &Value, block: u64) -> Result<u64, &'static str> {
+    match value {
         Value::List(_) | Value::Map(_) => {
             Err("invalid value type: a size must be a number or a string")
         }
-        given => parse_size(&given.to_string(), block),
+        value => parse_size(&value.to_string(), block),
     }
 }
 
 /// Returns the `truncate` and `dd` commands that resize the file from `from` to `size` bytes.
 fn resize_commands(args: &Args, path: &Path, from: u64, size: u64, block: u64) -> Vec<Command> {
-    let shown = path.display().to_string();
-    let mut steps = Vec::new();
+    let path_text = path.display().to_string();
+    let mut commands = Vec::new();
     if args.sparse || from > size || args.force {
         let size = if args.force { 0 } else { size };
-        steps.push(Command::new(["truncate", "-s", &size.to_string(), "--", &shown]));
+        commands.push(Command::new(["truncate", "-s", &size.to_string(), "--", &path_text]));
     }
     if !args.sparse && from < size {
         let count = size - from;
-        steps.push(Command::new([
+        commands.push(Command::new([
             "dd".to_string(),
             format!("if={}", args.source.display()),
-            format!("of={shown}"),
+            format!("of={path_text}"),
             format!("bs={}", block.max(1 << 20)),
             format!("seek={from}"),
             format!("count={count}"),
@@ -176,7 +179,7 @@ fn resize_commands(args: &Args, path: &Path, from: u64, size: u64, block: u64) -
             "status=none".into(),
         ]));
     }
-    steps
+    commands
 }
 
 /// Picks the block size if `blocksize` is not given: the first of `DEFAULT_BLOCK_BYTES`, the unit
@@ -242,7 +245,7 @@ fn format_size(size: u64, base: u64, suffix: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged};
+    use contract::test_support::{ModuleHarness, merge_arguments};
     use serde_json::json;
 
     #[test]
@@ -275,9 +278,10 @@ mod tests {
 
     #[test]
     fn files_are_resized_in_place() {
-        let mut bench = Bench::new();
-        let length =
-            |bench: &Bench| std::fs::metadata(bench.path("f")).map(|file| file.len()).unwrap_or(0);
+        let mut bench = ModuleHarness::new();
+        let length = |bench: &ModuleHarness| {
+            std::fs::metadata(bench.path("f")).map(|file| file.len()).unwrap_or(0)
+        };
         bench.write("f", "begins so");
         for (size, wanted) in [("3K", 3072), ("4B", 4), ("10B", 10)] {
             bench.assert_converges(&MODULE, json!({"path": "/scratch/f", "size": size}));
@@ -290,8 +294,8 @@ mod tests {
             (json!({"size": {"bytes": 1}}), "invalid value type"),
             (json!({"size": 1, "blocksize": "1.5"}), "bytes require an integer value"),
         ] {
-            let given = merged(json!({"path": "/scratch/wrong"}), &more);
-            let message = bench.failure(&MODULE, given);
+            let given = merge_arguments(json!({"path": "/scratch/wrong"}), &more);
+            let message = bench.expect_failure(&MODULE, given);
             assert!(message.contains(reason), "{message}");
         }
         bench.assert_converges(

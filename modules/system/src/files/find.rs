@@ -101,7 +101,7 @@ impl NamePattern {
     fn matches(&self, name: &str) -> bool {
         match self {
             NamePattern::Wildcard(pattern) => wildcard::matches(pattern, name),
-            NamePattern::Regex(pattern) => pattern.found(name),
+            NamePattern::Regex(pattern) => pattern.is_found_in(name),
         }
     }
 }
@@ -109,14 +109,14 @@ impl NamePattern {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // Include the working directory in the cache key, because relative paths depend on it.
     let cache_key = format!("{args:?} {:?}", std::env::current_dir().ok());
-    host.search_once(cache_key, |host| search(args, host))
+    host.cached_search(cache_key, |host| search(args, host))
 }
 
 /// Walks the task's paths and returns the matches.
 fn search(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let compile_patterns = |sources: &[String]| -> Result<Vec<NamePattern>, ModuleError> {
         let compile_name_pattern = |source: &String| match args.use_regex {
-            true => Pattern::at_start(source, Flags::default())
+            true => Pattern::anchored_at_start(source, Flags::default())
                 .map(NamePattern::Regex)
                 .map_err(ModuleError::failed),
             false => Ok(NamePattern::Wildcard(source.clone())),
@@ -124,7 +124,7 @@ fn search(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         sources.iter().map(compile_name_pattern).collect()
     };
     let contains = args.contains.as_ref().map(|source| {
-        let compile = if args.read_whole_file { Pattern::new } else { Pattern::at_start };
+        let compile = if args.read_whole_file { Pattern::new } else { Pattern::anchored_at_start };
         compile(source, Flags::default())
     });
     let mut search = Search {
@@ -218,7 +218,7 @@ impl Search<'_> {
     ) -> Result<Result<(), String>, ModuleError> {
         let mut subdirectories = Vec::new();
         host.files().require_known_entries(dir)?;
-        let names = match host.files().names(dir) {
+        let names = match host.files().entry_names(dir) {
             Ok(names) => names.unwrap_or_default(),
             Err(ModuleError::Failed(failure)) => {
                 self.skip(host, dir, failure.message);
@@ -268,7 +268,7 @@ impl Search<'_> {
         path: &Path,
         stat: &Stat,
     ) -> Result<Result<bool, String>, ModuleError> {
-        let kind = match self.args.file_type {
+        let type_matches = match self.args.file_type {
             FileType::Any => true,
             FileType::File => stat.kind == FileKind::File,
             FileType::Directory => stat.kind == FileKind::Directory,
@@ -284,7 +284,7 @@ impl Search<'_> {
             Some((bound, false)) => value >= bound as f64,
             None => true,
         };
-        let mode = match (&self.args.mode, self.args.exact_mode) {
+        let mode_matches = match (&self.args.mode, self.args.exact_mode) {
             (None, _) => true,
             (Some(mode), exact) => {
                 let bits = mode.apply(0, stat.kind == FileKind::Directory, 0);
@@ -293,8 +293,8 @@ impl Search<'_> {
         };
         // As in Ansible, the size and content filters only apply to regular files.
         let is_file = stat.kind == FileKind::File;
-        let passes = kind
-            && mode
+        let passes = type_matches
+            && mode_matches
             && (self.patterns.is_empty()
                 || self.patterns.iter().any(|pattern| pattern.matches(name)))
             && !self.excludes.iter().any(|pattern| pattern.matches(name))
@@ -338,9 +338,9 @@ impl Search<'_> {
         // Python reads the file with universal newlines, and each line keeps its newline.
         let text = text.replace("\r\n", "\n").replace('\r', "\n");
         Ok(Ok(if self.args.read_whole_file {
-            pattern.found(&text)
+            pattern.is_found_in(&text)
         } else {
-            text.split_inclusive('\n').any(|line| pattern.found(line))
+            text.split_inclusive('\n').any(|line| pattern.is_found_in(line))
         }))
     }
 
@@ -360,10 +360,10 @@ impl Search<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged};
+    use contract::test_support::{ModuleHarness, merge_arguments};
     use serde_json::json;
 
-    fn found(bench: &mut Bench, args: serde_json::Value) -> Vec<String> {
+    fn found(bench: &mut ModuleHarness, args: serde_json::Value) -> Vec<String> {
         let (outcome, _) = bench.assert_converges(&MODULE, args);
         let files = outcome.returns.get("files").and_then(Value::as_list).unwrap().to_vec();
         let base = bench.path("").display().to_string();
@@ -373,7 +373,7 @@ mod tests {
     #[test]
     fn non_utf8_names_round_trip() {
         use std::os::unix::ffi::OsStrExt;
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let name = bench.path("").join(std::ffi::OsStr::from_bytes(b"caf\xe9"));
         std::fs::write(&name, "x").unwrap();
         let (outcome, _) = bench.assert_converges(&MODULE, json!({"paths": "/scratch"}));
@@ -391,8 +391,8 @@ mod tests {
 
     #[test]
     fn a_plan_searches_once_until_a_task_would_change_something() {
-        let mut bench = Bench::new();
-        let matched = |bench: &mut Bench, live: bool, patterns: &str| {
+        let mut bench = ModuleHarness::new();
+        let matched = |bench: &mut ModuleHarness, live: bool, patterns: &str| {
             let outcome = bench
                 .run(live, &MODULE, json!({"paths": "/scratch", "patterns": patterns}))
                 .result
@@ -436,12 +436,12 @@ mod tests {
 
     #[test]
     fn finds_by_conditions() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("a.txt", "one\ntwo\n");
         bench.write("b.log", "x".repeat(2000));
         bench.write(".hidden", "");
         bench.write("d/c.txt", "");
-        let all = |extra: serde_json::Value| merged(json!({"paths": "/scratch"}), &extra);
+        let all = |extra: serde_json::Value| merge_arguments(json!({"paths": "/scratch"}), &extra);
         for (args, expected) in [
             (json!({}), vec!["a.txt", "b.log"]),
             (json!({"patterns": "*.txt", "recurse": true}), vec!["a.txt", "d/c.txt"]),

@@ -40,9 +40,9 @@ contract::module! {
 /// Reads the whole file or, for `fetch`, one chunk of up to `args.most` bytes at the offset
 /// `args.from`. `args.packs` allows the chunk to be compressed.
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let shown = args.src.display().to_string();
+    let src_text = args.src.display().to_string();
     if !host.may_read(&args.src) {
-        return Err(Failure::new(format!("File is not readable: {shown}"))
+        return Err(Failure::new(format!("File is not readable: {src_text}"))
             .hint("permission denied: does it need `become: true`?")
             .into());
     }
@@ -50,7 +50,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         args.src.parent().map(|parent| host.files().stat_followed(parent)).transpose()?.flatten();
     if parent_stat.is_some_and(|stat| stat.kind != FileKind::Directory) {
         return Err(ModuleError::failed(format!(
-            "Unable to slurp file: {shown}: a part of the path is a file, not a directory"
+            "Unable to slurp file: {src_text}: a part of the path is a file, not a directory"
         )));
     }
     // For the first chunk of a transfer, also return the cause, so that `fetch` can act on it.
@@ -63,9 +63,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     };
     match host.files().stat_followed(&args.src)? {
-        None => return Err(not_a_file(format!("File not found: {shown}"), "missing")),
+        None => return Err(not_a_file(format!("File not found: {src_text}"), "missing")),
         Some(stat) if stat.kind == FileKind::Directory => {
-            let message = format!("Source is a directory and must be a file: {shown}");
+            let message = format!("Source is a directory and must be a file: {src_text}");
             return Err(not_a_file(message, "is_directory"));
         }
         Some(_) => {}
@@ -77,23 +77,25 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !args.armor {
         let content = String::from_utf8(host.files().read(&args.src)?.unwrap_or_default());
         let hint = "omit `armor: false`, and decode `content` with `b64decode`";
-        let content =
-            content.map_err(|_| Failure::new(format!("{shown} is not valid UTF-8")).hint(hint))?;
+        let content = content
+            .map_err(|_| Failure::new(format!("{src_text} is not valid UTF-8")).hint(hint))?;
         return Ok(Outcome::new()
-            .with("source", shown)
+            .with("source", src_text)
             .with("encoding", "utf-8")
             .with("content", content_value(content)));
     }
-    let outcome = Outcome::new().with("source", shown).with("encoding", "base64");
+    let outcome = Outcome::new().with("source", src_text).with("encoding", "base64");
     let Some(max_bytes) = args.most else {
         return Ok(outcome.with(
             "content",
             content_value(STANDARD.encode(host.files().read(&args.src)?.unwrap_or_default())),
         ));
     };
-    let part = host.files().part(&args.src, args.from, max_bytes)?;
+    let part = host.files().read_range(&args.src, args.from, max_bytes)?;
     let outcome = match args.packs.then(|| compress_if_worthwhile(&part)).flatten() {
-        Some(packed) => outcome.with("content", STANDARD.encode(packed)).with("packed", true),
+        Some(compressed) => {
+            outcome.with("content", STANDARD.encode(compressed)).with("packed", true)
+        }
         None => outcome.with("content", STANDARD.encode(part)),
     };
     // Return the size and checksum only with the first chunk.
@@ -107,52 +109,59 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Compresses content with zlib (RFC 1950); `None` unless that saves more than a sixteenth.
 fn compress_if_worthwhile(content: &[u8]) -> Option<Vec<u8>> {
     let mut encoder = ZlibEncoder::new(Vec::new(), Compression::fast());
-    let packed = encoder.write_all(content).and_then(|()| encoder.finish()).ok()?;
-    (packed.len() < content.len() / 16 * 15).then_some(packed)
+    let compressed = encoder.write_all(content).and_then(|()| encoder.finish()).ok()?;
+    (compressed.len() < content.len() / 16 * 15).then_some(compressed)
 }
 
 #[cfg(test)]
 mod tests {
     use super::MODULE;
-    use contract::test_support::{Bench, returned};
+    use contract::test_support::{ModuleHarness, return_value_text};
     use serde_json::json;
 
     #[test]
     fn reads_files_only() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("f", [0, 255]);
         assert_eq!(
-            returned(&bench.assert_converges(&MODULE, json!({"src": "/scratch/f"})).0, "content"),
+            return_value_text(
+                &bench.assert_converges(&MODULE, json!({"src": "/scratch/f"})).0,
+                "content"
+            ),
             "AP8="
         );
         assert!(
             bench
-                .failure(&MODULE, json!({"src": "/scratch/f", "armor": false}))
+                .expect_failure(&MODULE, json!({"src": "/scratch/f", "armor": false}))
                 .ends_with("is not valid UTF-8")
         );
         bench.write("text", "a\n");
         assert_eq!(
-            returned(
+            return_value_text(
                 &bench.assert_converges(&MODULE, json!({"src": "/scratch/text", "armor": false})).0,
                 "content"
             ),
             "a\n"
         );
         assert!(
-            bench.failure(&MODULE, json!({"src": "/scratch/no"})).starts_with("File not found: ")
-        );
-        assert!(
-            bench.failure(&MODULE, json!({"src": "/scratch"})).starts_with("Source is a directory")
+            bench
+                .expect_failure(&MODULE, json!({"src": "/scratch/no"}))
+                .starts_with("File not found: ")
         );
         assert!(
             bench
-                .failure(&MODULE, json!({"src": "/scratch/f/x"}))
+                .expect_failure(&MODULE, json!({"src": "/scratch"}))
+                .starts_with("Source is a directory")
+        );
+        assert!(
+            bench
+                .expect_failure(&MODULE, json!({"src": "/scratch/f/x"}))
                 .starts_with("Unable to slurp file")
         );
     }
     #[test]
     fn only_compressible_content_is_compressed() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let noise: Vec<u8> = (0..1000_u64)
             .flat_map(|n| n.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_pow(3).to_le_bytes())
             .collect();
@@ -163,7 +172,7 @@ mod tests {
             let args = json!({"src": format!("/scratch/{name}"), "_from": 0, "_most": 1 << 20, "_packs": packs});
             let outcome = bench.apply(&MODULE, args).0;
             let is_packed = outcome.returns.contains_key("packed");
-            (is_packed, returned(&outcome, "content").len())
+            (is_packed, return_value_text(&outcome, "content").len())
         };
         assert!(
             matches!(asked("text", true), (true, ..500))

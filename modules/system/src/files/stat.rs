@@ -51,13 +51,14 @@ contract::module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let path = if args.follow { host.files().followed(&args.path)? } else { args.path.clone() };
+    let path =
+        if args.follow { host.files().resolve_symlinks(&args.path)? } else { args.path.clone() };
     let stat = host.files().stat(&path)?;
     let Some(stat) = stat else {
         return Ok(Outcome::new().with("stat", Value::map([("exists", Value::Bool(false))])));
     };
-    let mut found = Map::default();
-    let mut add = |name: &str, value: Value| found.insert(Value::str(name), value);
+    let mut fields = Map::default();
+    let mut add = |name: &str, value: Value| fields.insert(Value::str(name), value);
     add("exists", true.into());
     add("path", args.path.display().to_string().into());
     for (name, value) in inode_fields(&stat) {
@@ -76,25 +77,27 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if let Some(target) = &stat.target {
         // A symlink loop cannot be resolved, so use the link's own path.
-        let source = match host.resolve(&args.path) {
-            Err(ModuleError::Failed(_)) => host::files::edit::whole_file::normal(&args.path),
+        let source = match host.follow_symlink(&args.path) {
+            Err(ModuleError::Failed(_)) => {
+                host::files::edit::whole_file::normalise_path(&args.path)
+            }
             resolved => resolved?,
         };
-        found.insert(Value::str("lnk_source"), source.display().to_string().into());
-        found.insert(Value::str("lnk_target"), target.display().to_string().into());
+        fields.insert(Value::str("lnk_source"), source.display().to_string().into());
+        fields.insert(Value::str("lnk_target"), target.display().to_string().into());
     }
     let counts = [("block_size", stat.blocks.1), ("device_type", stat.device_type)];
-    found.extend(counts.map(|(name, count)| (Value::str(name), count.into())));
-    add_owner_names(host, &stat, &mut found)?;
+    fields.extend(counts.map(|(name, count)| (Value::str(name), count.into())));
+    add_owner_names(host, &stat, &mut fields)?;
     if args.get_checksum && stat.kind == FileKind::File {
         let digest =
             digest_or_unknown(host.files().digest(&args.path, args.checksum_algorithm.word()))?;
-        found.insert(Value::str("checksum"), digest);
+        fields.insert(Value::str("checksum"), digest);
     }
     if args.get_md5 && stat.kind == FileKind::File {
         host.warn("`get_md5` was removed from Ansible: `checksum_algorithm: md5` returns the digest as `checksum`".to_string());
         let digest = digest_or_unknown(host.files().digest(&args.path, "md5"))?;
-        found.insert(Value::str("md5"), digest);
+        fields.insert(Value::str("md5"), digest);
     }
     if args.get_mime {
         let mime_info = match host.files().mime_type_and_charset(&args.path, &stat) {
@@ -102,8 +105,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             mime_info => mime_info?,
         };
         let (mimetype, charset) = mime_info.unwrap_or(("unknown", "unknown"));
-        found.insert(Value::str("mimetype"), mimetype.into());
-        found.insert(Value::str("charset"), charset.into());
+        fields.insert(Value::str("mimetype"), mimetype.into());
+        fields.insert(Value::str("charset"), charset.into());
     }
     if args.get_selinux_context {
         let context = host.files().selinux_context(&args.path);
@@ -111,21 +114,21 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             || vec![Value::Null; 3],
             |parts| parts.into_iter().map(Value::from).collect(),
         );
-        found.insert(Value::str("selinux_context"), Value::list(parts));
+        fields.insert(Value::str("selinux_context"), Value::list(parts));
     }
     if args.get_attributes {
         let letters = host.files().attribute_letters(&args.path, &stat).unwrap_or_default();
-        found.insert(
+        fields.insert(
             Value::str("attributes"),
             Value::list(attribute_names(&letters).into_iter().map(Value::str)),
         );
-        found.insert(Value::str("attr_flags"), letters.into());
-        if let Some(generation) = host.files().generation(&args.path, &stat) {
-            found.insert(Value::str("version"), generation.to_string().into());
+        fields.insert(Value::str("attr_flags"), letters.into());
+        if let Some(generation) = host.files().inode_generation(&args.path, &stat) {
+            fields.insert(Value::str("version"), generation.to_string().into());
         }
     }
-    host.mark_uncertain_values(&path, &mut found);
-    Ok(Outcome::new().with("stat", found))
+    host.mark_uncertain_values(&path, &mut fields);
+    Ok(Outcome::new().with("stat", fields))
 }
 
 /// Converts a digest into a result value, which is "unknown" if a plan cannot know the file's
@@ -141,13 +144,13 @@ fn digest_or_unknown(digest: Result<Option<String>, ModuleError>) -> Result<Valu
 pub(crate) fn add_owner_names(
     host: &mut Host,
     stat: &Stat,
-    found: &mut Map,
+    fields: &mut Map,
 ) -> Result<(), ModuleError> {
     if let Some(name) = host.user_name(stat.uid)? {
-        found.insert(Value::str("pw_name"), name.into());
+        fields.insert(Value::str("pw_name"), name.into());
     }
     if let Some(name) = host.group_name(stat.gid)? {
-        found.insert(Value::str("gr_name"), name.into());
+        fields.insert(Value::str("gr_name"), name.into());
     }
     Ok(())
 }
@@ -212,22 +215,23 @@ fn is_accessible(stat: &Stat, bit: u32) -> bool {
 
 /// Builds one item of the `files` result of `find`: the path and its stat fields.
 pub(crate) fn find_result_item(path: &Path, stat: &Stat) -> Map {
-    let mut found = Map::default();
-    found.insert(Value::str("path"), encoding::lossless(path.as_os_str().as_bytes()).into());
-    found.extend(inode_fields(stat).into_iter().map(|(name, value)| (Value::str(name), value)));
-    found
+    let mut fields = Map::default();
+    fields
+        .insert(Value::str("path"), encoding::decode_lossless(path.as_os_str().as_bytes()).into());
+    fields.extend(inode_fields(stat).into_iter().map(|(name, value)| (Value::str(name), value)));
+    fields
 }
 
 #[cfg(test)]
 mod tests {
     use super::MODULE;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use protocol::value::Value;
     use serde_json::json;
 
     #[test]
     fn shows_files_and_links() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("f", "x");
         bench.write("suid", "x");
         std::fs::set_permissions(

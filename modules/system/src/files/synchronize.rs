@@ -106,9 +106,10 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("rsync") {
-        return Err(
-            host.missing_program("rsync", "install rsync on both the source and the destination")
-        );
+        return Err(host.missing_program_error(
+            "rsync",
+            "install rsync on both the source and the destination",
+        ));
     }
     if args.link_dest.iter().flatten().any(|link_dir| Path::new(&args.dest).starts_with(link_dir)) {
         let failure = Failure::new(
@@ -134,13 +135,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     );
     let dry_run_output = host.query(&dry_run_command)?;
     if !dry_run_output.success() {
-        let failure = Failure::new(dry_run_output.errors().trim().to_string())
+        let failure = Failure::new(dry_run_output.stderr_text().trim().to_string())
             .with("rc", dry_run_output.code)
-            .with("cmd", dry_run_command.line());
+            .with("cmd", dry_run_command.command_line());
         // An earlier task may still provide the directory, rsync or the connection.
         return Err(host.defer_failure(failure.hint("rsync must be installed on both sides")));
     }
-    let dry_run_text = dry_run_output.text();
+    let dry_run_text = dry_run_output.stdout_text();
     let lines: Vec<&str> = dry_run_text
         .lines()
         .filter_map(|line| line.strip_prefix(CHANGE_PREFIX))
@@ -150,30 +151,30 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         require_no_mounts(args, &lines, host)?;
     }
     let mut unlisted = 0;
-    for (number, line) in lines.iter().enumerate() {
+    for (index, line) in lines.iter().enumerate() {
         let change = parse_itemized_change(line, &args.dest);
         // Reviewers and the rules that protect resources must see every removal.
-        if number < MAX_REPORTED_CHANGES || change.action == Action::Delete {
-            host.record(change);
+        if index < MAX_REPORTED_CHANGES || change.action == Action::Delete {
+            host.record_change(change);
         } else {
             unlisted += 1;
         }
     }
     if unlisted > 0 {
         let overflow_summary = format!("{unlisted} more beneath {}", args.dest);
-        host.record(Change::new(Action::Update, "file", overflow_summary));
+        host.record_change(Change::new(Action::Update, "file", overflow_summary));
     }
     let strip_markers = |text: &str| text.replace(CHANGE_PREFIX, "");
     let command = build_command(argv);
-    let outcome = Outcome::new().with("cmd", command.line()).with("rc", 0);
+    let outcome = Outcome::new().with("cmd", command.command_line()).with("rc", 0);
     if lines.is_empty() {
         return Ok(outcome
             .with("msg", strip_markers(&dry_run_text))
             .with("stdout_lines", Value::list([])));
     }
-    match host.perform(&command)? {
+    match host.run_mutating(&command)? {
         Some(output) => {
-            let text = strip_markers(&output.require("rsync failed")?.text());
+            let text = strip_markers(&output.require_success("rsync failed")?.stdout_text());
             let list = Value::list(text.lines().map(Value::str));
             Ok(outcome.with("msg", text).with("stdout_lines", list))
         }
@@ -186,9 +187,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Fails if the deletions among rsync's dry-run `lines` would hit a file system mounted beneath the
 /// local `dest`.
 fn require_no_mounts(args: &Args, lines: &[&str], host: &mut Host) -> Result<(), ModuleError> {
-    let dest = host
-        .files()
-        .followed(&std::path::absolute(&args.dest).unwrap_or_else(|_| args.dest.clone().into()))?;
+    let dest = host.files().resolve_symlinks(
+        &std::path::absolute(&args.dest).unwrap_or_else(|_| args.dest.clone().into()),
+    )?;
     let mounts: Vec<PathBuf> =
         host.mounts_within(&dest).into_iter().filter(|mount| *mount != dest).collect();
     for line in lines.iter().filter(|line| line.starts_with("*deleting") && !mounts.is_empty()) {
@@ -228,7 +229,7 @@ fn rsync_argv(args: &Args) -> Vec<String> {
     flag(args.archive, "--archive");
     flag(args.dirs, "--dirs");
     flag(args.partial, "--partial");
-    for (given, name) in [
+    for (enabled, name) in [
         (args.recursive, "recursive"),
         (args.links, "links"),
         (args.perms, "perms"),
@@ -236,7 +237,7 @@ fn rsync_argv(args: &Args) -> Vec<String> {
         (args.owner, "owner"),
         (args.group, "group"),
     ] {
-        match (given, args.archive) {
+        match (enabled, args.archive) {
             (Some(true), false) => flag(true, &format!("--{name}")),
             (Some(false), true) => flag(true, &format!("--no-{name}")),
             _ => {}
@@ -402,7 +403,7 @@ mod tests {
 
     #[test]
     fn directories_are_synchronised() {
-        let mut bench = contract::test_support::Bench::new();
+        let mut bench = contract::test_support::ModuleHarness::new();
         if !bench.host.has_program("rsync") {
             return;
         }
@@ -425,10 +426,10 @@ mod tests {
         assert_eq!(inode("today/a"), inode("to/a"));
         let within =
             json!({"src": "/scratch/from/", "dest": "/scratch/to/x", "link_dest": ["/scratch/to"]});
-        assert!(bench.failure(&MODULE, within).contains("into itself"));
+        assert!(bench.expect_failure(&MODULE, within).contains("into itself"));
         assert!(
             bench
-                .failure(&MODULE, json!({"src": "/scratch/nothing", "dest": "/scratch/to"}))
+                .expect_failure(&MODULE, json!({"src": "/scratch/nothing", "dest": "/scratch/to"}))
                 .contains("No such file")
         );
     }

@@ -36,8 +36,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     }
     let directory = args.path.clone().unwrap_or_else(std::env::temp_dir);
-    match host.temporary(&directory, &args.prefix, &args.suffix, args.state == State::Directory)? {
-        Some(path) => host.describe(&path, Outcome::new().with("path", path.display().to_string())),
+    match host.create_temporary(
+        &directory,
+        &args.prefix,
+        &args.suffix,
+        args.state == State::Directory,
+    )? {
+        Some(path) => {
+            host.with_path_info(&path, Outcome::new().with("path", path.display().to_string()))
+        }
         None => Ok(Outcome::new().with_unknown("path")),
     }
 }
@@ -45,12 +52,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, returned};
+    use contract::test_support::{ModuleHarness, return_value_text};
     use serde_json::json;
 
     #[test]
     fn creates_private_unique_paths() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let args = json!({"path": "/scratch", "suffix": ".x"});
         let planned = bench.run(false, &MODULE, args.clone());
         assert!(planned.result.unwrap().returns.get("path").unwrap().first_unknown().is_some());
@@ -58,15 +65,21 @@ mod tests {
         let (first, changes) = bench.apply(&MODULE, args.clone());
         let (second, _) = bench.apply(&MODULE, args);
         assert_eq!(planned.changes, changes);
-        assert_ne!(returned(&first, "path"), returned(&second, "path"));
-        assert!(returned(&first, "path").ends_with(".x") && returned(&first, "mode") == "0600");
+        assert_ne!(return_value_text(&first, "path"), return_value_text(&second, "path"));
+        assert!(
+            return_value_text(&first, "path").ends_with(".x")
+                && return_value_text(&first, "mode") == "0600"
+        );
         let (dir, _) = bench.apply(&MODULE, json!({"path": "/scratch", "state": "directory"}));
         assert_eq!(
-            (returned(&dir, "mode"), returned(&dir, "state")),
+            (return_value_text(&dir, "mode"), return_value_text(&dir, "state")),
             ("0700".into(), "directory".into())
         );
-        assert!(bench.failure(&MODULE, json!({"path": "/scratch/no"})).contains("/no"));
+        assert!(bench.expect_failure(&MODULE, json!({"path": "/scratch/no"})).contains("/no"));
         let outside = json!({"path": "/scratch", "prefix": "../x"});
-        assert_eq!(bench.failure(&MODULE, outside), "prefix must be a valid file name component");
+        assert_eq!(
+            bench.expect_failure(&MODULE, outside),
+            "prefix must be a valid file name component"
+        );
     }
 }

@@ -4,7 +4,7 @@
 
 use contract::{arguments, module};
 use host::Host;
-use host::clients::docker::escaped;
+use host::clients::docker::url_encode;
 use host::clients::http::{Request, Response};
 use protocol::change::{Action, Change};
 use protocol::choices;
@@ -98,7 +98,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// A client for the Cloudflare API.
 struct ApiClient<'a> {
-    root: &'a str,
+    base_url: &'a str,
     headers: Vec<(String, String)>,
     timeout: Duration,
 }
@@ -113,7 +113,7 @@ impl ApiClient<'_> {
             headers,
             body,
             timeout: self.timeout,
-            ..Request::get(&format!("{}{path}", self.root))
+            ..Request::get(&format!("{}{path}", self.base_url))
         }
     }
 
@@ -159,11 +159,11 @@ fn parse_response(response: Response) -> Result<Json, ModuleError> {
 }
 
 /// Creates, updates or deletes the DNS record through the API at `base_url`.
-fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn converge_record(args: &Args, base_url: &str, host: &mut Host) -> Result<Outcome, ModuleError> {
     let token = args
         .api_token
         .clone()
-        .or_else(|| host.variable("CLOUDFLARE_TOKEN").filter(|_| args.account_api_key.is_none()));
+        .or_else(|| host.env_var("CLOUDFLARE_TOKEN").filter(|_| args.account_api_key.is_none()));
     let headers = match (token, &args.account_api_key, &args.account_email) {
         (Some(token), ..) => vec![("Authorization".to_string(), format!("Bearer {token}"))],
         (None, Some(key), Some(email)) => {
@@ -175,18 +175,20 @@ fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, 
             ));
         }
     };
-    let client = ApiClient { root, headers, timeout: Duration::from_secs(args.timeout) };
-    let found = client.get_items(&format!("/zones?name={}", escaped(&args.zone)), host)?;
-    let Some(id) = found.first().and_then(|zone| zone["id"].as_str()) else {
+    let client = ApiClient { base_url, headers, timeout: Duration::from_secs(args.timeout) };
+    let zones = client.get_items(&format!("/zones?name={}", url_encode(&args.zone)), host)?;
+    let Some(id) = zones.first().and_then(|zone| zone["id"].as_str()) else {
         return Err(Failure::new(format!("No zone found with name {}", args.zone))
             .hint("check that the token has permission to read the zone")
             .into());
     };
-    let (records, name) = (format!("/zones/{id}/dns_records"), full_name(args)?);
+    let (records_path, name) = (format!("/zones/{id}/dns_records"), full_name(args)?);
     let kind = args.kind.map(Type::word);
     let query = kind.map(|kind| format!("&type={kind}")).unwrap_or_default();
-    let existing_records = client
-        .get_items(&format!("{records}?per_page=100&name={}{query}", escaped(&name)), host)?;
+    let existing_records = client.get_items(
+        &format!("{records_path}?per_page=100&name={}{query}", url_encode(&name)),
+        host,
+    )?;
     let title = |record: &Json| {
         format!(
             "{} {name} {}",
@@ -204,7 +206,7 @@ fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, 
             Value::from_json(&record["content"]),
             Value::Null,
         );
-        let path = format!("{records}/{}", record["id"].as_str().unwrap_or_default());
+        let path = format!("{records_path}/{}", record["id"].as_str().unwrap_or_default());
         host.perform_change(change, Value::Null, |host| {
             client.send_change("DELETE", &path, None, host).map(drop)
         })
@@ -249,13 +251,15 @@ fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, 
             !wanted[field].is_null() && existing.is_none_or(|existing| differs(existing, field))
         })
         .collect();
-    let shown = format!("{} {name} {value}", kind.word());
+    let resource_name = format!("{} {name} {value}", kind.word());
     let mut record = existing.cloned().unwrap_or_default();
-    if host.planned_state(KIND, &shown).is_none() && (existing.is_none() || !differing.is_empty()) {
+    if host.planned_state(KIND, &resource_name).is_none()
+        && (existing.is_none() || !differing.is_empty())
+    {
         let mut change = Change::new(
             if existing.is_some() { Action::Update } else { Action::Create },
             KIND,
-            shown,
+            resource_name,
         );
         for field in differing {
             let before =
@@ -267,9 +271,9 @@ fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, 
         }
         let (method, path) = match existing {
             Some(existing) => {
-                ("PATCH", format!("{records}/{}", existing["id"].as_str().unwrap_or_default()))
+                ("PATCH", format!("{records_path}/{}", existing["id"].as_str().unwrap_or_default()))
             }
-            None => ("POST", records.clone()),
+            None => ("POST", records_path.clone()),
         };
         record = wanted.clone();
         host.perform_change(change, Value::Bool(true), |host| {
@@ -373,12 +377,12 @@ fn normalize_content(content: &str) -> String {
         return content.trim_end_matches('.').to_string();
     }
     let (mut text, mut in_quotes, mut is_escaped) = (String::new(), false, false);
-    for letter in content.chars() {
-        match letter {
+    for c in content.chars() {
+        match c {
             '\\' if in_quotes && !is_escaped => is_escaped = true,
             '"' if !is_escaped => in_quotes = !in_quotes,
-            letter if in_quotes => {
-                text.push(letter);
+            c if in_quotes => {
+                text.push(c);
                 is_escaped = false;
             }
             _ => {}
@@ -390,19 +394,19 @@ fn normalize_content(content: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, Server, merged};
+    use contract::test_support::{ModuleHarness, Server, merge_arguments};
     use protocol::arguments::Arguments;
 
     fn run(server: &Server, live: bool, more: Json) -> (Result<Outcome, ModuleError>, Vec<Change>) {
-        let given = merged(
+        let given = merge_arguments(
             json!({"zone": "example.net", "record": "www", "type": "A", "api_token": "t"}),
             &more,
         );
         let args = Args::parse("cloudflare_dns", Value::from_json(&given).as_map().unwrap())
             .expect("valid");
-        let mut bench = Bench::new();
-        bench.host.begin(live, Vec::new());
-        (converge_record(&args, &server.url, &mut bench.host), bench.host.finish())
+        let mut bench = ModuleHarness::new();
+        bench.host.begin_module_run(live, Vec::new());
+        (converge_record(&args, &server.url, &mut bench.host), bench.host.finish_module_run())
     }
 
     fn server(records: &str) -> Server {
@@ -455,10 +459,10 @@ mod tests {
             let server = server(records);
             let (planned, plan) = run(&server, false, more.clone());
             planned.expect("a plan");
-            let asked = server.seen().len();
+            let asked = server.requests().len();
             let (applied, changes) = run(&server, true, more.clone());
             applied.expect("applied");
-            let reported: Vec<String> = server.seen()[asked..]
+            let reported: Vec<String> = server.requests()[asked..]
                 .iter()
                 .filter(|head| !head.starts_with("GET"))
                 .cloned()
@@ -469,7 +473,7 @@ mod tests {
                 "{more}"
             );
             assert!(
-                server.seen()[..asked].iter().all(|head| head.starts_with("GET")),
+                server.requests()[..asked].iter().all(|head| head.starts_with("GET")),
                 "a plan only asks: {more}"
             );
             assert_eq!(reported.len(), requests.len(), "{more}: {reported:?}");
@@ -562,7 +566,8 @@ mod tests {
             let mut args = given.clone();
             args["zone"] = json!("example.net");
             let args = Args::parse("x", Value::from_json(&args).as_map().unwrap()).unwrap();
-            let expected = merged(json!({"type": given["type"], "name": "n", "ttl": 1}), &record);
+            let expected =
+                merge_arguments(json!({"type": given["type"], "name": "n", "ttl": 1}), &record);
             assert_eq!(desired_record(&args, "n", "V"), expected);
         }
     }
@@ -572,7 +577,7 @@ mod tests {
         let server = server("");
         let given = json!({"api_token": null, "account_api_key": "k", "account_email": "me@example.net", "value": "192.0.2.7", "timeout": 5});
         run(&server, true, given).0.expect("applied");
-        let seen = server.seen();
+        let seen = server.requests();
         assert!(
             seen.iter().all(|head| head.contains("x-auth-key: k\r\n")
                 && head.contains("x-auth-email: me@example.net\r\n")),

@@ -50,7 +50,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let openings = parse_openings(args)?;
+    let openings = requested_ports(args)?;
     let backend = match args.backend {
         Use::Auto => host.firewall().detect()?,
         Use::Firewalld => Some(Backend::Firewalld),
@@ -68,8 +68,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome.with("msg", message).warn(message));
     };
     // Packets to published ports never reach the rules that this module writes.
-    let outcome = match host.published(&openings)? {
-        Some(port) if args.state == State::Absent && !host.refuses_for_containers()? => {
+    let outcome = match host.first_published_port(&openings)? {
+        Some(port) if args.state == State::Absent && !host.filters_container_traffic()? => {
             let failure = Failure::new(format!(
                 "{port} cannot be closed in {}: a container publishes it, which bypasses the firewall",
                 backend.name()
@@ -93,7 +93,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Parses `ports` and returns each distinct combination of a port and a source.
-fn parse_openings(args: &Args) -> Result<Vec<OpenPorts>, ModuleError> {
+fn requested_ports(args: &Args) -> Result<Vec<OpenPorts>, ModuleError> {
     let sources: Vec<Option<&str>> = match args.sources.as_deref() {
         None | Some([]) => vec![None],
         Some(sources) => sources.iter().map(|s| Some(s.as_str())).collect(),

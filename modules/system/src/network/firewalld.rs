@@ -4,7 +4,7 @@ use contract::{arguments, module};
 use host::firewall::OpenPorts;
 use host::firewall::published::PUBLISHED_PORT_HINT;
 use host::firewall::zones::INVALID_ZONE;
-use host::overlay::makers::HostObject;
+use host::overlay::creators::HostObject;
 use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::choices;
@@ -91,7 +91,7 @@ struct ZoneSetting {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let items = requested_items(args)?;
+    let items = requested_settings(args)?;
     let running = host.has_program("firewall-cmd")
         && host.query(&Command::new(["firewall-cmd", "--state"]))?.success();
     if !running && !args.offline {
@@ -104,7 +104,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let ports: Vec<OpenPorts> =
         args.port.iter().filter_map(|port| OpenPorts::parse(port, None).ok()).collect();
-    let outcome = match host.published(&ports)? {
+    let outcome = match host.first_published_port(&ports)? {
         Some(port) => Outcome::new().warn(format!(
             "firewalld does not control {port}: a container publishes it; {PUBLISHED_PORT_HINT}"
         )),
@@ -123,7 +123,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             zone: args.zone.as_deref(),
         };
         for item in &items {
-            converge_item(args, &cli, item, host)?;
+            converge_zone_setting(args, &cli, item, host)?;
         }
         if is_permanent {
             converge_zone(args, &cli, &items, host)?;
@@ -142,13 +142,13 @@ struct FirewallCli<'a> {
 impl FirewallCli<'_> {
     /// Builds the firewalld command with these arguments, adding `--permanent` and `--zone` as
     /// needed.
-    fn command(&self, words: &[String]) -> Command {
+    fn command(&self, arguments: &[String]) -> Command {
         let permanent_flag = self.use_permanent.then(|| "--permanent".to_string());
         let zone = self.zone.map(|z| format!("--zone={z}"));
         let argv = std::iter::once(self.program.to_string())
             .chain(permanent_flag)
             .chain(zone)
-            .chain(words.iter().cloned());
+            .chain(arguments.iter().cloned());
         Command::new(argv)
     }
     /// Returns which configuration the commands act on: `permanent` or `runtime`.
@@ -163,7 +163,7 @@ impl FirewallCli<'_> {
 
 /// Adds the item to the zone or removes it, according to `state`, unless a query shows that nothing
 /// needs to change.
-fn converge_item(
+fn converge_zone_setting(
     args: &Args,
     cli: &FirewallCli<'_>,
     item: &ZoneSetting,
@@ -228,7 +228,7 @@ fn converge_zone(
         let wanted = if args.state == State::Present { present_value.clone() } else { Value::Null };
         let list = global_cli.command(&["--get-zones".into()]);
         let observe = |host: &mut Host| {
-            let output = host.query(&list)?.text();
+            let output = host.query(&list)?.stdout_text();
             Ok(if output.split_whitespace().any(|z| z == zone) {
                 present_value.clone()
             } else {
@@ -252,7 +252,8 @@ fn converge_zone(
             "default"
         });
         let query_command = cli.command(&["--get-target".into()]);
-        let observe = |host: &mut Host| Ok(Value::str(host.query(&query_command)?.text().trim()));
+        let observe =
+            |host: &mut Host| Ok(Value::str(host.query(&query_command)?.stdout_text().trim()));
         let build_commands = |_: &Value| vec![cli.command(&[format!("--set-target={wanted}")])];
         host.converge_setting(
             Setting { kind: "firewalld zone", name: zone, field: "target" },
@@ -266,7 +267,7 @@ fn converge_zone(
 
 /// Returns the zone setting that the task names (service, port, rich rule …), one at most. Fails on
 /// invalid combinations of options.
-fn requested_items(args: &Args) -> Result<Vec<ZoneSetting>, ModuleError> {
+fn requested_settings(args: &Args) -> Result<Vec<ZoneSetting>, ModuleError> {
     let mut items = Vec::new();
     for (kind, value) in [
         ("service", &args.service),
@@ -283,12 +284,12 @@ fn requested_items(args: &Args) -> Result<Vec<ZoneSetting>, ModuleError> {
             inverted: false,
         }));
     }
-    for (kind, given) in [
+    for (kind, enabled) in [
         ("masquerade", args.masquerade),
         ("icmp-block-inversion", args.icmp_block_inversion),
         ("forward", args.forward),
     ] {
-        items.extend(given.map(|on| ZoneSetting { kind, value: None, inverted: !on }));
+        items.extend(enabled.map(|on| ZoneSetting { kind, value: None, inverted: !on }));
     }
     for forward in args.port_forward.iter().flatten() {
         let get_field =
@@ -342,7 +343,7 @@ fn requested_items(args: &Args) -> Result<Vec<ZoneSetting>, ModuleError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use protocol::arguments::Arguments;
     use serde_json::json;
 
@@ -360,7 +361,7 @@ mod tests {
                 "forward-port port=443:proto=tcp:toport=8443",
             ),
         ] {
-            let found = requested_items(&args(given)).unwrap();
+            let found = requested_settings(&args(given)).unwrap();
             assert_eq!(
                 format!("{} {}", found[0].kind, found[0].value.clone().unwrap_or_default()),
                 expected
@@ -368,7 +369,7 @@ mod tests {
         }
         let words = FirewallCli { program: "firewall-cmd", use_permanent: true, zone: Some("dmz") };
         assert_eq!(
-            words.command(&["--query-port=1/tcp".into()]).line(),
+            words.command(&["--query-port=1/tcp".into()]).command_line(),
             "firewall-cmd --permanent --zone=dmz --query-port=1/tcp"
         );
     }
@@ -382,13 +383,13 @@ mod tests {
                 "absent and present state can only be used in zone level operations",
             ),
         ] {
-            let Err(ModuleError::Failed(failure)) = requested_items(&args(given)) else {
+            let Err(ModuleError::Failed(failure)) = requested_settings(&args(given)) else {
                 panic!("accepted")
             };
             assert_eq!(failure.message, message);
         }
         assert!(
-            requested_items(&args(
+            requested_settings(&args(
                 json!({"zone": "x", "target": "DROP", "state": "enabled", "permanent": true})
             ))
             .is_ok()
@@ -407,16 +408,19 @@ esac
 
     #[test]
     fn ports_are_opened_temporarily_or_offline() {
-        let mut bench = Bench::new();
-        bench.program("firewall-cmd", FIREWALL);
-        bench.program("firewall-offline-cmd", FIREWALL);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("firewall-cmd", FIREWALL);
+        bench.install_program("firewall-offline-cmd", FIREWALL);
         bench.write("runs", "");
         bench.apply(&MODULE, json!({"port": "80/tcp", "state": "enabled", "timeout": 60}));
         for file in ["runs", "open"] {
             std::fs::remove_file(bench.path(file)).unwrap();
         }
         let mut args = json!({"port": "80/tcp", "state": "enabled", "permanent": true});
-        assert_eq!(bench.failure(&MODULE, args.clone()), "firewalld is not running on this host");
+        assert_eq!(
+            bench.expect_failure(&MODULE, args.clone()),
+            "firewalld is not running on this host"
+        );
         args["offline"] = json!(true);
         bench.apply(&MODULE, args);
         bench.apply(
@@ -444,13 +448,13 @@ esac
 
     #[test]
     fn zones_are_activated() {
-        let mut bench = Bench::new();
-        bench.program("firewall-cmd", RELOADS);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("firewall-cmd", RELOADS);
         bench.apply(&MODULE, json!({"zone": "office", "service": "http", "state": "enabled"}));
         let call_log = bench.read("said").unwrap();
         let again = call_log.lines().skip_while(|line| *line != "--reload").nth(1);
         assert_eq!(again, Some("--zone=public --add-port=1/tcp"), "{call_log}");
         let nowhere = json!({"zone": "nowhere", "service": "http", "state": "enabled"});
-        assert_eq!(bench.failure(&MODULE, nowhere), "firewalld has no zone `nowhere`");
+        assert_eq!(bench.expect_failure(&MODULE, nowhere), "firewalld has no zone `nowhere`");
     }
 }

@@ -144,7 +144,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let rule = rule_arguments(args);
     for (_, program) in programs {
         if !host.has_program(program) {
-            return Err(host.missing_program(program, "install the package `iptables`"));
+            return Err(host.missing_program_error(program, "install the package `iptables`"));
         }
         match (&args.chain, args.flush, args.policy) {
             (_, true, _) => flush(args, program, host)?,
@@ -183,8 +183,11 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
     if args.flush && args.policy.is_some() {
         return Err(ModuleError::failed("parameters are mutually exclusive: flush|policy"));
     }
-    let logs = args.jump.as_deref().is_some_and(|j| j.eq_ignore_ascii_case("LOG"));
-    if (args.log_prefix.is_some() || args.log_level.is_some()) && args.jump.is_some() && !logs {
+    let jumps_to_log = args.jump.as_deref().is_some_and(|j| j.eq_ignore_ascii_case("LOG"));
+    if (args.log_prefix.is_some() || args.log_level.is_some())
+        && args.jump.is_some()
+        && !jumps_to_log
+    {
         return Err(ModuleError::failed(
             "Logging options can only be used with the LOG jump target.",
         ));
@@ -198,10 +201,10 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
             return Err(failure.hint("use `NONE` if no flag should be set").into());
         }
     }
-    let ports = args.destination_ports.as_ref().is_some_and(|p| !p.is_empty());
+    let has_ports = args.destination_ports.as_ref().is_some_and(|p| !p.is_empty());
     let protocol_has_ports =
         matches!(args.protocol.as_deref(), Some("tcp" | "udp" | "udplite" | "dccp" | "sctp"));
-    if ports && !protocol_has_ports {
+    if has_ports && !protocol_has_ports {
         return Err(ModuleError::failed(
             "destination_ports requires protocol to be one of: tcp, udp, udplite, dccp, sctp",
         ));
@@ -211,10 +214,10 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
 
 /// Builds an iptables command for the task's table: `operation`, such as `-A INPUT`, followed by
 /// `rule`.
-fn command(args: &Args, program: &str, words: &[&str], rule: &[String]) -> Command {
+fn iptables_command(args: &Args, program: &str, operation: &[&str], rule: &[String]) -> Command {
     let mut argv = vec![program.to_string(), "-t".into(), args.table.word().into()];
     argv.extend(args.wait.iter().flat_map(|w| ["-w".to_string(), w.clone()]));
-    argv.extend(words.iter().map(|w| w.to_string()));
+    argv.extend(operation.iter().map(|w| w.to_string()));
     argv.extend(rule.iter().cloned());
     Command::new(argv)
 }
@@ -231,12 +234,12 @@ fn converge_rule(
     let present_value = Value::str("present");
     let wanted = if args.state == State::Present { present_value.clone() } else { Value::Null };
     let name = format!("{program} -t {} {chain} {}", args.table.word(), rule.join(" "));
-    let query_command = command(args, program, &["-C", chain], rule);
+    let query_command = iptables_command(args, program, &["-C", chain], rule);
     let observe = |host: &mut Host| {
         let output = host.query(&query_command)?;
         if is_invalid_rule(&output) {
             return output
-                .require(&format!("cannot set the state of the rule {name}: `iptables`"))
+                .require_success(&format!("cannot set the state of the rule {name}: `iptables`"))
                 .map(|_| Value::Null);
         }
         Ok(if output.success() { present_value.clone() } else { Value::Null })
@@ -244,19 +247,19 @@ fn converge_rule(
     let build_commands = |_: &Value| {
         if args.state == State::Absent {
             // The rule may exist several times, and each call deletes one copy.
-            let delete = command(args, program, &["-D", chain], rule);
+            let delete = iptables_command(args, program, &["-D", chain], rule);
             let repeat_until_failure =
                 ["sh", "-c", "\"$@\" || exit; while \"$@\" 2>/dev/null; do :; done", "sh"]
                     .map(str::to_owned);
             return vec![Command::new(repeat_until_failure.into_iter().chain(delete.argv))];
         }
-        let words: Vec<&str> = match args.action {
+        let operation: Vec<&str> = match args.action {
             Where::Append => vec!["-A", chain],
             Where::Insert => {
                 std::iter::once("-I").chain([chain]).chain(args.rule_num.as_deref()).collect()
             }
         };
-        vec![command(args, program, &words, rule)]
+        vec![iptables_command(args, program, &operation, rule)]
     };
     host.converge_setting(
         Setting { kind: "rule", name: &name, field: "state" },
@@ -271,7 +274,8 @@ fn converge_rule(
 /// missing chain, set, kernel module or permission, which an earlier task may still provide.
 fn is_invalid_rule(output: &Output) -> bool {
     let lookup_errors = ["exist", "load", "No chain", "ermission", "root", "initialize"];
-    output.code == 2 && !lookup_errors.iter().any(|words| output.errors().contains(words))
+    output.code == 2
+        && !lookup_errors.iter().any(|fragment| output.stderr_text().contains(fragment))
 }
 
 /// Returns the match options that the task sets to an empty value, if nothing else narrows the
@@ -288,13 +292,13 @@ fn empty_match_options(args: &Args, rule: &[String]) -> Vec<&'static str> {
         return Vec::new();
     }
     let is_empty = |list: &Option<Vec<String>>| list.as_ref().is_some_and(Vec::is_empty);
-    let given = [
+    let options = [
         ("destination_ports", is_empty(&args.destination_ports)),
         ("ctstate", is_empty(&args.ctstate)),
         ("match", is_empty(&args.r#match)),
         ("tcp_flags", args.tcp_flags.as_ref().is_some_and(Map::is_empty)),
     ];
-    given.into_iter().filter(|(_, empty)| *empty).map(|(name, _)| name).collect()
+    options.into_iter().filter(|(_, empty)| *empty).map(|(name, _)| name).collect()
 }
 
 /// Returns ` of PROTOCOL` for a warning's text, or nothing if the task names no protocol.
@@ -312,12 +316,12 @@ fn converge_chain(
     let present_value = Value::str("present");
     let wanted = if args.state == State::Present { present_value.clone() } else { Value::Null };
     let name = format!("{program} -t {} {chain}", args.table.word());
-    let query_command = command(args, program, &["-S", chain], &[]);
+    let query_command = iptables_command(args, program, &["-S", chain], &[]);
     let observe = |host: &mut Host| {
         Ok(if host.query(&query_command)?.success() { present_value.clone() } else { Value::Null })
     };
     let build_commands = |_: &Value| {
-        vec![command(
+        vec![iptables_command(
             args,
             program,
             &[if args.state == State::Present { "-N" } else { "-X" }, chain],
@@ -341,16 +345,17 @@ fn set_policy(
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let name = format!("{program} -t {} {chain}", args.table.word());
-    let query_command = command(args, program, &["-S", chain], &[]);
+    let query_command = iptables_command(args, program, &["-S", chain], &[]);
     let observe = |host: &mut Host| {
-        let output = host.query(&query_command)?.require("cannot read the policy")?.text();
+        let output =
+            host.query(&query_command)?.require_success("cannot read the policy")?.stdout_text();
         let line = output
             .lines()
             .find_map(|l| l.strip_prefix(&format!("-P {chain} ")).map(|p| Value::str(p.trim())));
         Ok(line.unwrap_or(Value::Null))
     };
     let build_commands =
-        |_: &Value| vec![command(args, program, &["-P", chain, policy.word()], &[])];
+        |_: &Value| vec![iptables_command(args, program, &["-P", chain, policy.word()], &[])];
     host.converge_setting(
         Setting { kind: "chain", name: &name, field: "policy" },
         &Value::str(policy.word()),
@@ -364,20 +369,22 @@ fn set_policy(
 fn flush(args: &Args, program: &str, host: &mut Host) -> Result<(), ModuleError> {
     let chain_args: Vec<&str> = args.chain.as_deref().into_iter().collect();
     let name = format!("{program} -t {} {}", args.table.word(), chain_args.join(""));
-    let query_command = command(args, program, &[&["-S"], chain_args.as_slice()].concat(), &[]);
+    let query_command =
+        iptables_command(args, program, &[&["-S"], chain_args.as_slice()].concat(), &[]);
     let observe = |host: &mut Host| {
         let mut output = host.query(&query_command)?;
         // In a plan, an earlier task may still create the chain.
         if host.is_live() {
-            output = output.require("cannot list the rules to flush")?;
+            output = output.require_success("cannot list the rules to flush")?;
         }
-        let output = output.text();
+        let output = output.stdout_text();
         Ok(Value::from(
             output.lines().filter(|l| l.starts_with("-A")).map(str::to_string).collect::<Vec<_>>(),
         ))
     };
-    let build_commands =
-        |_: &Value| vec![command(args, program, &[&["-F"], chain_args.as_slice()].concat(), &[])];
+    let build_commands = |_: &Value| {
+        vec![iptables_command(args, program, &[&["-F"], chain_args.as_slice()].concat(), &[])]
+    };
     let no_rules = Value::from(Vec::<String>::new());
     host.converge_setting(
         Setting { kind: "chain", name: name.trim(), field: "rules" },
@@ -410,7 +417,7 @@ fn rule_arguments(args: &Args) -> Vec<String> {
     }
     if let Some(flags) = args.tcp_flags.as_ref().filter(|flags| !flags.is_empty()) {
         let [mask, set] = ["flags", "flags_set"].map(|name| tcp_flag_list(flags, name).join(","));
-        rule.words.extend([
+        rule.argv.extend([
             "--tcp-flags".into(),
             mask,
             if set.is_empty() { "NONE".into() } else { set },
@@ -446,15 +453,15 @@ fn rule_arguments(args: &Args) -> Vec<String> {
     rule.push_option("--set-dscp-class", args.set_dscp_mark_class.as_ref());
     match args.syn {
         Syn::Ignore => {}
-        Syn::Match => rule.words.push("--syn".into()),
-        Syn::Negate => rule.words.extend(["!".into(), "--syn".into()]),
+        Syn::Match => rule.argv.push("--syn".into()),
+        Syn::Negate => rule.argv.extend(["!".into(), "--syn".into()]),
     }
     rule.push_list("--ctstate", "conntrack", args.ctstate.as_ref());
     rule.push_ip_range("--src-range", args.src_range.as_ref());
     rule.push_ip_range("--dst-range", args.dst_range.as_ref());
     if let Some(set) = &args.match_set {
         rule.load_extension("set");
-        rule.words.extend([
+        rule.argv.extend([
             "--match-set".into(),
             set.clone(),
             args.match_set_flags.clone().unwrap_or_else(|| "src".into()),
@@ -480,13 +487,13 @@ fn rule_arguments(args: &Args) -> Vec<String> {
         rule.load_extension("comment");
         rule.push_option("--comment", Some(comment));
     }
-    rule.words
+    rule.argv
 }
 
 /// A rule under construction.
 #[derive(Default)]
 struct Rule {
-    words: Vec<String>,
+    argv: Vec<String>,
 }
 
 impl Rule {
@@ -496,24 +503,24 @@ impl Rule {
         if let Some(value) = value {
             match value.strip_prefix('!') {
                 Some(rest) if flag.len() == 2 => {
-                    self.words.extend(["!".into(), flag.into(), rest.trim().to_string()])
+                    self.argv.extend(["!".into(), flag.into(), rest.trim().to_string()])
                 }
-                _ => self.words.extend([flag.to_string(), value.clone()]),
+                _ => self.argv.extend([flag.to_string(), value.clone()]),
             }
         }
     }
     /// Appends `flag value` if there is a value, as `! flag value` if the value begins with `!`.
     fn push_negatable(&mut self, flag: &str, value: Option<&String>) {
         match value.and_then(|v| v.strip_prefix('!')) {
-            Some(rest) => self.words.extend(["!".into(), flag.into(), rest.trim().to_string()]),
+            Some(rest) => self.argv.extend(["!".into(), flag.into(), rest.trim().to_string()]),
             None => self.push_option(flag, value),
         }
     }
     /// Appends `-m name` unless the rule already loads that match extension.
     fn load_extension(&mut self, name: &str) {
-        let is_loaded = self.words.windows(2).any(|w| w[0] == "-m" && w[1] == name);
+        let is_loaded = self.argv.windows(2).any(|w| w[0] == "-m" && w[1] == name);
         if !is_loaded {
-            self.words.extend(["-m".to_string(), name.to_string()]);
+            self.argv.extend(["-m".to_string(), name.to_string()]);
         }
     }
     /// Appends the match extension `name` and `flag` with the comma-joined values, if there are
@@ -522,12 +529,12 @@ impl Rule {
         if let Some(values) = values.filter(|v| !v.is_empty()) {
             // The older `state` extension is equivalent to `conntrack`.
             if !(name == "conntrack"
-                && self.words.windows(2).any(|w| w[0] == "-m" && w[1] == "state"))
+                && self.argv.windows(2).any(|w| w[0] == "-m" && w[1] == "state"))
             {
                 self.load_extension(name);
-                self.words.extend([flag.to_string(), values.join(",")]);
+                self.argv.extend([flag.to_string(), values.join(",")]);
             } else {
-                self.words.extend(["--state".to_string(), values.join(",")]);
+                self.argv.extend(["--state".to_string(), values.join(",")]);
             }
         }
     }
@@ -638,9 +645,9 @@ mod tests {
 
     #[test]
     fn refuses_invalid_rules() {
-        let mut bench = contract::test_support::Bench::new();
+        let mut bench = contract::test_support::ModuleHarness::new();
         assert_eq!(
-            bench.failure(&MODULE, json!({"jump": "DROP"})),
+            bench.expect_failure(&MODULE, json!({"jump": "DROP"})),
             "Either chain or flush parameter must be specified."
         );
         for flags in [
@@ -648,17 +655,19 @@ mod tests {
             json!({"flags_set": "SYN"}),
             json!({"flags": [], "flags_set": "SYN"}),
         ] {
-            let message = bench
-                .failure(&MODULE, json!({"chain": "INPUT", "tcp_flags": flags, "jump": "DROP"}));
+            let message = bench.expect_failure(
+                &MODULE,
+                json!({"chain": "INPUT", "tcp_flags": flags, "jump": "DROP"}),
+            );
             assert!(message.starts_with("`tcp_flags` needs `flags`"), "{message}");
         }
     }
 
     #[test]
     fn flush_fails_if_the_rules_cannot_be_listed() {
-        let mut bench = contract::test_support::Bench::new();
-        bench.program("bin/iptables", "#!/bin/sh\necho 'Permission denied' >&2\nexit 4\n");
-        let message = bench.failure(&MODULE, json!({"chain": "SHOP", "flush": true}));
+        let mut bench = contract::test_support::ModuleHarness::new();
+        bench.install_program("bin/iptables", "#!/bin/sh\necho 'Permission denied' >&2\nexit 4\n");
+        let message = bench.expect_failure(&MODULE, json!({"chain": "SHOP", "flush": true}));
         assert!(message.contains("cannot list the rules to flush"), "{message}");
     }
 }

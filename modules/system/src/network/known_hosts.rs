@@ -7,9 +7,9 @@ use host::Host;
 use host::files::edit::lines;
 use host::files::edit::lines::Lines;
 use host::files::encoding;
-use host::files::{Content, Desired, Entry};
+use host::files::{Content, DesiredPath, Entry};
 use host::formats::digest;
-use host::ledger::Part;
+use host::ledger::FilePart;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::path::PathBuf;
@@ -54,18 +54,23 @@ contract::module! {
 struct HostKeyEntry<'a> {
     marker: Option<&'a str>,
     hosts: &'a str,
-    kind: &'a str,
+    key_type: &'a str,
     key: &'a str,
 }
 
 impl<'a> HostKeyEntry<'a> {
     fn parse(line: &'a str) -> Option<HostKeyEntry<'a>> {
-        let mut words = line.split_ascii_whitespace().peekable();
-        if words.peek()?.starts_with('#') {
+        let mut fields = line.split_ascii_whitespace().peekable();
+        if fields.peek()?.starts_with('#') {
             return None;
         }
-        let marker = words.next_if(|word| word.starts_with('@'));
-        Some(HostKeyEntry { marker, hosts: words.next()?, kind: words.next()?, key: words.next()? })
+        let marker = fields.next_if(|word| word.starts_with('@'));
+        Some(HostKeyEntry {
+            marker,
+            hosts: fields.next()?,
+            key_type: fields.next()?,
+            key: fields.next()?,
+        })
     }
 
     fn is_hashed(&self) -> bool {
@@ -87,11 +92,11 @@ impl<'a> HostKeyEntry<'a> {
 
     /// Returns `line`, from which this entry was parsed, with its host field replaced by `names`.
     fn with_host_field(&self, line: &str, names: &str) -> String {
-        let marker = self
+        let marker_end = self
             .marker
             .and_then(|marker| Some(line.find(marker)? + marker.len()))
             .unwrap_or_default();
-        let (before, rest) = line.split_at(marker);
+        let (before, rest) = line.split_at(marker_end);
         format!("{before}{}", rest.replacen(self.hosts, names, 1))
     }
 
@@ -117,7 +122,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let message = "Comma separated list of names is not supported. Please pass a single name to lookup in the known_hosts file.";
         return Err(ModuleError::failed(message));
     }
-    lines::word(&name)?;
+    lines::require_single_word(&name)?;
     // `ssh-keyscan` prints a line for each type of key, and comments.
     let key_lines = args.key.as_deref().unwrap_or_default().lines().map(str::trim);
     let key_lines: Vec<&str> =
@@ -127,7 +132,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .hint("give the host's line as `key`")
             .into());
     }
-    let entry = |line: &&'_ str| {
+    let validate_line = |line: &&'_ str| {
         let message = "Host parameter does not match hashed host field in supplied key";
         let failure = || {
             Failure::new(message)
@@ -139,9 +144,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .map(|_| ())
             .ok_or_else(failure)
     };
-    key_lines.iter().try_for_each(entry)?;
+    key_lines.iter().try_for_each(validate_line)?;
     let before = read_text(host, &args.path, &args.path, "utf-8")?;
-    let mut lines = Lines::read(before.as_deref().unwrap_or_default());
+    let mut lines = Lines::parse(before.as_deref().unwrap_or_default());
     if key_lines.is_empty() {
         remove_host(&mut lines, &name, |_| true)?;
     }
@@ -158,7 +163,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let has_same_host_and_type = |line: &&str| {
             HostKeyEntry::parse(line).is_some_and(|existing| {
                 existing.lists_host(&name)
-                    && (existing.marker, existing.kind) == (entry.marker, entry.kind)
+                    && (existing.marker, existing.key_type) == (entry.marker, entry.key_type)
             })
         };
         let before = before.as_deref().unwrap_or_default();
@@ -167,33 +172,37 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         if let Some(line) =
             lines.texts().filter(has_same_host_and_type).find(|line| line.contains(entry.key))
         {
-            host.declare_part(&args.path, before, &Part::lines(line).replacing(replaced))?;
+            host.declare_part(&args.path, before, &FilePart::lines(line).replacing(replaced))?;
         }
     }
-    let after = lines.whole();
+    let after = lines.to_text();
     if before.as_deref().unwrap_or_default() != after {
-        let content = Content::of(lines.bytes());
+        let content = Content::of(lines.to_bytes());
         host.files().converge(
             &args.path,
-            &Desired { entry: Some(Entry::File(content)), follow: true, ..Desired::default() },
+            &DesiredPath {
+                entry: Some(Entry::File(content)),
+                follow: true,
+                ..DesiredPath::default()
+            },
         )?;
     }
-    let shown = args.path.display().to_string();
-    let header = |suffix: &str| Value::str(format!("{shown}{suffix}"));
+    let path_text = args.path.display().to_string();
+    let header = |suffix: &str| Value::str(format!("{path_text}{suffix}"));
     let diff = Value::map([
         ("before_header", if before.is_some() { header("") } else { Value::str("/dev/null") }),
         ("after_header", header("")),
-        ("before", encoding::legible(&before.unwrap_or_default()).into()),
-        ("after", encoding::legible(&after).into()),
+        ("before", encoding::escape_for_display(&before.unwrap_or_default()).into()),
+        ("after", encoding::escape_for_display(&after).into()),
     ]);
     let outcome = Outcome::new()
         .with("name", args.name.as_str())
         .with("key", args.key.clone())
-        .with("path", shown)
+        .with("path", path_text)
         .with("hash_host", args.hash_host)
         .with("state", args.state.word())
         .with("diff", diff);
-    host.describe(&args.path, outcome)
+    host.with_path_info(&args.path, outcome)
 }
 
 /// Adds one key line of the host, replacing an outdated key of the same type, or removes it for
@@ -203,7 +212,7 @@ fn converge_key(args: &Args, name: &str, line: &str, lines: &mut Lines) -> Resul
     // A host has one key of each type, but may have several certificate authorities and revoked
     // keys.
     let has_same_type = |existing: &HostKeyEntry<'_>| {
-        (existing.marker, existing.kind) == (entry.marker, entry.kind)
+        (existing.marker, existing.key_type) == (entry.marker, entry.key_type)
             && (existing.marker.is_none() || existing.key == entry.key)
     };
     let has_same_key =
@@ -258,7 +267,7 @@ fn line_to_add(args: &Args, name: &str, line: &str, entry: &HostKeyEntry<'_>) ->
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, SeededRandom};
+    use contract::test_support::{ModuleHarness, SeededRandom};
     use serde_json::json;
 
     #[test]
@@ -272,7 +281,7 @@ mod tests {
                 ],
                 14,
             );
-            let mut lines = Lines::read(&text);
+            let mut lines = Lines::parse(&text);
             remove_host(&mut lines, "a", |_| true).unwrap();
             assert!(
                 !lines.texts().any(|line| HostKeyEntry::parse(line)
@@ -286,7 +295,7 @@ mod tests {
                     })
                     .count()
             };
-            assert!(others(&lines.whole()) >= others(&text), "{text:?}");
+            assert!(others(&lines.to_text()) >= others(&text), "{text:?}");
         }
     }
 
@@ -308,11 +317,14 @@ mod tests {
                 "@cert-authority b ssh-rsa CCCC x\nb,c ssh-rsa AAAA b,a\r\n",
             ),
         ] {
-            let mut bench = Bench::new();
+            let mut bench = ModuleHarness::new();
             bench.write("kh", shared);
             bench.assert_converges(
                 &MODULE,
-                contract::test_support::merged(json!({"path": "/scratch/kh", "name": "a"}), &args),
+                contract::test_support::merge_arguments(
+                    json!({"path": "/scratch/kh", "name": "a"}),
+                    &args,
+                ),
             );
             assert_eq!(bench.read("kh").as_deref(), Some(after), "{args}");
         }
@@ -320,18 +332,18 @@ mod tests {
 
     #[test]
     fn accepts_all_ssh_keyscan_output() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let key = "# a:22 SSH-2.0\na ssh-rsa AAAA\na ssh-ed25519 BBBB\n";
         bench.assert_converges(&MODULE, json!({"path": "/scratch/kh", "name": "a", "key": key}));
         assert_eq!(bench.read("kh").as_deref(), Some("a ssh-rsa AAAA\na ssh-ed25519 BBBB\n"));
         let other =
             json!({"path": "/scratch/kh", "name": "a", "key": "a ssh-rsa AAAA\nb ssh-rsa CCCC"});
-        assert!(bench.failure(&MODULE, other).starts_with("Host parameter does not match"));
+        assert!(bench.expect_failure(&MODULE, other).starts_with("Host parameter does not match"));
     }
 
     #[test]
     fn adds_hashes_and_removes() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("kh", "other ssh-rsa AAAA\n# host ssh-rsa XXXX");
         let args = |key: &str, hash: bool, state: &str| json!({"path": "/scratch/kh", "name": "Host", "key": key, "hash_host": hash, "state": state});
         bench.assert_converges(&MODULE, args("host ssh-rsa BBBB me\n", false, "present"));
@@ -360,9 +372,9 @@ mod tests {
         assert_eq!(bench.read("kh").as_deref(), Some("other ssh-rsa AAAA\n# host ssh-rsa XXXX\n"));
         assert!(
             bench
-                .failure(&MODULE, args("you ssh-rsa BBBB", false, "present"))
+                .expect_failure(&MODULE, args("you ssh-rsa BBBB", false, "present"))
                 .starts_with("Host parameter does not match")
         );
-        assert!(bench.failure(&MODULE, json!({"name": "host"})).starts_with("No key"));
+        assert!(bench.expect_failure(&MODULE, json!({"name": "host"})).starts_with("No key"));
     }
 }

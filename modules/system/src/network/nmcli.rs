@@ -92,12 +92,12 @@ impl Arguments for Args {
         });
         &ALL
     }
-    fn parse(module: &str, given: &Map) -> Result<Args, ArgumentError> {
-        args::refuse_unknown(module, given, Self::declared())?;
+    fn parse(module: &str, arguments: &Map) -> Result<Args, ArgumentError> {
+        args::reject_unknown(module, arguments, Self::declared())?;
         let is_option = |name: &Value| {
             OPTIONS.iter().any(|OptionSpec(option, ..)| name.as_str() == Some(option))
         };
-        let general = given
+        let general = arguments
             .iter()
             .filter(|(name, _)| !is_option(name))
             .map(|(name, value)| (name.clone(), value.clone()))
@@ -107,13 +107,16 @@ impl Arguments for Args {
             let OptionSpec(_, value_format, property, default, _) = row;
             let argument = row.argument();
             let text = match value_format {
-                ValueFormat::Text => args::read::<String>(module, given, &argument)?,
-                ValueFormat::Number => {
-                    args::read::<i64>(module, given, &argument)?.map(|number| number.to_string())
+                ValueFormat::Text => args::parse_optional::<String>(module, arguments, &argument)?,
+                ValueFormat::Number => args::parse_optional::<i64>(module, arguments, &argument)?
+                    .map(|number| number.to_string()),
+                ValueFormat::Flag => {
+                    args::parse_optional::<bool>(module, arguments, &argument)?.map(yes_or_no)
                 }
-                ValueFormat::Flag => args::read::<bool>(module, given, &argument)?.map(yes_or_no),
-                ValueFormat::List => args::read::<Vec<String>>(module, given, &argument)?
-                    .map(|items| items.join(",")),
+                ValueFormat::List => {
+                    args::parse_optional::<Vec<String>>(module, arguments, &argument)?
+                        .map(|items| items.join(","))
+                }
             };
             options
                 .extend(text.or_else(|| default.map(str::to_string)).map(|text| (*property, text)));
@@ -142,7 +145,7 @@ type Properties = BTreeMap<String, String>;
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("nmcli") {
-        return Err(host.missing_program(
+        return Err(host.missing_program_error(
             "nmcli",
             "install the package `network-manager` or `NetworkManager`",
         ));
@@ -173,10 +176,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome)
 }
 
-fn nmcli<S: Into<String>>(words: impl IntoIterator<Item = S>) -> Command {
+fn nmcli<S: Into<String>>(arguments: impl IntoIterator<Item = S>) -> Command {
     Command {
         environment: vec![("LC_ALL".into(), "C".into())],
-        ..Command::new(std::iter::once("nmcli".into()).chain(words.into_iter().map(Into::into)))
+        ..Command::new(std::iter::once("nmcli".into()).chain(arguments.into_iter().map(Into::into)))
     }
 }
 
@@ -187,7 +190,7 @@ fn read_properties(name: &str, host: &mut Host) -> Result<Option<Properties>, Mo
     match output.code {
         0 => Ok(Some(
             output
-                .text()
+                .stdout_text()
                 .lines()
                 .filter_map(|line| line.split_once(':'))
                 .map(|(key, value)| (key.into(), value.into()))
@@ -196,7 +199,7 @@ fn read_properties(name: &str, host: &mut Host) -> Result<Option<Properties>, Mo
         10 => Ok(None),
         _ => Err(host.defer_failure(Failure::new(format!(
             "cannot query NetworkManager: {}",
-            output.errors().trim()
+            output.stderr_text().trim()
         )))),
     }
 }
@@ -277,29 +280,29 @@ fn ensure_present(
     non_secret.sort_by_key(|(key, _)| !key.starts_with("connection."));
     let has_non_secret_changes = !non_secret.is_empty();
     let pairs = non_secret.into_iter().flat_map(|(key, value)| [key, value]);
-    let mut steps = Vec::new();
+    let mut commands = Vec::new();
     if existing.is_none() {
         let head = ["con", "add", "type", nm_type(kind), "con-name", name].map(str::to_string);
-        steps.push(nmcli(head.into_iter().chain(pairs)));
+        commands.push(nmcli(head.into_iter().chain(pairs)));
     } else if has_non_secret_changes {
-        steps.push(nmcli(
+        commands.push(nmcli(
             ["con", "modify", "id", name].map(str::to_string).into_iter().chain(pairs),
         ));
     }
-    secrets.values().try_for_each(|value| lines::one(value).map(drop))?;
+    secrets.values().try_for_each(|value| lines::require_single_line(value).map(drop))?;
     if !secrets.is_empty() {
         // The editor reads the secrets from stdin, which other users on the host cannot see.
         let editor_script: String =
             secrets.iter().map(|(key, value)| format!("set {key} {value}\n")).collect();
-        steps.push(Command {
+        commands.push(Command {
             stdin: Some(format!("{editor_script}save\nquit\n").into_bytes()),
             ..nmcli(["con", "edit", "id", name])
         });
     }
-    steps.extend(general.conn_reload.then(|| nmcli(["con", "reload"])));
+    commands.extend(general.conn_reload.then(|| nmcli(["con", "reload"])));
     let planned: Properties = existing.into_iter().flatten().chain(wanted.clone()).collect();
     host.perform_change(change, to_planned_state(&planned), |host| {
-        host.run_unrecorded(&steps)?;
+        host.run_unrecorded(&commands)?;
         let existing = read_properties(name, host)?.unwrap_or_default();
         match differing_properties(Some(&existing)).into_iter().next() {
             None => Ok(()),
@@ -386,11 +389,11 @@ fn desired_properties(args: &Args, existing: Option<&Properties>) -> Properties 
     if let Some(slave) = slave {
         properties.insert("connection.slave-type".into(), slave.into());
     }
-    let vpn = general.kind == Some(Kind::Vpn);
+    let is_vpn = general.kind == Some(Kind::Vpn);
     let interface = general
         .ifname
         .clone()
-        .or_else(|| (existing.is_none() && !vpn).then(|| general.conn_name.clone()));
+        .or_else(|| (existing.is_none() && !is_vpn).then(|| general.conn_name.clone()));
     properties.extend(interface.map(|name| {
         ("connection.interface-name".to_string(), if name == "*" { String::new() } else { name })
     }));
@@ -484,11 +487,11 @@ fn vpn_properties(vpn: &Map) -> Properties {
 fn format_route(route: &Map) -> String {
     let positional_keys = ["ip", "next_hop", "metric"];
     let head = positional_keys.iter().filter_map(|name| route.get(*name)).map(ToString::to_string);
-    let given = route.iter().filter(|(key, value)| {
+    let named_fields = route.iter().filter(|(key, value)| {
         !positional_keys.contains(&key.to_string().as_str()) && !matches!(value, Value::Null)
     });
     let attributes =
-        given.map(|(key, value)| format!("{key}={}", value.to_string().to_lowercase()));
+        named_fields.map(|(key, value)| format!("{key}={}", value.to_string().to_lowercase()));
     head.chain(attributes).collect::<Vec<_>>().join(" ")
 }
 
@@ -545,7 +548,7 @@ fn normalize_value(property: &str, text: &str) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     fn properties(given: serde_json::Value) -> String {
@@ -619,8 +622,10 @@ mod tests {
 
     #[test]
     fn invalid_arguments_are_reported() {
-        let failure = Bench::new()
-            .failure(&MODULE, json!({"conn_name": "x", "state": "present", "ipv4": "10.0.0.1"}));
+        let failure = ModuleHarness::new().expect_failure(
+            &MODULE,
+            json!({"conn_name": "x", "state": "present", "ipv4": "10.0.0.1"}),
+        );
         assert!(failure.contains("no argument `ipv4`"), "{failure}");
     }
 }

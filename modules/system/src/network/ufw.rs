@@ -119,12 +119,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ));
     }
     if !host.has_program("ufw") {
-        return Err(host.missing_program("ufw", "install the package `ufw`"));
+        return Err(host.missing_program_error("ufw", "install the package `ufw`"));
     }
     let ports =
         args.to_port.as_deref().filter(|_| args.rule.is_some() && !args.route).unwrap_or_default();
     let rule_ports: Vec<OpenPorts> = parse_ports(ports, args.proto.as_deref());
-    let outcome = match host.published(&rule_ports)? {
+    let outcome = match host.first_published_port(&rule_ports)? {
         Some(port) => Outcome::new().warn(format!(
             "ufw does not control {port}: a container publishes it; {PUBLISHED_PORT_HINT}"
         )),
@@ -135,7 +135,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         set_logging(logging, host)?;
     }
     if let Some(default) = args.default {
-        set_default(args, default, host)?;
+        set_default_policy(args, default, host)?;
     }
     if args.state == Some(State::Reset) {
         run_state_command(args.state, &["ufw", "--force", "reset"], host)?;
@@ -182,23 +182,23 @@ fn run_state_command(
     host.apply_with_commands(change, &[Command::new(argv.iter().copied())]).map(|_| ())
 }
 
-fn status(host: &mut Host) -> Result<String, ModuleError> {
+fn read_status(host: &mut Host) -> Result<String, ModuleError> {
     let command = Command {
         environment: vec![("LC_ALL".into(), "C".into())],
         ..Command::new(["ufw", "status", "verbose"])
     };
-    Ok(host.query(&command)?.require("cannot read the firewall's status")?.text())
+    Ok(host.query(&command)?.require_success("cannot read the firewall's status")?.stdout_text())
 }
 
 /// Enables or disables the firewall, if needed.
 fn set_enabled(on: bool, host: &mut Host) -> Result<(), ModuleError> {
-    let word = |on: bool| Value::str(if on { "enabled" } else { "disabled" });
-    let observe = |host: &mut Host| Ok(word(status(host)?.contains("Status: active")));
+    let state_name = |on: bool| Value::str(if on { "enabled" } else { "disabled" });
+    let observe = |host: &mut Host| Ok(state_name(read_status(host)?.contains("Status: active")));
     let build_commands =
         |_: &Value| vec![Command::new(["ufw", "--force", if on { "enable" } else { "disable" }])];
     host.converge_setting(
         Setting { kind: "firewall", name: "ufw", field: "state" },
-        &word(on),
+        &state_name(on),
         observe,
         build_commands,
     )
@@ -226,7 +226,7 @@ fn set_logging(logging: Logging, host: &mut Host) -> Result<(), ModuleError> {
     host.converge_setting(setting, &wanted, observe, build_commands).map(|_| ())
 }
 
-fn set_default(args: &Args, policy: Policy, host: &mut Host) -> Result<(), ModuleError> {
+fn set_default_policy(args: &Args, policy: Policy, host: &mut Host) -> Result<(), ModuleError> {
     let (direction, key) = match args.direction {
         None | Some(Direction::In) => ("incoming", "DEFAULT_INPUT_POLICY"),
         Some(Direction::Out) => ("outgoing", "DEFAULT_OUTPUT_POLICY"),
@@ -271,7 +271,7 @@ fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError>
             absolute_rule_number(
                 insert,
                 args.insert_relative_to,
-                &numbered.require("cannot read the firewall's rules")?.text(),
+                &numbered.require_success("cannot read the firewall's rules")?.stdout_text(),
             )
         }
         // ufw refuses a position past its last rule. Appending puts the rule as close to that
@@ -281,7 +281,7 @@ fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError>
         }
         insert => insert,
     };
-    let words = rule_arguments(&Args { insert, ..args.clone() }, rule);
+    let rule_argv = rule_arguments(&Args { insert, ..args.clone() }, rule);
     let present_value = Value::str("present");
     let wanted = if args.delete { Value::Null } else { present_value.clone() };
     // Detect the rule with a dry run of adding it, since ufw lists rules in a different syntax than
@@ -292,15 +292,15 @@ fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError>
     let dry_run_command =
         Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(dry_run_argv) };
     let observe = |host: &mut Host| {
-        let output = host.query(&dry_run_command)?.require("ufw rejected the rule")?;
-        let text = output.text() + &output.errors();
+        let output = host.query(&dry_run_command)?.require_success("ufw rejected the rule")?;
+        let text = output.stdout_text() + &output.stderr_text();
         Ok(if text.contains("Skipping adding existing rule") {
             present_value.clone()
         } else {
             Value::Null
         })
     };
-    let build_commands = |_: &Value| vec![Command::new(rule_command(args, &words))];
+    let build_commands = |_: &Value| vec![Command::new(rule_command(args, &rule_argv))];
     let name =
         rule_arguments(&Args { delete: false, insert: None, ..args.clone() }, rule).join(" ");
     host.converge_setting(
@@ -349,45 +349,45 @@ fn absolute_rule_number(insert: i64, relative: Relative, numbered: &str) -> Opti
 
 /// Builds the command for a rule. Only deletion prompts for confirmation, and only then does ufw
 /// accept `--force`.
-fn rule_command(args: &Args, words: &[String]) -> Vec<String> {
+fn rule_command(args: &Args, rule_argv: &[String]) -> Vec<String> {
     let force = args.delete.then(|| "--force".to_string());
-    std::iter::once("ufw".to_string()).chain(force).chain(words.iter().cloned()).collect()
+    std::iter::once("ufw".to_string()).chain(force).chain(rule_argv.iter().cloned()).collect()
 }
 
 /// Returns the rule as ufw arguments.
 fn rule_arguments(args: &Args, rule: Rule) -> Vec<String> {
-    let mut words: Vec<String> = Vec::new();
-    words.extend(args.route.then(|| "route".to_string()));
-    words.extend(args.delete.then(|| "delete".to_string()));
+    let mut argv: Vec<String> = Vec::new();
+    argv.extend(args.route.then(|| "route".to_string()));
+    argv.extend(args.delete.then(|| "delete".to_string()));
     if let Some(position) = args.insert.filter(|_| !args.delete) {
-        words.extend(["insert".to_string(), position.to_string()]);
+        argv.extend(["insert".to_string(), position.to_string()]);
     }
-    words.push(rule.word().into());
-    words.extend(args.direction.filter(|_| !args.route).map(|d| d.word().to_string()));
-    for (word, interface) in
+    argv.push(rule.word().into());
+    argv.extend(args.direction.filter(|_| !args.route).map(|d| d.word().to_string()));
+    for (direction, interface) in
         [("", &args.interface), ("in", &args.interface_in), ("out", &args.interface_out)]
     {
         if let Some(interface) = interface {
-            words.extend((!word.is_empty()).then(|| word.to_string()));
-            words.extend(["on".to_string(), interface.clone()]);
+            argv.extend((!direction.is_empty()).then(|| direction.to_string()));
+            argv.extend(["on".to_string(), interface.clone()]);
         }
     }
-    words.extend(args.log.then(|| "log".to_string()));
-    words.extend(["from".to_string(), args.from_ip.clone()]);
-    words.extend(args.from_port.iter().flat_map(|p| ["port".to_string(), p.clone()]));
-    words.extend(["to".to_string(), args.to_ip.clone()]);
-    words.extend(args.to_port.iter().flat_map(|p| ["port".to_string(), p.clone()]));
-    words.extend(
+    argv.extend(args.log.then(|| "log".to_string()));
+    argv.extend(["from".to_string(), args.from_ip.clone()]);
+    argv.extend(args.from_port.iter().flat_map(|p| ["port".to_string(), p.clone()]));
+    argv.extend(["to".to_string(), args.to_ip.clone()]);
+    argv.extend(args.to_port.iter().flat_map(|p| ["port".to_string(), p.clone()]));
+    argv.extend(
         args.proto.iter().filter(|p| *p != "any").flat_map(|p| ["proto".to_string(), p.clone()]),
     );
-    words.extend(args.name.iter().flat_map(|n| ["app".to_string(), n.clone()]));
-    words.extend(
+    argv.extend(args.name.iter().flat_map(|n| ["app".to_string(), n.clone()]));
+    argv.extend(
         args.comment
             .iter()
             .filter(|_| !args.delete)
             .flat_map(|c| ["comment".to_string(), c.clone()]),
     );
-    words
+    argv
 }
 
 #[cfg(test)]

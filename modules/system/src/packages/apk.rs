@@ -4,7 +4,7 @@ use crate::packages::apt::with_output;
 use crate::packages::package::State;
 use contract::{arguments, module};
 use host::Host;
-use host::packages::{Manager, Program};
+use host::packages::{PackageManager, PackageManagerCli};
 use protocol::outcome::{ModuleError, Outcome};
 use std::path::Path;
 
@@ -49,7 +49,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
         return Err(ModuleError::failed("parameters are mutually exclusive: name|upgrade"));
     }
     if !host.has_program("apk") {
-        return Err(host.missing_program(
+        return Err(host.missing_program_error(
             "apk",
             "use the module `package`, which detects the host's package manager",
         ));
@@ -63,18 +63,18 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     options
         .extend((args.repository.is_some()).then(|| "--repositories-file=/dev/null".to_string()));
     options.extend(args.no_cache.then(|| "--no-cache".to_string()));
-    let mut program = Program::new(Manager::Apk, options);
+    let mut program = PackageManagerCli::new(PackageManager::Apk, options);
     let mut packages = host.packages();
     if args.update_cache {
-        packages.fetch_lists_with(&program)?;
+        packages.update_package_lists(&program)?;
     }
     let output = match &args.name {
         Some(names) => {
             if args.state != State::Absent {
-                let missing = packages.missing(&program, names)?;
+                let missing = packages.missing_packages(&program, names)?;
                 let existing: Vec<String> =
                     names.iter().filter(|name| !missing.contains(name)).cloned().collect();
-                packages.keep_as(
+                packages.set_install_reason(
                     &program,
                     &existing,
                     "explicit",
@@ -82,11 +82,11 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
                     &["add"],
                 )?;
             }
-            packages.converge_with(&program, names, args.state.wanted())?
+            packages.converge_with_manager(&program, names, args.state.to_desired())?
         }
         None if args.upgrade => {
             program.of_command.extend(args.available.then(|| "--available".to_string()));
-            packages.upgrade_with(&program)?
+            packages.upgrade_with_manager(&program)?
         }
         None => None,
     };
@@ -96,12 +96,12 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
 /// Returns the explicitly installed packages: those in `/etc/apk/world` and in
 /// `extra_world_file`.
 fn explicit_packages(extra_world_file: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
-    let mut all = Vec::new();
-    for list in [WORLD_FILE, extra_world_file] {
-        let text = host.files().read(Path::new(list))?.unwrap_or_default();
-        all.extend(String::from_utf8_lossy(&text).split_whitespace().map(String::from));
+    let mut packages = Vec::new();
+    for world_file in [WORLD_FILE, extra_world_file] {
+        let text = host.files().read(Path::new(world_file))?.unwrap_or_default();
+        packages.extend(String::from_utf8_lossy(&text).split_whitespace().map(String::from));
     }
-    Ok(all)
+    Ok(packages)
 }
 
 #[cfg(test)]
@@ -155,14 +155,14 @@ esac
             ),
         ];
         for (module, name, program, version) in managers {
-            let mut bench = contract::test_support::Bench::new();
-            bench.program(name, &program);
+            let mut bench = contract::test_support::ModuleHarness::new();
+            bench.install_program(name, &program);
             let mut args = json!({"name": "tool", "state": "latest", "update_cache": true});
             for _ in 0..2 {
                 let ran = bench.run(false, module, args.clone());
                 ran.result.expect("planned");
                 assert_eq!(versions(&ran.changes), [format!("{version} or newer")], "{name}");
-                bench.host.forget();
+                bench.host.clear_overlay();
             }
             assert_eq!(
                 bench.read("said").as_deref(),
@@ -179,7 +179,7 @@ esac
 
     #[test]
     fn packages_are_marked_explicit() {
-        let mut bench = contract::test_support::Bench::new();
+        let mut bench = contract::test_support::ModuleHarness::new();
         // `dep` is installed as a dependency. Added packages are appended to the world file.
         let apk = r#"#!/bin/sh
 here=$(dirname "$0")
@@ -193,7 +193,7 @@ dep-1.0-r0 < 1.1-r0
   *) echo "$@" >>"$here/said" ;;
 esac
 "#;
-        bench.program("apk", apk);
+        bench.install_program("apk", apk);
         bench.write("world", "other\n");
         let summarize = |changes: Vec<protocol::change::Change>| {
             let line = |change: protocol::change::Change| {
@@ -216,9 +216,9 @@ esac
 
     #[test]
     fn refuses_conflicting_arguments() {
-        let mut bench = contract::test_support::Bench::new();
+        let mut bench = contract::test_support::ModuleHarness::new();
         assert_eq!(
-            bench.failure(&MODULE, json!({"name": "x", "upgrade": true})),
+            bench.expect_failure(&MODULE, json!({"name": "x", "upgrade": true})),
             "parameters are mutually exclusive: name|upgrade"
         );
     }

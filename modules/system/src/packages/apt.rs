@@ -1,7 +1,7 @@
 //! The `apt` module: manages packages on Debian and its derivatives.
 
 use contract::{arguments, module};
-use host::packages::{AptOptions, Retries, Upgrade, Wanted};
+use host::packages::{AptOptions, PackageState, RetryPolicy, UpgradeMode};
 use host::{Host, Output};
 use protocol::choices;
 use protocol::outcome::{ModuleError, Outcome};
@@ -89,7 +89,7 @@ module! {
 
 pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     validate_args(args)?;
-    let options = options(args);
+    let options = apt_options(args);
     let names: Vec<String> = args
         .name
         .iter()
@@ -105,16 +105,18 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     }
     let upgrade = if upgrades_all { UpgradeOf::Yes } else { args.upgrade };
     let update = args.update_cache.unwrap_or(args.cache_valid_time > 0);
-    let retries =
-        Retries { times: args.update_cache_retries, longest: args.update_cache_retry_max_delay };
+    let retries = RetryPolicy {
+        times: args.update_cache_retries,
+        longest: args.update_cache_retry_max_delay,
+    };
     let has_no_targets = names.is_empty() && args.deb.is_none() && upgrade == UpgradeOf::No;
     let mut packages = host.packages();
-    let updated =
-        update && packages.fetch_lists(args.cache_valid_time, retries, &options, has_no_targets)?;
+    let updated = update
+        && packages.update_apt_cache(args.cache_valid_time, retries, &options, has_no_targets)?;
     let mut output = match upgrade {
         UpgradeOf::No => None,
-        UpgradeOf::Yes => packages.upgrade_apt(Upgrade::Safe, &options)?,
-        UpgradeOf::Full | UpgradeOf::Dist => packages.upgrade_apt(Upgrade::Full, &options)?,
+        UpgradeOf::Yes => packages.upgrade_apt(UpgradeMode::Safe, &options)?,
+        UpgradeOf::Full | UpgradeOf::Dist => packages.upgrade_apt(UpgradeMode::Full, &options)?,
     };
     if let Some(deb) = &args.deb {
         output = host.packages().converge_deb_from(deb, &options)?.or(output);
@@ -122,19 +124,21 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     let mut packages = host.packages();
     let state_output = match args.state {
         State::Fixed => {
-            let fixed = packages.fix_apt(&options)?;
+            let fixed = packages.fix_broken_packages(&options)?;
             let installed = if names.is_empty() {
                 None
             } else {
-                packages.converge_apt(&names, Wanted::Present, &options, updated)?
+                packages.converge_apt(&names, PackageState::Present, &options, updated)?
             };
             installed.or(fixed)
         }
         _ if names.is_empty() || upgrades_all => None,
-        State::BuildDep => packages.build_dependencies(&names, &options)?,
-        State::Present => packages.converge_apt(&names, Wanted::Present, &options, updated)?,
-        State::Latest => packages.converge_apt(&names, Wanted::Latest, &options, updated)?,
-        State::Absent => packages.converge_apt(&names, Wanted::Absent, &options, false)?,
+        State::BuildDep => packages.install_build_dependencies(&names, &options)?,
+        State::Present => {
+            packages.converge_apt(&names, PackageState::Present, &options, updated)?
+        }
+        State::Latest => packages.converge_apt(&names, PackageState::Latest, &options, updated)?,
+        State::Absent => packages.converge_apt(&names, PackageState::Absent, &options, false)?,
     };
     output = state_output.or(output);
     if args.autoremove && args.state != State::Absent {
@@ -146,10 +150,12 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     if args.clean {
         packages.clean_apt("clean", &options)?;
     }
-    let cache_update_time = packages.lists_fetched();
+    let cache_update_time = packages.lists_fetched_at();
     let mut outcome =
         Outcome::new().with("cache_updated", updated).with("cache_update_time", cache_update_time);
-    if let Some(prepared) = output.as_ref().and_then(|output| extract_summary(&output.text())) {
+    if let Some(prepared) =
+        output.as_ref().and_then(|output| extract_summary(&output.stdout_text()))
+    {
         outcome = outcome.with("_diff", Value::map([("prepared", Value::from(prepared))]));
     }
     Ok(with_output(host, outcome, output))
@@ -171,20 +177,20 @@ fn extract_summary(stdout: &str) -> Option<String> {
 
 /// Refuses more than one of `deb`, `name` and `upgrade`.
 fn validate_args(args: &Args) -> Result<(), ModuleError> {
-    let given = [
+    let targets = [
         ("deb", args.deb.is_some()),
         ("package", args.name.is_some()),
         ("upgrade", args.upgrade != UpgradeOf::No),
     ];
-    if given.iter().filter(|(_, given)| *given).count() > 1 {
+    if targets.iter().filter(|(_, given)| *given).count() > 1 {
         return Err(ModuleError::failed("parameters are mutually exclusive: deb|package|upgrade"));
     }
     Ok(())
 }
 
-fn options(args: &Args) -> AptOptions {
+fn apt_options(args: &Args) -> AptOptions {
     let mut flags = Vec::new();
-    for (given, flag) in [
+    for (enabled, flag) in [
         (args.allow_unauthenticated || args.force, "--allow-unauthenticated"),
         (args.allow_downgrade || args.force, "--allow-downgrades"),
         (args.allow_change_held_packages || args.force, "--allow-change-held-packages"),
@@ -192,7 +198,7 @@ fn options(args: &Args) -> AptOptions {
         // `state: absent` explicitly asks for a removal.
         (args.fail_on_autoremove && args.state != State::Absent, "--no-remove"),
     ] {
-        flags.extend(given.then(|| flag.to_string()));
+        flags.extend(enabled.then(|| flag.to_string()));
     }
     AptOptions {
         dpkg_options: args

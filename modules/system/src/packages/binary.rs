@@ -2,7 +2,7 @@
 
 use crate::files::archives::archive::{Archive, Kind, Member, Unpacked, unpack};
 use crate::web::get_url::Checksum;
-use host::clients::http::{Request, without_password};
+use host::clients::http::{Request, without_credentials};
 use host::files::content::large_content::LargeContent;
 use host::files::{Content, Mode};
 use host::formats::python_regex::{Flags, Pattern};
@@ -91,15 +91,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let bytes = read_source(args, host)?;
     if let Some(checksum) = &checksum {
         checksum
-            .require(&bytes, source_label(args))
+            .verify(&bytes, source_label(args))
             .map_err(|failure| host.defer_failure(failure))?;
     }
     let program = extract_program(args, host, bytes, &path)?;
     crate::files::edit::lineinfile::create_parents(host, &path)?;
-    let changed_earlier = host.changed();
-    let backup_path = host.edit(&path, Content::of(program), desired, args.backup, None)?;
-    outcome = host.with_copy(outcome, backup_path);
-    if let (Some(version), false, false) = (&args.version, changed_earlier, host.changed()) {
+    let changed_earlier = host.has_changes();
+    let backup_path = host.write_file(&path, Content::of(program), desired, args.backup, None)?;
+    outcome = host.with_backup_file(outcome, backup_path);
+    if let (Some(version), false, false) = (&args.version, changed_earlier, host.has_changes()) {
         let reported_version = previous.as_deref().unwrap_or("no version");
         outcome = outcome.warn(format!(
             "{} reports {reported_version}, not {version}, although it is identical to the task's source: check `version`, `version_command` and `version_regex`",
@@ -119,7 +119,10 @@ fn final_outcome(
 ) -> Result<Outcome, ModuleError> {
     // Hashing a large program is slow, so skip it if the result is unused.
     let digest = if host.unseen { None } else { host.files().digest(path, "sha256")? };
-    host.describe(path, outcome.with("checksum", digest).with("version", args.version.clone()))
+    host.with_path_info(
+        path,
+        outcome.with("checksum", digest).with("version", args.version.clone()),
+    )
 }
 
 /// Runs the installed program and parses its version from the output. `None` if the task gives no
@@ -148,11 +151,12 @@ fn installed_version(
     let Ok(output) = host.query(&command) else {
         return Ok(None);
     };
-    let version_output = output.text() + "\n" + &output.errors();
+    let version_output = output.stdout_text() + "\n" + &output.stderr_text();
     // Accept the desired version if it appears as a word anywhere in the output.
-    let word = format!(r"(?<![\w.])[vV]?{}(?![\w.])", fancy_regex::escape(version));
+    let exact_version_regex = format!(r"(?<![\w.])[vV]?{}(?![\w.])", fancy_regex::escape(version));
     if args.version_regex.is_none()
-        && Pattern::new(&word, Flags::default()).is_ok_and(|word| word.found(&version_output))
+        && Pattern::new(&exact_version_regex, Flags::default())
+            .is_ok_and(|word| word.is_found_in(&version_output))
     {
         return Ok(Some(version.clone()));
     }
@@ -176,7 +180,7 @@ fn source_label(args: &Args) -> &str {
 fn read_source(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError> {
     match (&args.blob, &args.url, &args.src) {
         (_, Some(_), Some(_)) => Err(ModuleError::failed("`src` and `url` are mutually exclusive")),
-        (Some(hash), ..) => host.content(hash),
+        (Some(hash), ..) => host.fetch_content(hash),
         (None, Some(url), None) => {
             let headers = args
                 .headers
@@ -196,7 +200,7 @@ fn read_source(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError
                 Some(status) => {
                     let message = format!(
                         "{} cannot be downloaded: {status} {}",
-                        without_password(url),
+                        without_credentials(url),
                         response.reason
                     );
                     Err(host.defer_failure(
@@ -223,7 +227,7 @@ fn extract_program(
     bytes: LargeContent,
     path: &Path,
 ) -> Result<LargeContent, ModuleError> {
-    let source_name = without_password(source_label(args));
+    let source_name = without_credentials(source_label(args));
     match unpack(bytes, &source_name, host)? {
         Unpacked::File(_) if args.member.is_some() => {
             Err(Failure::new(format!("{source_name} is not an archive, so it has no members"))
@@ -285,24 +289,24 @@ fn select_member(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, Server, returned, tarball};
+    use contract::test_support::{ModuleHarness, Server, return_value_text, tarball};
     use serde_json::json;
 
     #[test]
     fn installs_out_of_archives() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let tar = tarball(&[
             ("x-1.0/", "", 0o755),
             ("x-1.0/x", "program", 0o644),
             ("x-1.0/doc/y", "text", 0o644),
         ]);
-        let blob = bench.blob(&tar);
+        let blob = bench.add_blob(&tar);
         let (outcome, _) = bench.assert_converges(
             &MODULE,
             json!({"path": "/scratch/bin/x", "_blob": blob, "src": "x.tar"}),
         );
         assert_eq!(
-            (bench.read("bin/x").as_deref(), returned(&outcome, "mode")),
+            (bench.read("bin/x").as_deref(), return_value_text(&outcome, "mode")),
             (Some("program"), "0755".into())
         );
         bench.assert_converges(
@@ -321,20 +325,25 @@ mod tests {
         );
         assert!(
             bench
-                .failure(&MODULE, json!({"path": "/scratch/q", "_blob": blob}))
+                .expect_failure(&MODULE, json!({"path": "/scratch/q", "_blob": blob}))
                 .ends_with("contains no file matching q")
         );
         assert!(
             bench
-                .failure(&MODULE, json!({"path": "/scratch/q", "_blob": blob, "member": "*"}))
+                .expect_failure(
+                    &MODULE,
+                    json!({"path": "/scratch/q", "_blob": blob, "member": "*"})
+                )
                 .contains("contains 2 files")
         );
         assert!(
             bench
-                .failure(&MODULE, json!({"path": "/scratch/q", "_blob": blob, "checksum": format!("sha256:{}", "0".repeat(64))}))
+                .expect_failure(&MODULE, json!({"path": "/scratch/q", "_blob": blob, "checksum": format!("sha256:{}", "0".repeat(64))}))
                 .contains("did not match")
         );
-        assert!(bench.failure(&MODULE, json!({"src": "x"})).contains("needs `name` or `path`"));
+        assert!(
+            bench.expect_failure(&MODULE, json!({"src": "x"})).contains("needs `name` or `path`")
+        );
     }
 
     #[test]
@@ -343,15 +352,18 @@ mod tests {
             |version: &str| format!("#!/bin/sh\necho tool version v{version} built today\n");
         let new = script("1.10.0");
         let server = Server::start(&[("/tool", "200 OK", &new)]);
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let args = json!({"path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "1.10.0"});
         bench.assert_converges(&MODULE, args.clone());
         // The plan and the first apply download, the second apply does not.
-        assert_eq!(server.seen().len(), 2);
+        assert_eq!(server.requests().len(), 2);
         bench.write("tool", script("1.1"));
         let (outcome, _) = bench.apply(&MODULE, args);
         assert_eq!(
-            (returned(&outcome, "previous_version"), returned(&outcome, "version")),
+            (
+                return_value_text(&outcome, "previous_version"),
+                return_value_text(&outcome, "version")
+            ),
             ("1.1".into(), "1.10.0".into())
         );
         assert_eq!(bench.read("tool"), Some(new.clone()));
@@ -372,15 +384,15 @@ mod tests {
         };
         let new = script("7");
         let server = Server::start(&[("/tool", "200 OK", &new)]);
-        let mut bench = Bench::new();
-        bench.program("tool", script("6"));
+        let mut bench = ModuleHarness::new();
+        bench.install_program("tool", script("6"));
         let args = json!({
             "path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "7", "version_command": ["about"],
             "version_regex": r"release (\d+)", "backup": true, "timeout": 30,
         });
         let (outcome, _) = bench.assert_converges(&MODULE, args);
-        assert_eq!(returned(&outcome, "previous_version"), "6");
-        let kept = returned(&outcome, "backup_file");
+        assert_eq!(return_value_text(&outcome, "previous_version"), "6");
+        let kept = return_value_text(&outcome, "backup_file");
         assert_eq!(bench.read(kept.rsplit('/').next().unwrap_or_default()), Some(script("6")));
     }
 }

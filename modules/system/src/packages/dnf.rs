@@ -3,7 +3,7 @@
 use crate::packages::package::State;
 use contract::{arguments, module};
 use host::Host;
-use host::packages::{DnfOptions, Manager, Program};
+use host::packages::{DnfOptions, PackageManager, PackageManagerCli};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 
@@ -92,18 +92,18 @@ module! {
 pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     validate_args(args)?;
     let manager = detect_manager(host)?;
-    let (names, options) = (args.name.as_deref().unwrap_or_default(), options(args));
+    let (names, options) = (args.name.as_deref().unwrap_or_default(), dnf_options(args));
     if args.list.is_some() {
         host.declare_nothing();
     }
     let mut packages = host.packages();
-    if let Some(what) = &args.list {
+    if let Some(list_query) = &args.list {
         return Ok(Outcome::new()
             .with("msg", "")
-            .with("results", packages.list_dnf(manager, what, &options)?));
+            .with("results", packages.list_dnf(manager, list_query, &options)?));
     }
     if args.update_cache {
-        packages.fetch_lists_with(&Program::new(manager, options.flags.clone()))?;
+        packages.update_package_lists(&PackageManagerCli::new(manager, options.flags.clone()))?;
         if names.is_empty() && !args.autoremove {
             return Ok(Outcome::new()
                 .with("msg", "Cache updated")
@@ -119,9 +119,9 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
         State::Absent if names.is_empty() && args.autoremove => {
             packages.autoremove_dnf(manager, &options)?
         }
-        _ => packages.converge_dnf(manager, names, state.wanted(), &options)?,
+        _ => packages.converge_dnf(manager, names, state.to_desired(), &options)?,
     };
-    let message = if host.changed() { "" } else { "Nothing to do" };
+    let message = if host.has_changes() { "" } else { "Nothing to do" };
     let results: Vec<Value> = result_lines.into_iter().map(Value::from).collect();
     Ok(Outcome::new().with("msg", message).with("results", results).with("rc", 0))
 }
@@ -147,16 +147,17 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
 
 /// Returns dnf if the host has it, else yum, whatever other package managers it has; fails if it
 /// has neither.
-fn detect_manager(host: &Host) -> Result<Manager, ModuleError> {
-    let found =
-        [Manager::Dnf, Manager::Yum].into_iter().find(|manager| host.has_program(manager.name()));
+fn detect_manager(host: &Host) -> Result<PackageManager, ModuleError> {
+    let found = [PackageManager::Dnf, PackageManager::Yum]
+        .into_iter()
+        .find(|manager| host.has_program(manager.name()));
     found.ok_or_else(|| {
         let failure = Failure::new("this host has neither dnf nor yum");
         failure.hint("use the module `package`, which detects the host's package manager").into()
     })
 }
 
-fn options(args: &Args) -> DnfOptions {
+fn dnf_options(args: &Args) -> DnfOptions {
     let mut flags = Vec::new();
     for (name, values) in [
         ("disablerepo", &args.disablerepo),
@@ -175,7 +176,7 @@ fn options(args: &Args) -> DnfOptions {
         flags.extend(value.iter().map(|v| format!("--{name}={v}")));
     }
     let has_url = args.name.iter().flatten().any(|name| name.contains("://"));
-    for (given, flag) in [
+    for (enabled, flag) in [
         (args.disable_gpg_check, "--nogpgcheck"),
         // By default, dnf and yum only verify packages that come from repositories.
         (!args.disable_gpg_check, "--setopt=localpkg_gpgcheck=True"),
@@ -189,17 +190,17 @@ fn options(args: &Args) -> DnfOptions {
         (args.autoremove, "--setopt=clean_requirements_on_remove=True"),
         (!args.autoremove, "--setopt=clean_requirements_on_remove=False"),
     ] {
-        flags.extend(given.then(|| flag.to_string()));
+        flags.extend(enabled.then(|| flag.to_string()));
     }
-    let minimal = [(args.bugfix, "--bugfix"), (args.security, "--security")];
+    let update_filters = [(args.bugfix, "--bugfix"), (args.security, "--security")];
     DnfOptions {
         flags,
         root: (args.installroot != "/").then(|| args.installroot.clone()),
         allow_downgrade: args.allow_downgrade,
         only_upgrade: args.update_only && args.state == Some(State::Latest),
-        minimal: minimal
+        minimal: update_filters
             .iter()
-            .filter(|(given, _)| *given)
+            .filter(|(enabled, _)| *enabled)
             .map(|(_, flag)| (*flag).to_string())
             .collect(),
         download: args.download_only.then(|| args.download_dir.clone().unwrap_or_default()),
@@ -213,8 +214,8 @@ mod tests {
 
     #[test]
     fn one_backend_is_enough() {
-        let mut bench = contract::test_support::Bench::new();
-        let message = bench.failure(
+        let mut bench = contract::test_support::ModuleHarness::new();
+        let message = bench.expect_failure(
             &MODULE,
             serde_json::json!({"name": "at", "use": "dnf", "use_backend": "dnf"}),
         );
@@ -226,7 +227,7 @@ mod tests {
         let json = serde_json::json!({"name": "x", "enablerepo": "a,b", "install_weak_deps": false, "releasever": 9});
         let args = Args::parse("dnf", Value::from_json(&json).as_map().unwrap()).unwrap();
         assert_eq!(
-            options(&args).flags[..3],
+            dnf_options(&args).flags[..3],
             ["--enablerepo=a", "--enablerepo=b", "--releasever=9"]
         );
     }

@@ -2,12 +2,12 @@
 
 pub mod apk;
 pub mod apt;
+pub mod batching;
 pub mod binary;
 pub mod dnf;
 pub mod flatpak;
 pub mod homebrew;
 pub mod languages;
-pub mod later;
 pub mod package;
 pub mod pacman;
 pub mod selections;

@@ -3,10 +3,10 @@
 use contract::arguments;
 use contract::module::{Effects, Foresight, Module, converge_with};
 use host::Host;
-use host::packages::{Manager, Wanted};
+use host::packages::{PackageManager, PackageState};
 use host::traits::ModuleTraits;
 use protocol::arguments as args;
-use protocol::arguments::{Argument, ArgumentError, Arguments, FromValue, page};
+use protocol::arguments::{Argument, ArgumentError, Arguments, FromValue, doc_unless_agent};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
@@ -17,11 +17,11 @@ choices! {
 }
 
 impl State {
-    pub(crate) fn wanted(self) -> Wanted {
+    pub(crate) fn to_desired(self) -> PackageState {
         match self {
-            State::Present => Wanted::Present,
-            State::Latest => Wanted::Latest,
-            State::Absent => Wanted::Absent,
+            State::Present => PackageState::Present,
+            State::Latest => PackageState::Latest,
+            State::Absent => PackageState::Absent,
         }
     }
 }
@@ -49,7 +49,7 @@ pub const MODULE: Module = Module {
     effects: Effects::Local,
     foresight: Foresight::Depends,
     tells_facts: false,
-    arguments: declared,
+    arguments: declared_arguments,
     check,
     converge,
 };
@@ -59,7 +59,7 @@ pub const MODULE_TRAITS: ModuleTraits =
     host::module_traits![installs_packages, resolves_packages_ahead];
 
 /// Returns the union of all package manager modules' arguments.
-fn declared() -> &'static [Argument] {
+fn declared_arguments() -> &'static [Argument] {
     static ALL: LazyLock<Vec<Argument>> = LazyLock::new(merge_declarations);
     &ALL
 }
@@ -67,14 +67,16 @@ fn declared() -> &'static [Argument] {
 /// Merges the declared arguments of all package managers' modules into one list, with `use` added
 /// and none required.
 fn merge_declarations() -> Vec<Argument> {
-    let mut all = vec![Argument {
+    let mut merged = vec![Argument {
         name: "use",
         aliases: &[],
         kind: String::KIND,
         required: false,
         default: Some("auto"),
         choices: &[],
-        doc: page("The package manager module to use. Detected from the host by default."),
+        doc: doc_unless_agent(
+            "The package manager module to use. Detected from the host by default.",
+        ),
     }];
     for argument in Common::declared()
         .iter()
@@ -84,75 +86,91 @@ fn merge_declarations() -> Vec<Argument> {
         .chain(crate::packages::apk::Args::declared())
         .chain(crate::packages::pacman::Args::declared())
     {
-        if !all.iter().any(|known| known.name == argument.name) {
-            all.push(*argument);
+        if !merged.iter().any(|existing| existing.name == argument.name) {
+            merged.push(*argument);
         }
     }
-    let names: Vec<&str> = all.iter().map(|a| a.name).collect();
-    let mut seen: Vec<&str> = Vec::new();
-    for argument in &mut all {
+    let names: Vec<&str> = merged.iter().map(|a| a.name).collect();
+    let mut seen_aliases: Vec<&str> = Vec::new();
+    for argument in &mut merged {
         // Defaults and aliases can differ between managers.
         argument.default = argument.default.filter(|_| matches!(argument.name, "use" | "state"));
         // Some tasks only update the package lists or upgrade everything.
         argument.required = false;
-        if argument.aliases.iter().any(|alias| names.contains(alias) || seen.contains(alias)) {
+        if argument
+            .aliases
+            .iter()
+            .any(|alias| names.contains(alias) || seen_aliases.contains(alias))
+        {
             argument.aliases = &[];
         }
-        seen.extend(argument.aliases);
+        seen_aliases.extend(argument.aliases);
     }
-    all
+    merged
 }
 
 /// Rejects unknown arguments, and a task that sets nothing but `use` and `state`.
-fn check(given: &Map) -> Result<(), ArgumentError> {
-    args::refuse_unknown("package", given, declared())?;
-    let has_action = given.keys().any(|name| !matches!(name.as_str(), Some("use" | "state")));
-    if has_action { Ok(()) } else { args::refuse_missing("package", given, Common::declared()) }
+fn check(arguments: &Map) -> Result<(), ArgumentError> {
+    args::reject_unknown("package", arguments, declared_arguments())?;
+    let has_action = arguments.keys().any(|name| !matches!(name.as_str(), Some("use" | "state")));
+    if has_action {
+        Ok(())
+    } else {
+        args::require_mandatory("package", arguments, Common::declared())
+    }
 }
 
-fn converge(given: &Map, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let mut rest = given.clone();
-    let wanted = rest
+fn converge(arguments: &Map, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let mut manager_args = arguments.clone();
+    let requested_manager = manager_args
         .shift_remove(&Value::str("use"))
         .filter(|v| !matches!(v, Value::Null))
         .map_or_else(|| "auto".to_string(), |v| v.to_string());
-    let manager = match wanted.rsplit('.').next().unwrap_or_default() {
-        "auto" => Manager::detect().ok_or_else(|| {
+    let manager = match requested_manager.rsplit('.').next().unwrap_or_default() {
+        "auto" => PackageManager::detect().ok_or_else(|| {
             Failure::new("Could not detect which package manager to use. Try gathering facts or setting the \"use\" option.")
                 .hint("the supported package managers are apt, dnf, yum, zypper, apk and pacman")
         })?,
-        "apt" => Manager::Apt,
-        "dnf" | "dnf5" | "dnf4" => Manager::Dnf,
-        "yum" => Manager::Yum,
-        "zypper" => Manager::Zypper,
-        "apk" => Manager::Apk,
-        "pacman" => Manager::Pacman,
+        "apt" => PackageManager::Apt,
+        "dnf" | "dnf5" | "dnf4" => PackageManager::Dnf,
+        "yum" => PackageManager::Yum,
+        "zypper" => PackageManager::Zypper,
+        "apk" => PackageManager::Apk,
+        "pacman" => PackageManager::Pacman,
         _ => {
-            let message = format!("Could not find a matching action for the \"{wanted}\" package manager.");
+            let message = format!("Could not find a matching action for the \"{requested_manager}\" package manager.");
             return Err(Failure::new(message).hint("the supported package managers are apt, dnf, yum, zypper, apk and pacman").into());
         }
     };
     match manager {
-        Manager::Apt => converge_with("apt", &rest, host, crate::packages::apt::converge),
-        Manager::Dnf | Manager::Yum => {
-            converge_with("dnf", &rest, host, crate::packages::dnf::converge)
+        PackageManager::Apt => {
+            converge_with("apt", &manager_args, host, crate::packages::apt::converge)
         }
-        Manager::Zypper => converge_with("zypper", &rest, host, crate::packages::zypper::converge),
-        Manager::Apk => converge_with("apk", &rest, host, crate::packages::apk::converge),
-        Manager::Pacman => converge_with("pacman", &rest, host, crate::packages::pacman::converge),
+        PackageManager::Dnf | PackageManager::Yum => {
+            converge_with("dnf", &manager_args, host, crate::packages::dnf::converge)
+        }
+        PackageManager::Zypper => {
+            converge_with("zypper", &manager_args, host, crate::packages::zypper::converge)
+        }
+        PackageManager::Apk => {
+            converge_with("apk", &manager_args, host, crate::packages::apk::converge)
+        }
+        PackageManager::Pacman => {
+            converge_with("pacman", &manager_args, host, crate::packages::pacman::converge)
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     #[test]
     fn an_unknown_manager_is_named() {
-        let mut bench = Bench::new();
-        let message = bench.failure(&MODULE, json!({"name": "x", "use": "lola"}));
+        let mut bench = ModuleHarness::new();
+        let message = bench.expect_failure(&MODULE, json!({"name": "x", "use": "lola"}));
         assert_eq!(message, "Could not find a matching action for the \"lola\" package manager.");
     }
 
@@ -170,8 +188,8 @@ mod tests {
 
     #[test]
     fn backend_module_refuses_unknown_arguments() {
-        let mut bench = Bench::new();
-        let message = bench.failure(
+        let mut bench = ModuleHarness::new();
+        let message = bench.expect_failure(
             &MODULE,
             json!({"name": "x", "use": "ansible.builtin.apt", "enablerepo": "y"}),
         );

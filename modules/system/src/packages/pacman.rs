@@ -3,7 +3,7 @@
 use crate::packages::apt::with_output;
 use crate::packages::package::State;
 use contract::{arguments, module};
-use host::packages::{Manager, Program};
+use host::packages::{PackageManager, PackageManagerCli};
 use host::{Command, Host};
 use protocol::choices;
 use protocol::outcome::{ModuleError, Outcome};
@@ -58,24 +58,29 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     }
     let executable = args.executable.display().to_string();
     if !args.executable.is_absolute() && !host.has_program(&executable) {
-        return Err(host.missing_program(
+        return Err(host.missing_program_error(
             &executable,
             "use the module `package`, which detects the host's package manager",
         ));
     }
-    let words = |text: &str| text.split_whitespace().map(str::to_string).collect::<Vec<_>>();
-    let program =
-        Program { executable: Some(executable), ..Program::new(Manager::Pacman, Vec::new()) };
+    let split_options =
+        |text: &str| text.split_whitespace().map(str::to_string).collect::<Vec<_>>();
+    let program = PackageManagerCli {
+        executable: Some(executable),
+        ..PackageManagerCli::new(PackageManager::Pacman, Vec::new())
+    };
     let mut packages = host.packages();
     if update {
         let force_refresh_flag = args.force.then(|| "--refresh".to_string());
-        let options =
-            words(&args.update_cache_extra_args).into_iter().chain(force_refresh_flag).collect();
-        packages.fetch_lists_with(&Program { options, ..program.clone() })?;
+        let options = split_options(&args.update_cache_extra_args)
+            .into_iter()
+            .chain(force_refresh_flag)
+            .collect();
+        packages.update_package_lists(&PackageManagerCli { options, ..program.clone() })?;
     }
     let output = match &args.name {
         Some(names) => {
-            let mut subcommand_options = words(&args.extra_args);
+            let mut subcommand_options = split_options(&args.extra_args);
             if args.state == State::Absent {
                 // Pass `--nodeps` twice; with only one, pacman still checks for dependents.
                 let flags = [
@@ -91,16 +96,16 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
             let reason_targets = match (reason, args.reason_for) {
                 (None, _) => Vec::new(),
                 (_, ReasonFor::All) => names.clone(),
-                (_, ReasonFor::New) => packages.missing(&program, names)?,
+                (_, ReasonFor::New) => packages.missing_packages(&program, names)?,
             };
-            let output = packages.converge_with(
-                &Program { of_command: subcommand_options, ..program.clone() },
+            let output = packages.converge_with_manager(
+                &PackageManagerCli { of_command: subcommand_options, ..program.clone() },
                 names,
-                args.state.wanted(),
+                args.state.to_desired(),
             )?;
             if let Some(reason) = reason {
                 let flag = if reason == Reason::Explicit { "--asexplicit" } else { "--asdeps" };
-                packages.keep_as(
+                packages.set_install_reason(
                     &program,
                     &reason_targets,
                     reason.word(),
@@ -110,24 +115,29 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
             }
             output
         }
-        None if args.upgrade => packages
-            .upgrade_with(&Program { of_command: words(&args.upgrade_extra_args), ..program })?,
+        None if args.upgrade => packages.upgrade_with_manager(&PackageManagerCli {
+            of_command: split_options(&args.upgrade_extra_args),
+            ..program
+        })?,
         None => None,
     };
     Ok(with_output(host, Outcome::new(), output))
 }
 
 /// Returns the explicitly installed packages (`pacman -Qqe`).
-fn explicit_packages(program: &Program, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+fn explicit_packages(
+    program: &PackageManagerCli,
+    host: &mut Host,
+) -> Result<Vec<String>, ModuleError> {
     let output =
         host.query(&Command::new([program.executable.as_deref().unwrap_or("pacman"), "-Qqe"]))?;
-    Ok(output.text().lines().map(String::from).collect())
+    Ok(output.stdout_text().lines().map(String::from).collect())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     /// A mock pacman 6 that stores the installed packages and their install reasons in a file.
@@ -151,8 +161,8 @@ esac
 
     #[test]
     fn packages_are_installed_with_a_reason_and_removed() {
-        let mut bench = Bench::new();
-        bench.program("other/pacman", PACMAN);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("other/pacman", PACMAN);
         bench.write("other/there", "old explicit\n");
         bench.write("other/said", "");
         let mut run_task = |args: serde_json::Value| {
@@ -162,7 +172,7 @@ esac
             let changes = [false, true, true].map(|live| {
                 let ran = bench.run(live, &MODULE, args.clone());
                 ran.result.expect("it works");
-                bench.host.forget();
+                bench.host.clear_overlay();
                 let line = |change: &protocol::change::Change| {
                     format!("{} {}", change.name, change.fields[0].name)
                 };

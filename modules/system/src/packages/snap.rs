@@ -44,20 +44,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(ModuleError::failed("classic and channel can only be used with a single snap"));
     }
     if !host.has_program("snap") {
-        return Err(host.missing_program("snap", "install the package `snapd`"));
+        return Err(host.missing_program_error("snap", "install the package `snapd`"));
     }
     let listed = host
         .query(&Command::new(["snap", "list"]))?
-        .require("snap cannot list what is installed")?
-        .text();
+        .require_success("snap cannot list what is installed")?
+        .stdout_text();
     let (mut installed, mut removed, mut options) = (Vec::new(), Vec::new(), Vec::new());
-    for given in &args.name {
-        let name = snap_name(given);
+    for name_or_path in &args.name {
+        let name = snap_name(name_or_path);
         let before = match host.planned_state(KIND, name) {
             Some(planned) => planned,
             None => parse_snap_list(&listed, name),
         };
-        let Some((step, after)) = state_command(args, given, &before)? else {
+        let Some((command, after)) = state_command(args, name_or_path, &before)? else {
             options.extend(set_options(args, name, host)?);
             continue;
         };
@@ -79,7 +79,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 change = change.field(field, current, desired);
             }
         }
-        host.perform_change(change, after, |host| host.run_unrecorded(&[step]))?;
+        host.perform_change(change, after, |host| host.run_unrecorded(&[command]))?;
         options.extend(set_options(args, name, host)?);
     }
     let mut outcome = Outcome::new();
@@ -94,17 +94,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Returns the snap's name, taking it from the file name for a path like `NAME_REVISION.snap`.
-fn snap_name(given: &str) -> &str {
-    let file = given.strip_suffix(".snap").map(|path| path.rsplit('/').next().unwrap_or(path));
-    file.map_or(given, |file| file.split('_').next().unwrap_or(file))
+fn snap_name(name_or_path: &str) -> &str {
+    let file =
+        name_or_path.strip_suffix(".snap").map(|path| path.rsplit('/').next().unwrap_or(path));
+    file.map_or(name_or_path, |file| file.split('_').next().unwrap_or(file))
 }
 
 /// Returns a snap's channel and enabled state from the output of `snap list`, or null if it is not
 /// installed.
 fn parse_snap_list(listed: &str, name: &str) -> Value {
     // The columns are name, version, revision, channel, publisher and notes.
-    let words = listed.lines().skip(1).map(|line| line.split_whitespace().collect::<Vec<_>>());
-    let Some(words) = words.into_iter().find(|words| words.first() == Some(&name)) else {
+    let rows = listed.lines().skip(1).map(|line| line.split_whitespace().collect::<Vec<_>>());
+    let Some(words) = rows.into_iter().find(|words| words.first() == Some(&name)) else {
         return Value::Null;
     };
     let disabled =
@@ -124,10 +125,10 @@ fn state_value(channel: &str, enabled: bool) -> Value {
 /// `None` if there is nothing to do.
 fn state_command(
     args: &Args,
-    given: &str,
+    name_or_path: &str,
     before: &Value,
 ) -> Result<Option<(Command, Value)>, ModuleError> {
-    let name = snap_name(given);
+    let name = snap_name(name_or_path);
     let channel = args.channel.as_ref().map(|channel| {
         if channel.contains('/') { channel.clone() } else { format!("latest/{channel}") }
     });
@@ -165,7 +166,7 @@ fn state_command(
         }
     };
     argv.push(
-        if args.state == State::Present && *before == Value::Null { given } else { name }
+        if args.state == State::Present && *before == Value::Null { name_or_path } else { name }
             .to_string(),
     );
     Ok(Some((Command::new(argv), after)))
@@ -274,7 +275,7 @@ code         5c3e652f   152    latest/stable    vscode✓     classic
             )
             .unwrap();
             assert_eq!(
-                step.map(|(command, _)| command.line()).unwrap_or_default(),
+                step.map(|(command, _)| command.command_line()).unwrap_or_default(),
                 expected,
                 "{given}"
             );

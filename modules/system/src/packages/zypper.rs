@@ -3,7 +3,7 @@
 use crate::packages::apt::with_output;
 use contract::{arguments, module};
 use host::Host;
-use host::packages::{Manager, Program, Wanted};
+use host::packages::{PackageManager, PackageManagerCli, PackageState};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 
@@ -86,7 +86,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
         return Err(failure.hint("run `zypper` with the module `command`").into());
     }
     if !host.has_program("zypper") {
-        return Err(host.missing_program(
+        return Err(host.missing_program_error(
             "zypper",
             "use the module `package`, which detects the host's package manager",
         ));
@@ -101,21 +101,27 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     // failed.
     let success_codes =
         [102, 103].into_iter().chain(args.skip_post_errors.then_some(107)).collect();
-    let program = Program {
+    let program = PackageManagerCli {
         of_command: subcommand_options(args),
         done: success_codes,
-        ..Program::new(Manager::Zypper, options)
+        ..PackageManagerCli::new(PackageManager::Zypper, options)
     };
     let mut packages = host.packages();
     if args.update_cache {
-        packages.fetch_lists_with(&program)?;
+        packages.update_package_lists(&program)?;
     }
     let output = match args.state {
-        State::DistUpgrade => packages.follow_repositories(&program)?,
-        State::Latest if args.targets_all_packages() => packages.upgrade_with(&program)?,
-        State::Latest => packages.converge_with(&program, &args.name, Wanted::Latest)?,
-        State::Present => packages.converge_with(&program, &args.name, Wanted::Present)?,
-        State::Absent => packages.converge_with(&program, &args.name, Wanted::Absent)?,
+        State::DistUpgrade => packages.zypper_dist_upgrade(&program)?,
+        State::Latest if args.targets_all_packages() => packages.upgrade_with_manager(&program)?,
+        State::Latest => {
+            packages.converge_with_manager(&program, &args.name, PackageState::Latest)?
+        }
+        State::Present => {
+            packages.converge_with_manager(&program, &args.name, PackageState::Present)?
+        }
+        State::Absent => {
+            packages.converge_with_manager(&program, &args.name, PackageState::Absent)?
+        }
     };
     Ok(with_output(host, Outcome::new(), output))
 }
@@ -144,7 +150,7 @@ fn subcommand_options(args: &Args) -> Vec<String> {
         (is_install && args.replacefiles, "--replacefiles"),
         (args.state == State::DistUpgrade && args.allow_vendor_change, "--allow-vendor-change"),
     ];
-    let flags = flags.iter().filter(|(given, _)| *given).map(|(_, flag)| (*flag).to_string());
+    let flags = flags.iter().filter(|(enabled, _)| *enabled).map(|(_, flag)| (*flag).to_string());
     flags
         .chain(args.extra_args.iter().flat_map(|a| a.split_whitespace()).map(str::to_string))
         .collect()
@@ -153,7 +159,7 @@ fn subcommand_options(args: &Args) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use protocol::arguments::Arguments;
     use serde_json::json;
 
@@ -202,14 +208,14 @@ esac
 
     #[test]
     fn non_fatal_exit_codes_and_repository_refresh() {
-        let mut bench = Bench::new();
-        bench.program(
+        let mut bench = ModuleHarness::new();
+        bench.install_program(
             "rpm",
             "#!/bin/sh\nfor name; do :; done\n[ -e \"$(dirname \"$0\")/$name\" ] && echo 1-1\n",
         );
-        bench.program("zypper", ZYPPER);
-        let message =
-            bench.failure(&MODULE, json!({"name": "x", "simple_errors": true, "quiet": false}));
+        bench.install_program("zypper", ZYPPER);
+        let message = bench
+            .expect_failure(&MODULE, json!({"name": "x", "simple_errors": true, "quiet": false}));
         assert!(message.ends_with("a script failed"), "{message}");
         let args = json!({"name": "y", "skip_post_errors": true, "auto_import_keys": true, "extra_args_precommand": "--asked"});
         bench.apply(&MODULE, args);
@@ -232,8 +238,8 @@ esac
 
     #[test]
     fn patterns_are_not_taken_for_packages() {
-        let mut bench = Bench::new();
-        let message = bench.failure(&MODULE, json!({"name": "x", "type": "pattern"}));
+        let mut bench = ModuleHarness::new();
+        let message = bench.expect_failure(&MODULE, json!({"name": "x", "type": "pattern"}));
         assert!(message.contains("`type: pattern` is not supported"), "{message}");
     }
 }

@@ -7,7 +7,7 @@ pub mod seport;
 
 use contract::{arguments, module};
 use host::files::edit::lines::Lines;
-use host::files::{Content, Desired, Entry};
+use host::files::{Content, DesiredPath, Entry};
 use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::choices;
@@ -49,17 +49,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let message = format!("Unable to find file {}", args.configfile.display());
         return Err(Failure::new(message).hint("is SELinux installed on this host?").into());
     };
-    let mut lines = Lines::of(&before);
+    let mut lines = Lines::from_bytes(&before);
     set_config_key(&mut lines, "SELINUX", args.state.word())?;
     if let Some(policy) = &args.policy {
         set_config_key(&mut lines, "SELINUXTYPE", policy)?;
     }
-    let entry = Some(Entry::File(Content::of(lines.bytes())));
-    host.files()
-        .converge(&args.configfile, &Desired { entry, follow: true, ..Desired::default() })?;
+    let entry = Some(Entry::File(Content::of(lines.to_bytes())));
+    host.files().converge(
+        &args.configfile,
+        &DesiredPath { entry, follow: true, ..DesiredPath::default() },
+    )?;
     let current_mode = running_mode(host)?;
     let is_enabled = current_mode.as_str().is_some_and(|mode| mode != "disabled");
-    let reboot = match (args.state, is_enabled) {
+    let reboot_required = match (args.state, is_enabled) {
         (State::Disabled, true) => true,
         (State::Disabled, false) => false,
         (_, false) => true,
@@ -84,9 +86,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("configfile", args.configfile.display().to_string())
         .with("state", args.state.word())
         .with("policy", args.policy.clone())
-        .with("reboot_required", reboot)
+        .with("reboot_required", reboot_required)
         .with("msg", "");
-    Ok(if reboot && host.changed() {
+    Ok(if reboot_required && host.has_changes() {
         outcome.warn("SELinux state change will take effect next reboot")
     } else {
         outcome
@@ -98,7 +100,7 @@ fn running_mode(host: &mut Host) -> Result<Value, ModuleError> {
     if !host.has_program("getenforce") {
         return Ok(Value::str("disabled"));
     }
-    Ok(Value::str(host.query(&Command::new(["getenforce"]))?.text().trim().to_lowercase()))
+    Ok(Value::str(host.query(&Command::new(["getenforce"]))?.stdout_text().trim().to_lowercase()))
 }
 
 /// Sets a key in the configuration, appending it if it is missing.
@@ -117,16 +119,16 @@ fn set_config_key(lines: &mut Lines, key: &str, value: &str) -> Result<(), Modul
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, returned};
+    use contract::test_support::{ModuleHarness, return_value_text};
     use serde_json::json;
 
     #[test]
     fn keys_change_in_place() {
         let text = "# SELINUX= can be\nSELINUX=enforcing\nSELINUXTYPE=targeted\n";
         let with = |text: &str, key: &str, value: &str| {
-            let mut lines = Lines::read(text);
+            let mut lines = Lines::parse(text);
             set_config_key(&mut lines, key, value).unwrap();
-            lines.whole()
+            lines.to_text()
         };
         assert_eq!(
             with(text, "SELINUX", "permissive"),
@@ -137,21 +139,24 @@ mod tests {
 
     #[test]
     fn current_and_persistent_mode() {
-        let mut bench = Bench::new();
-        bench.program("getenforce", "#!/bin/sh\ncat $(dirname $0)/mode\n");
-        bench.program("setenforce", "#!/bin/sh\n[ $1 = 1 ] && echo Enforcing >$(dirname $0)/mode || echo Permissive >$(dirname $0)/mode\n");
+        let mut bench = ModuleHarness::new();
+        bench.install_program("getenforce", "#!/bin/sh\ncat $(dirname $0)/mode\n");
+        bench.install_program("setenforce", "#!/bin/sh\n[ $1 = 1 ] && echo Enforcing >$(dirname $0)/mode || echo Permissive >$(dirname $0)/mode\n");
         bench.write("mode", "Permissive\n");
         bench.write("real", "SELINUX=permissive\nSELINUXTYPE=targeted\n");
         std::os::unix::fs::symlink("real", bench.path("config")).expect("made");
         let args = |state: &str, policy: &str| json!({"state": state, "policy": policy, "configfile": "/scratch/config", "update_kernel_param": true});
         let (outcome, changes) = bench.assert_converges(&MODULE, args("enforcing", "mls"));
         assert_eq!(
-            (returned(&outcome, "reboot_required"), changes.len()),
+            (return_value_text(&outcome, "reboot_required"), changes.len()),
             ("False".to_string(), 2)
         );
         assert_eq!(bench.read("real").as_deref(), Some("SELINUX=enforcing\nSELINUXTYPE=mls\n"));
         let (outcome, changes) = bench.assert_converges(&MODULE, args("disabled", "mls"));
-        assert_eq!((returned(&outcome, "reboot_required"), changes.len()), ("True".to_string(), 1));
+        assert_eq!(
+            (return_value_text(&outcome, "reboot_required"), changes.len()),
+            ("True".to_string(), 1)
+        );
         assert_eq!(bench.read("mode").as_deref(), Some("Enforcing\n"), "only a boot ends it");
     }
 }

@@ -29,21 +29,22 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("getsebool") || !host.has_program("setsebool") {
-        return Err(
-            host.missing_program("setsebool", "install `policycoreutils` and `libselinux-utils`")
-        );
+        return Err(host.missing_program_error(
+            "setsebool",
+            "install `policycoreutils` and `libselinux-utils`",
+        ));
     }
     let outcome = Outcome::new()
         .with("name", args.name.as_str())
         .with("state", args.state)
         .with("persistent", args.persistent);
     let query_runtime = |host: &mut Host| host.query(&Command::new(["getsebool", &args.name]));
-    let first = query_runtime(host)?;
-    let stderr = first.errors();
-    let disabled = !first.success() && stderr.contains("disabled");
+    let initial_query = query_runtime(host)?;
+    let stderr = initial_query.stderr_text();
+    let disabled = !initial_query.success() && stderr.contains("disabled");
     // The persistent value can be set even while SELinux is disabled.
     let persistent_only = disabled && args.ignore_selinux_state && args.persistent;
-    if !first.success() && !persistent_only {
+    if !initial_query.success() && !persistent_only {
         let failure = match disabled {
             true => Failure::new("SELinux is disabled on this host.")
                 .hint("with `persistent`, `ignore_selinux_state: true` sets it anyway"),
@@ -53,30 +54,32 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let has_semanage = host.has_program("semanage");
     if persistent_only && !has_semanage {
-        return Err(host.missing_program("semanage", "install `policycoreutils-python-utils`"));
+        return Err(
+            host.missing_program_error("semanage", "install `policycoreutils-python-utils`")
+        );
     }
-    let word = |on: bool| if on { "on" } else { "off" };
+    let on_or_off = |on: bool| if on { "on" } else { "off" };
     let persistent_value = |host: &mut Host| {
         Ok::<_, ModuleError>(persistent_value(
-            &host.query(&Command::new(["semanage", "boolean", "-l", "-n"]))?.text(),
+            &host.query(&Command::new(["semanage", "boolean", "-l", "-n"]))?.stdout_text(),
             &args.name,
         ))
     };
     let observe = |host: &mut Host| {
         if persistent_only {
-            return Ok(persistent_value(host)?.map_or(Value::Null, |on| word(on).into()));
+            return Ok(persistent_value(host)?.map_or(Value::Null, |on| on_or_off(on).into()));
         }
         // `NAME --> on`
-        let runtime_value = query_runtime(host)?.text().contains("--> on");
+        let runtime_value = query_runtime(host)?.stdout_text().contains("--> on");
         // `semanage` is slow, so query it only if the runtime value is already correct.
         let reverts_at_boot = runtime_value == args.state
             && args.persistent
             && has_semanage
             && persistent_value(host)?.is_some_and(|on| on != runtime_value);
         Ok(Value::from(if reverts_at_boot {
-            format!("{} until the next boot", word(runtime_value))
+            format!("{} until the next boot", on_or_off(runtime_value))
         } else {
-            word(runtime_value).to_string()
+            on_or_off(runtime_value).to_string()
         }))
     };
     let build_commands = |_: &Value| {
@@ -93,13 +96,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 ["setsebool"]
                     .into_iter()
                     .chain(persistent_flag)
-                    .chain([args.name.as_str(), word(args.state)]),
+                    .chain([args.name.as_str(), on_or_off(args.state)]),
             ),
         }]
     };
     host.converge_setting(
         Setting { kind: "SELinux boolean", name: &args.name, field: "state" },
-        &Value::str(word(args.state)),
+        &Value::str(on_or_off(args.state)),
         observe,
         build_commands,
     )?;
@@ -117,7 +120,7 @@ fn persistent_value(list: &str, name: &str) -> Option<bool> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     /// Fake SELinux tools. One file holds the runtime value, another the persistent value.
@@ -142,15 +145,15 @@ esac
 
     #[test]
     fn current_and_persistent_booleans() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         for (name, script) in
             [("getsebool", GETSEBOOL), ("setsebool", SETSEBOOL), ("semanage", SEMANAGE)]
         {
-            bench.program(name, script);
+            bench.install_program(name, script);
         }
         bench.write("then", "off");
         assert_eq!(
-            bench.failure(&MODULE, json!({"name": "web", "state": true})),
+            bench.expect_failure(&MODULE, json!({"name": "web", "state": true})),
             "SELinux is disabled on this host."
         );
         let later =
@@ -165,7 +168,7 @@ esac
         assert_eq!(changes[0].fields[0].before, Value::str("on until the next boot"));
         assert_eq!(bench.read("then").as_deref(), Some("on"));
         assert_eq!(
-            bench.failure(&MODULE, json!({"name": "none", "state": true})),
+            bench.expect_failure(&MODULE, json!({"name": "none", "state": true})),
             "SELinux boolean none does not exist."
         );
     }

@@ -61,7 +61,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ));
     }
     if !host.has_program("semanage") {
-        return Err(host.missing_program("semanage", "install `policycoreutils-python-utils`"));
+        return Err(
+            host.missing_program_error("semanage", "install `policycoreutils-python-utils`")
+        );
     }
     if !args.ignore_selinux_state && !host.query(&Command::new(["selinuxenabled"]))?.success() {
         return Err(Failure::new("SELinux is disabled on this host.")
@@ -86,24 +88,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 fn list_local_rules(host: &mut Host) -> Result<String, ModuleError> {
     Ok(host
         .query(&Command::new(["semanage", "fcontext", "-l", "-n", "-C"]))?
-        .require("semanage cannot list the contexts")?
-        .text())
+        .require_success("semanage cannot list the contexts")?
+        .stdout_text())
 }
 
 /// Builds one `semanage fcontext` command with these arguments, adding `-N` unless `reload` is set.
-fn semanage<'w>(args: &Args, words: impl IntoIterator<Item = &'w str>) -> Vec<Command> {
+fn semanage<'w>(args: &Args, arguments: impl IntoIterator<Item = &'w str>) -> Vec<Command> {
     let no_reload_flag = (!args.reload).then_some("-N");
-    vec![Command::new(["semanage", "fcontext"].into_iter().chain(no_reload_flag).chain(words))]
+    vec![Command::new(["semanage", "fcontext"].into_iter().chain(no_reload_flag).chain(arguments))]
 }
 
 /// Adds, modifies or deletes the file context rule for `target` and `ftype`.
 fn converge_context(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
     let before = find_context(&list_local_rules(host)?, &args.target, args.ftype);
-    let part = |at: usize| {
+    let context_field = |at: usize| {
         before.as_ref().and_then(|context| context.splitn(4, ':').nth(at)).map(str::to_string)
     };
-    let user = args.seuser.clone().or(part(0)).unwrap_or_else(|| "system_u".into());
-    let range = args.selevel.clone().or(part(3)).unwrap_or_else(|| "s0".into());
+    let user = args.seuser.clone().or(context_field(0)).unwrap_or_else(|| "system_u".into());
+    let range = args.selevel.clone().or(context_field(3)).unwrap_or_else(|| "s0".into());
     let wanted = match (&args.setype, args.state) {
         (Some(setype), State::Present) => Value::from(format!("{user}:object_r:{setype}:{range}")),
         _ => Value::Null,
@@ -196,7 +198,7 @@ fn find_equivalent_path(text: &str, target: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged};
+    use contract::test_support::{ModuleHarness, merge_arguments};
     use serde_json::json;
 
     const LIST: &str = "/srv/web(/.*)?                                     all files          system_u:object_r:httpd_sys_content_t:s0 \n\
@@ -236,18 +238,18 @@ esac
 
     #[test]
     fn rules_for_one_kind_of_files() {
-        let mut bench = Bench::new();
-        bench.program("semanage", SEMANAGE);
-        bench.program("selinuxenabled", "#!/bin/sh\nexit 1\n");
+        let mut bench = ModuleHarness::new();
+        bench.install_program("semanage", SEMANAGE);
+        bench.install_program("selinuxenabled", "#!/bin/sh\nexit 1\n");
         bench.write("rules", "");
         let args = |more: serde_json::Value| {
-            merged(
+            merge_arguments(
                 json!({"target": "/srv(/.*)?", "setype": "var_t", "ftype": "d", "ignore_selinux_state": true}),
                 &more,
             )
         };
         assert_eq!(
-            bench.failure(&MODULE, args(json!({"ignore_selinux_state": false}))),
+            bench.expect_failure(&MODULE, args(json!({"ignore_selinux_state": false}))),
             "SELinux is disabled on this host."
         );
         let mut rule = |more: serde_json::Value| {

@@ -30,32 +30,35 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let name = args.domain.as_str();
     if !host.has_program("semanage") {
-        return Err(
-            host.missing_program("semanage", "install the package `policycoreutils-python-utils`")
-        );
+        return Err(host.missing_program_error(
+            "semanage",
+            "install the package `policycoreutils-python-utils`",
+        ));
     }
-    let semanage = |words: &[&str]| {
+    let semanage = |arguments: &[&str]| {
         let store: Vec<&str> =
             if args.store.is_empty() { Vec::new() } else { vec!["-S", &args.store] };
         Command::new(
-            ["semanage", "permissive"].into_iter().chain(words.iter().copied()).chain(store),
+            ["semanage", "permissive"].into_iter().chain(arguments.iter().copied()).chain(store),
         )
     };
     let observe = |host: &mut Host| {
         let text = host
             .query(&semanage(&["-l", "-n"]))?
-            .require("cannot list the permissive domains")?
-            .text();
+            .require_success("cannot list the permissive domains")?
+            .stdout_text();
         Ok(Value::Bool(text.lines().any(|line| line.trim() == name)))
     };
     let verb = if args.permissive { "-a" } else { "-d" };
-    let step = || {
+    let build_command = || {
         semanage(
             &[verb, name].into_iter().chain(args.no_reload.then_some("-N")).collect::<Vec<_>>(),
         )
     };
     let setting = Setting { kind: "selinux domain", name, field: "permissive" };
-    host.converge_setting(setting, &Value::Bool(args.permissive), observe, |_| vec![step()])?;
+    host.converge_setting(setting, &Value::Bool(args.permissive), observe, |_| {
+        vec![build_command()]
+    })?;
     let returns = [
         ("name", Value::str(name)),
         ("permissive", args.permissive.into()),
@@ -67,7 +70,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     /// A fake `semanage` that has the domains of one store and records whether it reloaded the
@@ -84,8 +87,8 @@ esac
 
     #[test]
     fn domains_are_added_and_removed() {
-        let mut bench = Bench::new();
-        bench.program("semanage", SEMANAGE);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("semanage", SEMANAGE);
         bench.write("domains", "ftpd_t\n");
         let args = |on: bool, quiet: bool| json!({"name": "httpd_t", "permissive": on, "store": "mine", "no_reload": quiet});
         assert_eq!(bench.assert_converges(&MODULE, args(true, true)).1.len(), 1);

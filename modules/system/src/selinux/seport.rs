@@ -49,7 +49,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .into());
     }
     if !host.has_program("semanage") {
-        return Err(host.missing_program("semanage", "install `policycoreutils-python-utils`"));
+        return Err(
+            host.missing_program_error("semanage", "install `policycoreutils-python-utils`")
+        );
     }
     if !args.ignore_selinux_state && !host.query(&Command::new(["selinuxenabled"]))?.success() {
         return Err(Failure::new("SELinux is disabled on this host.")
@@ -61,8 +63,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let options = ["-l", "-n"].into_iter().chain(local.then_some("-C"));
             let output =
                 host.query(&Command::new(["semanage", "port"].into_iter().chain(options)))?;
-            Ok::<_, ModuleError>(type_of(
-                &output.require("semanage cannot list the ports")?.text(),
+            Ok::<_, ModuleError>(find_port_type(
+                &output.require_success("semanage cannot list the ports")?.stdout_text(),
                 args.proto.word(),
                 port,
             ))
@@ -81,7 +83,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
         // A port that the policy defines must be modified rather than added, even with `local`.
         let exists = query_port_type(host, false)?.is_some();
-        host.converge_setting(setting, &wanted, observe, |_| vec![command(args, port, exists)])?;
+        host.converge_setting(setting, &wanted, observe, |_| {
+            vec![semanage_command(args, port, exists)]
+        })?;
     }
     let ports: Vec<Value> = args.ports.iter().map(Value::str).collect();
     let outcome = Outcome::new().with("ports", Value::from(ports)).with("proto", args.proto.word());
@@ -89,14 +93,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Builds the `semanage port` command. `exists` is true if the port already has a type.
-fn command(args: &Args, port: &str, exists: bool) -> Command {
+fn semanage_command(args: &Args, port: &str, exists: bool) -> Command {
     let action = match args.state {
         State::Absent => "-d",
         State::Present if exists => "-m",
         State::Present => "-a",
     };
-    let start = ["semanage", "port", action, "-t", &args.setype, "-p", args.proto.word()];
-    Command::new(start.into_iter().chain((!args.reload).then_some("-N")).chain([port]))
+    let base_argv = ["semanage", "port", action, "-t", &args.setype, "-p", args.proto.word()];
+    Command::new(base_argv.into_iter().chain((!args.reload).then_some("-N")).chain([port]))
 }
 
 /// Parses a port or range into its first and last port.
@@ -109,11 +113,11 @@ fn parse_range(port: &str) -> Option<(u16, u16)> {
 
 /// Returns the type of exactly this port or range from `semanage port -l`, whose lines look like
 /// `http_port_t  tcp  80, 81, 8000-8010`.
-fn type_of(list: &str, proto: &str, port: &str) -> Option<String> {
+fn find_port_type(list: &str, proto: &str, port: &str) -> Option<String> {
     let line = |line: &&str| {
-        let mut words = line.split_whitespace().skip(1);
-        words.next() == Some(proto)
-            && words.any(|word| parse_range(word.trim_end_matches(',')) == parse_range(port))
+        let mut columns = line.split_whitespace().skip(1);
+        columns.next() == Some(proto)
+            && columns.any(|word| parse_range(word.trim_end_matches(',')) == parse_range(port))
     };
     list.lines().find(line)?.split_whitespace().next().map(str::to_string)
 }
@@ -121,7 +125,7 @@ fn type_of(list: &str, proto: &str, port: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use protocol::arguments::Arguments;
     use serde_json::json;
 
@@ -138,15 +142,15 @@ mod tests {
             ("udp", "443", None),
             ("tcp", "44", None),
         ] {
-            assert_eq!(type_of(LIST, proto, port).as_deref(), found, "{proto}/{port}");
+            assert_eq!(find_port_type(LIST, proto, port).as_deref(), found, "{proto}/{port}");
         }
     }
 
     #[test]
     fn invalid_ports_are_refused() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         for wrong in ["http", "0", "70000", "20-10", "10-l"] {
-            let message = bench.failure(
+            let message = bench.expect_failure(
                 &MODULE,
                 json!({"ports": [wrong], "proto": "tcp", "setype": "http_port_t"}),
             );
@@ -157,12 +161,12 @@ mod tests {
     #[test]
     fn commands_that_set_them() {
         let line = |json: serde_json::Value, exists| {
-            command(
+            semanage_command(
                 &Args::parse("seport", Value::from_json(&json).as_map().unwrap()).unwrap(),
                 "8888",
                 exists,
             )
-            .line()
+            .command_line()
         };
         let given = json!({"ports": 8888, "proto": "tcp", "setype": "http_port_t"});
         assert_eq!(line(given.clone(), false), "semanage port -a -t http_port_t -p tcp 8888");
@@ -184,13 +188,13 @@ esac
 
     #[test]
     fn policy_ports_count_only_without_local() {
-        let mut bench = Bench::new();
-        bench.program("semanage", SEMANAGE);
-        bench.program("selinuxenabled", "#!/bin/sh\nexit 1\n");
+        let mut bench = ModuleHarness::new();
+        bench.install_program("semanage", SEMANAGE);
+        bench.install_program("selinuxenabled", "#!/bin/sh\nexit 1\n");
         bench.write("own", "");
         let args = |port: &str, local: bool, ignore: bool| json!({"ports": port, "proto": "tcp", "setype": "http_port_t", "local": local, "ignore_selinux_state": ignore});
         assert_eq!(
-            bench.failure(&MODULE, args("80", false, false)),
+            bench.expect_failure(&MODULE, args("80", false, false)),
             "SELinux is disabled on this host."
         );
         assert_eq!(bench.assert_converges(&MODULE, args("80", false, true)).1, []);

@@ -8,7 +8,7 @@ use host::files::edit::crontabs::Crontab;
 use host::files::edit::lines;
 use host::files::edit::lines::Lines;
 use host::files::encoding;
-use host::ledger::{Part, PartKind};
+use host::ledger::{FilePart, FilePartKind};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::{Path, PathBuf};
@@ -87,7 +87,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let mut warnings = Vec::new();
     if let Crontab::File(path) = &crontab {
-        if host.resolve(path)? == Path::new("/etc/crontab") {
+        if host.follow_symlink(path)? == Path::new("/etc/crontab") {
             return Err(ModuleError::failed(
                 "Will not manage /etc/crontab via cron_file, see documentation.",
             ));
@@ -99,7 +99,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(job) =
         args.job.as_deref().filter(|_| args.state == State::Present && !args.env && !args.disabled)
     {
-        entry::check(args, job, host)?;
+        entry::validate_job(args, job, host)?;
         if let (Crontab::File(path), Some(user)) = (&crontab, &args.user) {
             entry::check_user(path, user, host)?;
         }
@@ -111,29 +111,29 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         // The length limit includes the name, `=` and the quotes.
         entry::check_line_length(&entry::format_variable(&args.name, value)?, host)?;
     }
-    let before = host.crontab(&crontab)?;
+    let before = host.read_crontab(&crontab)?;
     let after = edit_crontab(&before, args)?;
     if let Some(file) = args.cron_file.as_ref().filter(|_| args.state == State::Present) {
-        entry::warn_if_unreadable(file, &after, host);
+        entry::warn_about_invalid_entry(file, &after, host);
     }
     if args.state == State::Present {
         let part = if args.env {
-            Part::setting(None, &args.name)
+            FilePart::setting(None, &args.name)
         } else {
-            Part::new(PartKind::CronJob, &args.name, "cron job", &args.name)
+            FilePart::new(FilePartKind::CronJob, &args.name, "cron job", &args.name)
         };
         host.declare_cron_part(&crontab, &before, &part)?;
     }
     let backup_path = host.converge_crontab(&crontab, &after, args.backup)?;
     let names = |parse_name: fn(&str) -> Option<&str>| {
-        after.lines().filter_map(parse_name).map(encoding::legible).collect::<Vec<_>>()
+        after.lines().filter_map(parse_name).map(encoding::escape_for_display).collect::<Vec<_>>()
     };
     let mut outcome =
         Outcome::new().with("jobs", names(job_name)).with("envs", names(variable_name));
     if let Some(file) = &args.cron_file {
         outcome = outcome.with("cron_file", file.to_string_lossy().into_owned());
     }
-    outcome = host.with_copy(outcome, backup_path);
+    outcome = host.with_backup_file(outcome, backup_path);
     Ok(warnings.into_iter().fold(outcome, Outcome::warn))
 }
 
@@ -182,20 +182,20 @@ fn variable_name(line: &str) -> Option<&str> {
 /// Returns the crontab with the task's job or variable set or removed. Other lines are preserved
 /// byte for byte.
 fn edit_crontab(before: &str, args: &Args) -> Result<String, ModuleError> {
-    let mut lines = Lines::read_strictly(before);
+    let mut lines = Lines::parse_with_lf_endings(before);
     match args.job.as_deref().filter(|_| args.state == State::Present) {
         Some(value) if args.env => set_variable(&mut lines, args, value)?,
         None if args.env => lines.retain(|line| variable_name(line) != Some(&args.name)),
         job => set_job(&mut lines, &args.name, job.map(|job| format_job(args, job)))?,
     }
-    Ok(lines.whole())
+    Ok(lines.to_text())
 }
 
 /// Replaces the variable's line, or inserts it according to `insertafter` or `insertbefore`.
 fn set_variable(lines: &mut Lines, args: &Args, value: &str) -> Result<(), ModuleError> {
     let line = entry::format_variable(&args.name, value)?;
     if variable_name(&line) != Some(&args.name) {
-        return Err(lines::refused(
+        return Err(lines::invalid_value_error(
             &args.name,
             "must be a variable name: letters, digits and underscores",
         ));
@@ -270,19 +270,19 @@ fn format_job(args: &Args, job: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, returned};
+    use contract::test_support::{ModuleHarness, return_value_text};
     use serde_json::json;
 
     #[test]
     fn jobs_are_appended_and_changed_in_place() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let file = "/scratch/x";
         let (outcome, _) = bench.assert_converges(
             &MODULE,
             json!({"name": "a", "job": "run a", "minute": 5, "user": "root", "cron_file": file}),
         );
         assert_eq!(
-            (returned(&outcome, "jobs"), returned(&outcome, "envs")),
+            (return_value_text(&outcome, "jobs"), return_value_text(&outcome, "envs")),
             ("['a']".into(), "[]".into())
         );
         bench.assert_converges(&MODULE, json!({"name": "b", "job": "run b", "special_time": "daily", "user": "me", "cron_file": file}));
@@ -303,7 +303,7 @@ mod tests {
 
     #[test]
     fn variables_are_prepended_or_inserted() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let file = "/scratch/x";
         bench.write("x", "#Ansible: j\n* * * * * root l\n");
         let variable = |name: &str, place: &str, anchor: &str| {
@@ -327,7 +327,7 @@ mod tests {
             "C=\"v w\"\nA=\"v w\"\nB=\"v w\"\n#Ansible: j\n* * * * * root l\n"
         );
         assert_eq!(
-            bench.failure(&MODULE, variable("D", "insertafter", "NO")),
+            bench.expect_failure(&MODULE, variable("D", "insertafter", "NO")),
             "Variable named 'NO' not found."
         );
         let (outcome, _) = bench.assert_converges(
@@ -335,14 +335,14 @@ mod tests {
             json!({"name": "A", "env": true, "state": "absent", "cron_file": file}),
         );
         assert_eq!(
-            (returned(&outcome, "envs"), returned(&outcome, "jobs")),
+            (return_value_text(&outcome, "envs"), return_value_text(&outcome, "jobs")),
             ("['C', 'B']".into(), "['j']".into())
         );
     }
 
     #[test]
     fn invalid_entries_leave_the_file_unchanged() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let existing = "* * * * * root /usr/bin/backup\n";
         bench.write("x", existing);
         for more in [
@@ -355,7 +355,7 @@ mod tests {
         ] {
             let args =
                 json!({"name": "x", "job": "true", "user": "root", "cron_file": "/scratch/x"});
-            bench.failure(&MODULE, contract::test_support::merged(args, &more));
+            bench.expect_failure(&MODULE, contract::test_support::merge_arguments(args, &more));
             assert_eq!(bench.read("x").as_deref(), Some(existing), "{more}");
         }
         let args = json!({"name": "x", "job": "date +%F", "user": "root", "cron_file": "/scratch/x", "weekday": "fri-mon"});
@@ -369,7 +369,7 @@ mod tests {
 
     #[test]
     fn refuses_as_documented() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         for (args, message) in [
             (
                 json!({"name": "x", "job": "y", "cron_file": "z"}),
@@ -385,7 +385,7 @@ mod tests {
                 "You cannot combine special_time with any of the time or day/date parameters.",
             ),
         ] {
-            assert_eq!(bench.failure(&MODULE, args), message);
+            assert_eq!(bench.expect_failure(&MODULE, args), message);
         }
     }
 }

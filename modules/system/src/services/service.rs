@@ -4,7 +4,7 @@ use crate::services::systemd::{State, service_outcome};
 use contract::arguments;
 use contract::module::{Effects, Foresight, Module, converge_with};
 use host::Host;
-use host::services::init_scripts::{Init, Service};
+use host::services::init_scripts::{DesiredService, InitSystem};
 use host::traits::ModuleTraits;
 use protocol::arguments as args;
 use protocol::arguments::{Argument, ArgumentError, Arguments};
@@ -47,7 +47,7 @@ pub const MODULE: Module = Module {
     effects: Effects::World,
     foresight: Foresight::Declares,
     tells_facts: false,
-    arguments: declared,
+    arguments: declared_arguments,
     check,
     converge,
 };
@@ -57,12 +57,13 @@ pub const MODULE_TRAITS: ModuleTraits =
     host::module_traits![controls_systemd_units, manages_service];
 
 /// Returns this module's arguments, followed by those that only `systemd` has.
-fn declared() -> &'static [Argument] {
+fn declared_arguments() -> &'static [Argument] {
     static ALL: LazyLock<Vec<Argument>> = LazyLock::new(|| {
         let service_arguments = Args::declared();
-        let systemd_arguments = crate::services::systemd::Args::declared()
-            .iter()
-            .filter(|argument| !service_arguments.iter().any(|known| known.name == argument.name));
+        let systemd_arguments =
+            crate::services::systemd::Args::declared().iter().filter(|argument| {
+                !service_arguments.iter().any(|existing| existing.name == argument.name)
+            });
         service_arguments.iter().chain(systemd_arguments).copied().collect()
     });
     &ALL
@@ -70,59 +71,68 @@ fn declared() -> &'static [Argument] {
 
 /// Validates the arguments without a host; `name` is required unless the task has `daemon_reload`
 /// or `daemon_reexec`.
-fn check(given: &Map) -> Result<(), ArgumentError> {
-    let declared = declared();
-    args::refuse_unknown("service", given, declared)?;
-    args::refuse_other_words("service", given, declared)?;
+fn check(arguments: &Map) -> Result<(), ArgumentError> {
+    let declared = declared_arguments();
+    args::reject_unknown("service", arguments, declared)?;
+    args::refuse_other_words("service", arguments, declared)?;
     // The `systemd` module, which handles these arguments, needs no unit name for them.
     let nameless_options = ["daemon_reload", "daemon-reload", "daemon_reexec", "daemon-reexec"];
-    if given.keys().any(|key| key.as_str().is_some_and(|key| nameless_options.contains(&key))) {
+    if arguments.keys().any(|key| key.as_str().is_some_and(|key| nameless_options.contains(&key))) {
         return Ok(());
     }
-    args::refuse_missing("service", given, declared)
+    args::require_mandatory("service", arguments, declared)
 }
 
-fn converge(given: &Map, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let wanted = given
+fn converge(arguments: &Map, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let requested_init = arguments
         .get("use")
         .filter(|v| !matches!(v, Value::Null))
         .map_or_else(|| "auto".to_string(), Value::to_string);
-    let init = match wanted.rsplit('.').next().unwrap_or_default() {
+    let init = match requested_init.rsplit('.').next().unwrap_or_default() {
         "auto" if host.runs_systemd() => None,
         "systemd" | "systemd_service" => None,
-        "openrc" => Some(Init::Openrc),
-        "sysvinit" => Some(Init::Sysvinit),
+        "openrc" => Some(InitSystem::Openrc),
+        "sysvinit" => Some(InitSystem::Sysvinit),
         // `use: service` also detects the init system.
-        "auto" | "service" => Some(Init::detect()),
+        "auto" | "service" => Some(InitSystem::detect()),
         _ => {
             return Err(ModuleError::failed(format!(
-                "Could not find a matching action for the \"{wanted}\" service manager."
+                "Could not find a matching action for the \"{requested_init}\" service manager."
             )));
         }
     };
     match init {
         None => {
             let unsupported = ["pattern", "runlevel", "sleep", "arguments", "args", "use"];
-            let systemd_args =
-                given.iter().filter(|(k, _)| k.as_str().is_none_or(|k| !unsupported.contains(&k)));
+            let systemd_args = arguments
+                .iter()
+                .filter(|(k, _)| k.as_str().is_none_or(|k| !unsupported.contains(&k)));
             let systemd_args: Map = systemd_args.map(|(k, v)| (k.clone(), v.clone())).collect();
             converge_with("systemd", &systemd_args, host, crate::services::systemd::converge)
         }
-        Some(Init::Openrc) => converge_with("service", given, host, |args: &Args, host| {
-            converge_with_scripts(Init::Openrc, args, host)
-        }),
-        Some(Init::Sysvinit) => converge_with("service", given, host, |args: &Args, host| {
-            converge_with_scripts(Init::Sysvinit, args, host)
-        }),
+        Some(InitSystem::Openrc) => {
+            converge_with("service", arguments, host, |args: &Args, host| {
+                converge_with_scripts(InitSystem::Openrc, args, host)
+            })
+        }
+        Some(InitSystem::Sysvinit) => {
+            converge_with("service", arguments, host, |args: &Args, host| {
+                converge_with_scripts(InitSystem::Sysvinit, args, host)
+            })
+        }
     }
 }
 
 /// Brings the service into the wanted state through OpenRC or sysvinit scripts.
-fn converge_with_scripts(init: Init, args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let service = Service {
+fn converge_with_scripts(
+    init: InitSystem,
+    args: &Args,
+    host: &mut Host,
+) -> Result<Outcome, ModuleError> {
+    let service = DesiredService {
         init,
         name: args.name.clone(),
-        run: args.state.map(State::run),
+        run: args.state.map(State::to_run_state),
         enabled: args.enabled,
         runlevels: vec![args.runlevel.clone()],
         pattern: args.pattern.clone(),
@@ -136,13 +146,13 @@ fn converge_with_scripts(init: Init, args: &Args, host: &mut Host) -> Result<Out
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     #[test]
     fn unknown_init_systems_are_named() {
-        let message =
-            Bench::new().failure(&MODULE, json!({"name": "x", "use": "lola", "state": "started"}));
+        let message = ModuleHarness::new()
+            .expect_failure(&MODULE, json!({"name": "x", "use": "lola", "state": "started"}));
         assert_eq!(message, "Could not find a matching action for the \"lola\" service manager.");
     }
 
@@ -154,7 +164,7 @@ mod tests {
         let mistyped = Value::from_json(&json!({"name": "cron", "state": "runing"}));
         assert!((MODULE.check)(mistyped.as_map().unwrap()).is_err());
         assert!(
-            Bench::new()
+            ModuleHarness::new()
                 .run(true, &MODULE, json!({"daemon_reload": true, "use": "sysvinit"}))
                 .result
                 .is_err()
@@ -163,7 +173,7 @@ mod tests {
 
     #[test]
     fn missing_scripts_are_reported() {
-        let message = Bench::new().failure(
+        let message = ModuleHarness::new().expect_failure(
             &MODULE,
             json!({"name": "engine-nothing", "use": "sysvinit", "state": "started"}),
         );

@@ -2,7 +2,7 @@
 
 use contract::{arguments, module};
 use host::formats::ini;
-use host::overlay::makers::HostObject;
+use host::overlay::creators::HostObject;
 use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::choices;
@@ -58,13 +58,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .as_ref()
         .map_or_else(|| "supervisorctl".to_string(), |p| p.display().to_string());
     if !program.contains('/') && !host.has_program(&program) {
-        return Err(host.missing_program(&program, "install `supervisor`"));
+        return Err(host.missing_program_error(&program, "install `supervisor`"));
     }
     let server = resolve_server_url(args, host)?;
-    let supervisorctl = |words: &[&str]| command(args, &program, server.as_deref(), words);
+    let supervisorctl =
+        |arguments: &[&str]| supervisorctl_command(args, &program, server.as_deref(), arguments);
     let status = |host: &mut Host| -> Result<Vec<(String, String)>, ModuleError> {
         let output = host.query(&supervisorctl(&["status"]))?;
-        let found = parse_status(&output.text());
+        let found = parse_status(&output.stdout_text());
         Ok(found.into_iter().filter(|(name, _)| name_matches(&args.name, name)).collect())
     };
     let setting = Setting { kind: "program", name: &args.name, field: "state" };
@@ -93,32 +94,33 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         State::Started | State::Stopped => {
             require_program(args, host, status)?;
-            let on = args.state == State::Started;
-            let word = |on: bool| Value::str(if on { "started" } else { "stopped" });
+            let should_run = args.state == State::Started;
+            let state_name = |on: bool| Value::str(if on { "started" } else { "stopped" });
             let is_running = |state: &str| matches!(state, "RUNNING" | "STARTING");
             let observe = |host: &mut Host| {
-                Ok(word(if on {
+                Ok(state_name(if should_run {
                     status(host)?.iter().all(|(_, s)| is_running(s))
                 } else {
                     status(host)?.iter().any(|(_, s)| is_running(s))
                 }))
             };
-            let build_commands =
-                |_: &Value| vec![supervisorctl(&[if on { "start" } else { "stop" }, &args.name])];
-            host.converge_setting(setting, &word(on), observe, build_commands)?;
+            let build_commands = |_: &Value| {
+                vec![supervisorctl(&[if should_run { "start" } else { "stop" }, &args.name])]
+            };
+            host.converge_setting(setting, &state_name(should_run), observe, build_commands)?;
         }
         State::Restarted => {
             require_program(args, host, status)?;
-            host.execute(&supervisorctl(&["update", args.name.trim_end_matches(':')]))?;
-            host.execute(&supervisorctl(&["restart", &args.name]))?
-                .map(|o| o.require("supervisorctl restart failed"))
+            host.run_and_record(&supervisorctl(&["update", args.name.trim_end_matches(':')]))?;
+            host.run_and_record(&supervisorctl(&["restart", &args.name]))?
+                .map(|o| o.require_success("supervisorctl restart failed"))
                 .transpose()?;
         }
         State::Signalled => {
             require_program(args, host, status)?;
             let signal = args.signal.as_deref().unwrap_or_default();
-            host.execute(&supervisorctl(&["signal", signal, &args.name]))?
-                .map(|o| o.require("supervisorctl signal failed"))
+            host.run_and_record(&supervisorctl(&["signal", signal, &args.name]))?
+                .map(|o| o.require_success("supervisorctl signal failed"))
                 .transpose()?;
         }
     }
@@ -182,7 +184,12 @@ fn parse_server_url(text: &str) -> Option<String> {
 /// Builds a `supervisorctl` command. A password is passed in the environment, which other users
 /// cannot read. supervisorctl only reads it from there if its configuration says so, so such a
 /// configuration is passed on standard input.
-fn command(args: &Args, program: &str, server: Option<&str>, words: &[&str]) -> Command {
+fn supervisorctl_command(
+    args: &Args,
+    program: &str,
+    server: Option<&str>,
+    arguments: &[&str],
+) -> Command {
     let mut argv = vec![program.to_string()];
     let mut command = Command::default();
     if let Some(password) = &args.password {
@@ -204,7 +211,7 @@ fn command(args: &Args, program: &str, server: Option<&str>, words: &[&str]) -> 
         }
         argv.extend(server.into_iter().flat_map(|url| ["-s".to_string(), url.to_string()]));
     }
-    argv.extend(words.iter().map(|w| w.to_string()));
+    argv.extend(arguments.iter().map(|w| w.to_string()));
     Command { argv, ..command }
 }
 
@@ -231,15 +238,15 @@ fn parse_status(text: &str) -> Vec<(String, String)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged};
+    use contract::test_support::{ModuleHarness, merge_arguments};
 
     #[test]
     fn password_is_not_passed_as_an_argument() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let call_log = bench.path("said").display().to_string();
         let ask = "cat >> SAID; echo \"$@ $SUPERVISOR_PASSWORD\" >> SAID; echo 'x RUNNING pid 1'"
             .replace("SAID", &call_log);
-        bench.program("ctl", format!("#!/bin/sh\n{ask}\n"));
+        bench.install_program("ctl", format!("#!/bin/sh\n{ask}\n"));
         bench.write("s.conf", "[supervisorctl]\nserverurl = http://h:9001 ; where\n");
         let args = serde_json::json!({
             "name": "x", "state": "started", "username": "u", "password": "pa%s", "config": "/scratch/s.conf", "supervisorctl_path": "/scratch/ctl",
@@ -252,15 +259,15 @@ mod tests {
 
     #[test]
     fn programs_are_signalled_and_stopped_before_removal() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let ctl = r#"#!/bin/sh
 [ "$3" = status ] || echo "$@" >>"$0.said"
 [ "$3" = remove ] && touch "$0.gone"
 [ -e "$0.gone" ] || echo 'x RUNNING pid 1'
 "#;
-        bench.program("ctl", ctl);
+        bench.install_program("ctl", ctl);
         let args = |more: serde_json::Value| {
-            merged(
+            merge_arguments(
                 serde_json::json!({"name": "x", "server_url": "http://h:9001", "supervisorctl_path": "/scratch/ctl"}),
                 &more,
             )

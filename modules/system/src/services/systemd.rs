@@ -2,8 +2,8 @@
 
 use contract::{arguments, module};
 use host::Host;
-use host::files::{Desired, Entry, FileKind};
-use host::services::systemd::{DesiredUnit, Run, Scope, full_name};
+use host::files::{DesiredPath, Entry, FileKind};
+use host::services::systemd::{DesiredUnit, RunState, Scope, full_name};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::Path;
@@ -18,18 +18,18 @@ choices! {
 
 impl State {
     /// Converts the `state` argument into the desired run state of a service.
-    pub(crate) fn run(self) -> Run {
+    pub(crate) fn to_run_state(self) -> RunState {
         match self {
-            State::Started => Run::Started,
-            State::Stopped => Run::Stopped,
-            State::Restarted => Run::Restarted,
-            State::Reloaded => Run::Reloaded,
+            State::Started => RunState::Started,
+            State::Stopped => RunState::Stopped,
+            State::Restarted => RunState::Restarted,
+            State::Reloaded => RunState::Reloaded,
         }
     }
 }
 
 impl ManagerOf {
-    pub(crate) fn scope(self) -> Scope {
+    pub(crate) fn to_scope(self) -> Scope {
         match self {
             ManagerOf::System => Scope::System,
             ManagerOf::User => Scope::User,
@@ -81,9 +81,9 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
             .hint("only daemon_reload and daemon_reexec work without it")
             .into());
     }
-    let scope = args.scope.scope();
+    let scope = args.scope.to_scope();
     let desired = DesiredUnit {
-        run: args.state.map(State::run),
+        run: args.state.map(State::to_run_state),
         enabled: args.enabled,
         masked: args.masked,
         force: args.force == Some(true),
@@ -91,8 +91,8 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     };
     if args.daemon_reload && scope != Scope::Global {
         match &args.name {
-            Some(name) => host.units(scope).reload_manager_for(&full_name(name), &desired)?,
-            None => host.units(scope).reload_manager()?,
+            Some(name) => host.units(scope).daemon_reload_for_unit(&full_name(name), &desired)?,
+            None => host.units(scope).daemon_reload_if_needed()?,
         }
     }
     if args.daemon_reexec && scope != Scope::Global {
@@ -103,11 +103,11 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
             .with("name", protocol::value::Value::Null)
             .with("status", protocol::value::Map::default()));
     };
-    let offline = host.units(scope).offline()?;
+    let offline = host.units(scope).is_offline()?;
     let unit = resolve_unit_name(name, args, host)?;
-    let found = host.units(scope).converge(&unit, &desired)?.found;
+    let unit_before = host.units(scope).converge(&unit, &desired)?.found;
     // As in Ansible, `status` is the unit's state before the task.
-    let outcome = service_outcome(name, args.state, args.enabled, found.to_value());
+    let outcome = service_outcome(name, args.state, args.enabled, unit_before.to_value());
     Ok(if offline { outcome.warn(OFFLINE_WARNING) } else { outcome })
 }
 
@@ -118,7 +118,7 @@ const OFFLINE_WARNING: &str = "Target is a chroot or systemd is offline. This ca
 fn resolve_unit_name(name: &str, args: &Args, host: &mut Host) -> Result<String, ModuleError> {
     let file = Path::new(name);
     let named_by_path =
-        file.is_absolute() && args.enabled == Some(true) && args.scope.scope() == Scope::System;
+        file.is_absolute() && args.enabled == Some(true) && args.scope.to_scope() == Scope::System;
     let is_file = named_by_path
         && host.files().stat_followed(file)?.is_some_and(|stat| stat.kind == FileKind::File);
     let Some(unit) = file.file_name().filter(|_| is_file) else { return Ok(full_name(name)) };
@@ -126,7 +126,7 @@ fn resolve_unit_name(name: &str, args: &Args, host: &mut Host) -> Result<String,
     if host.files().stat_followed(&unit_path)?.is_none() {
         host.files().converge(
             &unit_path,
-            &Desired { entry: Some(Entry::Link(file.to_path_buf())), ..Desired::default() },
+            &DesiredPath { entry: Some(Entry::Link(file.to_path_buf())), ..DesiredPath::default() },
         )?;
     }
     Ok(full_name(&unit.to_string_lossy()))

@@ -3,9 +3,9 @@
 use crate::services::systemd::ManagerOf;
 use contract::{arguments, module};
 use host::Host;
-use host::files::edit::lines::{field, one};
-use host::files::{Content, Desired, Entry, Mode};
-use host::services::systemd::{DesiredUnit, Run, Scope, Unit, full_name};
+use host::files::edit::lines::{require_single_field, require_single_line};
+use host::files::{Content, DesiredPath, Entry, Mode};
+use host::services::systemd::{DesiredUnit, RunState, Scope, Unit, full_name};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
@@ -70,15 +70,15 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let (scope, name) = (args.scope.scope(), full_name(&args.name));
+    let (scope, name) = (args.scope.to_scope(), full_name(&args.name));
     let file = unit_directory(args, host).join(&name);
     if args.state == State::Absent {
         return remove_unit(&name, scope, file, host);
     }
-    let desired = Desired {
+    let desired = DesiredPath {
         entry: Some(Entry::File(Content::of(render_unit(args)?.into_bytes()))),
         mode: Some(args.mode.clone().unwrap_or(Mode::Bits(0o644))),
-        ..Desired::default()
+        ..DesiredPath::default()
     };
     let file_changed = host.files().converge(&file, &desired)?;
     let mut units = host.units(scope);
@@ -86,20 +86,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // An interrupted apply may have written the file without reloading systemd.
     if file_changed || unit.property("NeedDaemonReload") == "yes" {
         let enabled = DesiredUnit { enabled: Some(args.enabled), ..DesiredUnit::default() };
-        units.reload_manager_for(&name, &enabled)?;
+        units.daemon_reload_for_unit(&name, &enabled)?;
         unit = units.observe(&name)?;
     }
     let run = match args.state {
-        State::Started if unit.running() && args.restart_on_change => {
+        State::Started if unit.is_running() && args.restart_on_change => {
             match changed_since_start(args, &unit, file_changed, file.clone(), scope, host)? {
-                Some(_) => Run::Restarted,
-                None => Run::Started,
+                Some(_) => RunState::Restarted,
+                None => RunState::Started,
             }
         }
-        State::Started | State::Absent => Run::Started,
-        State::Stopped => Run::Stopped,
-        State::Restarted => Run::Restarted,
-        State::Reloaded => Run::Reloaded,
+        State::Started | State::Absent => RunState::Started,
+        State::Stopped => RunState::Stopped,
+        State::Restarted => RunState::Restarted,
+        State::Reloaded => RunState::Reloaded,
     };
     let desired = DesiredUnit {
         run: Some(run),
@@ -141,9 +141,9 @@ fn changed_since_start(
     }
     let mut paths = vec![file];
     paths.extend(unit.property("DropInPaths").split_whitespace().map(PathBuf::from));
-    paths.extend(unit.programs().into_iter().map(PathBuf::from));
+    paths.extend(unit.exec_paths().into_iter().map(PathBuf::from));
     paths.extend(args.watch.iter().flatten().map(|p| host.expand_home(p)));
-    host.units(scope).newer_than_start(unit, &paths)
+    host.units(scope).file_changed_since_start(unit, &paths)
 }
 
 /// Stops and disables the unit, deletes its file and has systemd forget it.
@@ -155,15 +155,18 @@ fn remove_unit(
 ) -> Result<Outcome, ModuleError> {
     let unit_exists = host.units(scope).observe(name)?.exists();
     if unit_exists {
-        let desired =
-            DesiredUnit { run: Some(Run::Stopped), enabled: Some(false), ..DesiredUnit::default() };
+        let desired = DesiredUnit {
+            run: Some(RunState::Stopped),
+            enabled: Some(false),
+            ..DesiredUnit::default()
+        };
         host.units(scope).converge(name, &desired)?;
     }
     if host
         .files()
-        .converge(&file, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?
+        .converge(&file, &DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() })?
     {
-        host.units(scope).forget(name)?;
+        host.units(scope).unload_removed_unit(name)?;
     }
     Ok(Outcome::new()
         .with("name", name)
@@ -207,7 +210,7 @@ fn render_section(name: &str, entries: &Map) -> Result<String, ModuleError> {
     let mut text = format!("[{name}]\n");
     for (key, value) in entries {
         let key = key.to_string();
-        let key = field(&key, |c| c == '=' || c == '[')?;
+        let key = require_single_field(&key, |c| c == '=' || c == '[')?;
         for item in value.as_list().unwrap_or(std::slice::from_ref(value)) {
             let item = match item.reveal() {
                 Value::Bool(b) => if *b { "true" } else { "false" }.to_string(),
@@ -215,10 +218,9 @@ fn render_section(name: &str, entries: &Map) -> Result<String, ModuleError> {
                 // Unit files continue a line with a trailing backslash.
                 v => {
                     let text = v.to_string();
-                    let lines = text
-                        .trim_end()
-                        .split('\n')
-                        .map(|line| one(line).map(|line| line.trim_end_matches([' ', '\\'])));
+                    let lines = text.trim_end().split('\n').map(|line| {
+                        require_single_line(line).map(|line| line.trim_end_matches([' ', '\\']))
+                    });
                     lines.collect::<Result<Vec<_>, _>>()?.join(" \\\n  ")
                 }
             };

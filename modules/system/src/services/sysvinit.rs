@@ -3,7 +3,7 @@
 use crate::services::systemd::State;
 use contract::{arguments, module};
 use host::Host;
-use host::services::init_scripts::{Init, Service};
+use host::services::init_scripts::{DesiredService, InitSystem};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 
@@ -69,10 +69,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state.is_none() && args.enabled.is_none() {
         return Err(Failure::new("one of the following is required: state, enabled").into());
     }
-    let service = Service {
-        init: Init::Sysvinit,
+    let service = DesiredService {
+        init: InitSystem::Sysvinit,
         name: args.name.clone(),
-        run: args.state.map(State::run),
+        run: args.state.map(State::to_run_state),
         enabled: args.enabled,
         runlevels: args.runlevels.clone().unwrap_or_default(),
         pattern: args.pattern.clone(),

@@ -52,14 +52,13 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let program = ["update-alternatives", "alternatives"].into_iter().find(|p| host.has_program(p));
     let Some(program) = program else {
-        return Err(
-            host.missing_program("update-alternatives", "install the package that provides it")
-        );
+        return Err(host
+            .missing_program_error("update-alternatives", "install the package that provides it"));
     };
     let Some(path) = &args.path else {
         if args.state == State::Auto {
-            let automatic = set_auto_mode(args, program, host)?;
-            return Ok(Outcome::new().with("msg", automatic));
+            let message = set_auto_mode(args, program, host)?;
+            return Ok(Outcome::new().with("msg", message));
         }
         return Err(ModuleError::failed(
             "the argument `path` is missing; only `state: auto` works without it",
@@ -78,14 +77,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let wanted = if args.state == State::Absent { Value::Null } else { Value::str("present") };
     let group = LinkGroup::read(program, &args.name, host)?;
     let link = args.link.clone().or(group.link.clone());
-    let new = args.state != State::Absent && !group.paths.iter().any(|(p, _)| p == path);
-    if new && !host.is_live() && host.overlay().installs_packages() {
+    let is_new = args.state != State::Absent && !group.paths.iter().any(|(p, _)| p == path);
+    if is_new && !host.is_live() && host.overlay().installs_packages() {
         return Err(ModuleError::Unknown(format!(
             "a new package may register {path} as an alternative for {}",
             args.name
         )));
     }
-    if new && link.is_none() {
+    if is_new && link.is_none() {
         return Err(Failure::new(format!(
             "Needed to install the alternative, but unable to do so as we are missing the link for {}",
             args.name
@@ -98,7 +97,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let slaves = args.subcommands.as_ref().map_or_else(
         || group.slave_links(path),
-        |given| given.iter().map(SlaveLink::read).collect(),
+        |items| items.iter().map(SlaveLink::from_map).collect(),
     );
     let priority = group.paths.iter().find(|(p, _)| p == path).map(|(_, priority)| *priority);
     let install = install_command(
@@ -120,7 +119,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             _ => format!("Install alternative '{path}' for '{}'.", args.name),
         });
     }
-    if args.subcommands.is_some() && args.state != State::Absent && !new {
+    if args.subcommands.is_some() && args.state != State::Absent && !is_new {
         let to_sorted_list = |all: &[SlaveLink]| {
             let mut all: Vec<String> =
                 all.iter().map(|f| format!("{} {} {}", f.link, f.name, f.path)).collect();
@@ -160,7 +159,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Selected => {
             // A new alternative may already be active because of its priority, but must still be
             // selected explicitly.
-            let use_initial_value = Cell::new(new);
+            let use_initial_value = Cell::new(is_new);
             let observe = |host: &mut Host| match use_initial_value.replace(false) {
                 true => Ok(group.value.clone().into()),
                 false => Ok(LinkGroup::read(program, &args.name, host)?.value.into()),
@@ -225,8 +224,8 @@ struct SlaveLink {
 }
 
 impl SlaveLink {
-    fn read(given: &Map) -> SlaveLink {
-        let get_field = |key: &str| given.get(key).map(Value::to_string).unwrap_or_default();
+    fn from_map(item: &Map) -> SlaveLink {
+        let get_field = |key: &str| item.get(key).map(Value::to_string).unwrap_or_default();
         SlaveLink { name: get_field("name"), path: get_field("path"), link: get_field("link") }
     }
 }
@@ -250,11 +249,11 @@ struct LinkGroup {
 impl LinkGroup {
     /// Returns the slave links of the alternative `path`.
     fn slave_links(&self, path: &str) -> Vec<SlaveLink> {
-        let at = self.paths.iter().position(|(known, _)| known == path);
+        let at = self.paths.iter().position(|(alternative, _)| alternative == path);
         let link = |name: &str| {
             self.links
                 .iter()
-                .find(|(known, _)| known == name)
+                .find(|(slave_name, _)| slave_name == name)
                 .map(|(_, link)| link.clone())
                 .unwrap_or_default()
         };
@@ -278,7 +277,7 @@ impl LinkGroup {
             })?;
             let state_file = host.files().read(&Path::new("/var/lib/alternatives").join(name))?;
             return Ok(LinkGroup::parse_display(
-                &display_output.text(),
+                &display_output.stdout_text(),
                 &String::from_utf8_lossy(&state_file.unwrap_or_default()),
             ));
         }
@@ -286,7 +285,11 @@ impl LinkGroup {
             environment: vec![("LC_ALL".into(), "C".into())],
             ..Command::new([program, "--query", name])
         })?;
-        Ok(if output.success() { LinkGroup::parse(&output.text()) } else { LinkGroup::default() })
+        Ok(if output.success() {
+            LinkGroup::parse(&output.stdout_text())
+        } else {
+            LinkGroup::default()
+        })
     }
 
     /// Parses the output of `update-alternatives --query`.
@@ -403,7 +406,7 @@ mod tests {
                 current_priority,
                 &[],
             )
-            .line()
+            .command_line()
         };
         assert_eq!(
             line(Some(10)),
@@ -438,10 +441,10 @@ mod tests {
             "subcommands": [{"name": "jre", "path": "/jvm", "link": "/usr/lib/jre"}]});
         let args = Args::parse("alternatives", Value::from_json(&args).as_map().unwrap()).unwrap();
         let slaves: Vec<SlaveLink> =
-            args.subcommands.iter().flatten().map(SlaveLink::read).collect();
+            args.subcommands.iter().flatten().map(SlaveLink::from_map).collect();
         assert_eq!(
             install_command(&args, "alternatives", "/jvm/java", "/usr/bin/java", None, &slaves)
-                .line(),
+                .command_line(),
             "alternatives --install /usr/bin/java java /jvm/java 5 --family java-17 --slave /usr/lib/jre jre /jvm"
         );
     }

@@ -1,7 +1,7 @@
 //! The `capabilities` module: manages the Linux capabilities of executables.
 
 use contract::{arguments, module};
-use host::overlay::makers::HostObject;
+use host::overlay::creators::HostObject;
 use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::choices;
@@ -37,7 +37,9 @@ type Capabilities = BTreeMap<String, String>;
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("setcap") {
-        return Err(host.missing_program("setcap", "install the package `libcap2-bin` or `libcap`"));
+        return Err(
+            host.missing_program_error("setcap", "install the package `libcap2-bin` or `libcap`")
+        );
     }
     let path = args.path.display().to_string();
     if host.files().stat_followed(&args.path)?.is_none() {
@@ -46,29 +48,36 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             None => Failure::new(format!("there is no file {path}")).into(),
         });
     }
-    let given = args.capability.trim().to_lowercase();
-    let (name, flags) = given.split_once(['=', '+']).unwrap_or((&given, ""));
+    let requested = args.capability.trim().to_lowercase();
+    let (name, flags) = requested.split_once(['=', '+']).unwrap_or((&requested, ""));
     if flags.is_empty() && args.state == State::Present {
-        let failure =
-            Failure::new(format!("Couldn't find operator (one of: ['=', '-', '+']) in `{given}`"));
+        let failure = Failure::new(format!(
+            "Couldn't find operator (one of: ['=', '-', '+']) in `{requested}`"
+        ));
         return Err(failure.hint(format!("e.g. `{name}+ep`")).into());
     }
     let wanted =
         if args.state == State::Present { Value::from(sort_flags(flags)) } else { Value::Null };
     let read = |host: &mut Host| {
         Ok::<_, ModuleError>(parse_getcap(
-            &host.query(&Command::new(["getcap", &path]))?.require("`getcap` failed")?.text(),
+            &host
+                .query(&Command::new(["getcap", &path]))?
+                .require_success("`getcap` failed")?
+                .stdout_text(),
         ))
     };
-    let mut all = read(host)?;
+    let mut capabilities = read(host)?;
     let observe = |host: &mut Host| Ok(read(host)?.remove(name).map_or(Value::Null, Value::from));
     match args.state {
-        State::Present => all.insert(name.to_string(), sort_flags(flags)),
-        State::Absent => all.remove(name),
+        State::Present => capabilities.insert(name.to_string(), sort_flags(flags)),
+        State::Absent => capabilities.remove(name),
     };
-    let text =
-        all.iter().map(|(name, flags)| format!("{name}={flags}")).collect::<Vec<_>>().join(" ");
-    let command = if all.is_empty() {
+    let text = capabilities
+        .iter()
+        .map(|(name, flags)| format!("{name}={flags}"))
+        .collect::<Vec<_>>()
+        .join(" ");
+    let command = if capabilities.is_empty() {
         Command::new(["setcap", "-r", &path])
     } else {
         Command::new(["setcap", &text, &path])
@@ -108,7 +117,7 @@ fn parse_getcap(text: &str) -> Capabilities {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     #[test]
@@ -129,9 +138,9 @@ mod tests {
 
     #[test]
     fn removing_one_capability_keeps_others() {
-        let mut bench = Bench::new();
-        bench.program("getcap", "#!/bin/sh\necho \"$1 $(cat \"${0%/*}/all\")\"\n");
-        bench.program(
+        let mut bench = ModuleHarness::new();
+        bench.install_program("getcap", "#!/bin/sh\necho \"$1 $(cat \"${0%/*}/all\")\"\n");
+        bench.install_program(
             "setcap",
             "#!/bin/sh\n[ \"$1\" = -r ] && set ''\necho \"$1\" >\"${0%/*}/all\"\n",
         );

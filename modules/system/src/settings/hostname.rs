@@ -2,7 +2,7 @@
 
 use contract::{arguments, module};
 use host::Host;
-use host::files::{Content, Desired, Entry};
+use host::files::{Content, DesiredPath, Entry};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
@@ -43,14 +43,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     if args.name.len() > 64 || !args.name.split('.').all(is_valid_label) {
         let failure = Failure::new(format!("`{}` cannot be the name of a host", args.name));
-        return Err(failure.hint("use at most 64 characters: letters, digits, hyphens and dots").into());
+        return Err(failure
+            .hint("use at most 64 characters: letters, digits, hyphens and dots")
+            .into());
     }
     let file = Path::new("/etc/hostname");
     let before = host.files().read(file)?.unwrap_or_default();
     if String::from_utf8_lossy(&before).trim() != args.name {
         let content = Content::of(format!("{}\n", args.name).into_bytes());
-        host.files()
-            .converge(file, &Desired { entry: Some(Entry::File(content)), ..Desired::default() })?;
+        host.files().converge(
+            file,
+            &DesiredPath { entry: Some(Entry::File(content)), ..DesiredPath::default() },
+        )?;
     }
     host.converge_hostname(&args.name)?;
     let short = args.name.split('.').next().unwrap_or_default();

@@ -2,7 +2,7 @@
 
 use contract::{arguments, module};
 use host::files::edit::lines::Lines;
-use host::files::{Content, Desired};
+use host::files::{Content, DesiredPath};
 use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::choices;
@@ -40,21 +40,23 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("locale-gen")
         || host.files().stat_followed(Path::new(LOCALE_GEN_FILE))?.is_none()
     {
-        return Err(host.missing_program("locale-gen", "install the package `locales`"));
+        return Err(host.missing_program_error("locale-gen", "install the package `locales`"));
     }
     let mut supported = read_list(host, SUPPORTED_LOCALES_FILE)?;
-    let mut existing = host.lines(Path::new(LOCALE_GEN_FILE))?;
-    let file = existing.whole();
+    let mut existing = host.read_lines(Path::new(LOCALE_GEN_FILE))?;
+    let locale_gen_text = existing.to_text();
     let is_missing = |name: &str, supported: &str| {
-        find_locale_line(name, supported).or_else(|| find_locale_line(name, &file)).is_none()
+        find_locale_line(name, supported)
+            .or_else(|| find_locale_line(name, &locale_gen_text))
+            .is_none()
     };
     // Read the custom list only if needed, because a plan may not know whether it exists.
-    if args.name.iter().any(|name| is_missing(name, &supported)) && !host.is_guessing() {
+    if args.name.iter().any(|name| is_missing(name, &supported)) && !host.allows_assumptions() {
         supported += &read_list(host, CUSTOM_LOCALES_FILE)?;
     }
     let unsupported: Vec<&str> =
         args.name.iter().filter(|name| is_missing(name, &supported)).map(String::as_str).collect();
-    if !unsupported.is_empty() && !host.is_guessing() {
+    if !unsupported.is_empty() && !host.allows_assumptions() {
         return Err(Failure::new(format!(
             "The following locales you have entered are not available on your system: {}",
             unsupported.join(", ")
@@ -65,15 +67,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // If the locale lists are not installed yet, derive the line from the name.
     let line = |name: &String| {
         find_locale_line(name, &supported)
-            .or_else(|| find_locale_line(name, &file))
+            .or_else(|| find_locale_line(name, &locale_gen_text))
             .unwrap_or_else(|| default_line(name))
     };
     let lines: Vec<String> = args.name.iter().map(line).collect();
     lines.iter().try_for_each(|line| set_locale_line(&mut existing, line, present))?;
-    host.edit(
+    host.write_file(
         Path::new(LOCALE_GEN_FILE),
-        Content::of(existing.bytes()),
-        Desired { follow: true, ..Desired::default() },
+        Content::of(existing.to_bytes()),
+        DesiredPath { follow: true, ..DesiredPath::default() },
         false,
         None,
     )?;
@@ -83,7 +85,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }) {
         let wanted = if present { Value::str("present") } else { Value::Null };
         let observe = |host: &mut Host| {
-            let text = host.query(&Command::new(["locale", "-a"]))?.text();
+            let text = host.query(&Command::new(["locale", "-a"]))?.stdout_text();
             Ok(if text.lines().any(|l| normalize_name(l) == normalize_name(name)) {
                 Value::str("present")
             } else {
@@ -184,9 +186,9 @@ mod tests {
         assert_eq!(find_locale_line("xx_XX", text), None);
         let line = "de_DE.UTF-8 UTF-8";
         let edited = |text: &str, line: &str, present: bool| {
-            let mut lines = Lines::read(text);
+            let mut lines = Lines::parse(text);
             set_locale_line(&mut lines, line, present).unwrap();
-            lines.whole()
+            lines.to_text()
         };
         let with = edited(text, line, true);
         assert_eq!(with, text.replace("# de_DE.UTF-8", "de_DE.UTF-8"));

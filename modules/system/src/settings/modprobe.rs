@@ -1,8 +1,8 @@
 //! The `modprobe` module: loads and unloads kernel modules.
 
 use contract::{arguments, module};
-use host::files::edit::lines::{Lines, one};
-use host::files::{Content, Desired, Entry};
+use host::files::edit::lines::{Lines, require_single_line};
+use host::files::{Content, DesiredPath, Entry};
 use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::choices;
@@ -38,7 +38,7 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // Reject line breaks, which would inject lines into modprobe.d.
-    one(&args.params)?;
+    require_single_line(&args.params)?;
     if args.name.is_empty()
         || args.name.starts_with('-')
         || args.name.contains(|c: char| c == '/' || c.is_whitespace())
@@ -58,24 +58,25 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Ok(if loaded || is_built_in(host, &name)? { present_value.clone() } else { Value::Null })
     };
     let build_commands = |_: &Value| {
-        let words: Vec<String> = match args.state {
+        let argv: Vec<String> = match args.state {
             State::Present => ["modprobe".into(), args.name.clone()]
                 .into_iter()
                 .chain(args.params.split_whitespace().map(String::from))
                 .collect(),
             State::Absent => vec!["modprobe".into(), "-r".into(), args.name.clone()],
         };
-        vec![Command::new(words)]
+        vec![Command::new(argv)]
     };
     if !host.is_live() && args.state == State::Present && observe(host)? != wanted {
         let dry_run = host.query(&Command::new(["modprobe", "-n", "--", &args.name]));
-        if let Some(output) =
-            dry_run.ok().filter(|output| !output.success() && output.errors().contains("not found"))
+        if let Some(output) = dry_run
+            .ok()
+            .filter(|output| !output.success() && output.stderr_text().contains("not found"))
         {
             let failure = Failure::new(format!(
                 "the kernel has no module {}: {}",
                 args.name,
-                output.errors().trim()
+                output.stderr_text().trim()
             ));
             // An earlier task may install a package that provides it.
             if let failed @ ModuleError::Failed(_) = host.defer_failure(failure) {
@@ -126,11 +127,15 @@ fn persist(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
         [("modules-load.d", &[name], load), ("modprobe.d", &["options", name], options)];
     for (directory, first_words, line) in files {
         let path = PathBuf::from(format!("/etc/{directory}/{name}.conf"));
-        let existing = host.lines(&path)?;
+        let existing = host.read_lines(&path)?;
         let lines = with_line(existing, first_words, line.as_deref())?;
-        let entry =
-            if lines.is_empty() { Entry::Absent } else { Entry::File(Content::of(lines.bytes())) };
-        host.files().converge(&path, &Desired { entry: Some(entry), ..Desired::default() })?;
+        let entry = if lines.is_empty() {
+            Entry::Absent
+        } else {
+            Entry::File(Content::of(lines.to_bytes()))
+        };
+        host.files()
+            .converge(&path, &DesiredPath { entry: Some(entry), ..DesiredPath::default() })?;
     }
     Ok(())
 }
@@ -160,7 +165,7 @@ mod tests {
     fn changes_only_the_lines_of_its_module() {
         let before = "blacklist other\noptions dummy a=1\noptions dummy2 a=1\n";
         let edited =
-            |line| with_line(Lines::read(before), &["options", "dummy"], line).unwrap().whole();
+            |line| with_line(Lines::parse(before), &["options", "dummy"], line).unwrap().to_text();
         assert_eq!(edited(Some("options dummy a=1")), before);
         assert_eq!(edited(None), "blacklist other\noptions dummy2 a=1\n");
         assert_eq!(

@@ -56,7 +56,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .filter(|dir| !dir.is_empty())
         .map(|dir| format!("{}/defaults", dir.trim_end_matches('/')));
     let Some(program) = candidates.into_iter().find(|program| host.has_program(program)) else {
-        return Err(host.missing_program("defaults", "it is only available on macOS"));
+        return Err(host.missing_program_error("defaults", "it is only available on macOS"));
     };
     let Some(key) = args.key.as_deref() else {
         return Err(ModuleError::failed("`key` is missing"));
@@ -115,37 +115,37 @@ struct Defaults<'a> {
 }
 
 impl Defaults<'_> {
-    fn command(&self, verb: &str) -> Vec<String> {
+    fn argv(&self, verb: &str) -> Vec<String> {
         let host = match self.args.host.as_deref() {
             None => Vec::new(),
             Some("currentHost") => vec!["-currentHost"],
             Some(host) => vec!["-host", host],
         };
-        let words = [self.program.as_str()].into_iter().chain(host).chain([
+        let argv = [self.program.as_str()].into_iter().chain(host).chain([
             verb,
             &self.args.domain,
             self.key,
         ]);
-        words.map(str::to_owned).collect()
+        argv.map(str::to_owned).collect()
     }
 
     /// Returns the setting's type and value, or `None` if it is not set.
     fn read(&self, host: &mut Host) -> Result<Option<(String, Value)>, ModuleError> {
-        let output = host.query(&Command::new(self.command("read-type")))?;
+        let output = host.query(&Command::new(self.argv("read-type")))?;
         if !output.success() {
             // `defaults` prints "does not exist" for a missing domain or key.
             let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
             return if stderr.contains("does not exist") {
                 Ok(None)
             } else {
-                output.require("`defaults` cannot read the setting").map(|_| None)
+                output.require_success("`defaults` cannot read the setting").map(|_| None)
             };
         }
-        let kind = output.text().trim().trim_start_matches("Type is ").to_owned();
+        let kind = output.stdout_text().trim().trim_start_matches("Type is ").to_owned();
         let text = host
-            .query(&Command::new(self.command("read")))?
-            .require("`defaults` cannot read the setting")?
-            .text();
+            .query(&Command::new(self.argv("read")))?
+            .require_success("`defaults` cannot read the setting")?
+            .stdout_text();
         let text = text.trim_end_matches('\n');
         let value = match kind.as_str() {
             "boolean" => Value::Bool(text.trim() == "1"),
@@ -160,9 +160,9 @@ impl Defaults<'_> {
     /// Builds the `defaults write` command for the value, or `defaults delete` for `state: absent`.
     fn write_command(&self, value: &Value) -> Command {
         if self.args.state == State::Absent {
-            return Command::new(self.command("delete"));
+            return Command::new(self.argv("delete"));
         }
-        let mut words = self.command("write");
+        let mut argv = self.argv("write");
         let flag = match self.args.kind {
             Type::Array if self.args.array_add => "-array-add",
             Type::Array => "-array",
@@ -172,15 +172,15 @@ impl Defaults<'_> {
             Type::Bool | Type::Boolean => "-bool",
             Type::Date => "-date",
         };
-        words.push(flag.to_owned());
+        argv.push(flag.to_owned());
         match value.as_list() {
-            Some(list) => words.extend(list.iter().map(ToString::to_string)),
-            None => words.push(match value {
+            Some(list) => argv.extend(list.iter().map(ToString::to_string)),
+            None => argv.push(match value {
                 Value::Bool(on) => if *on { "TRUE" } else { "FALSE" }.to_owned(),
                 other => other.to_string(),
             }),
         }
-        Command::new(words)
+        Command::new(argv)
     }
 }
 
@@ -237,7 +237,7 @@ fn parse_array(text: &str) -> Vec<Value> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     /// A fake `defaults` that stores each setting in a file, with its type on the first line.
@@ -263,8 +263,8 @@ esac
 
     #[test]
     fn settings_have_their_type() {
-        let mut bench = Bench::new();
-        bench.program("defaults", DEFAULTS);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("defaults", DEFAULTS);
         let with = |mut args: serde_json::Value| {
             args["path"] = json!("/scratch");
             args["domain"] = json!("dock");
@@ -289,12 +289,12 @@ esac
         assert_eq!(bench.read("dock.autohide").as_deref(), Some("boolean\n1\n"));
         assert!(
             bench
-                .failure(&MODULE, with(json!({"key": "size", "value": "x"})))
+                .expect_failure(&MODULE, with(json!({"key": "size", "value": "x"})))
                 .contains("is of type integer")
         );
         assert!(
             bench
-                .failure(&MODULE, with(json!({"key": "size", "type": "int", "value": "x"})))
+                .expect_failure(&MODULE, with(json!({"key": "size", "type": "int", "value": "x"})))
                 .contains("not of type integer")
         );
         bench.assert_converges(

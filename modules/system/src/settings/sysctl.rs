@@ -3,10 +3,10 @@
 mod kernel_value;
 
 use contract::{arguments, module};
-use host::files::edit::lines::{Lines, one};
-use host::files::edit::whole_file::normal;
-use host::files::{Content, Desired, Entry};
-use host::ledger::{Part, PartKind};
+use host::files::edit::lines::{Lines, require_single_line};
+use host::files::edit::whole_file::normalise_path;
+use host::files::{Content, DesiredPath, Entry};
+use host::ledger::{FilePart, FilePartKind};
 use host::{Command, Host};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -60,7 +60,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .with("msg", "value cannot be None")
                 .into());
         }
-        (State::Present, Some(value)) => Some(normalize_value(one(value)?)),
+        (State::Present, Some(value)) => Some(normalize_value(require_single_line(value)?)),
         (State::Absent, _) => None,
     };
     let is_invalid = args.name.starts_with(['-', '#', ';'])
@@ -74,14 +74,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let file = PathBuf::from(&args.sysctl_file);
     let before = host.files().read(&file)?;
-    let existing = Lines::of(before.as_deref().unwrap_or_default());
-    let after = edit(existing.clone(), &args.name, wanted.as_deref())?;
+    let existing = Lines::from_bytes(before.as_deref().unwrap_or_default());
+    let after = set_parameter_line(existing.clone(), &args.name, wanted.as_deref())?;
     if wanted.is_some() {
         host.declare_part(
             &file,
-            &existing.whole(),
-            &Part::new(
-                PartKind::KernelParameter,
+            &existing.to_text(),
+            &FilePart::new(
+                FilePartKind::KernelParameter,
                 &to_dotted_name(&args.name),
                 "setting",
                 &args.name,
@@ -90,10 +90,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let mut file_changed = false;
     if after != existing || (before.is_none() && wanted.is_some()) {
-        let desired = Desired {
-            entry: Some(Entry::File(Content::of(after.bytes()))),
+        let desired = DesiredPath {
+            entry: Some(Entry::File(Content::of(after.to_bytes()))),
             follow: true,
-            ..Desired::default()
+            ..DesiredPath::default()
         };
         file_changed = host.files().converge(&file, &desired)?;
     }
@@ -126,15 +126,15 @@ fn ensure_read_at_boot(
     host: &mut Host,
     file: &Path,
     dir: &Path,
-    reader: &Path,
+    systemd_sysctl: &Path,
 ) -> Result<(), ModuleError> {
-    let reader_exists = host.files().stat_followed(reader)?.is_some();
-    let Some(names) = host.files().list(dir)?.filter(|_| reader_exists) else { return Ok(()) };
+    let uses_systemd = host.files().stat_followed(systemd_sysctl)?.is_some();
+    let Some(names) = host.files().list(dir)?.filter(|_| uses_systemd) else { return Ok(()) };
     for name in names.iter().filter(|name| name.ends_with(".conf")) {
         if host
             .files()
-            .followed(&dir.join(name))
-            .is_ok_and(|resolved_path| normal(&resolved_path) == file)
+            .resolve_symlinks(&dir.join(name))
+            .is_ok_and(|resolved_path| normalise_path(&resolved_path) == file)
         {
             return Ok(());
         }
@@ -142,11 +142,14 @@ fn ensure_read_at_boot(
     // A user's own file may already have the link's traditional name.
     let unused_name = ["99-sysctl.conf", "99-zz-sysctl.conf"]
         .into_iter()
-        .find(|name| !names.iter().any(|known| known == name));
+        .find(|name| !names.iter().any(|existing| existing == name));
     let Some(link) = unused_name.map(|name| dir.join(name)) else { return Ok(()) };
     let target = Path::new("..").join(file.file_name().unwrap_or_default());
     host.files()
-        .converge(&link, &Desired { entry: Some(Entry::Link(target)), ..Desired::default() })
+        .converge(
+            &link,
+            &DesiredPath { entry: Some(Entry::Link(target)), ..DesiredPath::default() },
+        )
         .map(drop)
 }
 
@@ -171,7 +174,11 @@ fn to_dotted_name(name: &str) -> String {
 
 /// Sets the parameter's line to `value`, or removes it if `value` is `None`. Other lines are left
 /// unchanged.
-fn edit(mut lines: Lines, name: &str, value: Option<&str>) -> Result<Lines, ModuleError> {
+fn set_parameter_line(
+    mut lines: Lines,
+    name: &str,
+    value: Option<&str>,
+) -> Result<Lines, ModuleError> {
     let (mut is_written, mut at) = (false, 0);
     while let Some(line) = lines.text(at) {
         let entry = line.split_once('=').filter(|_| !line.trim_start().starts_with(['#', ';']));
@@ -209,7 +216,7 @@ fn converge_parameter(
 ) -> Result<(), ModuleError> {
     let current = host.query(&Command::new(["sysctl", "-n", "--", name]))?;
     if current.success()
-        && kernel_value::is_in_effect(&to_dotted_name(name), &current.text(), value)
+        && kernel_value::is_in_effect(&to_dotted_name(name), &current.stdout_text(), value)
     {
         return Ok(());
     }
@@ -222,14 +229,14 @@ fn converge_parameter(
         let failure = Failure::new(format!(
             "cannot set {name}: exit code {}: {}",
             current.code,
-            current.errors().trim()
+            current.stderr_text().trim()
         ));
         if let failed @ ModuleError::Failed(_) = host.defer_failure(failure) {
             return Err(failed);
         }
     }
-    host.set_parameter(name, &collapse_whitespace(&current.text()), value, record)?
-        .map(|o| o.require(&format!("cannot set {name}")))
+    host.set_sysctl(name, &collapse_whitespace(&current.stdout_text()), value, record)?
+        .map(|o| o.require_success(&format!("cannot set {name}")))
         .transpose()?;
     Ok(())
 }
@@ -239,7 +246,7 @@ mod tests {
     use super::*;
 
     fn edit(text: &str, name: &str, value: Option<&str>) -> String {
-        super::edit(Lines::read(text), name, value).unwrap().whole()
+        super::set_parameter_line(Lines::parse(text), name, value).unwrap().to_text()
     }
 
     #[test]
@@ -252,15 +259,15 @@ mod tests {
 
     #[test]
     fn default_file_is_read_at_boot() {
-        let mut bench = contract::test_support::Bench::new();
+        let mut bench = contract::test_support::ModuleHarness::new();
         bench.write("sysctl.conf", "a.b=1\n");
         bench.write("sysctl.d/10-other.conf", "");
-        let links = |bench: &mut contract::test_support::Bench, reader: &str| {
-            bench.host.begin(true, Vec::new());
+        let links = |bench: &mut contract::test_support::ModuleHarness, reader: &str| {
+            bench.host.begin_module_run(true, Vec::new());
             let [file, dir, reader] =
                 ["sysctl.conf", "sysctl.d", reader].map(|name| bench.path(name));
             ensure_read_at_boot(&mut bench.host, &file, &dir, &reader).unwrap();
-            bench.host.finish().len()
+            bench.host.finish_module_run().len()
         };
         assert_eq!(links(&mut bench, "no-reader"), 0, "without systemd the file itself is read");
         assert_eq!((links(&mut bench, "sysctl.conf"), links(&mut bench, "sysctl.conf")), (1, 0));

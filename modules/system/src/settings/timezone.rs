@@ -2,7 +2,7 @@
 
 use contract::{arguments, module};
 use host::Host;
-use host::files::{Content, Desired, Entry};
+use host::files::{Content, DesiredPath, Entry};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
@@ -77,21 +77,25 @@ fn set_zone(name: &str, host: &mut Host) -> Result<Option<String>, ModuleError> 
     let differs = !current_target.as_deref().is_some_and(points_to_zone);
     if differs {
         // Remove it first, since it may be a copy of the zone file instead of a symlink.
-        host.files()
-            .converge(&link, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+        host.files().converge(
+            &link,
+            &DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() },
+        )?;
         // Use a relative link, as timedatectl does.
         let target = if host.runs_systemd() {
             Path::new("..").join(target.strip_prefix("/").unwrap_or(&target))
         } else {
             target
         };
-        host.files()
-            .converge(&link, &Desired { entry: Some(Entry::Link(target)), ..Desired::default() })?;
+        host.files().converge(
+            &link,
+            &DesiredPath { entry: Some(Entry::Link(target)), ..DesiredPath::default() },
+        )?;
     }
     let timezone_file = Path::new("/etc/timezone");
     if host.files().stat(timezone_file)?.is_some() {
         let entry = Some(Entry::File(Content::of(format!("{name}\n").into_bytes())));
-        host.files().converge(timezone_file, &Desired { entry, ..Desired::default() })?;
+        host.files().converge(timezone_file, &DesiredPath { entry, ..DesiredPath::default() })?;
     }
     let before = current_target
         .as_deref()
@@ -117,26 +121,26 @@ fn set_hardware_clock(clock: Clock, host: &mut Host) -> Result<(), ModuleError> 
     let entry = Some(Entry::File(Content::of(
         lines.iter().flat_map(|l| [l, "\n"]).collect::<String>().into_bytes(),
     )));
-    host.files().converge(file, &Desired { entry, ..Desired::default() })?;
+    host.files().converge(file, &DesiredPath { entry, ..DesiredPath::default() })?;
     Ok(())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     #[test]
     fn names_are_validated_first() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         assert_eq!(
-            bench.failure(&MODULE, json!({"name": "../../etc/shadow"})),
+            bench.expect_failure(&MODULE, json!({"name": "../../etc/shadow"})),
             "`../../etc/shadow` cannot be the name of a time zone"
         );
         assert!(
             bench
-                .failure(&MODULE, json!({"name": "Nowhere/At_All"}))
+                .expect_failure(&MODULE, json!({"name": "Nowhere/At_All"}))
                 .starts_with("there is no time zone Nowhere/At_All")
         );
     }

@@ -3,9 +3,9 @@
 
 use contract::{arguments, module};
 use host::Host;
-use host::files::{Desired, Entry, FileKind};
-use host::overlay::makers::HostObject;
-use host::processes::environment::Moment;
+use host::files::{DesiredPath, Entry, FileKind};
+use host::overlay::creators::HostObject;
+use host::processes::environment::CivilTime;
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
@@ -76,7 +76,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 {
                     host.files().converge(
                         &dir,
-                        &Desired { entry: Some(Entry::Directory), ..args.desired() },
+                        &DesiredPath { entry: Some(Entry::Directory), ..args.desired() },
                     )?;
                 }
             }
@@ -110,7 +110,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             remove(&release.join(&args.unfinished_filename), host)?;
             host.files().converge(
                 &current,
-                &Desired { entry: Some(Entry::Link(release.clone())), ..Desired::default() },
+                &DesiredPath {
+                    entry: Some(Entry::Link(release.clone())),
+                    ..DesiredPath::default()
+                },
             )?;
             if args.clean {
                 clean_releases(args, &releases, Some(&release), host)?;
@@ -131,7 +134,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 fn remove(path: &Path, host: &mut Host) -> Result<(), ModuleError> {
     host.files()
-        .converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })
+        .converge(path, &DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() })
         .map(drop)
 }
 
@@ -153,8 +156,8 @@ fn build_facts(
         }
         None => {
             let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-            let Moment { year, month, day, hour, minute, second, .. } =
-                Moment::at(now, host.time_zone().0);
+            let CivilTime { year, month, day, hour, minute, second, .. } =
+                CivilTime::from_unix_time(now, host.time_zone().0);
             let release = format!("{year:04}{month:02}{day:02}{hour:02}{minute:02}{second:02}");
             (Value::str(&release), text(&releases.join(&release)))
         }
@@ -187,7 +190,7 @@ fn clean_releases(
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let mut old = Vec::new();
-    for name in host.files().names(releases)?.unwrap_or_default() {
+    for name in host.files().entry_names(releases)?.unwrap_or_default() {
         let release = releases.join(name);
         let Some(stat) =
             host.files().stat(&release)?.filter(|stat| stat.kind == FileKind::Directory)
@@ -214,15 +217,15 @@ fn clean_releases(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, returned};
+    use contract::test_support::{ModuleHarness, return_value_text};
     use serde_json::json;
 
     #[test]
     fn release_becomes_current_and_old_ones_are_removed() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let (outcome, _) =
             bench.assert_converges(&MODULE, json!({"path": "/scratch/shop", "release": "4"}));
-        assert!(returned(&outcome, "ansible_facts").contains("shop/releases/4'"));
+        assert!(return_value_text(&outcome, "ansible_facts").contains("shop/releases/4'"));
         for (release, file) in
             [("1", "f"), ("2", "DEPLOY_UNFINISHED"), ("3", "f"), ("4", "DEPLOY_UNFINISHED")]
         {
@@ -242,7 +245,7 @@ mod tests {
         );
         assert!(std::fs::read_link(bench.path("shop/current")).unwrap().ends_with("releases/4"));
         let missing = json!({"path": "/scratch/shop", "release": "5", "state": "finalize"});
-        assert!(bench.failure(&MODULE, missing).starts_with("there is no release"));
+        assert!(bench.expect_failure(&MODULE, missing).starts_with("there is no release"));
         bench.assert_converges(&MODULE, json!({"path": "/scratch/shop", "state": "absent"}));
     }
 }

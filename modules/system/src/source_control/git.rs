@@ -7,7 +7,7 @@ mod unpushed;
 mod version;
 
 use credentials::RepoUrl;
-use host::clients::http::without_password;
+use host::clients::http::without_credentials;
 use host::{Command, Host, Output};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -125,7 +125,7 @@ impl Git<'_> {
     fn git_command<'w>(
         &self,
         in_repository: bool,
-        words: impl IntoIterator<Item = &'w str>,
+        git_args: impl IntoIterator<Item = &'w str>,
     ) -> Command {
         let program = self.args.executable.as_deref().unwrap_or("git");
         let (options, mut environment) = self.repo_url.credential_helper_options();
@@ -138,7 +138,7 @@ impl Git<'_> {
         let argv = umask
             .chain([program.to_string()])
             .chain(options)
-            .chain(words.into_iter().map(str::to_string));
+            .chain(git_args.into_iter().map(str::to_string));
         environment.extend([
             ("GIT_TERMINAL_PROMPT".to_string(), "0".to_string()),
             ("LC_ALL".into(), "C".into()),
@@ -169,14 +169,14 @@ impl Git<'_> {
 
     /// Runs a read-only git command in the checkout and returns its output, whatever the exit code.
     /// Fails on "dubious ownership".
-    fn query(&self, host: &mut Host, words: &[&str]) -> Result<Output, ModuleError> {
-        self.require_trusted_owner(host.query(&self.git_command(true, words.iter().copied()))?)
+    fn query(&self, host: &mut Host, git_args: &[&str]) -> Result<Output, ModuleError> {
+        self.require_trusted_owner(host.query(&self.git_command(true, git_args.iter().copied()))?)
     }
 
     /// Fails with a hint if git reported "dubious ownership", because all other output would be
     /// wrong too. Otherwise returns the output unchanged.
     fn require_trusted_owner(&self, output: Output) -> Result<Output, ModuleError> {
-        let stderr = output.errors();
+        let stderr = output.stderr_text();
         let Some((_, after)) = stderr.split_once("detected dubious ownership in repository at '")
         else {
             return Ok(output);
@@ -224,7 +224,7 @@ impl Git<'_> {
         }
         let dest = self.display_path();
         let depth = args.depth.map(|depth| depth.to_string());
-        let separate = args
+        let separate_git_dir_option = args
             .separate_git_dir
             .as_ref()
             .map(|path| format!("--separate-git-dir={}", path.display()));
@@ -233,31 +233,31 @@ impl Git<'_> {
                 name.strip_prefix("refs/heads/").or(name.strip_prefix("refs/tags/"))
                     == Some(args.version.as_str())
             });
-        let mut words = vec!["clone", "--origin", &args.remote];
-        words.extend(args.bare.then_some("--bare"));
-        words.extend(args.single_branch.then_some("--single-branch"));
-        words.extend(separate.as_deref());
+        let mut git_args = vec!["clone", "--origin", &args.remote];
+        git_args.extend(args.bare.then_some("--bare"));
+        git_args.extend(args.single_branch.then_some("--single-branch"));
+        git_args.extend(separate_git_dir_option.as_deref());
         if let Some(depth) = depth.as_deref().filter(|_| is_named_ref || args.version == "HEAD") {
-            words.extend(["--depth", depth]);
+            git_args.extend(["--depth", depth]);
         }
         if let Some(reference) = &args.reference {
-            words.extend(["--reference", reference]);
+            git_args.extend(["--reference", reference]);
         }
         if is_named_ref {
-            words.extend(["--branch", &args.version]);
+            git_args.extend(["--branch", &args.version]);
         }
-        words.extend(["--", &self.repo_url.url, &dest]);
-        let mut steps = vec![self.git_command(false, words)];
+        git_args.extend(["--", &self.repo_url.url, &dest]);
+        let mut commands = vec![self.git_command(false, git_args)];
         if let Some(parent) = self.dest.parent() {
-            steps.insert(0, Command::new(["mkdir", "-p", &parent.display().to_string()]));
+            commands.insert(0, Command::new(["mkdir", "-p", &parent.display().to_string()]));
         }
-        steps.extend(args.refspec.as_ref().map(|refspec| {
+        commands.extend(args.refspec.as_ref().map(|refspec| {
             self.git_command(true, ["fetch", args.remote.as_str(), refspec.as_str()])
         }));
         if !args.bare && !is_branch && !is_named_ref {
-            steps.push(self.git_command(true, ["checkout", "--force", args.version.as_str()]));
+            commands.push(self.git_command(true, ["checkout", "--force", args.version.as_str()]));
         }
-        host.apply_with_commands(change, &steps)?;
+        host.apply_with_commands(change, &commands)?;
         if let Some(path) = args.separate_git_dir.as_ref().filter(|_| !host.is_live()) {
             host.mark_content_unknown(
                 Some(&format!("{}/", path.display())),
@@ -291,7 +291,7 @@ impl Git<'_> {
 
     /// Returns true if the destination is a non-empty directory.
     fn dest_is_occupied(&self, host: &mut Host) -> bool {
-        host.files().names(&self.dest).ok().flatten().is_some_and(|names| !names.is_empty())
+        host.files().entry_names(&self.dest).ok().flatten().is_some_and(|names| !names.is_empty())
     }
 
     /// Returns the full hash of HEAD after a checkout; in a plan or a bare repository, `after`
@@ -308,11 +308,11 @@ impl Git<'_> {
     fn update(&self, host: &mut Host, before: Option<String>) -> Result<Outcome, ModuleError> {
         let args = self.args;
         let status = self.query(host, &["status", "--porcelain", "--untracked-files=no"])?;
-        let status = status.require(&format!(
+        let status = status.require_success(&format!(
             "cannot determine whether {} has local changes",
             self.display_path()
         ))?;
-        let modified = !status.text().trim().is_empty();
+        let modified = !status.stdout_text().trim().is_empty();
         if modified && !args.force {
             return Err(Failure::new(format!(
                 "Local modifications exist in the destination: {} (force=no).",
@@ -349,13 +349,13 @@ impl Git<'_> {
             change = change.field(label, lost.join("\n"), Value::Null);
         }
         change = self.add_url_change(change, url_changed, url.as_deref());
-        let mut steps = Vec::new();
+        let mut commands = Vec::new();
         if url_changed {
             let remote_subcommand = if url.is_some() { "set-url" } else { "add" };
-            steps.extend(self.set_remote_commands(remote_subcommand));
+            commands.extend(self.set_remote_commands(remote_subcommand));
         }
-        steps.extend(self.checkout_commands(&remote_refs, is_branch, &after));
-        host.apply_with_commands(change, &steps)?;
+        commands.extend(self.checkout_commands(&remote_refs, is_branch, &after));
+        host.apply_with_commands(change, &commands)?;
         self.verify_signature(host, true)?;
         self.update_submodules(host)?;
         self.write_archive(host, &after, true)?;
@@ -378,7 +378,7 @@ impl Git<'_> {
         if !url_changed {
             return change;
         }
-        let before = url.map(without_password);
+        let before = url.map(without_credentials);
         match before.as_deref() == Some(&self.repo_url.url) {
             true => change.field(
                 "login",
@@ -428,8 +428,8 @@ impl Git<'_> {
                 .with("before", before)
                 .into());
         }
-        let all = [("files git does not know", files), ("commits no server has", commits)];
-        Ok(all.into_iter().filter(|(_, lost)| !lost.is_empty()).collect())
+        let at_risk = [("files git does not know", files), ("commits no server has", commits)];
+        Ok(at_risk.into_iter().filter(|(_, lost)| !lost.is_empty()).collect())
     }
 
     /// Returns the commands that point the remote at `repo`; `subcommand` is `add` or `set-url`.
@@ -463,15 +463,15 @@ impl Git<'_> {
         } else {
             args.remote.as_str()
         };
-        let mut words = vec!["fetch", "--force"];
-        words.extend(depth.as_deref());
+        let mut git_args = vec!["fetch", "--force"];
+        git_args.extend(depth.as_deref());
         let tracking = format!("+refs/heads/*:refs/remotes/{}/*", args.remote);
-        words.extend(["--tags", from, &tracking]);
-        words.extend(args.refspec.as_deref());
-        let mut steps = vec![self.git_command(true, words)];
+        git_args.extend(["--tags", from, &tracking]);
+        git_args.extend(args.refspec.as_deref());
+        let mut commands = vec![self.git_command(true, git_args)];
         match self.branch_name(remote_refs).filter(|_| is_branch) {
             Some(branch) => {
-                steps.push(self.git_command(
+                commands.push(self.git_command(
                     true,
                     [
                         "checkout",
@@ -482,13 +482,13 @@ impl Git<'_> {
                     ],
                 ));
             }
-            None => steps.push(self.git_command(
+            None => commands.push(self.git_command(
                 true,
                 ["checkout", "--force", if is_branch { commit } else { &args.version }],
             )),
         }
-        steps.push(self.git_command(true, ["reset", "--hard", commit]));
-        steps
+        commands.push(self.git_command(true, ["reset", "--hard", commit]));
+        commands
     }
 
     /// Returns the commands that sync the submodules' URLs. Relative ones are resolved against the
@@ -516,24 +516,25 @@ impl Git<'_> {
         {
             return Ok(());
         }
-        let status = self.query(host, &["submodule", "status", "--recursive"])?.text();
+        let status = self.query(host, &["submodule", "status", "--recursive"])?.stdout_text();
         let needs_update =
             args.track_submodules || status.lines().any(|line| line.starts_with(['-', '+', 'U']));
         if !needs_update {
             return Ok(());
         }
-        let mut words = vec!["submodule", "update", "--init", "--recursive"];
+        let mut git_args = vec!["submodule", "update", "--init", "--recursive"];
         // Without `--force`, git keeps untracked files in submodules.
-        words.extend(args.force.then_some("--force"));
-        words.extend(args.track_submodules.then_some("--remote"));
-        let steps: Vec<Command> = self
+        git_args.extend(args.force.then_some("--force"));
+        git_args.extend(args.track_submodules.then_some("--remote"));
+        let commands: Vec<Command> = self
             .submodule_sync_commands()
             .into_iter()
-            .chain([self.git_command(true, words)])
+            .chain([self.git_command(true, git_args)])
             .collect();
         if args.track_submodules {
-            host.run_unrecorded(&steps)?;
-            let new_status = self.query(host, &["submodule", "status", "--recursive"])?.text();
+            host.run_unrecorded(&commands)?;
+            let new_status =
+                self.query(host, &["submodule", "status", "--recursive"])?.stdout_text();
             if new_status != status {
                 let change = Change::new(Action::Update, "submodules", self.display_path())
                     .field("versions", status, new_status);
@@ -547,7 +548,7 @@ impl Git<'_> {
                 "behind",
                 "checked out",
             ),
-            &steps,
+            &commands,
         )
     }
 
@@ -562,18 +563,18 @@ impl Git<'_> {
         if !changed && host.files().stat_followed(path)?.is_some() {
             return Ok(());
         }
-        let shown = path.display().to_string();
-        let output = format!("--output={shown}");
+        let archive_path = path.display().to_string();
+        let output = format!("--output={archive_path}");
         let prefix = self.args.archive_prefix.as_ref().map(|prefix| format!("--prefix={prefix}"));
-        let mut words = vec!["archive", output.as_str()];
-        words.extend(prefix.as_deref());
-        words.push(after);
-        let change = Change::new(Action::Update, "archive", shown.as_str()).field(
+        let mut git_args = vec!["archive", output.as_str()];
+        git_args.extend(prefix.as_deref());
+        git_args.push(after);
+        let change = Change::new(Action::Update, "archive", archive_path.as_str()).field(
             "version",
             Value::Null,
             after,
         );
-        host.apply_with_commands(change, &[self.git_command(true, words)])
+        host.apply_with_commands(change, &[self.git_command(true, git_args)])
     }
 
     /// Returns the checkout's path as text.

@@ -49,7 +49,7 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let scope = args.scope.unwrap_or(Scope::System);
-    for (applies, given, message) in [
+    for (applies, is_set, message) in [
         (
             scope == Scope::Local,
             args.repo.is_some(),
@@ -66,12 +66,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "state is present but all of the following are missing: value",
         ),
     ] {
-        if applies && !given {
+        if applies && !is_set {
             return Err(ModuleError::failed(message));
         }
     }
     if !host.has_program("git") {
-        return Err(host.missing_program("git", "install the package `git`"));
+        return Err(host.missing_program_error("git", "install the package `git`"));
     }
     let repo = args.repo.as_ref().filter(|_| scope == Scope::Local);
     if let Some(repo) = repo
@@ -82,7 +82,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             repo.display()
         ))));
     }
-    let base = || {
+    let base_argv = || {
         let mut argv = vec!["git".to_string(), "config".to_string(), "--includes".to_string()];
         match (&args.file, scope) {
             (Some(file), Scope::File) => {
@@ -94,22 +94,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let command = |extra_args: &[&str]| Command {
         cwd: Some(repo.cloned().unwrap_or_else(|| "/".into())),
-        ..Command::new(base().into_iter().chain(extra_args.iter().map(|w| w.to_string())))
+        ..Command::new(base_argv().into_iter().chain(extra_args.iter().map(|w| w.to_string())))
     };
     let observe = |host: &mut Host| {
         let output = host.query(&command(&["-z", "--get-all", &args.name]))?;
         match output.code {
             // Split on NUL, because a value may contain newlines.
-            0 => Ok(Value::list(output.text().split_terminator('\0').map(Value::str))),
+            0 => Ok(Value::list(output.stdout_text().split_terminator('\0').map(Value::str))),
             1 => Ok(Value::Null),
             // A missing file has no settings. For any other error, report git's own message.
             128 if scope == Scope::File
-                && output.errors().contains("unable to read config file") =>
+                && output.stderr_text().contains("unable to read config file") =>
             {
                 Ok(Value::Null)
             }
             _ => Err(output
-                .require("git config failed")
+                .require_success("git config failed")
                 .err()
                 .unwrap_or_else(|| ModuleError::failed("git config failed"))),
         }
@@ -128,7 +128,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         name: &format!("{} of {location}", args.name),
         field: "value",
     };
-    let current = host.setting(setting, observe)?;
+    let current = host.read_setting(setting, observe)?;
     let existing: Vec<Value> = current.as_list().unwrap_or_default().to_vec();
     let value = args.value.clone().unwrap_or_default();
     let has_value = existing.contains(&Value::str(&value));
@@ -141,7 +141,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .to_vec(),
         false => vec![command(&[flag, &args.name, &value])],
     };
-    let (wanted, steps) = match (args.state, args.add_mode) {
+    let (wanted, commands) = match (args.state, args.add_mode) {
         (State::Absent, _) if existing.is_empty() => {
             return Ok(Outcome::new().with("msg", "no setting to unset"));
         }
@@ -157,30 +157,34 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             (Value::list([Value::str(&value)]), set_commands("--replace-all"))
         }
     };
-    let converged = host.converge_setting(setting, &wanted, observe, |_| steps)?;
-    let shown = |values: &Value| match values.as_list().unwrap_or_default() {
+    let converged = host.converge_setting(setting, &wanted, observe, |_| commands)?;
+    let diff_value = |values: &Value| match values.as_list().unwrap_or_default() {
         [] => Value::str("\n"),
         [single_value] => Value::from(format!("{single_value}\n")),
         items => Value::list(items.iter().cloned()),
     };
-    let diff = Value::map([("before", shown(&converged.before)), ("after", shown(&wanted))]);
+    let diff =
+        Value::map([("before", diff_value(&converged.before)), ("after", diff_value(&wanted))]);
     Ok(Outcome::new().with("msg", "setting changed").with("diff", diff))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged, returned};
+    use contract::test_support::{ModuleHarness, merge_arguments, return_value_text};
     use serde_json::json;
 
     #[test]
     fn settings_of_a_file() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let of = |more: serde_json::Value| {
-            merged(json!({"name": "user.name", "scope": "file", "file": "/scratch/config"}), &more)
+            merge_arguments(
+                json!({"name": "user.name", "scope": "file", "file": "/scratch/config"}),
+                &more,
+            )
         };
         let (outcome, _) = bench.assert_converges(&MODULE, of(json!({"value": "a b"})));
-        assert_eq!(returned(&outcome, "msg"), "setting changed");
+        assert_eq!(return_value_text(&outcome, "msg"), "setting changed");
         assert_eq!(bench.read("config").unwrap(), "[user]\n\tname = a b\n");
         bench.assert_converges(&MODULE, of(json!({"value": "c", "add_mode": "add"})));
         assert_eq!(bench.read("config").unwrap(), "[user]\n\tname = a b\n\tname = c\n");
@@ -188,16 +192,19 @@ mod tests {
         assert_eq!(bench.read("config").unwrap(), "[user]\n\tname = -d\n");
         bench.assert_converges(&MODULE, of(json!({"state": "absent", "value": "x"})));
         let (outcome, changes) = bench.apply(&MODULE, of(json!({"state": "absent"})));
-        assert_eq!((returned(&outcome, "msg").as_str(), changes.len()), ("no setting to unset", 0));
-        assert!(bench.failure(&MODULE, of(json!({}))).contains("missing: value"));
+        assert_eq!(
+            (return_value_text(&outcome, "msg").as_str(), changes.len()),
+            ("no setting to unset", 0)
+        );
+        assert!(bench.expect_failure(&MODULE, of(json!({}))).contains("missing: value"));
         assert!(
             bench
-                .failure(&MODULE, json!({"name": "a.b", "scope": "local", "value": "x"}))
+                .expect_failure(&MODULE, json!({"name": "a.b", "scope": "local", "value": "x"}))
                 .contains("missing: repo")
         );
         assert!(
             bench
-                .failure(&MODULE, of(json!({"name": "nosection", "value": "x"})))
+                .expect_failure(&MODULE, of(json!({"name": "nosection", "value": "x"})))
                 .contains("does not contain a section")
         );
     }

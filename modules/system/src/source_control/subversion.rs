@@ -54,21 +54,21 @@ contract::module! {
 
 /// The output of `svn info` for a checkout or a repository.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Info {
+struct SvnInfo {
     revision: String,
     url: String,
     /// The last changed revision, which is the same if the content is the same.
     last_changed_revision: String,
 }
 
-impl Info {
-    fn parse(text: &str) -> Option<Info> {
+impl SvnInfo {
+    fn parse(text: &str) -> Option<SvnInfo> {
         let field = |name: &str| {
             text.lines()
                 .find_map(|line| line.strip_prefix(name)?.strip_prefix(": "))
                 .map(str::to_string)
         };
-        Some(Info {
+        Some(SvnInfo {
             revision: field("Revision")?,
             url: field("URL")?,
             last_changed_revision: field("Last Changed Rev").unwrap_or_default(),
@@ -85,7 +85,7 @@ impl Info {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.executable.is_none() && !host.has_program("svn") {
-        return Err(host.missing_program("svn", "install the package `subversion`"));
+        return Err(host.missing_program_error("svn", "install the package `subversion`"));
     }
     let Some(dest) = &args.dest else {
         if args.checkout || args.update || args.export {
@@ -107,15 +107,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.export {
         return export(args, host, &dest.display().to_string(), dest_exists);
     }
-    let shown = dest.display().to_string();
+    let dest_text = dest.display().to_string();
     if dest_exists
-        && let Some(before) = query_info(host, &svn(args, ["info", &escape_peg_revision(&shown)]))?
+        && let Some(before) =
+            query_info(host, &svn(args, ["info", &escape_peg_revision(&dest_text)]))?
     {
-        return if args.update { update(args, host, &shown, &before) } else { Ok(Outcome::new()) };
+        return if args.update {
+            update(args, host, &dest_text, &before)
+        } else {
+            Ok(Outcome::new())
+        };
     }
     if dest_exists && !args.in_place {
         return Err(Failure::new(format!(
-            "ERROR: {shown} folder already exists, but its not a subversion repository."
+            "ERROR: {dest_text} folder already exists, but its not a subversion repository."
         ))
         .hint("to check out over the existing files, set `in_place: true`")
         .into());
@@ -124,20 +129,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(Outcome::new());
     }
     let after = remote_info(args, host, &args.repo)?;
-    let mut words = vec!["checkout", "-r", &args.revision];
-    words.extend(dest_exists.then_some("--force"));
-    words.extend([args.repo.as_str(), &shown]);
-    let mut steps = vec![svn(args, words)];
-    steps.extend(
+    let mut svn_args = vec!["checkout", "-r", &args.revision];
+    svn_args.extend(dest_exists.then_some("--force"));
+    svn_args.extend([args.repo.as_str(), &dest_text]);
+    let mut commands = vec![svn(args, svn_args)];
+    commands.extend(
         (dest_exists && args.force)
-            .then(|| svn(args, ["revert", "-R", &escape_peg_revision(&shown)])),
+            .then(|| svn(args, ["revert", "-R", &escape_peg_revision(&dest_text)])),
     );
-    let change = Change::new(Action::Create, "checkout", shown).field(
+    let change = Change::new(Action::Create, "checkout", dest_text).field(
         "revision",
         Value::Null,
         after.revision.as_str(),
     );
-    host.apply_with_commands(change, &steps)?;
+    host.apply_with_commands(change, &commands)?;
     Ok(Outcome::new().with("before", Value::Null).with("after", after.summary_lines()))
 }
 
@@ -149,18 +154,20 @@ fn export(
     dest: &str,
     dest_exists: bool,
 ) -> Result<Outcome, ModuleError> {
-    let mut words = vec!["export", "-r", &args.revision];
-    words.extend(args.force.then_some("--force"));
+    let mut svn_args = vec!["export", "-r", &args.revision];
+    svn_args.extend(args.force.then_some("--force"));
     let escaped_dest = escape_peg_revision(dest);
-    words.extend([args.repo.as_str(), &escaped_dest]);
-    let command = svn(args, words);
+    svn_args.extend([args.repo.as_str(), &escaped_dest]);
+    let command = svn(args, svn_args);
     if dest_exists && !args.force {
         return Err(Failure::new(format!("cannot export to {dest}: the directory already exists"))
             .hint("to overwrite it, set `force: true`")
             .into());
     }
     if dest_exists {
-        host.execute(&command)?.map(|output| output.require("the export failed")).transpose()?;
+        host.run_and_record(&command)?
+            .map(|output| output.require_success("the export failed"))
+            .transpose()?;
         return Ok(Outcome::new());
     }
     let after = remote_info(args, host, &args.repo)?;
@@ -175,12 +182,17 @@ fn export(
 
 /// Updates or switches an existing checkout to the revision. Local changes are reverted with
 /// `force` and are an error without.
-fn update(args: &Args, host: &mut Host, dest: &str, before: &Info) -> Result<Outcome, ModuleError> {
+fn update(
+    args: &Args,
+    host: &mut Host,
+    dest: &str,
+    before: &SvnInfo,
+) -> Result<Outcome, ModuleError> {
     let escaped_dest = escape_peg_revision(dest);
     let status = host
         .query(&svn(args, ["status", "--quiet", "--ignore-externals", &escaped_dest]))?
-        .require("cannot inspect the checkout")?;
-    let modified = !status.text().trim().is_empty();
+        .require_success("cannot inspect the checkout")?;
+    let modified = !status.stdout_text().trim().is_empty();
     if modified && !args.force {
         return Err(Failure::new("ERROR: modified files exist in the repository.")
             .hint("`force: true` discards them")
@@ -189,12 +201,12 @@ fn update(args: &Args, host: &mut Host, dest: &str, before: &Info) -> Result<Out
     let url = if args.switch { args.repo.trim_end_matches('/') } else { before.url.as_str() };
     let after = remote_info(args, host, url)?;
     let url_changed = before.url != after.url;
-    let mut steps = Vec::new();
-    steps.extend(modified.then(|| svn(args, ["revert", "-R", &escaped_dest])));
-    steps.extend(
+    let mut commands = Vec::new();
+    commands.extend(modified.then(|| svn(args, ["revert", "-R", &escaped_dest])));
+    commands.extend(
         url_changed.then(|| svn(args, ["switch", "--revision", args.revision.as_str(), url, dest])),
     );
-    steps.extend(
+    commands.extend(
         (!url_changed).then(|| svn(args, ["update", "-r", args.revision.as_str(), &escaped_dest])),
     );
     let mut change = Change::new(Action::Update, "checkout", dest);
@@ -209,9 +221,9 @@ fn update(args: &Args, host: &mut Host, dest: &str, before: &Info) -> Result<Out
     }
     match change.fields.is_empty() {
         // Only other parts of the repository changed, so just update the revision number.
-        true if before.revision != after.revision => host.run_unrecorded(&steps)?,
+        true if before.revision != after.revision => host.run_unrecorded(&commands)?,
         true => {}
-        false => host.apply_with_commands(change, &steps)?,
+        false => host.apply_with_commands(change, &commands)?,
     }
     Ok(Outcome::new().with("before", before.summary_lines()).with("after", after.summary_lines()))
 }
@@ -227,22 +239,22 @@ fn escape_peg_revision(dir: &str) -> String {
 }
 
 /// Runs `svn info` on the repository URL at the task's revision.
-fn remote_info(args: &Args, host: &mut Host, url: &str) -> Result<Info, ModuleError> {
+fn remote_info(args: &Args, host: &mut Host, url: &str) -> Result<SvnInfo, ModuleError> {
     let output = host.query(&svn(args, ["info", "-r", &args.revision, url]))?;
-    let text = output.require(&format!("cannot query the repository {url}"))?.text();
-    Info::parse(&text).ok_or_else(|| {
+    let text = output.require_success(&format!("cannot query the repository {url}"))?.stdout_text();
+    SvnInfo::parse(&text).ok_or_else(|| {
         ModuleError::failed(format!("`svn info` returned no information about {url}: {text}"))
     })
 }
 
 /// Runs the given `svn info` command and parses its output; `None` if it fails, as it does outside
 /// a checkout.
-fn query_info(host: &mut Host, command: &Command) -> Result<Option<Info>, ModuleError> {
+fn query_info(host: &mut Host, command: &Command) -> Result<Option<SvnInfo>, ModuleError> {
     let output = host.query(command)?;
-    Ok(Info::parse(&output.text()).filter(|_| output.success()))
+    Ok(SvnInfo::parse(&output.stdout_text()).filter(|_| output.success()))
 }
 
-fn svn<'w>(args: &Args, words: impl IntoIterator<Item = &'w str>) -> Command {
+fn svn<'w>(args: &Args, svn_args: impl IntoIterator<Item = &'w str>) -> Command {
     let program = args
         .executable
         .as_ref()
@@ -251,7 +263,7 @@ fn svn<'w>(args: &Args, words: impl IntoIterator<Item = &'w str>) -> Command {
     argv.extend((!args.validate_certs).then(|| "--trust-server-cert".to_string()));
     argv.extend(args.username.iter().flat_map(|name| ["--username".to_string(), name.clone()]));
     argv.extend(args.password.as_ref().map(|_| "--password-from-stdin".to_string()));
-    argv.extend(words.into_iter().map(str::to_string));
+    argv.extend(svn_args.into_iter().map(str::to_string));
     let stdin = args.password.as_ref().map(|password| password.clone().into_bytes());
     Command { stdin, environment: vec![("LC_ALL".into(), "C.UTF-8".into())], ..Command::new(argv) }
 }
@@ -259,7 +271,7 @@ fn svn<'w>(args: &Args, words: impl IntoIterator<Item = &'w str>) -> Command {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, returned};
+    use contract::test_support::{ModuleHarness, return_value_text};
     use protocol::arguments::Arguments;
     use serde_json::json;
 
@@ -279,20 +291,20 @@ esac
 
     #[test]
     fn checks_out_updates_and_keeps_local_changes() {
-        let mut bench = Bench::new();
-        bench.program("svn", SVN);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("svn", SVN);
         let args = |revision: u8, force: bool| json!({"repo": "file:///r", "dest": "/scratch/here", "revision": revision, "executable": "/scratch/svn", "force": force});
         let (outcome, _) = bench.assert_converges(&MODULE, args(1, false));
         assert_eq!(
-            (returned(&outcome, "before").as_str(), bench.read("here/at").as_deref()),
+            (return_value_text(&outcome, "before").as_str(), bench.read("here/at").as_deref()),
             ("None", Some("1\n"))
         );
         let (outcome, _) = bench.assert_converges(&MODULE, args(2, false));
-        assert_eq!(returned(&outcome, "before"), "['Revision: 1', 'URL: file:///r']");
-        assert_eq!(returned(&outcome, "after"), "['Revision: 2', 'URL: file:///r']");
+        assert_eq!(return_value_text(&outcome, "before"), "['Revision: 1', 'URL: file:///r']");
+        assert_eq!(return_value_text(&outcome, "after"), "['Revision: 2', 'URL: file:///r']");
         bench.write("here/modified", "M f\n");
         assert_eq!(
-            bench.failure(&MODULE, args(2, false)),
+            bench.expect_failure(&MODULE, args(2, false)),
             "ERROR: modified files exist in the repository."
         );
         bench.assert_converges(&MODULE, args(2, true));
@@ -300,7 +312,7 @@ esac
         bench.write("other/f", "");
         let other =
             json!({"repo": "file:///r", "dest": "/scratch/other", "executable": "/scratch/svn"});
-        assert!(bench.failure(&MODULE, other).contains("not a subversion repository"));
+        assert!(bench.expect_failure(&MODULE, other).contains("not a subversion repository"));
     }
 
     #[test]
@@ -319,7 +331,7 @@ esac
         let args = Args::parse("subversion", given.as_map().expect("an object")).expect("valid");
         let command = svn(&args, ["info", "u"]);
         assert_eq!(
-            command.line(),
+            command.command_line(),
             "svn --non-interactive --no-auth-cache --username me --password-from-stdin info u"
         );
         assert_eq!(command.stdin.as_deref(), Some(&b"secret"[..]));

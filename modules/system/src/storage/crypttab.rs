@@ -2,8 +2,8 @@
 
 use contract::{arguments, module};
 use host::Host;
-use host::files::edit::lines::word;
-use host::files::{Content, Desired};
+use host::files::edit::lines::require_single_word;
+use host::files::{Content, DesiredPath};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::PathBuf;
@@ -43,36 +43,40 @@ module! {
 
 /// The fields of an entry: name, device, password and options. A missing password is `none`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Line([String; 4]);
+struct CrypttabEntry([String; 4]);
 
-impl Line {
-    fn parse(text: &str) -> Option<Line> {
-        let mut words = text
+impl CrypttabEntry {
+    fn parse(text: &str) -> Option<CrypttabEntry> {
+        let mut fields = text
             .split_ascii_whitespace()
             .map(str::to_string)
             .filter(|_| !text.trim_start().starts_with('#'));
-        let (name, device) = (words.next()?, words.next()?);
-        Some(Line([
+        let (name, device) = (fields.next()?, fields.next()?);
+        Some(CrypttabEntry([
             name,
             device,
-            words.next().unwrap_or_else(|| "none".into()),
-            words.next().unwrap_or_default(),
+            fields.next().unwrap_or_else(|| "none".into()),
+            fields.next().unwrap_or_default(),
         ]))
     }
     /// Formats the crypttab line. Fails if a field contains whitespace, for which crypttab(5) has
     /// no escape.
     fn to_line(&self) -> Result<String, ModuleError> {
-        let Line([name, device, password, options]) = self;
+        let CrypttabEntry([name, device, password, options]) = self;
         let mut fields = vec![name, device];
         fields.extend((password != "none" || !options.is_empty()).then_some(password));
         fields.extend((!options.is_empty()).then_some(options));
-        Ok(fields.into_iter().map(|field| word(field)).collect::<Result<Vec<_>, _>>()?.join(" "))
+        Ok(fields
+            .into_iter()
+            .map(|field| require_single_word(field))
+            .collect::<Result<Vec<_>, _>>()?
+            .join(" "))
     }
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let name = args.name.trim_start_matches("/dev/mapper/");
-    let given = args.opts.as_deref().unwrap_or_default();
+    let task_options = args.opts.as_deref().unwrap_or_default();
     if args.state != State::Absent
         && args.backing_device.is_none()
         && args.password.is_none()
@@ -82,12 +86,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "expected one or more of 'backing_device', 'password' or 'opts'",
         ));
     }
-    let path = host.resolve(&args.path)?;
-    let mut lines = host.lines(&path)?;
-    let found = lines
-        .texts()
-        .enumerate()
-        .find_map(|(at, text)| Some((at, Line::parse(text).filter(|line| line.0[0] == name)?)));
+    let path = host.follow_symlink(&args.path)?;
+    let mut lines = host.read_lines(&path)?;
+    let found = lines.texts().enumerate().find_map(|(at, text)| {
+        Some((at, CrypttabEntry::parse(text).filter(|line| line.0[0] == name)?))
+    });
     let message = match (args.state, found) {
         (State::Absent, Some((at, _))) => {
             lines.remove(at);
@@ -102,14 +105,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .password
                 .as_ref()
                 .map_or_else(|| "none".into(), |path| path.display().to_string());
-            lines.push(&Line([name.into(), device.clone(), password, given.into()]).to_line()?)?;
+            lines.push(
+                &CrypttabEntry([name.into(), device.clone(), password, task_options.into()])
+                    .to_line()?,
+            )?;
             "added line"
         }
         (state, Some((at, old))) => {
             let mut line = old.clone();
             match state {
-                State::OptsPresent => line.0[3] = merge_options(&old.0[3], given),
-                State::OptsAbsent => line.0[3] = remove_options(&old.0[3], given),
+                State::OptsPresent => line.0[3] = merge_options(&old.0[3], task_options),
+                State::OptsAbsent => line.0[3] = remove_options(&old.0[3], task_options),
                 _ => {
                     line.0[1] = args.backing_device.clone().unwrap_or(line.0[1].clone());
                     line.0[2] = args
@@ -131,10 +137,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     };
     if message != "?" {
-        host.edit(
+        host.write_file(
             &path,
-            Content::of(lines.bytes()),
-            Desired { follow: true, ..Desired::default() },
+            Content::of(lines.to_bytes()),
+            DesiredPath { follow: true, ..DesiredPath::default() },
             false,
             None,
         )?;
@@ -148,7 +154,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("backing_device", args.backing_device.clone())
         .with("password", password)
         .with("opts", args.opts.clone());
-    host.describe(&path, outcome)
+    host.with_path_info(&path, outcome)
 }
 
 /// Returns the name of a `name=value` option.
@@ -162,23 +168,23 @@ fn split_options(text: &str) -> impl Iterator<Item = &str> {
 
 /// Merges the comma-separated `task_options` into `existing`, replacing those of the same name and
 /// appending the others.
-fn merge_options(existing: &str, given: &str) -> String {
-    let mut all: Vec<&str> = split_options(existing).collect();
-    for option in split_options(given) {
-        match all.iter_mut().find(|known| option_name(known) == option_name(option)) {
-            Some(known) => *known = option,
-            None => all.push(option),
+fn merge_options(existing: &str, task_options: &str) -> String {
+    let mut merged: Vec<&str> = split_options(existing).collect();
+    for option in split_options(task_options) {
+        match merged.iter_mut().find(|current| option_name(current) == option_name(option)) {
+            Some(current) => *current = option,
+            None => merged.push(option),
         }
     }
-    all.join(",")
+    merged.join(",")
 }
 
 /// Removes the options named in `task_options` from the comma-separated list `existing`, whatever
 /// their values.
-fn remove_options(existing: &str, given: &str) -> String {
+fn remove_options(existing: &str, task_options: &str) -> String {
     split_options(existing)
-        .filter(|known| {
-            !split_options(given).any(|option| option_name(option) == option_name(known))
+        .filter(|current| {
+            !split_options(task_options).any(|option| option_name(option) == option_name(current))
         })
         .collect::<Vec<_>>()
         .join(",")
@@ -187,7 +193,7 @@ fn remove_options(existing: &str, given: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, returned};
+    use contract::test_support::{ModuleHarness, return_value_text};
     use serde_json::json;
 
     #[test]
@@ -226,7 +232,7 @@ mod tests {
             (json!({"name": "home", "state": "absent"}), "removed line", "# head\nswap"),
             (json!({"name": "none", "state": "absent"}), "?", "# head\n"),
         ] {
-            let mut bench = Bench::new();
+            let mut bench = ModuleHarness::new();
             bench.write(
                 "crypttab",
                 "# head\nhome UUID=1 none luks,discard\nswap /dev/b /dev/urandom swap,cipher=aes\n",
@@ -234,14 +240,14 @@ mod tests {
             let mut args = given.clone();
             args["path"] = json!("/scratch/crypttab");
             let (outcome, _) = bench.assert_converges(&MODULE, args);
-            assert_eq!(returned(&outcome, "msg"), message, "{given}");
+            assert_eq!(return_value_text(&outcome, "msg"), message, "{given}");
             assert!(
                 bench.read("crypttab").unwrap().contains(line),
                 "{given}: {:?}",
                 bench.read("crypttab")
             );
         }
-        let failure = Bench::new().failure(
+        let failure = ModuleHarness::new().expect_failure(
             &MODULE,
             json!({"name": "new", "state": "present", "opts": "a", "path": "/scratch/none"}),
         );

@@ -5,8 +5,8 @@ mod uuid;
 use crate::added_arguments::module_with_added_arguments;
 use contract::arguments;
 use host::files::FileKind;
-use host::overlay::makers::HostObject;
-use host::system::devices::{described, is_table};
+use host::overlay::creators::HostObject;
+use host::system::devices::{describe_signatures, is_partition_table};
 use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
@@ -78,7 +78,7 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
         ));
     };
     let kind = if fstype == "lvm" { "LVM2_member" } else { fstype };
-    let current = host.setting(setting, observe)?;
+    let current = host.read_setting(setting, observe)?;
     if current == Value::str(kind) && !args.force {
         if args.resizefs {
             grow(args, kind, host)?;
@@ -88,7 +88,8 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
         }
         return Ok(Outcome::new());
     }
-    let signatures = if current == Value::Null { Vec::new() } else { host.signatures(&args.dev)? };
+    let signatures =
+        if current == Value::Null { Vec::new() } else { host.device_signatures(&args.dev)? };
     if current != Value::Null && !args.force {
         let message =
             format!("'{}' is already used as {current}, use force=true to overwrite", args.dev);
@@ -104,25 +105,31 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
     let program =
         if command.argv[0] == "mkfs" { format!("mkfs.{kind}") } else { command.argv[0].clone() };
     if !host.has_program(&program) {
-        return Err(host
-            .missing_program(&program, "install the package that provides this file system's tools"));
+        return Err(host.missing_program_error(
+            &program,
+            "install the package that provides this file system's tools",
+        ));
     }
-    host.require_unused(&args.dev)?;
+    host.require_device_unused(&args.dev)?;
     // Wipe first: old file system or partition table signatures at other offsets would survive and
     // conflict with the new one.
-    let mut steps: Vec<Command> =
+    let mut commands: Vec<Command> =
         (!signatures.is_empty()).then(|| wipe_command(&args.dev)).into_iter().collect();
-    steps.push(command);
+    commands.push(command);
     if current == Value::str(kind) {
         // `force` recreates the file system even if the type already matches.
         let change = Change::new(Action::Update, setting.kind, setting.name);
-        host.record(change.field(setting.field, current, format!("{kind} (made anew, and empty)")));
-        host.run_unrecorded(&steps)?;
+        host.record_change(change.field(
+            setting.field,
+            current,
+            format!("{kind} (made anew, and empty)"),
+        ));
+        host.run_unrecorded(&commands)?;
         uuid::record_planned_uuid(&args.dev, effective_uuid(args, kind), host);
         return Ok(Outcome::new());
     }
-    host.converge_setting(setting, &Value::str(kind), observe, |_| steps)?;
-    host.plan_signatures(&args.dev, &[kind]);
+    host.converge_setting(setting, &Value::str(kind), observe, |_| commands)?;
+    host.set_planned_signatures(&args.dev, &[kind]);
     uuid::record_planned_uuid(&args.dev, effective_uuid(args, kind), host);
     Ok(Outcome::new())
 }
@@ -152,25 +159,25 @@ fn ensure_absent(
     host: &mut Host,
 ) -> Result<Outcome, ModuleError> {
     let observe = |host: &mut Host| {
-        let signatures = host.signatures(&args.dev)?;
-        Ok(if signatures.iter().all(|kind| is_table(kind)) {
+        let signatures = host.device_signatures(&args.dev)?;
+        Ok(if signatures.iter().all(|kind| is_partition_table(kind)) {
             Value::Null
         } else {
             probe_device(&args.dev, host)?
         })
     };
-    if host.setting(setting, observe)? == Value::Null {
+    if host.read_setting(setting, observe)? == Value::Null {
         return Ok(Outcome::new());
     }
-    host.require_unused(&args.dev)?;
-    let signatures = host.signatures(&args.dev)?;
+    host.require_device_unused(&args.dev)?;
+    let signatures = host.device_signatures(&args.dev)?;
     let (tables, filesystems): (Vec<String>, Vec<String>) =
-        signatures.into_iter().partition(|kind| is_table(kind));
+        signatures.into_iter().partition(|kind| is_partition_table(kind));
     let build_commands = |_: &Value| {
         vec![Command::new(["wipefs", "--all", "--types", &filesystems.join(","), "--", &args.dev])]
     };
     host.converge_setting(setting, &Value::Null, observe, build_commands)?;
-    host.plan_signatures(&args.dev, &tables.iter().map(String::as_str).collect::<Vec<_>>());
+    host.set_planned_signatures(&args.dev, &tables.iter().map(String::as_str).collect::<Vec<_>>());
     Ok(Outcome::new())
 }
 
@@ -178,19 +185,20 @@ fn ensure_absent(
 /// several or none is a file system, or null if it is blank. A boot sector next to a file system
 /// looks like a partition table and is ignored.
 fn probe_device(device: &str, host: &mut Host) -> Result<Value, ModuleError> {
-    let signatures = host.signatures(device)?;
-    let filesystems: Vec<&String> = signatures.iter().filter(|kind| !is_table(kind)).collect();
+    let signatures = host.device_signatures(device)?;
+    let filesystems: Vec<&String> =
+        signatures.iter().filter(|kind| !is_partition_table(kind)).collect();
     Ok(match (filesystems.as_slice(), signatures.is_empty()) {
         (_, true) => Value::Null,
         ([fstype], _) => Value::str(*fstype),
-        _ => Value::from(described(&signatures)),
+        _ => Value::from(describe_signatures(&signatures)),
     })
 }
 
 /// Builds the `mkfs`, `mkswap` or `pvcreate` command for the type `kind`; `replace` adds its force
 /// flag.
 fn mkfs_command(args: &Args, kind: &str, replace: bool) -> Result<Command, ModuleError> {
-    let (program, force, uuid): (&[&str], &str, &str) = match kind {
+    let (program, force_flag, uuid_flag): (&[&str], &str, &str) = match kind {
         "ext2" | "ext3" | "ext4" | "ext4dev" => (&["mkfs", "-t", kind], "-F", "-U"),
         "xfs" => (&["mkfs.xfs"], "-f", "-m uuid="),
         "btrfs" => (&["mkfs.btrfs"], "-f", "-U"),
@@ -210,14 +218,16 @@ fn mkfs_command(args: &Args, kind: &str, replace: bool) -> Result<Command, Modul
         }
     };
     let mut argv: Vec<String> = program.iter().map(|w| w.to_string()).collect();
-    argv.extend((replace || kind.starts_with("ext") || kind == "gfs2").then(|| force.to_string()));
+    argv.extend(
+        (replace || kind.starts_with("ext") || kind == "gfs2").then(|| force_flag.to_string()),
+    );
     // A new file system gets a random UUID anyway, and only mke2fs accepts keywords such as
     // `random`.
-    if let Some(id) =
-        effective_uuid(args, kind).filter(|id| kind.starts_with("ext") || !uuid::is_generated(id))
+    if let Some(id) = effective_uuid(args, kind)
+        .filter(|id| kind.starts_with("ext") || !uuid::requests_new_uuid(id))
     {
         argv.extend((kind == "LVM2_member").then(|| "--norestorefile".to_string()));
-        match uuid {
+        match uuid_flag {
             "" => {
                 return Err(ModuleError::failed(format!(
                     "a file system of type {kind} takes no uuid"
@@ -237,8 +247,8 @@ fn mkfs_command(args: &Args, kind: &str, replace: bool) -> Result<Command, Modul
 /// Adds the lock table to a `mkfs.gfs2` command, before the device, unless it has one.
 fn add_lock_table(command: &mut Command, table: &str) {
     if !command.argv.iter().any(|word| word.starts_with("-t")) {
-        let device = command.argv.len().saturating_sub(1);
-        command.argv.splice(device..device, ["-t".to_owned(), table.to_owned()]);
+        let device_index = command.argv.len().saturating_sub(1);
+        command.argv.splice(device_index..device_index, ["-t".to_owned(), table.to_owned()]);
     }
 }
 
@@ -251,8 +261,8 @@ fn device_size_bytes(device: &str, host: &mut Host) -> Result<i64, ModuleError> 
     }
     let output = host
         .query(&Command::new(["blockdev", "--getsize64", device]))?
-        .require("cannot determine the device's size")?
-        .text();
+        .require_success("cannot determine the device's size")?
+        .stdout_text();
     output.trim().parse().map_err(|_| {
         ModuleError::failed(format!(
             "blockdev returned {:?} as the size of {device}",
@@ -269,23 +279,27 @@ fn grow(args: &Args, kind: &str, host: &mut Host) -> Result<(), ModuleError> {
     };
     match kind {
         "ext2" | "ext3" | "ext4" => {
-            let device = device_size_bytes(&args.dev, host)?;
+            let device_bytes = device_size_bytes(&args.dev, host)?;
             let observe = |host: &mut Host| {
-                let text = host.query(&Command::new(["dumpe2fs", "-h", &args.dev]))?.text();
+                let text = host.query(&Command::new(["dumpe2fs", "-h", &args.dev]))?.stdout_text();
                 let (blocks, size) = (
                     number(&text, "Block count:").unwrap_or(0),
                     number(&text, "Block size:").unwrap_or(1),
                 );
                 // A remainder of less than one block is unusable.
-                Ok(Value::from(if device - blocks * size < size { device } else { blocks * size }))
+                Ok(Value::from(if device_bytes - blocks * size < size {
+                    device_bytes
+                } else {
+                    blocks * size
+                }))
             };
             let build_commands = |_: &Value| vec![Command::new(["resize2fs", &args.dev])];
-            host.converge_setting(setting, &Value::from(device), observe, build_commands)
+            host.converge_setting(setting, &Value::from(device_bytes), observe, build_commands)
                 .map(|_| ())
         }
         "LVM2_member" => host
-            .execute(&Command::new(["pvresize", &args.dev]).whole())?
-            .map(|o| o.require("pvresize failed"))
+            .run_and_record(&Command::new(["pvresize", &args.dev]).uninterruptible())?
+            .map(|o| o.require_success("pvresize failed"))
             .transpose()
             .map(|_| ()),
         _ => {
@@ -303,7 +317,7 @@ mod tests {
 
     #[test]
     fn an_image_is_as_large_as_its_file() {
-        let mut bench = contract::test_support::Bench::new();
+        let mut bench = contract::test_support::ModuleHarness::new();
         bench.write("image", [0; 2048]);
         let path = bench.path("image").display().to_string();
         assert_eq!(device_size_bytes(&path, &mut bench.host).unwrap(), 2048);
@@ -312,7 +326,7 @@ mod tests {
 
     #[test]
     fn image_is_overwritten_only_with_force() {
-        let mut bench = contract::test_support::Bench::new();
+        let mut bench = contract::test_support::ModuleHarness::new();
         if !["mkfs.ext4", "wipefs", "mkswap"].iter().all(|program| bench.host.has_program(program))
         {
             return;
@@ -324,7 +338,7 @@ mod tests {
         bench.write("disk", &disk);
         let given = |fstype: &str, force: bool| json!({"dev": "/scratch/disk", "fstype": fstype, "force": force});
         let planned = bench.run(false, &MODULE, given("ext4", false)).result;
-        let message = bench.failure(&MODULE, given("ext4", false));
+        let message = bench.expect_failure(&MODULE, given("ext4", false));
         assert!(planned.is_err() && message.contains("a table of partitions (dos)"), "{message}");
         assert!(
             bench
@@ -336,7 +350,7 @@ mod tests {
         let (_, changes) = bench.apply(&MODULE, given("swap", true));
         assert_eq!(changes[0].fields[0].before.to_string(), "a table of partitions (dos)");
         bench.assert_converges(&MODULE, given("swap", false));
-        let message = bench.failure(&MODULE, given("ext4", false));
+        let message = bench.expect_failure(&MODULE, given("ext4", false));
         assert!(
             message.ends_with("is already used as swap, use force=true to overwrite"),
             "{message}"
@@ -349,12 +363,12 @@ mod tests {
     #[test]
     fn the_label_of_gfs2_is_its_lock_table() {
         for (opts, expected) in [("-j 2", "-O -j 2 -t web:data /"), ("-t a:b", "-O -t a:b /")] {
-            let mut bench = contract::test_support::Bench::new();
+            let mut bench = contract::test_support::ModuleHarness::new();
             if !bench.host.has_program("wipefs") {
                 return;
             }
             bench.write("disk", vec![0; 1 << 20]);
-            bench.program("mkfs.gfs2", "#!/bin/sh\necho \"$@\" >\"$0.said\"\n");
+            bench.install_program("mkfs.gfs2", "#!/bin/sh\necho \"$@\" >\"$0.said\"\n");
             let args = json!({"dev": "/scratch/disk", "fstype": "gfs2", "label": "web:data", "opts": opts});
             bench.run(true, &MODULE, args);
             let output = bench.read("mkfs.gfs2.said").unwrap();
@@ -368,7 +382,7 @@ mod tests {
             let args =
                 Args::parse("filesystem", Value::from_json(&json).as_map().unwrap()).unwrap();
             mkfs_command(&args, kind, replace)
-                .map(|c| c.line())
+                .map(|c| c.command_line())
                 .unwrap_or_else(|_| "refused".into())
         };
         assert_eq!(
@@ -385,7 +399,7 @@ mod tests {
 
     #[test]
     fn an_existing_file_system_gets_the_uuid() {
-        let mut bench = contract::test_support::Bench::new();
+        let mut bench = contract::test_support::ModuleHarness::new();
         if !["mkfs.ext4", "tune2fs", "blkid", "wipefs", "mkswap", "swaplabel"]
             .iter()
             .all(|program| bench.host.has_program(program))

@@ -2,8 +2,8 @@
 
 use contract::{arguments, module};
 use host::Host;
-use host::files::{Desired, Entry};
-use host::system::mounts::Line;
+use host::files::{DesiredPath, Entry};
+use host::system::mounts::FstabEntry;
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::{Path, PathBuf};
@@ -114,7 +114,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             if host.files().list(&dir).ok().flatten().is_some_and(|names| names.is_empty()) {
                 host.files().converge(
                     &dir,
-                    &Desired { entry: Some(Entry::Absent), ..Desired::default() },
+                    &DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() },
                 )?;
             }
         }
@@ -123,13 +123,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Builds the fstab entry from the task's arguments, adding `noauto` if `boot` is false.
-fn fstab_entry(args: &Args) -> Line {
+fn fstab_entry(args: &Args) -> FstabEntry {
     let mut options =
         args.opts.clone().filter(|o| !o.is_empty()).unwrap_or_else(|| "defaults".into());
     if !args.boot && !options.split(',').any(|o| o == "noauto") {
         options.push_str(",noauto");
     }
-    Line {
+    FstabEntry {
         source: args.src.clone().unwrap_or_else(|| "none".into()),
         path: if args.path.len() > 1 {
             args.path.trim_end_matches('/').to_string()
@@ -143,7 +143,7 @@ fn fstab_entry(args: &Args) -> Line {
     }
 }
 
-fn outcome(args: &Args, line: &Line, backup: Option<PathBuf>, host: &Host) -> Outcome {
+fn outcome(args: &Args, line: &FstabEntry, backup: Option<PathBuf>, host: &Host) -> Outcome {
     let outcome = args
         .fstype
         .iter()
@@ -159,5 +159,6 @@ fn outcome(args: &Args, line: &Line, backup: Option<PathBuf>, host: &Host) -> Ou
         .with("passno", args.passno.as_str())
         .with("boot", if args.boot { "yes" } else { "no" })
         .with("fstab", args.fstab.as_deref().unwrap_or("/etc/fstab"));
-    outcome.with("backup_file", backup.map_or_else(|| "".into(), |copy| host.copy_name(&copy)))
+    outcome
+        .with("backup_file", backup.map_or_else(|| "".into(), |copy| host.backup_file_value(&copy)))
 }

@@ -2,7 +2,7 @@
 
 use crate::storage::lvm::canonical_device;
 use contract::{arguments, module};
-use host::system::devices::{described, is_table};
+use host::system::devices::{describe_signatures, is_partition_table};
 use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
@@ -85,8 +85,8 @@ const END_TOLERANCE_BYTES: u64 = (1 << 20) + (64 << 10);
 struct Disk {
     path: String,
     size: f64,
-    logical: i64,
-    physical: i64,
+    logical_block_size: i64,
+    physical_block_size: i64,
     table: Option<String>,
     model: String,
     partitions: Vec<Partition>,
@@ -111,7 +111,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         )));
     }
     if !host.has_program("parted") {
-        return Err(host.missing_program("parted", "install the package `parted`"));
+        return Err(host.missing_program_error("parted", "install the package `parted`"));
     }
     // Only check that the device exists. parted should report the disk under the name that the task
     // uses.
@@ -119,21 +119,21 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut script = Vec::new();
     if let Some(number) = args.number.filter(|_| args.state == State::Absent) {
         if let Some(partition) = partition_device(&args.device, number, host) {
-            host.require_unused(&partition)?;
+            host.require_device_unused(&partition)?;
         }
-        let words = vec!["rm".to_string(), number.to_string()];
-        converge_partition(args, number, &Value::Null, &words, false, &mut script, host)?;
+        let operation = vec!["rm".to_string(), number.to_string()];
+        converge_partition(args, number, &Value::Null, &operation, false, &mut script, host)?;
     } else if let Some(number) = args.number.filter(|_| args.state == State::Present) {
         ensure_present(args, number, &mut script, host)?;
     }
     let unit = args.unit.word();
     let (disk, partitions) = Disk::read(&args.device, unit, host)?.to_return_values(unit);
-    let printed = Value::str(format!("unit {} print", unit.to_lowercase()));
+    let print_script = Value::str(format!("unit {} print", unit.to_lowercase()));
     // The documented return value is `partition_info`, but playbooks use the top-level keys.
     let info = Value::map([
         ("disk", disk.clone()),
         ("partitions", partitions.clone()),
-        ("script", printed),
+        ("script", print_script),
     ]);
     Ok(Outcome::new()
         .with("disk", disk)
@@ -160,36 +160,36 @@ fn ensure_present(
     }
     let table = Setting { kind: "partition table", name: &args.device, field: "label" };
     let observe = |host: &mut Host| Ok(Disk::read(&args.device, "B", host)?.table.into());
-    let words = vec!["mklabel".to_string(), args.label.word().to_string()];
-    if host.setting(table, observe)? != Value::str(args.label.word()) {
+    let operation = vec!["mklabel".to_string(), args.label.word().to_string()];
+    if host.read_setting(table, observe)? != Value::str(args.label.word()) {
         check_table_replacement(args, host)?;
     }
     let converged =
         host.converge_setting(table, &Value::str(args.label.word()), observe, |_| {
-            vec![command(args, &words)]
+            vec![parted_command(args, &operation)]
         })?;
     if converged.differed {
-        host.plan_signatures(
+        host.set_planned_signatures(
             &args.device,
             &[if args.label == Label::Msdos { "dos" } else { args.label.word() }],
         );
-        script.push(words.join(" "));
+        script.push(operation.join(" "));
     }
     let supports_names = matches!(args.label, Label::Gpt | Label::Mac);
-    let mut words = vec!["mkpart".to_string()];
-    words.push(match (&args.name, args.label) {
+    let mut operation = vec!["mkpart".to_string()];
+    operation.push(match (&args.name, args.label) {
         (Some(name), _) if supports_names => quote_name(name),
         _ if matches!(args.label, Label::Sun) => String::new(),
         _ => args.part_type.word().to_string(),
     });
-    words.extend(args.fs_type.clone());
-    words.extend([args.part_start.clone(), args.part_end.clone()]);
-    words.retain(|word| !word.is_empty());
+    operation.extend(args.fs_type.clone());
+    operation.extend([args.part_start.clone(), args.part_end.clone()]);
+    operation.retain(|word| !word.is_empty());
     let created = converge_partition(
         args,
         number,
         &Value::str("present"),
-        &words,
+        &operation,
         converged.differed,
         script,
         host,
@@ -216,15 +216,15 @@ fn ensure_present(
                 if end.abs_diff(wanted) <= END_TOLERANCE_BYTES { wanted } else { end } as i64
             ))
         };
-        let words = vec!["resizepart".to_string(), number.to_string(), args.part_end.clone()];
+        let operation = vec!["resizepart".to_string(), number.to_string(), args.part_end.clone()];
         let setting = Setting { kind: "partition", name: &name, field: "end" };
         if host
             .converge_setting(setting, &Value::from(wanted as i64), observe, |_| {
-                vec![command(args, &words)]
+                vec![parted_command(args, &operation)]
             })?
             .differed
         {
-            script.push(words.join(" "));
+            script.push(operation.join(" "));
         }
     }
     if let Some(wanted) = args.name.as_ref().filter(|_| supports_names) {
@@ -232,15 +232,15 @@ fn ensure_present(
             true => Ok(Value::str(wanted)),
             false => Ok(read_partition(host)?.map_or(Value::Null, |part| Value::from(part.name))),
         };
-        let words = vec!["name".to_string(), number.to_string(), quote_name(wanted)];
+        let operation = vec!["name".to_string(), number.to_string(), quote_name(wanted)];
         let setting = Setting { kind: "partition", name: &name, field: "name" };
         if host
             .converge_setting(setting, &Value::str(wanted), observe, |_| {
-                vec![command(args, &words)]
+                vec![parted_command(args, &operation)]
             })?
             .differed
         {
-            script.push(words.join(" "));
+            script.push(operation.join(" "));
         }
     }
     if let Some(flags) = &args.flags {
@@ -252,22 +252,22 @@ fn ensure_present(
 /// Checks that a new partition table may be written: fails if the disk is in use, or not empty
 /// without `force`. Records what will be lost as changes.
 fn check_table_replacement(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
-    host.require_unused(&args.device)?;
+    host.require_device_unused(&args.device)?;
     let mut disk = Disk::read(&args.device, "B", host)?;
     if disk.table.as_deref() == Some("loop") {
         // parted reports a file system on the whole disk as a partition.
         disk.partitions.clear();
     }
-    let found = host.signatures(&args.device)?;
-    if found.iter().all(|kind| is_table(kind)) && disk.partitions.is_empty() {
+    let signatures = host.device_signatures(&args.device)?;
+    if signatures.iter().all(|kind| is_partition_table(kind)) && disk.partitions.is_empty() {
         return Ok(());
     }
     if !args.force {
         let contents = match disk.partitions.len() {
-            0 => described(&found),
+            0 => describe_signatures(&signatures),
             count => format!(
                 "{} with {count} partition{}",
-                described(&found),
+                describe_signatures(&signatures),
                 if count == 1 { "" } else { "s" }
             ),
         };
@@ -283,16 +283,16 @@ fn check_table_replacement(args: &Args, host: &mut Host) -> Result<(), ModuleErr
     }
     for part in &disk.partitions {
         let name = format!("{} {}", args.device, part.number);
-        host.record(Change::new(Action::Delete, "partition", name).field(
+        host.record_change(Change::new(Action::Delete, "partition", name).field(
             "state",
             "present",
             Value::Null,
         ));
     }
-    if !found.iter().all(|kind| is_table(kind)) {
-        host.record(Change::new(Action::Update, "device", args.device.as_str()).field(
+    if !signatures.iter().all(|kind| is_partition_table(kind)) {
+        host.record_change(Change::new(Action::Update, "device", args.device.as_str()).field(
             "holds",
-            described(&found),
+            describe_signatures(&signatures),
             "a table of partitions",
         ));
     }
@@ -352,7 +352,7 @@ fn set_flags(
         flags_to_clear
             .chain(flags_to_set)
             .map(|(flag, state)| {
-                command(
+                parted_command(
                     args,
                     &["set".to_string(), number.to_string(), flag.clone(), state.to_string()],
                 )
@@ -376,7 +376,7 @@ fn converge_partition(
     args: &Args,
     number: u64,
     wanted: &Value,
-    words: &[String],
+    operation: &[String],
     is_table_new: bool,
     script: &mut Vec<String>,
     host: &mut Host,
@@ -395,10 +395,11 @@ fn converge_partition(
     };
     let setting =
         Setting { kind: "partition", name: &format!("{} {number}", args.device), field: "state" };
-    let differed =
-        host.converge_setting(setting, wanted, observe, |_| vec![command(args, words)])?.differed;
+    let differed = host
+        .converge_setting(setting, wanted, observe, |_| vec![parted_command(args, operation)])?
+        .differed;
     if differed {
-        script.push(words.join(" "));
+        script.push(operation.join(" "));
     }
     Ok(differed)
 }
@@ -408,13 +409,13 @@ fn quote_name(name: &str) -> String {
     format!("\"{name}\"")
 }
 
-fn command(args: &Args, words: &[String]) -> Command {
+fn parted_command(args: &Args, operation: &[String]) -> Command {
     let mut argv = vec!["parted", "-s", "-m"];
     if args.align != Align::Undefined {
         argv.extend(["-a", args.align.word()]);
     }
     argv.extend([args.device.as_str(), "--", "unit", args.unit.word()]);
-    let words = argv.into_iter().map(str::to_string).chain(words.iter().cloned());
+    let words = argv.into_iter().map(str::to_string).chain(operation.iter().cloned());
     Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(words) }
 }
 
@@ -455,10 +456,10 @@ impl Disk {
             ..Command::new(argv)
         })?;
         // For a disk without a table, parted prints the disk but also exits with an error.
-        match Disk::parse(&output.text()) {
+        match Disk::parse(&output.stdout_text()) {
             Some(disk) => Ok(disk),
             None => Err(output
-                .require(&format!("parted cannot read {device}"))
+                .require_success(&format!("parted cannot read {device}"))
                 .err()
                 .unwrap_or_else(|| {
                     ModuleError::failed(format!("parted returned no information about {device}"))
@@ -498,8 +499,8 @@ impl Disk {
         Some(Disk {
             path: path.to_string(),
             size: number(size),
-            logical: logical.parse().unwrap_or(512),
-            physical: physical.parse().unwrap_or(512),
+            logical_block_size: logical.parse().unwrap_or(512),
+            physical_block_size: physical.parse().unwrap_or(512),
             table: Some(table.to_string()).filter(|table| table != "unknown"),
             model: rest.split(':').next().unwrap_or_default().to_string(),
             partitions: lines[at + 2..].iter().filter_map(partition).collect(),
@@ -515,8 +516,8 @@ impl Disk {
             ("unit", Value::str(&unit)),
             ("table", Value::str(self.table.as_deref().unwrap_or("unknown"))),
             ("model", Value::str(&self.model)),
-            ("logical_block", self.logical.into()),
-            ("physical_block", self.physical.into()),
+            ("logical_block", self.logical_block_size.into()),
+            ("physical_block", self.physical_block_size.into()),
         ]);
         let partitions = self.partitions.iter().map(|part| {
             Value::map([

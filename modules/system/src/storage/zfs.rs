@@ -43,7 +43,9 @@ type Properties = BTreeMap<String, String>;
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("zfs") {
-        return Err(host.missing_program("zfs", "install the package `zfsutils-linux` or `zfs`"));
+        return Err(
+            host.missing_program_error("zfs", "install the package `zfsutils-linux` or `zfs`")
+        );
     }
     let name = args.name.as_str();
     if name.starts_with('-') {
@@ -60,10 +62,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         if existing.is_some() {
             let mut change =
                 Change::new(Action::Delete, KIND, name).field("state", "present", Value::Null);
-            let all = host
+            let listing = host
                 .query(&Command::new(["zfs", "list", "-H", "-r", "-t", "all", "-o", "name", name]))?
-                .text();
-            let descendants: Vec<&str> = all.lines().filter(|other| *other != name).collect();
+                .stdout_text();
+            let descendants: Vec<&str> = listing.lines().filter(|other| *other != name).collect();
             if !descendants.is_empty() {
                 change = change.field("below", descendants.join("\n"), Value::Null);
             }
@@ -81,7 +83,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let differs = |existing: &Properties, key: &String, value: &String| {
         existing.get(key).map(|actual| normalize_value(actual)) != Some(normalize_value(value))
     };
-    let steps = match &existing {
+    let commands = match &existing {
         None => vec![create_command(args, &wanted)],
         Some(existing) => {
             let differing = wanted.iter().filter(|(key, value)| differs(existing, key, value));
@@ -97,7 +99,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .collect()
         }
     };
-    if steps.is_empty() {
+    if commands.is_empty() {
         return Ok(outcome);
     }
     let mut change =
@@ -113,7 +115,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let properties_after =
         Value::map(before.iter().chain(&wanted).map(|(key, value)| (key, Value::str(value))));
     host.perform_change(change, properties_after, |host| {
-        host.run_unrecorded(&steps)?;
+        host.run_unrecorded(&commands)?;
         let current = read_properties(name, host)?.unwrap_or_default();
         match wanted.iter().find(|(key, value)| differs(&current, key, value)) {
             None => Ok(()),
@@ -143,8 +145,8 @@ fn mount_point(
     wanted: &Properties,
     host: &mut Host,
 ) -> Result<Option<String>, ModuleError> {
-    if let Some(given) = wanted.get("mountpoint") {
-        return Ok(Some(given.clone()).filter(|given| given.starts_with('/')));
+    if let Some(mountpoint) = wanted.get("mountpoint") {
+        return Ok(Some(mountpoint.clone()).filter(|given| given.starts_with('/')));
     }
     let Some((parent, leaf_name)) = name.rsplit_once('/') else {
         return Ok(Some(format!("/{name}")));
@@ -162,16 +164,16 @@ fn read_properties(name: &str, host: &mut Host) -> Result<Option<Properties>, Mo
     let output =
         host.query(&Command::new(["zfs", "get", "-H", "-p", "-o", "property,value", "all", name]))?;
     if !output.success() {
-        let missing = output.errors().contains("does not exist");
+        let missing = output.stderr_text().contains("does not exist");
         return if missing {
             Ok(None)
         } else {
-            output.require(&format!("cannot inspect {name}")).map(|_| None)
+            output.require_success(&format!("cannot inspect {name}")).map(|_| None)
         };
     }
     Ok(Some(
         output
-            .text()
+            .stdout_text()
             .lines()
             .filter_map(|line| line.split_once('\t'))
             .map(|(key, value)| (key.into(), value.into()))
@@ -227,7 +229,7 @@ fn normalize_value(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     #[test]
@@ -257,8 +259,8 @@ esac
 
     #[test]
     fn datasets_are_created_changed_and_removed() {
-        let mut bench = Bench::new();
-        bench.program("bin/zfs", ZFS);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("bin/zfs", ZFS);
         for (given, fields) in [
             (json!({"state": "present", "extra_zfs_properties": {"quota": "10M"}}), "state quota"),
             (
@@ -272,10 +274,10 @@ esac
             let args = Value::from_json(&given);
             let changes = [false, true, true].map(|live| {
                 let environment = bench.environment.clone();
-                bench.host.begin(live, environment);
+                bench.host.begin_module_run(live, environment);
                 (MODULE.converge)(args.as_map().unwrap(), &mut bench.host).expect("it works");
-                let changes = bench.host.finish();
-                bench.host.forget();
+                let changes = bench.host.finish_module_run();
+                bench.host.clear_overlay();
                 changes
                     .iter()
                     .flat_map(|change| &change.fields)
@@ -289,13 +291,13 @@ esac
 
     #[test]
     fn plan_includes_the_mount_point_of_a_new_dataset() {
-        let mut bench = Bench::new();
-        bench.program("bin/zfs", ZFS);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("bin/zfs", ZFS);
         let place = bench.path("data");
         let args = json!({"name": "tank/a", "state": "present", "extra_zfs_properties": {"mountpoint": place}});
         bench.run(false, &MODULE, args).result.expect("planned");
         assert!(bench.host.files().stat(&place).expect("known").is_some());
-        let mount_point = |bench: &mut Bench, name: &str| {
+        let mount_point = |bench: &mut ModuleHarness, name: &str| {
             mount_point(name, &Properties::default(), &mut bench.host).expect("known")
         };
         assert_eq!(mount_point(&mut bench, "tank").as_deref(), Some("/tank"));
@@ -309,7 +311,7 @@ esac
         let args =
             <Args as protocol::arguments::Arguments>::parse("zfs", args.as_map().unwrap()).unwrap();
         assert_eq!(
-            create_command(&args, &Properties::default()).line(),
+            create_command(&args, &Properties::default()).command_line(),
             "zfs clone -p tank/a@1 tank/b"
         );
     }

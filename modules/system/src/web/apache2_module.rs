@@ -42,7 +42,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let name = args.name.as_str();
     let program = if args.state == State::Present { "a2enmod" } else { "a2dismod" };
     if !host.has_program(program) {
-        return Err(host.missing_program(program, "install the package `apache2`"));
+        return Err(host.missing_program_error(program, "install the package `apache2`"));
     }
     let available = Path::new("/etc/apache2/mods-available");
     let is_debian = host.files().stat_followed(available)?.is_some();
@@ -78,13 +78,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if converged.differed && host.is_live() {
         check_config(args, host)?;
     }
-    let word = if args.state == State::Present { "enabled" } else { "disabled" };
-    Ok(Outcome::new().with("result", format!("Module {name} {word}")))
+    let state_name = if args.state == State::Present { "enabled" } else { "disabled" };
+    Ok(Outcome::new().with("result", format!("Module {name} {state_name}")))
 }
 
 /// Runs Apache's configuration check.
 fn check_config(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
-    if host.is_guessing() {
+    if host.allows_assumptions() {
         // The plan has yet to install Apache.
         return Ok(());
     }
@@ -97,7 +97,7 @@ fn check_config(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
     if output.success() {
         return Ok(());
     }
-    let stderr = output.errors().trim().to_string();
+    let stderr = output.stderr_text().trim().to_string();
     // Apache's error code for a missing MPM.
     let lacks_mpm = stderr.contains("AH00534");
     match args.ignore_configcheck {
@@ -117,19 +117,22 @@ fn check_config(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     #[test]
     fn a_configuration_that_apache_refuses() {
-        let mut bench = Bench::new();
-        bench.program(
+        let mut bench = ModuleHarness::new();
+        bench.install_program(
             "a2enmod",
             "#!/bin/sh\n[ \"$1\" = -q ] && exec test -e \"$0.done\"\ntouch \"$0.done\"\n",
         );
-        bench.program("apache2ctl", "#!/bin/sh\necho 'AH00534: No MPM loaded.' >&2\nexit 1\n");
+        bench.install_program(
+            "apache2ctl",
+            "#!/bin/sh\necho 'AH00534: No MPM loaded.' >&2\nexit 1\n",
+        );
         let mut args = json!({"name": "mpm_event", "identifier": "mpm_event_module"});
-        assert!(bench.failure(&MODULE, args.clone()).contains("AH00534"));
+        assert!(bench.expect_failure(&MODULE, args.clone()).contains("AH00534"));
         args["ignore_configcheck"] = json!(true);
         bench.apply(&MODULE, args.clone());
         assert!(bench.host.take_warnings().concat().contains("No MPM module loaded"));

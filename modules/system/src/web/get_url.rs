@@ -1,9 +1,9 @@
 //! The `get_url` module: downloads a file to the host.
 
 use host::Host;
-use host::clients::http::{Request, Response, without_password};
-use host::files::{Content, Desired, FileKind};
-use host::formats::calendar::civil;
+use host::clients::http::{Request, Response, without_credentials};
+use host::files::{Content, DesiredPath, FileKind};
+use host::formats::calendar::civil_from_days;
 use host::formats::digest;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
@@ -79,7 +79,7 @@ pub(crate) const MAX_DOWNLOAD_TIME: Duration = Duration::from_secs(86_400);
 
 /// Builds a GET request for `url` with the task's options. The `timeout` argument limits the wait
 /// for the server (`patience`), not the whole download.
-fn request(args: &Args, url: &str) -> Request {
+fn build_request(args: &Args, url: &str) -> Request {
     let headers =
         args.headers.iter().flatten().map(|(name, value)| (name.to_string(), value.to_string()));
     Request {
@@ -108,7 +108,7 @@ fn request(args: &Args, url: &str) -> Request {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let started_at = Instant::now();
-    let wanted = Checksum::from_args(args, host)?;
+    let checksum = Checksum::from_args(args, host)?;
     let dest_is_directory = is_dest_directory(args, host)?;
     let existing = if dest_is_directory { None } else { host.files().stat_followed(&args.dest)? };
     if let Some(dir) = &args.tmp_dest
@@ -116,10 +116,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     {
         return Err(ModuleError::failed(format!("{} directory does not exist.", dir.display())));
     }
-    let outcome = Outcome::new().with("url", without_password(&args.url));
-    let mut http_request = request(args, &args.url);
+    let outcome = Outcome::new().with("url", without_credentials(&args.url));
+    let mut http_request = build_request(args, &args.url);
     if let (Some(stat), false) = (&existing, args.force) {
-        match &wanted {
+        match &checksum {
             Some(wanted)
                 if host.files().digest(&args.dest, &wanted.algorithm)?.as_deref()
                     == Some(&wanted.hex) =>
@@ -156,8 +156,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if response.status.is_some_and(|status| !(200..300).contains(&status)) {
         return Err(host.defer_failure_in_plan(http_status_error(args, &response)));
     }
-    if let Some(wanted) = &wanted {
-        wanted.require(&response.body, &args.url).map_err(|failure| host.defer_failure(failure))?;
+    if let Some(wanted) = &checksum {
+        wanted.verify(&response.body, &args.url).map_err(|failure| host.defer_failure(failure))?;
     }
     let dest =
         if dest_is_directory { args.dest.join(file_name(&response)) } else { args.dest.clone() };
@@ -177,7 +177,7 @@ fn plan_download(
     host.plan_unknown_file(
         &dest,
         args.desired(),
-        &format!("the answer of {}", without_password(&args.url)),
+        &format!("the answer of {}", without_credentials(&args.url)),
     )?;
     let unknown_fields =
         ["checksum_src", "md5sum", "size"].map(|name| (name, Value::unknown(name)));
@@ -189,7 +189,7 @@ fn plan_download(
 fn with_url_and_dest(error: ModuleError, args: &Args) -> ModuleError {
     match error {
         ModuleError::Failed(failure) => failure
-            .with("url", without_password(&args.url))
+            .with("url", without_credentials(&args.url))
             .with("dest", args.dest.display().to_string())
             .into(),
         unknown => unknown,
@@ -201,12 +201,12 @@ fn http_status_error(args: &Args, response: &Response) -> Failure {
     let status = response.status.unwrap_or_default();
     Failure::new(format!(
         "Request failed: {} answered {status} {}",
-        without_password(&args.url),
+        without_credentials(&args.url),
         response.reason
     ))
     .with("status_code", i64::from(status))
     .with("response", format!("HTTP Error {status}: {}", response.reason))
-    .with("url", without_password(&args.url))
+    .with("url", without_credentials(&args.url))
     .with("dest", args.dest.display().to_string())
 }
 
@@ -240,7 +240,7 @@ fn keep_existing_file(
     let outcome = outcome
         .with("dest", args.dest.display().to_string())
         .with("elapsed", started_at.elapsed().as_secs());
-    host.describe(&args.dest, outcome)
+    host.with_path_info(&args.dest, outcome)
 }
 
 /// Writes the response body to `dest` and adds status, checksums and file attributes to the result.
@@ -274,28 +274,28 @@ fn save_download(
         .with("elapsed", started_at.elapsed().as_secs());
     // Keep a symlink if its target already has this content; otherwise replace it with the file.
     let follow = before == digest::hex("sha1", &response.body);
-    let backup_path = host.edit(
+    let backup_path = host.write_file(
         &dest,
         Content::of(response.body),
-        Desired { follow, ..args.desired() },
+        DesiredPath { follow, ..args.desired() },
         args.backup,
         None,
     )?;
-    let outcome = host.with_copy(outcome, backup_path);
-    host.describe(&dest, outcome)
+    let outcome = host.with_backup_file(outcome, backup_path);
+    host.with_path_info(&dest, outcome)
 }
 
 /// Returns the file name from the `Content-Disposition` header, or else the last segment of the
 /// URL.
 pub(crate) fn file_name(response: &Response) -> String {
-    let given = response.header("content-disposition").and_then(|value| {
+    let header_name = response.header("content-disposition").and_then(|value| {
         let name = value.split(';').find_map(|part| {
             part.trim().strip_prefix("filename=").map(|n| n.trim_matches('"').to_string())
         })?;
         // Never let the server choose the directory.
         name.rsplit('/').next().map(str::to_string).filter(|name| !name.is_empty() && name != "..")
     });
-    given.unwrap_or_else(|| {
+    header_name.unwrap_or_else(|| {
         let path = response.url.split(['?', '#']).next().unwrap_or_default();
         let path = path.split_once("://").map_or(path, |(_, rest)| rest);
         match path.rsplit_once('/') {
@@ -349,12 +349,12 @@ impl Checksum {
                 return Checksum::parse(&format!("sha256:{}", args.sha256sum));
             }
         }
-        let Some((algorithm, list)) =
+        let Some((algorithm, checksum_url)) =
             args.checksum.split_once(':').filter(|(_, rest)| rest.contains("://"))
         else {
             return Checksum::parse(&args.checksum);
         };
-        let response = host.fetch(&request(args, list))?;
+        let response = host.fetch(&build_request(args, checksum_url))?;
         if response.status.is_some_and(|status| status != 200) {
             return Err(host.defer_failure(http_status_error(args, &response)));
         }
@@ -364,18 +364,18 @@ impl Checksum {
             Some(hex) => Checksum::parse(&format!("{algorithm}:{hex}")),
             None => Err(ModuleError::failed(format!(
                 "{} contains no checksum for {name:?}",
-                without_password(list)
+                without_credentials(checksum_url)
             ))),
         }
     }
 
     /// Fails unless the bytes have this digest. `source` names them in the error message.
-    pub(crate) fn require(&self, bytes: &[u8], what: &str) -> Result<(), Failure> {
-        let found = digest::hex(&self.algorithm, bytes).unwrap_or_default();
-        if found == self.hex {
+    pub(crate) fn verify(&self, bytes: &[u8], source: &str) -> Result<(), Failure> {
+        let actual = digest::hex(&self.algorithm, bytes).unwrap_or_default();
+        if actual == self.hex {
             return Ok(());
         }
-        Err(Failure::new(format!("The checksum for {} did not match {}; it was {found}.", without_password(what), self.hex))
+        Err(Failure::new(format!("The checksum for {} did not match {}; it was {actual}.", without_credentials(source), self.hex))
             .hint("either the file changed at its source, or the checksum in the task belongs to another version"))
     }
 }
@@ -410,7 +410,7 @@ pub(crate) fn http_date(seconds: f64) -> String {
         ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
     let seconds = seconds as i64;
     let (days, seconds_of_day) = (seconds.div_euclid(86_400), seconds.rem_euclid(86_400));
-    let (year, month, day) = civil(days);
+    let (year, month, day) = civil_from_days(days);
     let (hours, minutes, seconds) =
         (seconds_of_day / 3600, seconds_of_day / 60 % 60, seconds_of_day % 60);
     let (weekday, month) = (DAYS[days.rem_euclid(7) as usize], MONTHS[month as usize - 1]);
@@ -420,7 +420,7 @@ pub(crate) fn http_date(seconds: f64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, Server, returned};
+    use contract::test_support::{ModuleHarness, Server, return_value_text};
     use serde_json::json;
 
     #[test]
@@ -450,7 +450,7 @@ mod tests {
 
     #[test]
     fn legacy_checksum_argument_is_honoured() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("src", "x");
         let of = |sum: &str| json!({"url": "file:///scratch/src", "dest": "/scratch/f", "sha256sum": sum});
         bench.assert_converges(
@@ -461,7 +461,7 @@ mod tests {
         assert!(
             bench.host.take_warnings().iter().any(|text| text.contains("`sha256sum` was removed"))
         );
-        assert!(bench.failure(&MODULE, of(&"0".repeat(64))).contains("checksum"));
+        assert!(bench.expect_failure(&MODULE, of(&"0".repeat(64))).contains("checksum"));
     }
 
     #[test]
@@ -492,29 +492,29 @@ mod tests {
                 "982d9e3eb996f559e633f4d194def3761d909f5a3b647d1a851fead67c32c9d1  f.txt\n",
             ),
         ]);
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let url = format!("{}/f.txt", server.url);
         let (outcome, changes) =
             bench.assert_converges(&MODULE, json!({"url": url, "dest": "/scratch", "checksum": format!("sha256:{}/sums", server.url)}));
         assert_eq!((bench.read("f.txt").as_deref(), changes.len()), (Some("text"), 1));
         assert_eq!(
-            (returned(&outcome, "status_code"), returned(&outcome, "msg")),
+            (return_value_text(&outcome, "status_code"), return_value_text(&outcome, "msg")),
             ("200".into(), "OK (4 bytes)".into())
         );
         bench.assert_converges(&MODULE, json!({"url": url, "dest": "/scratch/g", "mode": "0600"}));
         let wrong = json!({"url": url, "dest": "/scratch/h", "checksum": format!("sha1:{}", "0".repeat(40))});
-        assert!(bench.failure(&MODULE, wrong).contains("did not match 0000"));
+        assert!(bench.expect_failure(&MODULE, wrong).contains("did not match 0000"));
         assert!(bench.read("h").is_none());
         assert!(
             bench
-                .failure(
+                .expect_failure(
                     &MODULE,
                     json!({"url": format!("{}/no", server.url), "dest": "/scratch/h"})
                 )
                 .contains("404")
         );
         let refused = json!({"url": "http://127.0.0.1:1/x", "dest": "/scratch/h"});
-        assert!(bench.failure(&MODULE, refused.clone()).starts_with("Request failed: "));
+        assert!(bench.expect_failure(&MODULE, refused.clone()).starts_with("Request failed: "));
         let planned = bench.run(false, &MODULE, refused);
         let content = planned.changes[0]
             .fields
@@ -526,6 +526,6 @@ mod tests {
             (true, Some("(known after apply)")),
             "it may answer by then"
         );
-        assert_eq!(returned(&outcome, "url"), url);
+        assert_eq!(return_value_text(&outcome, "url"), url);
     }
 }

@@ -2,7 +2,7 @@
 
 use contract::{arguments, module};
 use host::Host;
-use host::processes::wait::Polling;
+use host::processes::wait::PollSettings;
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -99,16 +99,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .with("state_after", Value::Null));
     }
     let before = Value::list(servers.iter().map(Server::to_value));
-    let (mut commands, mut answers) = (Vec::new(), Vec::new());
+    let (mut commands, mut replies) = (Vec::new(), Vec::new());
     for server in servers {
-        let line = converge_server(args, &server, host)?;
-        commands.extend(line.as_ref().map(|(line, _)| Value::str(line)));
-        answers.extend(line.map(|(_, answer)| Value::from(answer)));
+        let exchange = converge_server(args, &server, host)?;
+        commands.extend(exchange.as_ref().map(|(line, _)| Value::str(line)));
+        replies.extend(exchange.map(|(_, answer)| Value::from(answer)));
     }
     let after = Value::list(selected_servers(args, host)?.iter().map(Server::to_value));
     Ok(Outcome::new()
         .with("command", commands)
-        .with("output", answers)
+        .with("output", replies)
         .with("state_before", before)
         .with("state_after", after))
 }
@@ -128,7 +128,7 @@ fn send_command(args: &Args, line: &str, host: &mut Host) -> Result<String, Modu
 
 /// Returns the servers that the task selects, including the changes of earlier tasks in a plan.
 fn selected_servers(args: &Args, host: &mut Host) -> Result<Vec<Server>, ModuleError> {
-    let mut servers = parse(&send_command(args, "show stat", host)?);
+    let mut servers = parse_stats(&send_command(args, "show stat", host)?);
     servers.retain(|server| {
         let (backend, name) = server.name.split_once('/').unwrap_or_default();
         name == args.host && args.backend.as_ref().is_none_or(|wanted| wanted == backend)
@@ -143,15 +143,16 @@ fn selected_servers(args: &Args, host: &mut Host) -> Result<Vec<Server>, ModuleE
 }
 
 /// Parses the CSV output of `show stat`, whose first line names the columns.
-fn parse(text: &str) -> Vec<Server> {
+fn parse_stats(text: &str) -> Vec<Server> {
     let mut lines = text.lines();
-    let head: Vec<&str> =
+    let columns: Vec<&str> =
         lines.next().unwrap_or_default().trim_start_matches("# ").split(',').collect();
     let row = |line: &str| {
         let cells: Vec<&str> = line.split(',').collect();
         let cell = |name: &str| {
-            head.iter()
-                .position(|known| *known == name)
+            columns
+                .iter()
+                .position(|header| *header == name)
                 .and_then(|at| cells.get(at))
                 .map(|cell| (*cell).to_string())
         };
@@ -175,9 +176,10 @@ fn converge_server(
 ) -> Result<Option<(String, String)>, ModuleError> {
     let name = &server.name;
     let weight = match &args.weight {
-        Some(given) => {
-            Some(absolute_weight(given, &send_command(args, &format!("get weight {name}"), host)?)?)
-        }
+        Some(requested) => Some(absolute_weight(
+            requested,
+            &send_command(args, &format!("get weight {name}"), host)?,
+        )?),
         None => None,
     };
     let state_changes = server.state() != args.state;
@@ -191,11 +193,11 @@ fn converge_server(
         change = change.field("state", server.state().word(), args.state.word());
     }
     for check in checks.iter().filter(|_| !state_changes) {
-        let word = |on: bool| if on { "enabled" } else { "disabled" };
+        let state_name = |on: bool| if on { "enabled" } else { "disabled" };
         change = change.field(
             &format!("{check} checks"),
-            word(args.state != State::Enabled),
-            word(args.state == State::Enabled),
+            state_name(args.state != State::Enabled),
+            state_name(args.state == State::Enabled),
         );
     }
     if let Some(weight) = new_weight {
@@ -212,28 +214,36 @@ fn converge_server(
         ("weight", Value::str(weight.as_ref().unwrap_or(&server.weight))),
     ]);
     let line = state_commands(args, name, state_changes, &checks, new_weight.map(String::as_str));
-    let mut answer = String::new();
+    let mut reply = String::new();
     host.perform_change(change, planned, |host| {
         if args.drain && args.state == State::Disabled && state_changes {
             send_command(args, &format!("set server {name} state drain"), host)?;
-            wait(args, name, host, "still has sessions", |server| server.sessions == "0")?;
+            wait_for_server(args, name, host, "still has sessions", |server| {
+                server.sessions == "0"
+            })?;
         }
-        answer = send_command(args, &line, host)?.trim().to_string();
+        reply = send_command(args, &line, host)?.trim().to_string();
         let is_in_desired_state =
             |server: &Server| server.state() == args.state && !server.status.starts_with("DOWN");
         if args.wait || args.drain {
-            return wait(args, name, host, "is not in its new state", is_in_desired_state);
+            return wait_for_server(
+                args,
+                name,
+                host,
+                "is not in its new state",
+                is_in_desired_state,
+            );
         }
         match selected_servers(args, host)?.iter().find(|current| current.name == *name) {
             Some(current) if current.state() == args.state => Ok(()),
             _ => Err(Failure::new(format!(
-                "{name} did not become {}: HAProxy replied: {answer}",
+                "{name} did not become {}: HAProxy replied: {reply}",
                 args.state.word()
             ))
             .into()),
         }
     })?;
-    Ok(Some((line, answer)))
+    Ok(Some((line, reply)))
 }
 
 /// Returns which of the requested checks, `agent` and `health`, must be toggled: all if the
@@ -261,10 +271,10 @@ fn checks_to_toggle(
 /// Returns whether a server's check is enabled, from the output of `show servers state`. Returns
 /// `None` if the check is not configured.
 fn is_check_enabled(table: &str, name: &str, column: &str) -> Option<bool> {
-    let head: Vec<&str> =
+    let columns: Vec<&str> =
         table.lines().find_map(|line| line.strip_prefix("# "))?.split_whitespace().collect();
-    let at = |column: &str| head.iter().position(|known| *known == column);
-    let (backend, server, state) = (at("be_name")?, at("srv_name")?, at(column)?);
+    let index_of = |column: &str| columns.iter().position(|header| *header == column);
+    let (backend, server, state) = (index_of("be_name")?, index_of("srv_name")?, index_of(column)?);
     let mut rows = table.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
     let row = rows.find(|row| {
         name.split_once('/') == row.get(backend).copied().zip(row.get(server).copied())
@@ -284,22 +294,22 @@ fn state_commands(
     weight: Option<&str>,
 ) -> String {
     let verb = if args.state == State::Enabled { "enable" } else { "disable" };
-    let mut words: Vec<String> =
+    let mut commands: Vec<String> =
         checks.iter().map(|check| format!("{verb} {check} {name}")).collect();
     if state_changes && args.state == State::Drain {
-        words.push(format!("set server {name} state drain"));
+        commands.push(format!("set server {name} state drain"));
     } else if state_changes {
-        words.push(format!("{verb} server {name}"));
+        commands.push(format!("{verb} server {name}"));
         let ends_sessions = args.shutdown_sessions && args.state == State::Disabled && !args.drain;
-        words.extend(ends_sessions.then(|| format!("shutdown sessions server {name}")));
+        commands.extend(ends_sessions.then(|| format!("shutdown sessions server {name}")));
     }
-    words.extend(weight.map(|weight| format!("set weight {name} {weight}")));
-    words.join("; ")
+    commands.extend(weight.map(|weight| format!("set weight {name} {weight}")));
+    commands.join("; ")
 }
 
 /// Polls until `is_ready` holds for the server, for `wait_retries` times `wait_interval`; then
 /// fails with the message `timeout_message`.
-fn wait(
+fn wait_for_server(
     args: &Args,
     name: &str,
     host: &mut Host,
@@ -307,7 +317,7 @@ fn wait(
     is_ready: impl Fn(&Server) -> bool,
 ) -> Result<(), ModuleError> {
     let interval = Duration::from_secs(args.wait_interval);
-    let retry_policy = Polling {
+    let retry_policy = PollSettings {
         delay: Duration::ZERO,
         timeout: interval * u32::try_from(args.wait_retries).unwrap_or(u32::MAX),
         interval,
@@ -324,8 +334,8 @@ fn wait(
 
 /// Converts a weight given as a percentage into a number, by the initial weight in HAProxy's
 /// `reply`, such as `5 (initial 10)`. A plain number is returned as it is.
-fn absolute_weight(given: &str, reply: &str) -> Result<String, ModuleError> {
-    let Some(percent) = given.strip_suffix('%') else { return Ok(given.to_string()) };
+fn absolute_weight(weight: &str, reply: &str) -> Result<String, ModuleError> {
+    let Some(percent) = weight.strip_suffix('%') else { return Ok(weight.to_string()) };
     let initial = reply
         .split_once("(initial ")
         .and_then(|(_, rest)| rest.trim().trim_end_matches(')').parse::<u64>().ok());
@@ -336,7 +346,7 @@ fn absolute_weight(given: &str, reply: &str) -> Result<String, ModuleError> {
             reply.trim()
         ))),
         _ => Err(ModuleError::failed(format!(
-            "weight: `{given}` is not a percentage from 0% to 100%"
+            "weight: `{weight}` is not a percentage from 0% to 100%"
         ))),
     }
 }
@@ -348,7 +358,7 @@ mod tests {
     #[test]
     fn tables_are_parsed_by_header() {
         let text = "# pxname,svname,scur,status,weight,\nwww,web1,3,MAINT (via a/b),10,\nwww,BACKEND,0,UP,10,\n\n";
-        let servers = parse(text);
+        let servers = parse_stats(text);
         assert_eq!(
             (
                 servers.len(),

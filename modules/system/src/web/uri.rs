@@ -5,9 +5,9 @@ use crate::web::get_url::{MAX_DOWNLOAD_TIME, file_name, http_date};
 use base64::Engine;
 use host::Host;
 use host::clients::http;
-use host::clients::http::{Redirects, Request, Response, without_password};
+use host::clients::http::{RedirectPolicy, Request, Response, without_credentials};
 use host::files::content::large_content::LargeContent;
-use host::files::{Content, Desired, FileKind};
+use host::files::{Content, DesiredPath, FileKind};
 use host::formats::digest;
 use protocol::byte_text;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -122,13 +122,13 @@ module_with_added_arguments! {
 
 fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, ModuleError> {
     let started_at = Instant::now();
-    for (path, skip_if, word) in
+    for (path, skip_if, reason) in
         [(&args.creates, true, "exists"), (&args.removes, false, "does not exist")]
     {
         if let Some(path) = path
             && host.files().stat_followed(path)?.is_some() == skip_if
         {
-            let skip_message = format!("skipped, since '{}' {word}", path.display());
+            let skip_message = format!("skipped, since '{}' {reason}", path.display());
             let mut outcome = Outcome::new()
                 .with("stdout_lines", Value::list([Value::str(&skip_message)]))
                 .with("stdout", skip_message);
@@ -136,9 +136,9 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
             return Ok(outcome);
         }
     }
-    let mut http_request = request(args, host)?;
+    let mut http_request = build_request(args, host)?;
     if let Some(socket) = &added.unix_socket {
-        http_request.connections = Some(http::Connections::through_socket(socket.clone()));
+        http_request.connections = Some(http::ConnectionPool::through_socket(socket.clone()));
         http_request.use_proxy = false;
     }
     let response = match host.fetch(&http_request) {
@@ -146,7 +146,7 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
             let outcome = Outcome { returns: failure.returns, ..Outcome::new() };
             return Ok(outcome
                 .with("msg", failure.message)
-                .with("url", without_password(&args.url))
+                .with("url", without_credentials(&args.url))
                 .with("redirected", false));
         }
         response => response.map_err(|error| connection_failure(error, args))?,
@@ -185,7 +185,7 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
 /// Returns a hint with the requested URL, without its password, since the URL may point to a
 /// different host than the task's.
 fn url_hint(args: &Args) -> String {
-    format!("the URL was {}", without_password(&args.url))
+    format!("the URL was {}", without_credentials(&args.url))
 }
 
 /// Rewrites a connection failure as Ansible's "Status code was -1", adding `url` and `redirected`
@@ -199,7 +199,7 @@ fn connection_failure(error: ModuleError, args: &Args) -> ModuleError {
             let failure = if args.return_content { failure.with("content", "") } else { *failure };
             let failure =
                 if failure.hint.is_some() { failure } else { failure.hint(url_hint(args)) };
-            failure.with("url", without_password(&args.url)).with("redirected", false).into()
+            failure.with("url", without_credentials(&args.url)).with("redirected", false).into()
         }
         unknown => unknown,
     }
@@ -207,13 +207,13 @@ fn connection_failure(error: ModuleError, args: &Args) -> ModuleError {
 
 /// Builds the task's HTTP request. The `timeout` argument limits the wait for the server
 /// (`patience`), not the whole transfer.
-fn request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
+fn build_request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
     let mut headers: Vec<(String, String)> =
         args.headers.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
     let has_content_type =
         headers.iter().any(|(name, _)| name.eq_ignore_ascii_case("content-type"));
     let (body, content_type) = match (&args.blob, &args.src) {
-        (Some(blob), _) => (Some(host.content(blob)?.into_vec()), None),
+        (Some(blob), _) => (Some(host.fetch_content(blob)?.into_vec()), None),
         (None, Some(path)) => {
             let bytes = host.files().read(path)?.ok_or_else(|| {
                 ModuleError::failed(format!("Unable to open source file {}", path.display()))
@@ -245,10 +245,10 @@ fn request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
     let method = args.method.to_uppercase();
     let is_safe_method = matches!(method.as_str(), "GET" | "HEAD");
     let redirects = match args.follow_redirects {
-        Follow::None => Redirects::None,
-        Follow::Urllib2 => Redirects::Plain,
-        Follow::Safe if !is_safe_method => Redirects::None,
-        _ => Redirects::All,
+        Follow::None => RedirectPolicy::None,
+        Follow::Urllib2 => RedirectPolicy::Plain,
+        Follow::Safe if !is_safe_method => RedirectPolicy::None,
+        _ => RedirectPolicy::All,
     };
     Ok(Request {
         method,
@@ -291,7 +291,7 @@ fn encode_body(args: &Args, host: &mut Host) -> Result<Body, ModuleError> {
             (Some(text.as_bytes().to_vec()), Some("application/json".into()))
         }
         (BodyFormat::Json, body) => (
-            Some(body.revealed().to_json().to_string().into_bytes()),
+            Some(body.reveal_deep().to_json().to_string().into_bytes()),
             Some("application/json".into()),
         ),
         (BodyFormat::FormUrlencoded, Value::Str(text)) => {
@@ -303,10 +303,10 @@ fn encode_body(args: &Args, host: &mut Host) -> Result<Body, ModuleError> {
         ),
         (BodyFormat::FormMultipart, body) => encode_multipart(body, host)?,
         (BodyFormat::Raw, body @ (Value::Map(_) | Value::List(_))) => (
-            Some(body.revealed().to_json().to_string().into_bytes()),
+            Some(body.reveal_deep().to_json().to_string().into_bytes()),
             Some("application/json".into()),
         ),
-        (BodyFormat::Raw, body) => (Some(byte_text::restored(&body.to_string())), None),
+        (BodyFormat::Raw, body) => (Some(byte_text::to_raw_bytes(&body.to_string())), None),
     })
 }
 
@@ -367,7 +367,7 @@ fn encode_multipart(body: &Value, host: &mut Host) -> Result<Body, ModuleError> 
         head +=
             &format!("Content-Disposition: form-data; name=\"{}\"", sanitize(&name.to_string()));
         let content = match part.reveal() {
-            Value::Str(plain) => byte_text::restored(plain),
+            Value::Str(plain) => byte_text::to_raw_bytes(plain),
             Value::Map(_) => {
                 let path = text("filename");
                 if let Some(path) = &path {
@@ -377,7 +377,7 @@ fn encode_multipart(body: &Value, host: &mut Host) -> Result<Body, ModuleError> 
                     );
                 }
                 match (text("content"), path) {
-                    (Some(content), _) => byte_text::restored(&content),
+                    (Some(content), _) => byte_text::to_raw_bytes(&content),
                     (None, Some(path)) => {
                         let file = read_part_file(part, &path, host)?;
                         let (encoding, file) =
@@ -410,7 +410,7 @@ fn encode_multipart(body: &Value, host: &mut Host) -> Result<Body, ModuleError> 
 /// the host.
 fn read_part_file(part: &Value, path: &str, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     match part.get("_blob").map(ToString::to_string) {
-        Some(blob) => host.content(&blob).map(LargeContent::into_vec),
+        Some(blob) => host.fetch_content(&blob).map(LargeContent::into_vec),
         None => host
             .files()
             .read(path.as_ref())?
@@ -441,7 +441,7 @@ fn response_outcome(args: &Args, response: &Response, started_at: Instant) -> Ou
     let mut outcome = Outcome::new();
     for (name, _) in &response.headers {
         let value = response.header(name).unwrap_or_default();
-        let value = if name == "location" { http::joined(&response.url, &value) } else { value };
+        let value = if name == "location" { http::join_url(&response.url, &value) } else { value };
         outcome = outcome.with(&name.replace('-', "_"), value);
     }
     let content_type = response.header("content-type").unwrap_or_default();
@@ -454,10 +454,10 @@ fn response_outcome(args: &Args, response: &Response, started_at: Instant) -> Ou
         outcome = outcome.with("json", json);
     }
     if args.return_content {
-        outcome = outcome.with("content", byte_text::lossless(&response.body));
+        outcome = outcome.with("content", byte_text::decode_lossless(&response.body));
     }
     let redirected =
-        response.url.trim_end_matches('/') != without_password(&args.url).trim_end_matches('/');
+        response.url.trim_end_matches('/') != without_credentials(&args.url).trim_end_matches('/');
     let jar = cookies(response);
     let jar_text: Vec<String> = jar.iter().map(|(name, value)| format!("{name}={value}")).collect();
     outcome
@@ -505,26 +505,26 @@ fn save_to_dest(
     // As with `get_url`, a symlink is replaced unless its target has the same content.
     let follow = host.files().stat_followed(&path)?.is_some()
         && host.files().digest(&path, "sha1")? == digest::hex("sha1", &response.body);
-    host.edit(
+    host.write_file(
         &path,
         Content::of(response.body),
-        Desired { follow, ..args.desired() },
+        DesiredPath { follow, ..args.desired() },
         false,
         None,
     )?;
-    host.describe(&path, outcome.with("path", path.display().to_string()))
+    host.with_path_info(&path, outcome.with("path", path.display().to_string()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, Server, returned};
+    use contract::test_support::{ModuleHarness, Server, return_value_text};
     use serde_json::json;
 
     #[test]
     fn requests_go_through_a_unix_socket() {
         use std::io::{BufRead, BufReader, Write};
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let listener = std::os::unix::net::UnixListener::bind(bench.path("api")).unwrap();
         let server = std::thread::spawn(move || {
             let (stream, _) = listener.accept().unwrap();
@@ -535,9 +535,9 @@ mod tests {
         });
         let args = json!({"url": "http://localhost:1/ping", "unix_socket": "/scratch/api", "return_content": true});
         let (outcome, _) = bench.apply(&MODULE, args.clone());
-        assert_eq!(returned(&outcome, "content"), "pong");
+        assert_eq!(return_value_text(&outcome, "content"), "pong");
         assert_eq!(server.join().unwrap()[0], "GET /ping HTTP/1.1");
-        assert!(bench.failure(&MODULE, args).contains("cannot connect to"));
+        assert!(bench.expect_failure(&MODULE, args).contains("cannot connect to"));
     }
 
     #[test]
@@ -547,29 +547,29 @@ mod tests {
             "200 OK\r\nContent-Type: application/json\r\nX-My: 1\r\nSet-Cookie: a=b; Path=/",
             r#"{"a": [1, 2.5]}"#,
         )]);
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let url = format!("{}/j", server.url);
         let (outcome, changes) =
             bench.assert_converges(&MODULE, json!({"url": url, "return_content": true}));
         assert!(changes.is_empty());
-        assert_eq!(returned(&outcome, "json"), "{'a': [1, 2.5]}");
+        assert_eq!(return_value_text(&outcome, "json"), "{'a': [1, 2.5]}");
         assert_eq!(
-            (returned(&outcome, "x_my"), returned(&outcome, "status")),
+            (return_value_text(&outcome, "x_my"), return_value_text(&outcome, "status")),
             ("1".into(), "200".into())
         );
         assert_eq!(
-            (returned(&outcome, "cookies"), returned(&outcome, "redirected")),
+            (return_value_text(&outcome, "cookies"), return_value_text(&outcome, "redirected")),
             ("{'a': 'b'}".into(), "False".into())
         );
         let odd = Server::start(&[("/tea", "418 Short AND stout", "")]);
-        let failed = bench.failure(&MODULE, json!({"url": format!("{}/tea", odd.url)}));
+        let failed = bench.expect_failure(&MODULE, json!({"url": format!("{}/tea", odd.url)}));
         assert!(failed.contains("HTTP Error 418: Short AND stout"), "{failed}");
         let (outcome, _) = bench
             .assert_converges(&MODULE, json!({"url": url, "dest": "/scratch/j", "mode": "0600"}));
-        assert!(returned(&outcome, "path").ends_with("/j"));
+        assert!(return_value_text(&outcome, "path").ends_with("/j"));
         assert!(
             bench
-                .failure(&MODULE, json!({"url": format!("{}/no", server.url)}))
+                .expect_failure(&MODULE, json!({"url": format!("{}/no", server.url)}))
                 .starts_with("Status code was 404 and not [200]")
         );
         bench
@@ -579,16 +579,16 @@ mod tests {
     #[test]
     fn only_apply_sends_modifying_requests() {
         let server = Server::start(&[("/p", "201 Created", "")]);
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let args = json!({"url": format!("{}/p", server.url), "method": "post", "body": {"a": 1}, "body_format": "json", "status_code": [201]});
         assert!(matches!(
             bench.run(false, &MODULE, args.clone()).result,
             Err(ModuleError::Unknown(_))
         ));
-        assert_eq!(server.seen().len(), 0);
+        assert_eq!(server.requests().len(), 0);
         let (_, changes) = bench.apply(&MODULE, args);
         assert_eq!(changes, []);
-        let seen = server.seen();
+        let seen = server.requests();
         assert!(
             seen[0].contains("application/json") && seen[0].ends_with(r#"{"a":1}"#),
             "{seen:?}"
@@ -607,11 +607,11 @@ mod tests {
     #[test]
     fn writes_multipart_forms() {
         let server = Server::start(&[("/p", "200 OK", "")]);
-        let mut bench = Bench::new();
-        let (blob, address) = (bench.blob(b"a\nb\n"), format!("{}/p", server.url));
+        let mut bench = ModuleHarness::new();
+        let (blob, address) = (bench.add_blob(b"a\nb\n"), format!("{}/p", server.url));
         let mut send = |body: serde_json::Value| {
             bench.apply(&MODULE, json!({"url": address, "method": "POST", "body": body, "body_format": "form-multipart"}));
-            server.seen().pop().unwrap()
+            server.requests().pop().unwrap()
         };
         let text = send(json!({"f": {"content": "hi", "filename": "d/x.txt"}, "t": "plain"}));
         assert!(
@@ -626,19 +626,19 @@ mod tests {
         assert!(text.contains("Content-Transfer-Encoding: base64\r\n\r\nYQpiCg==\r\n"), "{text}");
         assert!(text.contains("Content-Transfer-Encoding: 7bit\r\n\r\na\r\nb\r\n\r\n"), "{text}");
         let wrong = json!({"url": address, "method": "POST", "body": {"n": 1}, "body_format": "form-multipart"});
-        assert!(bench.failure(&MODULE, wrong).starts_with(
+        assert!(bench.expect_failure(&MODULE, wrong).starts_with(
             "failed to parse body as form-multipart: value must be a string, or mapping"
         ));
     }
 
     #[test]
     fn skips_by_files() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let (outcome, _) = bench.assert_converges(
             &MODULE,
             json!({"url": "http://127.0.0.1:1/", "creates": "/scratch"}),
         );
-        assert!(outcome.skipped && returned(&outcome, "stdout").ends_with("exists"));
+        assert!(outcome.skipped && return_value_text(&outcome, "stdout").ends_with("exists"));
         bench.assert_converges(
             &MODULE,
             json!({"url": "http://127.0.0.1:1/", "removes": "/scratch/no"}),

@@ -1,7 +1,7 @@
 //! Connection benchmarks: how cost grows with the number of hosts and with latency.
 
-pub(super) mod contact;
-pub(super) mod link;
-pub(super) mod names;
+pub(super) mod aliases;
+pub(super) mod first_contact;
+pub(super) mod latency;
 pub(super) mod scale;
 pub(super) mod workers;

@@ -8,15 +8,15 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 use tests::inventories;
-use tests::program::built;
+use tests::program::binary_path;
 
 /// The goal for a diff's duration, relative to a plan's. A diff evaluates two revisions.
-const MAX_PLANS: Goal = Goal::AtMost(2.0);
+const MAX_RATIO_TO_PLAN: Goal = Goal::AtMost(2.0);
 const MAX_MEBIBYTES: Goal = Goal::AtMost(1024.0);
 
 pub(super) fn measure(hosts: usize, tasks: usize) -> Result<Vec<Row>, Failure> {
     let temporary = tempfile::tempdir()?;
-    let (directory, engine) = (temporary.path(), built("engine"));
+    let (directory, engine) = (temporary.path(), binary_path("engine"));
     inventories::write(directory, hosts)?;
     scale::write_playbook(directory, tasks)?;
     git(directory, &["init", "--quiet"])?;
@@ -26,9 +26,9 @@ pub(super) fn measure(hosts: usize, tasks: usize) -> Result<Vec<Row>, Failure> {
     let template = directory.join("service.j2");
     fs::write(&template, fs::read_to_string(&template)? + "rack = {{ rack }}\n")?;
     let arguments = ["diff", "-i", "hosts.yaml", "--base", "HEAD"];
-    let (seconds, memory) = scale::time(&engine, directory, &arguments)?;
+    let (seconds, memory) = scale::time_engine(&engine, directory, &arguments)?;
     fleet::listen(&directory.join("fleet"))?;
-    let (plan_seconds, plan_memory) = scale::plan(&engine, directory)?;
+    let (plan_seconds, plan_memory) = scale::time_plan(&engine, directory)?;
     let size = format!("{tasks} tasks on {hosts} hosts");
     let plan = Row::new(format!("plan, {size}")).metric("time", plan_seconds, "s", None).metric(
         "memory",
@@ -39,7 +39,7 @@ pub(super) fn measure(hosts: usize, tasks: usize) -> Result<Vec<Row>, Failure> {
     let diff = Row::new(format!("diff, {size}"))
         .metric("time", seconds, "s", None)
         .metric("memory", memory / 1024.0, "MiB", Some(MAX_MEBIBYTES))
-        .metric("vs plan", seconds / plan_seconds, "x", Some(MAX_PLANS));
+        .metric("vs plan", seconds / plan_seconds, "x", Some(MAX_RATIO_TO_PLAN));
     Ok(vec![plan, diff])
 }
 

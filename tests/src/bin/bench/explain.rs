@@ -1,12 +1,12 @@
 //! Times `engine explain` on a large inventory.
 
 use super::Failure;
-use super::inventory::seconds;
+use super::inventory::median_seconds;
 use super::report::{Goal, Row};
 use std::fmt::Write;
 use std::path::Path;
 use tests::inventories;
-use tests::program::built;
+use tests::program::binary_path;
 
 const MAX_SECONDS: Goal = Goal::AtMost(1.0);
 const HOST: &str = "node00000.example.org";
@@ -28,9 +28,10 @@ pub(super) fn measure(hosts: usize, rounds: usize) -> Result<Vec<Row>, Failure> 
         ("all hosts, a value for each", &["all", "url"]),
     ];
     let mut rows = Vec::new();
-    for (what, question) in questions {
-        let time = seconds(&built("engine"), &[&common[..], question].concat(), rounds)?;
-        rows.push(Row::new(format!("{hosts} hosts: {what}")).metric(
+    for (scenario, question) in questions {
+        let time =
+            median_seconds(&binary_path("engine"), &[&common[..], question].concat(), rounds)?;
+        rows.push(Row::new(format!("{hosts} hosts: {scenario}")).metric(
             "engine",
             time,
             "s",

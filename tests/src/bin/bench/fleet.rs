@@ -1,7 +1,7 @@
 //! Simulated hosts: each connection to a socket is one host, which reports almost every task as
 //! unchanged.
 
-pub(super) mod logins;
+pub(super) mod fake_ssh;
 
 use ::tests::Failure;
 use protocol::change::{Action, Change};
@@ -19,7 +19,7 @@ pub(super) const OUTDATED_PATH_PART: &str = "/r0/";
 pub(super) fn listen(path: &Path) -> Result<(), Failure> {
     serve(path, |stream| {
         let (input, output) = stream.into_split();
-        host(input, output)
+        simulate_host(input, output)
     })
 }
 
@@ -47,7 +47,7 @@ fn serve<S: Future<Output = io::Result<()>> + Send + 'static>(
 
 /// Acts as one host's agent: sends the greeting, then responds to each task. Heartbeats (`Beat`)
 /// and `Hold` messages need no response.
-async fn host(
+async fn simulate_host(
     input: impl AsyncRead + Unpin,
     mut output: impl AsyncWrite + Unpin,
 ) -> io::Result<()> {

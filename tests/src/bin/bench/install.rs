@@ -14,7 +14,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::time::Instant;
-use tests::program::built;
+use tests::program::binary_path;
 
 /// The required speedup over ansible-galaxy.
 const MIN_SPEEDUP: Goal = Goal::AtLeast(10.0);
@@ -25,11 +25,11 @@ const MAX_REINSTALL_SECONDS: Goal = Goal::AtMost(0.2);
 type Site = HashMap<String, Vec<u8>>;
 
 pub(super) fn measure(count: usize, rounds: usize, peer: &Path) -> Result<Vec<Row>, Failure> {
-    let folder = tempfile::tempdir()?;
+    let directory = tempfile::tempdir()?;
     let listener = TcpListener::bind("127.0.0.1:0")?;
     let base = format!("http://{}", listener.local_addr()?);
     let url = format!("{base}/api/");
-    let (site, requirements) = site(folder.path(), count, &base)?;
+    let (site, requirements) = build_site(directory.path(), count, &base)?;
     let site = Arc::new(site);
     std::thread::spawn(move || {
         for stream in listener.incoming().flatten() {
@@ -38,35 +38,39 @@ pub(super) fn measure(count: usize, rounds: usize, peer: &Path) -> Result<Vec<Ro
             std::thread::spawn(move || drop(handle_request(stream, &site)));
         }
     });
-    let (mut own, mut again, mut theirs) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut engine, mut reinstall, mut galaxy) = (Vec::new(), Vec::new(), Vec::new());
     for round in 0..rounds {
-        let home = folder.path().join(format!("home-{round}"));
+        let home = directory.path().join(format!("home-{round}"));
         std::fs::create_dir_all(home.join("own"))?;
         std::fs::create_dir_all(home.join("theirs"))?;
         std::fs::write(home.join("own/requirements.yml"), &requirements)?;
         std::fs::write(home.join("theirs/requirements.yml"), &requirements)?;
-        own.push(seconds(&built("engine"), &["install", "-s", &url], &home.join("own"))?);
-        log_duration("first", "engine", own[round]);
+        engine.push(time_program(
+            &binary_path("engine"),
+            &["install", "-s", &url],
+            &home.join("own"),
+        )?);
+        log_duration("first", "engine", engine[round]);
         std::fs::remove_dir_all(home.join("own/.ansible"))?;
-        again.push(seconds(
-            &built("engine"),
+        reinstall.push(time_program(
+            &binary_path("engine"),
             &["install", "--locked", "-s", &url],
             &home.join("own"),
         )?);
-        log_duration("reinstall", "engine", again[round]);
-        theirs.push(seconds(
+        log_duration("reinstall", "engine", reinstall[round]);
+        galaxy.push(time_program(
             peer,
             &["install", "-r", "requirements.yml", "-s", &url],
             &home.join("theirs"),
         )?);
-        log_duration("first", "ansible-galaxy", theirs[round]);
+        log_duration("first", "ansible-galaxy", galaxy[round]);
     }
-    let (own, again, theirs) = (median(own), median(again), median(theirs));
-    let first =
-        Row::new(format!("{} roles and collections", 2 * count)).metric("engine", own, "s", None);
-    let first = first.metric("ansible-galaxy", theirs, "s", None).metric(
+    let (engine, reinstall, galaxy) = (median(engine), median(reinstall), median(galaxy));
+    let first = Row::new(format!("{} roles and collections", 2 * count))
+        .metric("engine", engine, "s", None);
+    let first = first.metric("ansible-galaxy", galaxy, "s", None).metric(
         "speedup",
-        theirs / own,
+        galaxy / engine,
         "x",
         Some(MIN_SPEEDUP),
     );
@@ -74,7 +78,7 @@ pub(super) fn measure(count: usize, rounds: usize, peer: &Path) -> Result<Vec<Ro
         first,
         Row::new("reinstall from the lock file and cache").metric(
             "engine",
-            again,
+            reinstall,
             "s",
             Some(MAX_REINSTALL_SECONDS),
         ),
@@ -82,7 +86,7 @@ pub(super) fn measure(count: usize, rounds: usize, peer: &Path) -> Result<Vec<Ro
 }
 
 /// Times a program in seconds, with `home` as its working and home directory.
-fn seconds(program: &Path, args: &[&str], home: &Path) -> Result<f64, Failure> {
+fn time_program(program: &Path, args: &[&str], home: &Path) -> Result<f64, Failure> {
     let mut command = Command::new(program);
     command
         .args(args)
@@ -104,14 +108,14 @@ fn seconds(program: &Path, args: &[&str], home: &Path) -> Result<f64, Failure> {
 }
 
 /// Builds the server's content and a requirements file that lists all of it.
-fn site(folder: &Path, count: usize, base: &str) -> Result<(Site, String), Failure> {
+fn build_site(directory: &Path, count: usize, base: &str) -> Result<(Site, String), Failure> {
     let mut site = Site::new();
     let mut add = |path: String, json: &Json| site.insert(path, json.to_string().into_bytes());
     add("/api/".into(), &json!({ "available_versions": { "v1": "v1/", "v3": "v3/" } }));
     let (mut roles, mut collections) = (String::from("roles:\n"), String::from("collections:\n"));
     let mut archives = Vec::new();
     for number in 0..count {
-        let role = folder.join(format!("role-{number}-1.0.0"));
+        let role = directory.join(format!("role-{number}-1.0.0"));
         for (file, text) in [
             ("tasks/main.yml", "- debug:\n"),
             ("meta/main.yml", "galaxy_info: {author: me}\ndependencies: []\n"),
@@ -122,7 +126,7 @@ fn site(folder: &Path, count: usize, base: &str) -> Result<(Site, String), Failu
         }
         let packed = Command::new("tar")
             .arg("-C")
-            .arg(folder)
+            .arg(directory)
             .arg("-czf-")
             .arg(role.file_name().unwrap_or_default())
             .output()?;
@@ -139,12 +143,12 @@ fn site(folder: &Path, count: usize, base: &str) -> Result<(Site, String), Failu
         );
         roles += &format!("  - {{src: bench.role{number}, version: 1.0.0}}\n");
 
-        let sources = folder.join(format!("set{number}"));
+        let sources = directory.join(format!("set{number}"));
         std::fs::create_dir_all(sources.join("plugins/modules"))?;
-        let about = format!(
+        let manifest = format!(
             "{{namespace: bench, name: set{number}, version: 1.0.0, readme: README.md, authors: [me]}}\n"
         );
-        std::fs::write(sources.join("galaxy.yml"), about)?;
+        std::fs::write(sources.join("galaxy.yml"), manifest)?;
         std::fs::write(sources.join("README.md"), "# Set\n")?;
         for module in 0..20 {
             std::fs::write(
@@ -152,13 +156,13 @@ fn site(folder: &Path, count: usize, base: &str) -> Result<(Site, String), Failu
                 "# A module\n".repeat(200),
             )?;
         }
-        let built = Command::new(built("engine"))
+        let built = Command::new(binary_path("engine"))
             .args(["galaxy", "collection", "build", "--output-path"])
-            .arg(folder)
+            .arg(directory)
             .arg(&sources)
             .output()?;
         let name = format!("bench-set{number}-1.0.0.tar.gz");
-        let bytes = std::fs::read(folder.join(&name))
+        let bytes = std::fs::read(directory.join(&name))
             .map_err(|error| format!("{error}: {}", String::from_utf8_lossy(&built.stderr)))?;
         let digest: String =
             Sha256::digest(&bytes).iter().map(|byte| format!("{byte:02x}")).collect();
@@ -189,16 +193,16 @@ fn site(folder: &Path, count: usize, base: &str) -> Result<(Site, String), Failu
 
 fn handle_request(mut stream: TcpStream, site: &Site) -> std::io::Result<()> {
     let mut reader = BufReader::new(stream.try_clone()?);
-    let (mut first, mut line) = (String::new(), String::new());
-    reader.read_line(&mut first)?;
+    let (mut request_line, mut line) = (String::new(), String::new());
+    reader.read_line(&mut request_line)?;
     while reader.read_line(&mut line)? > 2 {
         line.clear();
     }
-    let target = first.split(' ').nth(1).unwrap_or_default();
+    let target = request_line.split(' ').nth(1).unwrap_or_default();
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
-    let named = query.split('&').find_map(|pair| pair.strip_prefix("name="));
+    let role_name = query.split('&').find_map(|pair| pair.strip_prefix("name="));
     let found =
-        named.and_then(|name| site.get(&format!("{path} {name}"))).or_else(|| site.get(path));
+        role_name.and_then(|name| site.get(&format!("{path} {name}"))).or_else(|| site.get(path));
     let (status, body): (&str, &[u8]) =
         found.map_or(("404 Not Found", b"{}"), |body| ("200 OK", body));
     write!(

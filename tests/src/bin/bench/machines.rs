@@ -5,10 +5,10 @@ use super::report::{Goal, Row, log_duration, median};
 use std::process::Command;
 use tests::Hosts;
 use tests::hosts::cloud_image;
-use tests::program::{built, repository};
+use tests::program::{binary_path, repository_root};
 
 /// How long `engine` may take, relative to the same QEMU command.
-const OVERHEAD: Goal = Goal::AtMost(1.1);
+const MAX_OVERHEAD: Goal = Goal::AtMost(1.1);
 const PACKAGES: [&str; 7] = [
     "vagrant",
     "vagrant-libvirt",
@@ -26,7 +26,9 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<Row>, Failure> {
     let directory = hosts.root(0).join("root");
     std::fs::copy(image, directory.join("cloud.qcow2"))?;
     let mut copy = Command::new("cp");
-    copy.arg("-r").arg(repository().join("tests/benchmark/machines")).arg(built("engine"));
+    copy.arg("-r")
+        .arg(repository_root().join("tests/benchmark/machines"))
+        .arg(binary_path("engine"));
     if !copy.arg(&directory).status()?.success() {
         return Err("cannot copy the benchmark to the host".into());
     }
@@ -38,8 +40,8 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<Row>, Failure> {
         times.push((contender, seconds));
     }
     let [qemu, engine, vagrant] = ["qemu", "engine", "vagrant"].map(|wanted| {
-        let own = times.iter().filter(|(contender, _)| *contender == wanted);
-        own.map(|(_, seconds)| *seconds).collect::<Vec<f64>>()
+        let samples = times.iter().filter(|(contender, _)| *contender == wanted);
+        samples.map(|(_, seconds)| *seconds).collect::<Vec<f64>>()
     });
     // Compare within each round, because only those times were measured under the same load.
     let ratio = |slower: &[f64], faster: &[f64]| {
@@ -50,7 +52,7 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<Row>, Failure> {
         .metric("QEMU", median(qemu), "s", None)
         .metric("engine", median(engine), "s", None)
         .metric("vagrant up", median(vagrant), "s", None)
-        .metric("engine / QEMU", overhead, "x", Some(OVERHEAD))
+        .metric("engine / QEMU", overhead, "x", Some(MAX_OVERHEAD))
         .metric("vagrant / engine", speedup, "x", None);
     Ok(vec![row])
 }

@@ -3,24 +3,24 @@
 
 mod connections;
 mod diff;
-mod earlier;
+mod directories;
+mod earlier_build;
 mod explain;
 mod fleet;
-mod folders;
 mod install;
 mod inventory;
-mod loads;
 mod machines;
 mod packages;
 mod peers;
 mod python_modules;
 mod report;
 mod roles;
-mod usual;
+mod standard;
+mod workloads;
 
 use ::tests::Failure;
 use clap::Parser;
-use connections::{contact, link, names, scale, workers};
+use connections::{aliases, first_contact, latency, scale, workers};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -164,53 +164,53 @@ fn main() -> ExitCode {
 /// Runs the selected benchmark and returns whether all goals were met.
 fn run(cli: &Cli) -> Result<bool, Failure> {
     let rows = match &cli.benchmark {
-        None => usual::measure(cli.hosts, cli.rounds, &cli.against, &peers::installed()?),
-        Some(Benchmark::Contact) => contact::measure(cli.rounds),
+        None => standard::measure(cli.hosts, cli.rounds, &cli.against, &peers::ensure_installed()?),
+        Some(Benchmark::Contact) => first_contact::measure(cli.rounds),
         Some(Benchmark::Diff { hosts, tasks }) => diff::measure(*hosts, *tasks),
-        Some(Benchmark::Earlier { program }) => earlier::measure(program, cli.rounds),
+        Some(Benchmark::Earlier { program }) => earlier_build::measure(program, cli.rounds),
         Some(Benchmark::Inventory { hosts, program }) => {
             let program = program.clone().map_or_else(
-                || peers::installed().map(|programs| programs.join("ansible-inventory")),
+                || peers::ensure_installed().map(|programs| programs.join("ansible-inventory")),
                 Ok,
             )?;
             inventory::measure(*hosts, &program, cli.rounds)
         }
         Some(Benchmark::Explain { hosts }) => explain::measure(*hosts, cli.rounds),
-        Some(Benchmark::Folders { files }) => folders::measure(*files),
+        Some(Benchmark::Folders { files }) => directories::measure(*files),
         Some(Benchmark::Install { count }) => {
-            install::measure(*count, cli.rounds, &peers::installed()?.join("ansible-galaxy"))
+            install::measure(*count, cli.rounds, &peers::ensure_installed()?.join("ansible-galaxy"))
         }
-        Some(Benchmark::Link { delay }) => link::measure(
+        Some(Benchmark::Link { delay }) => latency::measure(
             cli.hosts,
             Duration::from_millis(*delay),
             cli.rounds,
-            &peers::installed()?,
+            &peers::ensure_installed()?,
         ),
         Some(Benchmark::Loads { part }) => {
-            loads::measure((*part).max(1), cli.rounds, &peers::installed()?)
+            workloads::measure((*part).max(1), cli.rounds, &peers::ensure_installed()?)
         }
         Some(Benchmark::Machines) => machines::measure(cli.rounds),
-        Some(Benchmark::Names { names }) => names::measure(cli.hosts, *names, cli.rounds),
-        Some(Benchmark::Packages) => packages::measure(cli.rounds, &peers::installed()?),
+        Some(Benchmark::Names { names }) => aliases::measure(cli.hosts, *names, cli.rounds),
+        Some(Benchmark::Packages) => packages::measure(cli.rounds, &peers::ensure_installed()?),
         Some(Benchmark::PythonModules) => {
-            python_modules::measure(cli.rounds, &::tests::python::ansible()?)
+            python_modules::measure(cli.rounds, &::tests::python::ansible_bin_dir()?)
         }
         Some(Benchmark::Roles { names }) => {
-            roles::measure(names, cli.rounds, &::tests::python::ansible()?)
+            roles::measure(names, cli.rounds, &::tests::python::ansible_bin_dir()?)
         }
         Some(Benchmark::Scale { hosts }) => scale::measure(*hosts),
         Some(Benchmark::Workers { hosts, workers }) => {
             workers::measure(*hosts, *workers, cli.rounds)
         }
         Some(Benchmark::Fleet { socket, logins }) => {
-            if *logins { fleet::logins::listen(socket) } else { fleet::listen(socket) }?;
+            if *logins { fleet::fake_ssh::listen(socket) } else { fleet::listen(socket) }?;
             // Serve until killed.
             loop {
                 std::thread::park();
             }
         }
         Some(Benchmark::Relay { host, port, hold, bits_per_second }) => {
-            return link::relay(host, *port, Duration::from_micros(*hold), *bits_per_second);
+            return latency::relay(host, *port, Duration::from_micros(*hold), *bits_per_second);
         }
     };
     report::print_results(&rows?, cli.json.as_deref())

@@ -8,19 +8,19 @@ use tests::{Hosts, python};
 const PEERS: [&str; 2] = ["ansible-core==2.21.5", "pyinfra==3.10"];
 
 /// Returns the directory with the peers' executables, installing them on first use.
-pub(super) fn installed() -> Result<PathBuf, Failure> {
-    Ok(python::installed("peers-2.21", &PEERS)?.join("bin"))
+pub(super) fn ensure_installed() -> Result<PathBuf, Failure> {
+    Ok(python::ensure_venv("peers-2.21", &PEERS)?.join("bin"))
 }
 
 /// Returns the environment variables that make ansible-core use Mitogen, installing it on first
 /// use.
-pub(super) fn mitogen(programs: &Path) -> Result<Vec<(&'static str, String)>, Failure> {
+pub(super) fn mitogen_env(bin_dir: &Path) -> Result<Vec<(&'static str, String)>, Failure> {
     let find = "import ansible_mitogen, os; print(os.path.join(os.path.dirname(ansible_mitogen.__file__), 'plugins/strategy'))";
-    let ask = || Command::new(programs.join("python3")).args(["-c", find]).output();
-    let mut output = ask()?;
+    let locate_plugins = || Command::new(bin_dir.join("python3")).args(["-c", find]).output();
+    let mut output = locate_plugins()?;
     if !output.status.success() {
-        Command::new(programs.join("pip")).args(["install", "-q", "mitogen"]).status()?;
-        output = ask()?;
+        Command::new(bin_dir.join("pip")).args(["install", "-q", "mitogen"]).status()?;
+        output = locate_plugins()?;
     }
     match output.status.success() {
         true => {
@@ -40,14 +40,14 @@ pub(super) const VOLANT: &str = "volant";
 /// Volant, another engine for Ansible playbooks. It is benchmarked only if it is in `PATH`.
 pub(super) struct Volant {
     /// The command line, except for the playbook.
-    pub(super) line: Vec<String>,
+    pub(super) argv: Vec<String>,
     /// The variables that keep it from downloading anything.
     pub(super) env: Vec<(&'static str, String)>,
 }
 
 impl Volant {
     /// Returns how to run Volant on these hosts, with the ansible-core in `bin_dir`.
-    pub(super) fn find(hosts: &Hosts, programs: &Path) -> Result<Option<Volant>, Failure> {
+    pub(super) fn find(hosts: &Hosts, bin_dir: &Path) -> Result<Option<Volant>, Failure> {
         let path = std::env::var_os("PATH").unwrap_or_default();
         let Some(directory) = std::env::split_paths(&path).find(|it| it.join(VOLANT).is_file())
         else {
@@ -55,7 +55,7 @@ impl Volant {
             return Ok(None);
         };
         // Volant reads only INI inventories.
-        let inventory = hosts.folder().join("inventory.ini");
+        let inventory = hosts.directory().join("inventory.ini");
         let mut text = String::new();
         for index in 0..hosts.count() {
             text += &format!(
@@ -66,14 +66,14 @@ impl Volant {
             );
         }
         std::fs::write(&inventory, text)?;
-        let shown = |path: &Path| path.to_string_lossy().into_owned();
-        let agents = std::env::var("VOLANT_AGENT_DIR").unwrap_or_else(|_| shown(&directory));
-        let program = shown(&directory.join(VOLANT));
+        let path_string = |path: &Path| path.to_string_lossy().into_owned();
+        let agents = std::env::var("VOLANT_AGENT_DIR").unwrap_or_else(|_| path_string(&directory));
+        let program = path_string(&directory.join(VOLANT));
         Ok(Some(Volant {
-            line: vec![program, "playbook".into(), "-i".into(), shown(&inventory)],
+            argv: vec![program, "playbook".into(), "-i".into(), path_string(&inventory)],
             env: vec![
                 ("VOLANT_RUNTIME", "system".to_owned()),
-                ("VOLANT_PYTHON", shown(&programs.join("python3"))),
+                ("VOLANT_PYTHON", path_string(&bin_dir.join("python3"))),
                 ("VOLANT_AGENT_DIR", agents),
             ],
         }))

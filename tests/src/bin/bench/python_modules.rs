@@ -1,13 +1,13 @@
 //! Times twenty tasks with Python modules from a collection, on hosts that are already configured.
 
 use super::Failure;
-use super::peers::{VOLANT, Volant, mitogen};
+use super::peers::{VOLANT, Volant, mitogen_env};
 use super::report::{Cost, Goal, Row, log_duration, median};
-use super::usual::{Contender, recap_has_changes, time};
+use super::standard::{Contender, recap_has_changes, time_run};
 use std::path::Path;
 use std::process::Command;
 use tests::Hosts;
-use tests::program::{built, repository};
+use tests::program::{binary_path, repository_root};
 
 const PLAYBOOK: &str = "python_modules.yaml";
 const HOST_COUNT: usize = 2;
@@ -19,22 +19,22 @@ const MIN_SPEEDUP: [(&str, f64); 3] = [("ansible-core", 5.0), ("mitogen", 4.0), 
 
 /// Applies the playbook with each tool in turn, and reports the median over all rounds. `bin_dir`
 /// has the executables of Ansible with its collections.
-pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failure> {
+pub(super) fn measure(rounds: usize, bin_dir: &Path) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start_with_sets(HOST_COUNT, &[&["python3", "python3-apt"], &["cron"]])?;
-    let home = hosts.folder().join("home");
+    let home = hosts.directory().join("home");
     std::fs::create_dir_all(&home)?;
-    let contenders = contenders(&hosts, programs)?;
+    let contenders = contenders(&hosts, bin_dir)?;
     // The first run configures the hosts, and each tool's first run fills its caches.
     for contender in &contenders {
-        time(contender, &hosts, &home, false)?;
+        time_run(contender, &hosts, &home, false)?;
     }
     let mut costs = vec![Vec::new(); contenders.len()];
     let mut bare_forks = Vec::new();
-    install_bare_forks(&hosts, programs)?;
+    install_bare_forks(&hosts, bin_dir)?;
     for _ in 0..rounds {
         bare_forks.push(time_bare_forks(&hosts)?);
         for (contender, costs) in contenders.iter().zip(&mut costs) {
-            let cost = time(contender, &hosts, &home, true)?;
+            let cost = time_run(contender, &hosts, &home, true)?;
             log_duration("Python modules", contender.name, cost.seconds);
             costs.push(cost);
         }
@@ -64,7 +64,7 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
 
 /// Copies `bare_forks.py`, the two modules and their libraries to the hosts. The script runs the
 /// modules in forks of one interpreter, which gives a lower bound for any runner that forks.
-fn install_bare_forks(hosts: &Hosts, programs: &Path) -> Result<(), Failure> {
+fn install_bare_forks(hosts: &Hosts, bin_dir: &Path) -> Result<(), Failure> {
     let copy = "mkdir \"$1\" && cp \"$2\" \"$1\" && cd ../lib/python3*/site-packages && \
         cp -r --parents ansible/{module_utils,release.py} \
         ansible_collections/community/general/plugins/{module_utils,modules/{cronvar,read_csv}.py} \"$1\" && \
@@ -72,7 +72,7 @@ fn install_bare_forks(hosts: &Hosts, programs: &Path) -> Result<(), Failure> {
     for index in 0..hosts.count() {
         let mut command = Command::new("bash");
         command.args(["-c", copy, "bash"]).arg(hosts.root(index).join(BARE_FORKS_DIRECTORY));
-        command.arg(repository().join("tests/benchmark/bare_forks.py")).current_dir(programs);
+        command.arg(repository_root().join("tests/benchmark/bare_forks.py")).current_dir(bin_dir);
         if !command.status()?.success() {
             return Err("cannot copy the Python modules to a host".into());
         }
@@ -95,26 +95,26 @@ fn time_bare_forks(hosts: &Hosts) -> Result<f64, Failure> {
 }
 
 /// Returns the tools to time, starting with engine.
-fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure> {
-    let shown = |path: &Path| path.to_string_lossy().into_owned();
-    let inventory = shown(&hosts.folder().join("inventory.yaml"));
-    let line = |program: &Path, words: &[&str]| -> Vec<String> {
-        let mut line = vec![shown(program)];
-        line.extend(words.iter().map(|word| (*word).to_owned()));
-        line.extend(["-i".to_owned(), inventory.clone(), PLAYBOOK.to_owned()]);
-        line
+fn contenders(hosts: &Hosts, bin_dir: &Path) -> Result<Vec<Contender>, Failure> {
+    let path_string = |path: &Path| path.to_string_lossy().into_owned();
+    let inventory = path_string(&hosts.directory().join("inventory.yaml"));
+    let build_argv = |program: &Path, arguments: &[&str]| -> Vec<String> {
+        let mut argv = vec![path_string(program)];
+        argv.extend(arguments.iter().map(|word| (*word).to_owned()));
+        argv.extend(["-i".to_owned(), inventory.clone(), PLAYBOOK.to_owned()]);
+        argv
     };
     // engine finds the same ansible-core and collections through `PATH`.
-    let path = format!("{}:{}", programs.display(), std::env::var("PATH")?);
-    let engine = |name: &'static str, words: &[&str]| Contender {
+    let path = format!("{}:{}", bin_dir.display(), std::env::var("PATH")?);
+    let engine = |name: &'static str, arguments: &[&str]| Contender {
         name,
-        line: line(&built("engine"), words),
+        argv: build_argv(&binary_path("engine"), arguments),
         env: vec![("PATH", path.clone())],
         reports_changes: |output| !output.contains("no changes"),
     };
     let ansible = |name: &'static str, env: Vec<(&'static str, String)>| Contender {
         name,
-        line: line(&programs.join("ansible-playbook"), &[]),
+        argv: build_argv(&bin_dir.join("ansible-playbook"), &[]),
         env,
         reports_changes: recap_has_changes,
     };
@@ -122,9 +122,9 @@ fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure>
         engine("engine", &["apply", "--yes"]),
         engine("engine, lockstep", &["apply", "--yes", "--lockstep"]),
         ansible("ansible-core", Vec::new()),
-        ansible("mitogen", mitogen(programs)?),
+        ansible("mitogen", mitogen_env(bin_dir)?),
     ];
     contenders
-        .extend(Volant::find(hosts, programs)?.map(|volant| Contender::volant(volant, PLAYBOOK)));
+        .extend(Volant::find(hosts, bin_dir)?.map(|volant| Contender::volant(volant, PLAYBOOK)));
     Ok(contenders)
 }

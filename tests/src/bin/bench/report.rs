@@ -81,8 +81,11 @@ pub(super) struct Cost {
 impl Cost {
     /// Returns the median of each field.
     pub(super) fn median(costs: &[Cost]) -> Cost {
-        let of = |metric: fn(&Cost) -> f64| median(costs.iter().map(metric).collect());
-        Cost { seconds: of(|cost| cost.seconds), cpu_seconds: of(|cost| cost.cpu_seconds) }
+        let median_of = |metric: fn(&Cost) -> f64| median(costs.iter().map(metric).collect());
+        Cost {
+            seconds: median_of(|cost| cost.seconds),
+            cpu_seconds: median_of(|cost| cost.cpu_seconds),
+        }
     }
 }
 
@@ -93,8 +96,8 @@ pub(super) fn median(mut values: Vec<f64>) -> f64 {
 }
 
 /// Prints one run's duration as progress output.
-pub(super) fn log_duration(what: &str, program: &str, seconds: f64) {
-    eprintln!("{what}: {program} took {seconds:.2} s");
+pub(super) fn log_duration(scenario: &str, program: &str, seconds: f64) {
+    eprintln!("{scenario}: {program} took {seconds:.2} s");
 }
 
 /// Prints the rows as a table with one column per metric, followed by any missed goals. Also writes
@@ -106,16 +109,16 @@ pub(super) fn print_results(rows: &[Row], json: Option<&Path>) -> Result<bool, F
             names.push(&metric.name);
         }
     }
-    let first = rows.iter().map(|row| row.what.len()).max().unwrap_or_default();
-    let line = |what: &str, cells: Vec<String>| {
+    let label_width = rows.iter().map(|row| row.what.len()).max().unwrap_or_default();
+    let print_line = |label: &str, cells: Vec<String>| {
         let cells: String = cells
             .iter()
             .zip(&names)
             .map(|(cell, name)| format!("  {cell:>width$}", width = name.len().max(9)))
             .collect();
-        println!("{}", format!("{what:first$}{cells}").trim_end());
+        println!("{}", format!("{label:label_width$}{cells}").trim_end());
     };
-    line("", names.iter().map(|&name| name.to_owned()).collect());
+    print_line("", names.iter().map(|&name| name.to_owned()).collect());
     for row in rows {
         let cell = |name: &&str| {
             row.figures
@@ -124,9 +127,9 @@ pub(super) fn print_results(rows: &[Row], json: Option<&Path>) -> Result<bool, F
                 .map(Metric::text)
                 .unwrap_or_default()
         };
-        line(&row.what, names.iter().map(cell).collect());
+        print_line(&row.what, names.iter().map(cell).collect());
     }
-    let mut met = true;
+    let mut all_goals_met = true;
     for (row, metric) in
         rows.iter().flat_map(|row| row.figures.iter().map(move |metric| (row, metric)))
     {
@@ -141,11 +144,11 @@ pub(super) fn print_results(rows: &[Row], json: Option<&Path>) -> Result<bool, F
                 metric.text(),
                 metric.unit
             );
-            met = false;
+            all_goals_met = false;
         }
     }
     if let Some(path) = json {
         std::fs::write(path, serde_json::to_string_pretty(rows)? + "\n")?;
     }
-    Ok(met)
+    Ok(all_goals_met)
 }

@@ -3,8 +3,8 @@
 
 use crate::{COLLECTIONS, CORE};
 use ::tests::Failure;
-use ::tests::hosts::cache;
-use ::tests::program::built;
+use ::tests::hosts::cache_dir;
+use ::tests::program::binary_path;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Mutex, PoisonError};
@@ -52,8 +52,8 @@ pub(crate) struct Sources {
 impl Sources {
     /// Downloads any that are not cached. Returns `None` if they are unavailable.
     pub(crate) fn fetch() -> Result<Option<Sources>, Failure> {
-        Ok(source(CORE)?
-            .zip(source(COLLECTIONS)?)
+        Ok(fetch_source(CORE)?
+            .zip(fetch_source(COLLECTIONS)?)
             .map(|(core, collections)| Sources { core, collections }))
     }
 }
@@ -62,33 +62,37 @@ impl Sources {
 /// thousands of files and the binary to each fresh host would take longer than most targets.
 pub(crate) struct Layers {
     sources: Sources,
-    far: bool,
-    folder: Mutex<TempDir>,
+    assume_remote: bool,
+    directory: Mutex<TempDir>,
 }
 
 impl Layers {
     /// If `assume_remote` is set, engine treats its host as a remote machine.
-    pub(crate) fn new(sources: Sources, far: bool) -> Result<Layers, Failure> {
-        let folder =
-            tempfile::Builder::new().prefix("layers-").tempdir_in(cache().join("conformance"))?;
-        Ok(Layers { sources, far, folder: Mutex::new(folder) })
+    pub(crate) fn new(sources: Sources, assume_remote: bool) -> Result<Layers, Failure> {
+        let directory = tempfile::Builder::new()
+            .prefix("layers-")
+            .tempdir_in(cache_dir().join("conformance"))?;
+        Ok(Layers { sources, assume_remote, directory: Mutex::new(directory) })
     }
 
     /// Returns the layer for a collection's targets, or for ansible-core's.
-    pub(crate) fn of(&self, collection: Option<(&str, &str)>) -> Result<PathBuf, Failure> {
-        let folder = self.folder.lock().unwrap_or_else(PoisonError::into_inner);
+    pub(crate) fn for_collection(
+        &self,
+        collection: Option<(&str, &str)>,
+    ) -> Result<PathBuf, Failure> {
+        let directory = self.directory.lock().unwrap_or_else(PoisonError::into_inner);
         let (name, source) = match collection {
             None => ("core".to_owned(), self.sources.core.join("test/integration")),
-            Some((space, name)) => (
-                format!("{space}.{name}"),
+            Some((namespace, name)) => (
+                format!("{namespace}.{name}"),
                 self.sources
                     .collections
-                    .join(format!("ansible_collections/{space}/{name}/tests/integration")),
+                    .join(format!("ansible_collections/{namespace}/{name}/tests/integration")),
             ),
         };
-        let layer = folder.path().join(name);
+        let layer = directory.path().join(name);
         if !layer.exists() {
-            populate_conf(&layer.join("conf"), &source, self.far)?;
+            populate_conf(&layer.join("conf"), &source, self.assume_remote)?;
         }
         Ok(layer)
     }
@@ -96,15 +100,15 @@ impl Layers {
 
 /// Downloads and unpacks a distribution's integration targets on first use. Returns `None` if they
 /// are unavailable.
-fn source(distribution: &str) -> Result<Option<PathBuf>, Failure> {
-    let folder = cache().join("conformance").join(distribution);
-    let ready = folder.join("source");
-    if ready.exists() {
-        return Ok(Some(ready));
+fn fetch_source(distribution: &str) -> Result<Option<PathBuf>, Failure> {
+    let directory = cache_dir().join("conformance").join(distribution);
+    let source_dir = directory.join("source");
+    if source_dir.exists() {
+        return Ok(Some(source_dir));
     }
-    std::fs::create_dir_all(&folder)?;
+    std::fs::create_dir_all(&directory)?;
     eprintln!("downloading {distribution} (first use only)");
-    let archive = folder.join("source.tar.gz");
+    let archive = directory.join("source.tar.gz");
     let fetched = Command::new("python3")
         .args(["-c", include_str!("fetch.py"), distribution])
         .arg(&archive)
@@ -112,10 +116,10 @@ fn source(distribution: &str) -> Result<Option<PathBuf>, Failure> {
     if !fetched.is_ok_and(|status| status.success()) {
         return Ok(None);
     }
-    let new = folder.join("new");
-    std::fs::create_dir_all(&new)?;
+    let staging = directory.join("new");
+    std::fs::create_dir_all(&staging)?;
     let mut tar = Command::new("tar");
-    tar.arg("-xzf").arg(&archive).arg("-C").arg(&new).args([
+    tar.arg("-xzf").arg(&archive).arg("-C").arg(&staging).args([
         "--strip-components=1",
         "--wildcards",
         "*/integration/targets",
@@ -126,12 +130,12 @@ fn source(distribution: &str) -> Result<Option<PathBuf>, Failure> {
         return Err(format!("{} cannot be unpacked", archive.display()).into());
     }
     std::fs::remove_file(&archive)?;
-    std::fs::rename(&new, &ready)?;
-    Ok(Some(ready))
+    std::fs::rename(&staging, &source_dir)?;
+    Ok(Some(source_dir))
 }
 
 /// Fills the hosts' `/conf` with a distribution's targets and the executables.
-fn populate_conf(conf: &Path, source: &Path, far: bool) -> Result<(), Failure> {
+fn populate_conf(conf: &Path, source: &Path, assume_remote: bool) -> Result<(), Failure> {
     std::fs::create_dir_all(conf.join("bin"))?;
     // Some targets expect these directory names in the program's output.
     std::fs::create_dir_all(conf.join("test"))?;
@@ -147,7 +151,7 @@ fn populate_conf(conf: &Path, source: &Path, far: bool) -> Result<(), Failure> {
         return Err("the targets' constraints cannot be copied".into());
     }
     let environment =
-        format!("{ENVIRONMENT}{}", if far { "\nexport ENGINE_ASSUME_FAR=1" } else { "" });
+        format!("{ENVIRONMENT}{}", if assume_remote { "\nexport ENGINE_ASSUME_FAR=1" } else { "" });
     for (path, text) in [
         ("env", environment.as_str()),
         ("ansible.cfg", ""),
@@ -163,7 +167,7 @@ fn populate_conf(conf: &Path, source: &Path, far: bool) -> Result<(), Failure> {
     }
     std::os::unix::fs::symlink("targets", conf.join("test/integration/roles"))?;
     let program = conf.join("bin/ansible-playbook");
-    std::fs::copy(built("engine"), &program)?;
+    std::fs::copy(binary_path("engine"), &program)?;
     for name in PROGRAMS {
         std::fs::hard_link(&program, conf.join("bin").join(name))?;
     }

@@ -11,7 +11,7 @@ pub(crate) struct Target {
 
 impl Target {
     /// Parses a line of the list.
-    pub(crate) fn read(line: &str) -> Target {
+    pub(crate) fn parse(line: &str) -> Target {
         let (target, expected) = match line.split_once("  ") {
             None => (line, Expected::Passes),
             Some((target, rest)) => {
@@ -21,7 +21,7 @@ impl Target {
                     if kind == "fails" {
                         Expected::Fails(why.into())
                     } else {
-                        Expected::LeftOut(why.into())
+                        Expected::Excluded(why.into())
                     },
                 )
             }
@@ -51,7 +51,7 @@ impl Target {
 pub(crate) enum Expected {
     Passes,
     Fails(String),
-    LeftOut(String),
+    Excluded(String),
     Unlisted,
 }
 
@@ -60,7 +60,7 @@ pub(crate) fn parse_list(text: &str) -> Vec<Target> {
     text.lines()
         .map(str::trim)
         .filter(|line| !line.is_empty() && !line.starts_with('#'))
-        .map(Target::read)
+        .map(Target::parse)
         .collect()
 }
 
@@ -73,7 +73,7 @@ pub(crate) struct Shard {
 
 impl Shard {
     /// Parses a shard such as `2/4`: every fourth target, starting with the second.
-    pub(crate) fn read(text: &str) -> Result<Shard, String> {
+    pub(crate) fn parse(text: &str) -> Result<Shard, String> {
         let numbers = text.split_once('/').and_then(|(part, parts)| {
             Some((part.parse::<usize>().ok()?, parts.parse::<usize>().ok()?))
         });
@@ -92,9 +92,9 @@ mod tests {
 
     #[test]
     fn parts_are_counted_from_one() {
-        assert_eq!(Shard::read("2/4"), Ok(Shard { first: 1, every: 4 }));
+        assert_eq!(Shard::parse("2/4"), Ok(Shard { first: 1, every: 4 }));
         for wrong in ["0/4", "5/4", "1", "a/b", "1/0"] {
-            assert!(Shard::read(wrong).is_err(), "{wrong}");
+            assert!(Shard::parse(wrong).is_err(), "{wrong}");
         }
     }
 
@@ -109,7 +109,7 @@ mod tests {
         let expected = [
             of("a", &[], Expected::Passes),
             of("b", &[], Expected::Fails("why: so".into())),
-            of("c.d.e", &["f", "g"], Expected::LeftOut("net".into())),
+            of("c.d.e", &["f", "g"], Expected::Excluded("net".into())),
         ];
         assert_eq!(listed, expected);
         assert_eq!(listed[2].split_name(), (Some(("c", "d")), "e"));

@@ -4,7 +4,7 @@
 mod files;
 mod list;
 
-use ::tests::program::repository;
+use ::tests::program::repository_root;
 use ::tests::{Failure, Hosts};
 use clap::Parser;
 use files::{Layers, Sources};
@@ -20,7 +20,7 @@ const COLLECTIONS: &str = "ansible==14.5.0";
 
 /// The newest ansible-core that supports the hosts' Python. It is installed only for collection
 /// targets. It is older than the one that `COLLECTIONS` ships with, but those collections support it.
-const INSTALLED: &str = "ansible-core==2.19.14";
+const HOST_ANSIBLE_CORE: &str = "ansible-core==2.19.14";
 
 /// Packages that the targets use on their host, including Python for some of their checks. engine
 /// itself needs none of them.
@@ -68,7 +68,7 @@ const COLLECTION_PACKAGES: [&str; 19] = [
     "python3-resolvelib",
     "ufw",
     "xfsprogs",
-    INSTALLED,
+    HOST_ANSIBLE_CORE,
     COLLECTIONS,
 ];
 
@@ -115,7 +115,7 @@ struct Cli {
     #[arg(long)]
     minutes: Option<u64>,
     /// Run one shard of the list; `2/4` runs every fourth target, starting with the second
-    #[arg(long, value_name = "PART/PARTS", value_parser = Shard::read)]
+    #[arg(long, value_name = "PART/PARTS", value_parser = Shard::parse)]
     part: Option<Shard>,
 }
 
@@ -126,27 +126,27 @@ fn main() -> ExitCode {
 /// Runs the targets and returns whether enough of them had the expected result.
 fn run(cli: &Cli) -> Result<bool, Failure> {
     let list =
-        parse_list(&std::fs::read_to_string(repository().join("tests/conformance/targets"))?);
-    let named = |name: &String| {
-        let asked = Target::read(name);
-        let listed = list.iter().find(|target| target.name == asked.name);
+        parse_list(&std::fs::read_to_string(repository_root().join("tests/conformance/targets"))?);
+    let resolve_target = |name: &String| {
+        let requested = Target::parse(name);
+        let listed = list.iter().find(|target| target.name == requested.name);
         let mut target =
-            listed.cloned().unwrap_or(Target { expected: Expected::Unlisted, ..asked.clone() });
-        target.packages.extend(asked.packages);
+            listed.cloned().unwrap_or(Target { expected: Expected::Unlisted, ..requested.clone() });
+        target.packages.extend(requested.packages);
         target
     };
-    let (mut run, left): (Vec<Target>, Vec<Target>) = match cli.targets.is_empty() {
+    let (mut selected, excluded): (Vec<Target>, Vec<Target>) = match cli.targets.is_empty() {
         true => list
             .iter()
             .cloned()
-            .partition(|target| !matches!(target.expected, Expected::LeftOut(_))),
-        false => (cli.targets.iter().map(named).collect(), Vec::new()),
+            .partition(|target| !matches!(target.expected, Expected::Excluded(_))),
+        false => (cli.targets.iter().map(resolve_target).collect(), Vec::new()),
     };
     if let Some(part) = cli.part {
-        run = run.into_iter().skip(part.first).step_by(part.every).collect();
+        selected = selected.into_iter().skip(part.first).step_by(part.every).collect();
     }
     // Group targets with the same packages, so that they can share a host.
-    run.sort_by(|a, b| a.host_kind().cmp(&b.host_kind()));
+    selected.sort_by(|a, b| a.host_kind().cmp(&b.host_kind()));
     // Prepare the hosts and download the sources in parallel, because both are slow the first time.
     let sources = std::thread::scope(|scope| {
         // Any error is reported later, when a host is started.
@@ -161,7 +161,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
     };
     let layers = Layers::new(sources, cli.far)?;
     let start = Instant::now();
-    let work = Mutex::new(run.iter());
+    let queue = Mutex::new(selected.iter());
     let results = Mutex::new(Vec::new());
     let worker = || -> Result<(), String> {
         let mut current_host: Option<(&Target, Hosts)> = None;
@@ -173,7 +173,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
                 return Ok(());
             }
             let Some(target) =
-                work.lock().unwrap_or_else(std::sync::PoisonError::into_inner).next()
+                queue.lock().unwrap_or_else(std::sync::PoisonError::into_inner).next()
             else {
                 return Ok(());
             };
@@ -193,15 +193,15 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
                     host
                 }
             };
-            let once =
+            let attempt =
                 || run_target(&host, target, cli).map_err(|e| format!("{}: {e}", target.name));
-            let mut result = once()?;
+            let mut result = attempt()?;
             if !result.passed && target.expected == Expected::Passes {
                 // Some targets are inherently racy (short `async` limits, `wait_for` on ports), so
                 // report the failure and retry once.
-                println!("retrying  {}: {}", target.name, result.stopped);
+                println!("retrying  {}: {}", target.name, result.failure_summary);
                 reset_host(&host)?;
-                result = once()?;
+                result = attempt()?;
             }
             let as_listed = report_result(target, &result, cli.show);
             results
@@ -217,22 +217,22 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
             .into_iter()
             .try_for_each(|w| w.join().unwrap_or_else(|_| Err("a worker thread panicked".into())))
     })?;
-    let not_started = work.into_inner().unwrap_or_default().count();
+    let not_started = queue.into_inner().unwrap_or_default().count();
     if not_started > 0 {
         println!("not run   {not_started} targets, because the time limit was reached");
     }
-    for target in &left {
-        if let Expected::LeftOut(why) = &target.expected {
+    for target in &excluded {
+        if let Expected::Excluded(why) = &target.expected {
             println!("left out  {}: {why}", target.name);
         }
     }
     let results = results.into_inner().unwrap_or_default();
     let passed = results.iter().filter(|verdict| verdict.passed).count();
-    let wrong = results.iter().filter(|verdict| !verdict.as_listed).count();
+    let unexpected = results.iter().filter(|verdict| !verdict.as_listed).count();
     println!(
-        "{passed} of {} targets pass, {} left out, {wrong} with unexpected results; {} s",
+        "{passed} of {} targets pass, {} left out, {unexpected} with unexpected results; {} s",
         results.len(),
-        left.len(),
+        excluded.len(),
         start.elapsed().as_secs()
     );
     Ok(is_success(&results, cli.at_least))
@@ -254,10 +254,12 @@ fn is_success(verdicts: &[Verdict], minimum_percent: usize) -> bool {
 
 /// Starts a host for a target.
 fn host_for(target: &Target, layers: &Layers) -> Result<Hosts, String> {
-    let others: &[&str] = if target.split_name().0.is_some() { &COLLECTION_PACKAGES } else { &[] };
-    let own: Vec<&str> = target.packages.iter().map(String::as_str).collect();
-    let files = layers.of(target.split_name().0).map_err(|e| e.to_string())?;
-    Hosts::start_with_files(1, &[&PACKAGES, others, &own], Some(&files)).map_err(|e| e.to_string())
+    let collection_packages: &[&str] =
+        if target.split_name().0.is_some() { &COLLECTION_PACKAGES } else { &[] };
+    let target_packages: Vec<&str> = target.packages.iter().map(String::as_str).collect();
+    let files = layers.for_collection(target.split_name().0).map_err(|e| e.to_string())?;
+    Hosts::start_with_files(1, &[&PACKAGES, collection_packages, &target_packages], Some(&files))
+        .map_err(|e| e.to_string())
 }
 
 /// Resets the host's file system. Retries, because booting can fail while many other hosts are
@@ -281,36 +283,36 @@ fn reset_host(host: &Hosts) -> Result<(), String> {
 
 /// Prints a target's result and returns whether it was the expected one.
 fn report_result(target: &Target, result: &Outcome, show: bool) -> bool {
-    let (word, right) = match (result.passed, &target.expected) {
+    let (status, is_expected) = match (result.passed, &target.expected) {
         (true, Expected::Passes) => ("passes".to_string(), true),
-        (true, Expected::Unlisted | Expected::LeftOut(_)) => {
+        (true, Expected::Unlisted | Expected::Excluded(_)) => {
             ("passes (not listed as run)".to_string(), true)
         }
         (true, Expected::Fails(_)) => {
             ("passes, but is listed as failing: update the list".to_string(), false)
         }
         (false, Expected::Fails(why)) => (format!("fails as expected: {why}"), true),
-        (false, _) => (format!("FAILS: {}", result.stopped), false),
+        (false, _) => (format!("FAILS: {}", result.failure_summary), false),
     };
-    println!("{word:<9} {} ({:.1} s)", target.name, result.duration.as_secs_f64());
+    println!("{status:<9} {} ({:.1} s)", target.name, result.duration.as_secs_f64());
     result.failed_assertions.iter().for_each(|line| println!("    - {line}"));
     if show && !result.passed {
         result.excerpt.lines().for_each(|line| println!("    | {line}"));
     }
-    right
+    is_expected
 }
 
 /// Checks that failing playbooks fail, because a program that always succeeds would pass every
 /// target.
 fn check_canaries(host: &Hosts) -> Result<(), Failure> {
     let conf = host.root(0).join("conf");
-    for (name, task, good) in CANARIES {
+    for (name, task, should_succeed) in CANARIES {
         std::fs::write(
             conf.join("canary.yml"),
             format!("- hosts: testhost\n  gather_facts: false\n  tasks:\n    - {task}\n"),
         )?;
         let status = host.run(0, ". /conf/env; cd /conf/test/integration; ansible-playbook -i inventory /conf/canary.yml")?.status;
-        if status.success() != good {
+        if status.success() != should_succeed {
             return Err(format!("the canary `{name}` exited with {status}").into());
         }
     }
@@ -321,7 +323,7 @@ fn check_canaries(host: &Hosts) -> Result<(), Failure> {
 struct Outcome {
     passed: bool,
     /// The task at which it stopped, and why.
-    stopped: String,
+    failure_summary: String,
     /// The failed assertions, collected only with `--all`.
     failed_assertions: Vec<String>,
     /// The output around the failure.
@@ -330,11 +332,11 @@ struct Outcome {
 }
 
 fn run_target(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failure> {
-    let all = cli.all;
+    let ignore_errors = cli.all;
     let (collection, name) = target.split_name();
     let conf = host.root(0).join("conf");
-    let folder = conf.join("test/integration/targets").join(name);
-    if !folder.exists() {
+    let directory = conf.join("test/integration/targets").join(name);
+    if !directory.exists() {
         return Err("the distribution has no such target".into());
     }
     // Create this in the host's upper layer, because overlayfs cannot rename directories from lower
@@ -343,33 +345,33 @@ fn run_target(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failu
     if cli.peer {
         std::fs::remove_dir_all(conf.join("bin"))?;
     }
-    let aliases = std::fs::read_to_string(folder.join("aliases")).unwrap_or_default();
-    let line = if folder.join("runme.sh").exists() && name != "template" {
+    let aliases = std::fs::read_to_string(directory.join("aliases")).unwrap_or_default();
+    let script = if directory.join("runme.sh").exists() && name != "template" {
         format!(
             "cd /conf/test/integration/targets/{name} && export ANSIBLE_PLAYBOOK_DIR=$PWD && timeout {TIMEOUT_SECONDS} ./runme.sh && touch /conf/done"
         )
     } else {
         let facts = !aliases.lines().any(|line| line.trim() == "gather_facts/no");
-        let own = collection
+        let collection_name = collection
             .map(|(namespace, collection)| format!("{namespace}.{collection}"))
             .unwrap_or_default();
         let play = format!(
-            "- hosts: testhost\n  collections: [{own}]\n  gather_facts: {facts}\n  ignore_errors: {all}\n  vars: {{output_dir: /conf/out}}\n  roles: [{name}]\n  post_tasks:\n    - command: touch /conf/done\n"
+            "- hosts: testhost\n  collections: [{collection_name}]\n  gather_facts: {facts}\n  ignore_errors: {ignore_errors}\n  vars: {{output_dir: /conf/out}}\n  roles: [{name}]\n  post_tasks:\n    - command: touch /conf/done\n"
         );
         std::fs::write(conf.join("test/integration/conformance.yml"), play)?;
         // As with ansible-test, the playbook is inside its collection, so roles can call the
         // collection's modules by short names.
-        let place = match collection {
+        let playbook_dir = match collection {
             Some((namespace, collection)) => {
-                let folder = Path::new("ansible_collections").join(namespace).join(collection);
-                std::fs::create_dir_all(conf.join(&folder))?;
-                std::os::unix::fs::symlink("/conf/test", conf.join(&folder).join("tests"))?;
-                format!("/conf/{}/tests/integration", folder.display())
+                let directory = Path::new("ansible_collections").join(namespace).join(collection);
+                std::fs::create_dir_all(conf.join(&directory))?;
+                std::os::unix::fs::symlink("/conf/test", conf.join(&directory).join("tests"))?;
+                format!("/conf/{}/tests/integration", directory.display())
             }
             None => "/conf/test/integration".to_owned(),
         };
         format!(
-            "cd {place} && timeout {TIMEOUT_SECONDS} ansible-playbook -i inventory {place}/conformance.yml"
+            "cd {playbook_dir} && timeout {TIMEOUT_SECONDS} ansible-playbook -i inventory {playbook_dir}/conformance.yml"
         )
     };
     let started = Instant::now();
@@ -377,21 +379,24 @@ fn run_target(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failu
     // there.
     let has_pip = target.packages.iter().any(|package| package == "python3-pip");
     let pip = if has_pip { "export PIP_NO_INDEX=1 PIP_BREAK_SYSTEM_PACKAGES=1; " } else { "" };
-    let output = host.run(0, &format!(". /conf/env; {pip}{{ {line}; }} 2>&1"))?;
+    let output = host.run(0, &format!(". /conf/env; {pip}{{ {script}; }} 2>&1"))?;
     let printed = String::from_utf8_lossy(&output.stdout).into_owned();
     let lines: Vec<&str> = printed.lines().collect();
-    let failed_assertions = if all { failed_assertions(&lines) } else { Vec::new() };
+    let failed_assertions = if ignore_errors { failed_assertions(&lines) } else { Vec::new() };
     let passed =
         output.status.success() && conf.join("done").exists() && failed_assertions.is_empty();
-    let at = failed_at(&lines).unwrap_or(lines.len().saturating_sub(1));
+    let at = first_failure_line(&lines).unwrap_or(lines.len().saturating_sub(1));
     let task = lines[..at]
         .iter()
         .rev()
         .find(|line| line.starts_with("TASK [") || line.starts_with("RUNNING HANDLER ["));
-    let cut: String = lines.get(at).unwrap_or(&"").chars().take(200).collect();
+    let failure_line: String = lines.get(at).unwrap_or(&"").chars().take(200).collect();
     Ok(Outcome {
         passed,
-        stopped: format!("{} {cut}", task.unwrap_or(&"").trim_end_matches([' ', '*'])),
+        failure_summary: format!(
+            "{} {failure_line}",
+            task.unwrap_or(&"").trim_end_matches([' ', '*'])
+        ),
         failed_assertions,
         excerpt: lines[at.saturating_sub(20)..lines.len().min(at + 20)].join("\n"),
         duration: started.elapsed(),
@@ -401,31 +406,31 @@ fn run_target(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failu
 /// Lists the failed assertions with their location and expression.
 fn failed_assertions(lines: &[&str]) -> Vec<String> {
     let mut origin = "";
-    let mut all = Vec::new();
+    let mut assertions = Vec::new();
     for line in lines {
-        if let Some(place) = line.strip_prefix("Origin: ") {
-            origin = place;
+        if let Some(location) = line.strip_prefix("Origin: ") {
+            origin = location;
         } else if let Some((_, assertion)) = line.split_once("\"assertion\": ") {
             let assertion = assertion
                 .split("\", \"changed\"")
                 .next()
                 .unwrap_or_default()
                 .trim_matches([',', '"']);
-            all.push(format!(
+            assertions.push(format!(
                 "{}: {assertion}",
                 origin.trim_start_matches("/conf/test/integration/roles/")
             ));
         }
     }
-    all
+    assertions
 }
 
 /// Returns the line of the first failure that, judging by the output, was not ignored or rescued.
-fn failed_at(lines: &[&str]) -> Option<usize> {
-    let fails = |line: &&str| {
+fn first_failure_line(lines: &[&str]) -> Option<usize> {
+    let is_failure = |line: &&str| {
         ["fatal:", "failed:", "error:", "ERROR"].iter().any(|start| line.starts_with(start))
     };
-    let ends = |line: &&str| {
+    let is_heading = |line: &&str| {
         line.starts_with("TASK [")
             || line.starts_with("RUNNING HANDLER [")
             || line.starts_with("PLAY ")
@@ -433,10 +438,10 @@ fn failed_at(lines: &[&str]) -> Option<usize> {
     let ignored = |at: usize| {
         lines[at..]
             .iter()
-            .take_while(|line| !ends(line))
+            .take_while(|line| !is_heading(line))
             .any(|line| line.starts_with("...ignoring"))
     };
-    (0..lines.len()).find(|at| fails(&lines[*at]) && !ignored(*at))
+    (0..lines.len()).find(|at| is_failure(&lines[*at]) && !ignored(*at))
 }
 
 #[cfg(test)]
@@ -467,7 +472,7 @@ mod checks {
             "failed: [h] (item=1)",
             "fatal: [h]: x",
         ];
-        assert_eq!(failed_at(&lines), Some(5));
-        assert_eq!(failed_at(&lines[..5]), None);
+        assert_eq!(first_failure_line(&lines), Some(5));
+        assert_eq!(first_failure_line(&lines[..5]), None);
     }
 }

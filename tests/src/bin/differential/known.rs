@@ -1,7 +1,7 @@
 //! Known differences from Ansible, each with its reason.
 
 use crate::Failure;
-use ::tests::program::repository;
+use ::tests::program::repository_root;
 use serde::Deserialize;
 
 /// One difference, or several of the same kind.
@@ -21,7 +21,7 @@ struct Difference {
     #[serde(default)]
     failing: bool,
     /// Applies only to values that this program returns and the other does not.
-    only: Option<Only>,
+    only: Option<OnlyIn>,
     reason: String,
     #[serde(skip)]
     used: bool,
@@ -29,7 +29,7 @@ struct Difference {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Only {
+pub(crate) enum OnlyIn {
     Ansible,
     Engine,
 }
@@ -45,33 +45,33 @@ pub(crate) struct Location<'a> {
     /// Whether both programs fail or, for a plan, will fail.
     pub(crate) failing: bool,
     /// Set if only one program returns the value.
-    pub(crate) only: Option<Only>,
+    pub(crate) only: Option<OnlyIn>,
 }
 
 /// The contents of `differences.yaml`.
 #[derive(Debug)]
-pub(crate) struct Known(Vec<Difference>);
+pub(crate) struct KnownDifferences(Vec<Difference>);
 
-impl Known {
-    pub(crate) fn read() -> Result<Known, Failure> {
-        let path = repository().join("tests/differential/differences.yaml");
-        Ok(Known(serde_yaml::from_str(&std::fs::read_to_string(path)?)?))
+impl KnownDifferences {
+    pub(crate) fn read() -> Result<KnownDifferences, Failure> {
+        let path = repository_root().join("tests/differential/differences.yaml");
+        Ok(KnownDifferences(serde_yaml::from_str(&std::fs::read_to_string(path)?)?))
     }
 
     /// Returns whether this difference is listed, and marks its entry as used.
     pub(crate) fn explains(&mut self, location: &Location<'_>) -> bool {
-        let fits = |d: &&mut Difference| {
+        let applies = |d: &&mut Difference| {
             (location.failing || !d.failing)
                 && (d.only.is_none() || d.only == location.only)
                 && d.case.is_none_or(|n| n == location.case)
                 && d.table
                     .as_ref()
                     .or(d.case.and(Some(&d.module)))
-                    .is_none_or(|table| matches(table, location.table))
-                && matches(&d.module, location.module)
-                && d.keys.iter().any(|pattern| matches(pattern, location.key))
+                    .is_none_or(|table| matches_wildcard(table, location.table))
+                && matches_wildcard(&d.module, location.module)
+                && d.keys.iter().any(|pattern| matches_wildcard(pattern, location.key))
         };
-        self.0.iter_mut().find(fits).is_some_and(|difference| {
+        self.0.iter_mut().find(applies).is_some_and(|difference| {
             difference.used = true;
             true
         })
@@ -87,21 +87,21 @@ impl Known {
 }
 
 /// Whether `text` matches `pattern`, in which `*` is a wildcard.
-fn matches(pattern: &str, text: &str) -> bool {
+fn matches_wildcard(pattern: &str, text: &str) -> bool {
     match pattern.split_once('*') {
         None => pattern == text,
         Some((start, rest)) => {
             let Some(left) = text.strip_prefix(start) else { return false };
             (0..=left.len())
                 .filter(|at| left.is_char_boundary(*at))
-                .any(|at| matches(rest, &left[at..]))
+                .any(|at| matches_wildcard(rest, &left[at..]))
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::matches;
+    use super::matches_wildcard;
 
     #[test]
     fn patterns_match_parts() {
@@ -113,7 +113,7 @@ mod tests {
             ("a*c*", "abcd", true),
         ];
         for (pattern, text, expected) in cases {
-            assert_eq!(matches(pattern, text), expected, "{pattern} {text}");
+            assert_eq!(matches_wildcard(pattern, text), expected, "{pattern} {text}");
         }
     }
 }

@@ -11,7 +11,7 @@ mod table;
 use ::tests::Failure;
 use ::tests::Hosts;
 use clap::Parser;
-use known::Known;
+use known::KnownDifferences;
 use std::process::ExitCode;
 
 /// Host packages needed by ansible-core and by the playbooks and tables.
@@ -74,31 +74,36 @@ fn run(cli: &Cli) -> Result<usize, Failure> {
     }
     let hosts = Hosts::start_with(2, &PACKAGES)?;
     let mut different = 0;
-    let playbooks = playbooks::all(&cli.names)?;
+    let playbooks = playbooks::list(&cli.names)?;
     for playbook in &playbooks {
         let name = playbook.file_stem().unwrap_or_default().to_string_lossy();
         let lines = playbooks::compare(&hosts, playbook)?;
         different += usize::from(!lines.is_empty());
         print_result(&name, &lines, "");
     }
-    let mut known = Known::read()?;
-    let tables = table::all(&cli.names)?;
+    let mut known = KnownDifferences::read()?;
+    let tables = table::load_all(&cli.names)?;
     let mut cases = 0;
     for table in &tables {
-        let own = match table.packages.is_empty() {
+        let dedicated_hosts = match table.packages.is_empty() {
             true => None,
             false => Some(Hosts::start_with_sets(
                 2,
                 &[&PACKAGES, &table.packages.iter().map(String::as_str).collect::<Vec<_>>()],
             )?),
         };
-        let found = modules::compare(own.as_ref().unwrap_or(&hosts), table, &mut known, cli.fresh)?;
-        different += usize::from(!found.lines.is_empty());
+        let comparison = modules::compare(
+            dedicated_hosts.as_ref().unwrap_or(&hosts),
+            table,
+            &mut known,
+            cli.fresh,
+        )?;
+        different += usize::from(!comparison.lines.is_empty());
         cases += table.cases.len();
         print_result(
             &table.name,
-            &found.lines,
-            &format!(" ({} cases, {} values)", table.cases.len(), found.values),
+            &comparison.lines,
+            &format!(" ({} cases, {} values)", table.cases.len(), comparison.values),
         );
     }
     println!(
@@ -118,7 +123,7 @@ fn run(cli: &Cli) -> Result<usize, Failure> {
 fn run_roles(cli: &Cli) -> Result<usize, Failure> {
     let hosts = Hosts::start_with(2, &ROLE_PACKAGES)?;
     let roles = ::tests::roles::playbooks(&cli.names)?;
-    let mut known = Known::read()?;
+    let mut known = KnownDifferences::read()?;
     let mut different = 0;
     for role in &roles {
         let lines = roles::compare(&hosts, role, &mut known)?;

@@ -1,14 +1,14 @@
 //! Compares tables of module arguments: each program's return values and its changes to the host.
 
-use crate::known::{Known, Location, Only};
+use crate::known::{KnownDifferences, Location, OnlyIn};
 use crate::peer::{Tool, apply};
-use crate::table::{HOST, Table};
+use crate::table::{HOST_STATE_KEY, Table};
 use crate::{Failure, IGNORED_PATHS, PACKAGES};
 use ::tests::Hosts;
-use ::tests::hosts::cache;
-use ::tests::program::repository;
+use ::tests::host_state::HostState;
+use ::tests::hosts::cache_dir;
+use ::tests::program::repository_root;
 use ::tests::python::ANSIBLE;
-use ::tests::tree::State;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
@@ -39,24 +39,27 @@ pub(crate) struct Comparison {
 pub(crate) fn compare(
     hosts: &Hosts,
     table: &Table,
-    known: &mut Known,
+    known: &mut KnownDifferences,
     fresh: bool,
 ) -> Result<Comparison, Failure> {
-    let playbook = hosts.folder().join(format!("{}.json", table.name));
+    let playbook = hosts.directory().join(format!("{}.json", table.name));
     std::fs::write(&playbook, table.playbook(RESULTS_FILE))?;
-    for folder in ["files", "templates"] {
-        let link = hosts.folder().join(folder);
+    for directory in ["files", "templates"] {
+        let link = hosts.directory().join(directory);
         if !link.exists() {
-            std::os::unix::fs::symlink(repository().join("tests/differential").join(folder), link)?;
+            std::os::unix::fs::symlink(
+                repository_root().join("tests/differential").join(directory),
+                link,
+            )?;
         }
     }
     hosts.reset()?;
-    let record = cache().join("answers").join(digest(table));
-    let ansible = match std::fs::read(&record) {
+    let cache_file = cache_dir().join("answers").join(cache_key(table));
+    let ansible = match std::fs::read(&cache_file) {
         Ok(text) if !fresh => serde_json::from_slice(&text)?,
         _ => {
-            let answers = match run_table(Tool::Ansible, hosts, table, &playbook)? {
-                Ok(answers) => answers,
+            let results = match run_table(Tool::Ansible, hosts, table, &playbook)? {
+                Ok(results) => results,
                 Err(output) => {
                     return Ok(Comparison {
                         lines: vec![format!("  ansible-core cannot run the table:\n{output}")],
@@ -64,13 +67,13 @@ pub(crate) fn compare(
                     });
                 }
             };
-            std::fs::create_dir_all(cache().join("answers"))?;
-            std::fs::write(&record, serde_json::to_vec(&answers)?)?;
-            answers
+            std::fs::create_dir_all(cache_dir().join("answers"))?;
+            std::fs::write(&cache_file, serde_json::to_vec(&results)?)?;
+            results
         }
     };
     let engine = match run_table(Tool::Engine, hosts, table, &playbook)? {
-        Ok(answers) => answers,
+        Ok(results) => results,
         Err(output) => {
             return Ok(Comparison {
                 lines: vec![format!("  engine cannot run the table:\n{output}")],
@@ -78,26 +81,26 @@ pub(crate) fn compare(
             });
         }
     };
-    let mut found = Comparison { lines: Vec::new(), values: 0 };
+    let mut comparison = Comparison { lines: Vec::new(), values: 0 };
     for (number, case) in table.cases.iter().enumerate() {
         let mut lines = Vec::new();
-        let result_of = |answers: &TableResults, run: &str| {
-            answers.cases[number].get(run).cloned().unwrap_or_default()
+        let result_of = |results: &TableResults, run: &str| {
+            results.cases[number].get(run).cloned().unwrap_or_default()
         };
-        let fail = |run: &str| {
-            [&ansible, &engine].iter().all(|answers| result_of(answers, run)["failed"] == true)
+        let both_fail = |run: &str| {
+            [&ansible, &engine].iter().all(|results| result_of(results, run)["failed"] == true)
         };
-        for run in table.runs().iter().chain([&HOST]) {
+        for run in table.runs().iter().chain([&HOST_STATE_KEY]) {
             let (theirs, ours) = (result_of(&ansible, run), result_of(&engine, run));
-            let failing = fail(run) || *run == "check" && fail("first");
-            let flat = |answer: Value| {
+            let failing = both_fail(run) || *run == "check" && both_fail("first");
+            let flat = |result: Value| {
                 let mut values = BTreeMap::new();
-                flatten(run, &answer, &mut values);
+                flatten(run, &result, &mut values);
                 values
             };
             let (theirs, ours) = (flat(theirs), flat(ours));
-            found.values += theirs.len();
-            lines.extend(differing(&theirs, &ours, |key, only| {
+            comparison.values += theirs.len();
+            lines.extend(unexplained_differences(&theirs, &ours, |key, only| {
                 known.explains(&Location {
                     table: &table.name,
                     module: &case.module,
@@ -109,16 +112,16 @@ pub(crate) fn compare(
             }));
         }
         if !lines.is_empty() {
-            found.lines.push(format!("  case {number}: {} {}", case.module, case.args));
-            found.lines.extend(lines);
+            comparison.lines.push(format!("  case {number}: {} {}", case.module, case.args));
+            comparison.lines.extend(lines);
         }
     }
-    let only = |these: &[String], those: &[String]| {
+    let subtract = |these: &[String], those: &[String]| {
         these.iter().filter(|l| !those.contains(l)).cloned().collect::<Vec<_>>()
     };
-    for (who, lines) in [
-        ("ansible-core", only(&ansible.changes, &engine.changes)),
-        ("engine", only(&engine.changes, &ansible.changes)),
+    for (program, lines) in [
+        ("ansible-core", subtract(&ansible.changes, &engine.changes)),
+        ("engine", subtract(&engine.changes, &ansible.changes)),
     ] {
         let unexplained = lines.into_iter().filter(|line| {
             let key = format!("after.{line}");
@@ -131,9 +134,11 @@ pub(crate) fn compare(
                 only: None,
             })
         });
-        found.lines.extend(unexplained.map(|line| format!("  final state, {who}: {line}")));
+        comparison
+            .lines
+            .extend(unexplained.map(|line| format!("  final state, {program}: {line}")));
     }
-    Ok(found)
+    Ok(comparison)
 }
 
 /// Runs a table. Returns its results, or the program's output if the run did not finish.
@@ -144,7 +149,7 @@ fn run_table(
     playbook: &Path,
 ) -> Result<Result<TableResults, String>, Failure> {
     let host = tool.host();
-    let files = repository().join("tests/differential/modules/files");
+    let files = repository_root().join("tests/differential/modules/files");
     let copied = Command::new("cp")
         .arg("-rT")
         .arg(files)
@@ -156,23 +161,24 @@ fn run_table(
     // Installing these packages enables their services, and the firewalls would interfere with the
     // tables.
     hosts.sh(host, "mkdir -p /root/.cache; systemctl disable -q --now firewalld ufw supervisor 2>/dev/null; true");
-    if !table.once.is_empty() {
-        let output =
-            hosts.run(host, &format!("exec 2>&1; set -e; cd /root/files\n{}", table.once))?;
+    if !table.one_time_setup.is_empty() {
+        let output = hosts
+            .run(host, &format!("exec 2>&1; set -e; cd /root/files\n{}", table.one_time_setup))?;
         if !output.status.success() {
             return Ok(Err(format!("`once` fails: {}", String::from_utf8_lossy(&output.stdout))));
         }
     }
-    let without: Vec<&str> = table.without.iter().map(String::as_str).collect();
-    let before = State::of(hosts, host, &without).without_timestamps();
+    let excluded: Vec<&str> = table.excluded_paths.iter().map(String::as_str).collect();
+    let before = HostState::capture(hosts, host, &excluded).without_timestamps();
     let (_, printed) = apply(tool, hosts, playbook)?;
     let Ok(text) = std::fs::read(hosts.root(host).join(RESULTS_FILE.trim_start_matches('/')))
     else {
         return Ok(Err(printed));
     };
-    let mut changes = before.changes(&State::of(hosts, host, &without).without_timestamps());
+    let mut changes =
+        before.changes(&HostState::capture(hosts, host, &excluded).without_timestamps());
     changes.retain(|line| {
-        !IGNORED_PATHS.iter().any(|own| line.contains(own)) && !line.contains("/srv/m")
+        !IGNORED_PATHS.iter().any(|ignored| line.contains(ignored)) && !line.contains("/srv/m")
     });
     Ok(Ok(TableResults {
         cases: serde_json::from_str(&quote_big_integers(&String::from_utf8(text)?))?,
@@ -200,16 +206,16 @@ fn quote_big_integers(json: &str) -> String {
 
 /// Returns the cache key for ansible-core's results for a table: a digest of everything they depend
 /// on.
-fn digest(table: &Table) -> PathBuf {
-    let mut all = format!(
+fn cache_key(table: &Table) -> PathBuf {
+    let mut inputs = format!(
         "{ANSIBLE:?} {PACKAGES:?} {} {:?} {}",
-        table.once,
-        table.without,
+        table.one_time_setup,
+        table.excluded_paths,
         table.playbook(RESULTS_FILE)
     );
-    all += &table.packages.join(" ");
+    inputs += &table.packages.join(" ");
     let mut files: Vec<PathBuf> =
-        std::fs::read_dir(repository().join("tests/differential/modules/files"))
+        std::fs::read_dir(repository_root().join("tests/differential/modules/files"))
             .into_iter()
             .flatten()
             .flatten()
@@ -217,9 +223,9 @@ fn digest(table: &Table) -> PathBuf {
             .collect();
     files.sort();
     for file in files {
-        all += &String::from_utf8_lossy(&std::fs::read(&file).unwrap_or_default());
+        inputs += &String::from_utf8_lossy(&std::fs::read(&file).unwrap_or_default());
     }
-    Sha256::digest(all).iter().take(8).map(|b| format!("{b:02x}")).collect::<String>().into()
+    Sha256::digest(inputs).iter().take(8).map(|b| format!("{b:02x}")).collect::<String>().into()
 }
 
 /// Flattens a value into a map from path to leaf value.
@@ -247,7 +253,7 @@ fn flatten(path: &str, value: &Value, into: &mut BTreeMap<String, String>) {
 /// Masks the parts of a value that vary between runs, such as the names of temporary files and
 /// backups.
 fn normalize(text: &str) -> String {
-    static RANDOM: LazyLock<[(regex::Regex, &str); 7]> = LazyLock::new(|| {
+    static VOLATILE_PATTERNS: LazyLock<[(regex::Regex, &str); 7]> = LazyLock::new(|| {
         [
             (r"/root/\.ansible/tmp/ansible-tmp-[^/]*/[A-Za-z_]*", "TEMPORARY"),
             (r"\.\d+\.\d{4}-\d\d-\d\d@\d\d:\d\d:\d\d~", ".BACKUP"),
@@ -260,23 +266,23 @@ fn normalize(text: &str) -> String {
         ]
         .map(|(pattern, name)| (regex::Regex::new(pattern).unwrap_or_else(|e| panic!("{e}")), name))
     });
-    let random = RANDOM.iter();
-    random.fold(text.to_owned(), |text, (pattern, name)| {
+    let patterns = VOLATILE_PATTERNS.iter();
+    patterns.fold(text.to_owned(), |text, (pattern, name)| {
         pattern.replace_all(&text, *name).into_owned()
     })
 }
 
 /// Describes the differing values that are not known differences.
-fn differing(
+fn unexplained_differences(
     theirs: &BTreeMap<String, String>,
     ours: &BTreeMap<String, String>,
-    mut explained: impl FnMut(&str, Option<Only>) -> bool,
+    mut explained: impl FnMut(&str, Option<OnlyIn>) -> bool,
 ) -> Vec<String> {
     let mut keys: Vec<&String> = theirs.keys().chain(ours.keys()).collect();
     keys.sort();
     keys.dedup();
     keys.retain(|key| theirs.get(*key) != ours.get(*key));
-    let shown = |value: Option<&String>| match value {
+    let format_value = |value: Option<&String>| match value {
         None => "nothing".to_owned(),
         Some(text) if text.contains("\\n") => {
             format!("\n        {}\n     ", text.replace("\\n", "\n        "))
@@ -286,15 +292,15 @@ fn differing(
     let mut lines = Vec::new();
     for key in keys {
         let only = match (theirs.get(key), ours.get(key)) {
-            (Some(_), None) => Some(Only::Ansible),
-            (None, Some(_)) => Some(Only::Engine),
+            (Some(_), None) => Some(OnlyIn::Ansible),
+            (None, Some(_)) => Some(OnlyIn::Engine),
             _ => None,
         };
         if !explained(key, only) {
             lines.push(format!(
                 "    {key}: ansible {}, engine {}",
-                shown(theirs.get(key)),
-                shown(ours.get(key))
+                format_value(theirs.get(key)),
+                format_value(ours.get(key))
             ));
         }
     }
@@ -319,7 +325,7 @@ mod tests {
         let ours = flat(
             json!({"changed": "true", "backup_file": "/a.345.2025-11-12@13:14:15~", "l": [1, {"x": 3}], "t": 2}),
         );
-        let lines = differing(&theirs, &ours, |key, _| key.ends_with(".t"));
+        let lines = unexplained_differences(&theirs, &ours, |key, _| key.ends_with(".t"));
         let keys: Vec<&str> =
             lines.iter().map(|line| line.trim().split(':').next().unwrap()).collect();
         assert_eq!(keys, ["first.changed", "first.l.1.x"]);

@@ -3,7 +3,7 @@
 
 use crate::Failure;
 use ::tests::Hosts;
-use ::tests::program::{built, repository};
+use ::tests::program::{binary_path, repository_root};
 use ::tests::python;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -28,14 +28,14 @@ impl Tool {
 /// Writes an inventory for one host. Both hosts are named `target`, so that playbooks cannot
 /// distinguish them.
 fn inventory(hosts: &Hosts, host: usize) -> Result<PathBuf, Failure> {
-    let path = hosts.folder().join(format!("target-{host}.ini"));
-    let (key, known) = (hosts.key(), hosts.known_hosts());
+    let path = hosts.directory().join(format!("target-{host}.ini"));
+    let (key, known_hosts) = (hosts.key(), hosts.known_hosts());
     let text = format!(
         "target ansible_host={} ansible_user=root ansible_ssh_private_key_file={} ansible_ssh_common_args='-o UserKnownHostsFile={}' fetched={}\n",
         hosts.address(host),
         key.display(),
-        known.display(),
-        hosts.folder().join(format!("fetched-{host}")).display()
+        known_hosts.display(),
+        hosts.directory().join(format!("fetched-{host}")).display()
     );
     std::fs::write(&path, text)?;
     Ok(path)
@@ -53,21 +53,21 @@ pub(crate) fn run(
     tool: Tool,
     hosts: &Hosts,
     playbook: &Path,
-    words: &[&str],
+    engine_args: &[&str],
 ) -> Result<(Option<i32>, String), Failure> {
-    let home = hosts.folder().join("home");
+    let home = hosts.directory().join("home");
     std::fs::create_dir_all(&home)?;
     let inventory = inventory(hosts, tool.host())?;
     let mut command = match tool {
-        Tool::Ansible => Command::new(python::ansible()?.join("ansible-playbook")),
-        Tool::Engine => Command::new(built("engine")),
+        Tool::Ansible => Command::new(python::ansible_bin_dir()?.join("ansible-playbook")),
+        Tool::Engine => Command::new(binary_path("engine")),
     };
     if tool == Tool::Engine {
-        command.args(words);
+        command.args(engine_args);
     }
     command.arg("-i").arg(inventory).arg(playbook);
     command
-        .current_dir(repository().join("tests/differential"))
+        .current_dir(repository_root().join("tests/differential"))
         .env("HOME", home)
         .stdin(Stdio::null());
     command

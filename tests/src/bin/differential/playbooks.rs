@@ -3,14 +3,14 @@
 use crate::peer::{Tool, apply};
 use crate::{Failure, IGNORED_PATHS};
 use ::tests::Hosts;
-use ::tests::program::repository;
-use ::tests::tree::State;
+use ::tests::host_state::HostState;
+use ::tests::program::repository_root;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// Lists the playbooks whose names start with one of `wanted`, or all playbooks if it is empty.
-pub(crate) fn all(wanted: &[String]) -> Result<Vec<PathBuf>, Failure> {
-    let entries = std::fs::read_dir(repository().join("tests/differential"))?
+pub(crate) fn list(wanted: &[String]) -> Result<Vec<PathBuf>, Failure> {
+    let entries = std::fs::read_dir(repository_root().join("tests/differential"))?
         .flatten()
         .map(|entry| entry.path());
     let name = |path: &PathBuf| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
@@ -29,13 +29,13 @@ pub(crate) fn all(wanted: &[String]) -> Result<Vec<PathBuf>, Failure> {
 
 /// Describes how the hosts differ after a playbook. Empty if they ended up the same.
 pub(crate) fn compare(hosts: &Hosts, playbook: &Path) -> Result<Vec<String>, Failure> {
-    let before = [0, 1].map(|host| State::of(hosts, host, &[]).without_timestamps());
+    let before = [0, 1].map(|host| HostState::capture(hosts, host, &[]).without_timestamps());
     let ansible = apply(Tool::Ansible, hosts, playbook)?;
     let engine = apply(Tool::Engine, hosts, playbook)?;
-    let after = [0, 1].map(|host| State::of(hosts, host, &[]).without_timestamps());
+    let after = [0, 1].map(|host| HostState::capture(hosts, host, &[]).without_timestamps());
     let [by_ansible, by_engine] = [0, 1].map(|host: usize| {
         let mut changes = before[host].changes(&after[host]);
-        changes.retain(|line| !IGNORED_PATHS.iter().any(|own| line.contains(own)));
+        changes.retain(|line| !IGNORED_PATHS.iter().any(|ignored| line.contains(ignored)));
         changes
     });
     let mut lines: Vec<String> = by_ansible
@@ -49,7 +49,7 @@ pub(crate) fn compare(hosts: &Hosts, playbook: &Path) -> Result<Vec<String>, Fai
             .filter(|line| !by_ansible.contains(line))
             .map(|l| format!("  engine:       {l}")),
     );
-    lines.extend(contents(hosts, &lines));
+    lines.extend(differing_file_contents(hosts, &lines));
     // A playbook that fails proves nothing, even if it fails with both programs.
     if !ansible.0 || !engine.0 {
         lines.push(format!(
@@ -68,7 +68,7 @@ fn status_word(success: bool) -> &'static str {
 }
 
 /// Shows both versions of the files under `/srv` that differ between the hosts.
-fn contents(hosts: &Hosts, lines: &[String]) -> Vec<String> {
+fn differing_file_contents(hosts: &Hosts, lines: &[String]) -> Vec<String> {
     let paths = lines.iter().filter_map(|line| Some(&line[line.find("/srv/")?..line.rfind(": ")?]));
     let paths: BTreeSet<&str> = paths.collect();
     let text = |path: &str, host| {
@@ -77,10 +77,10 @@ fn contents(hosts: &Hosts, lines: &[String]) -> Vec<String> {
     let differing = paths.into_iter().filter(|path| text(path, 0) != text(path, 1));
     differing
         .flat_map(|path| {
-            let shown = |host| String::from_utf8_lossy(&text(path, host)).into_owned();
+            let content = |host| String::from_utf8_lossy(&text(path, host)).into_owned();
             [
-                format!("    {path} by ansible-core:\n{}", shown(0)),
-                format!("    {path} by engine:\n{}", shown(1)),
+                format!("    {path} by ansible-core:\n{}", content(0)),
+                format!("    {path} by engine:\n{}", content(1)),
             ]
         })
         .collect()

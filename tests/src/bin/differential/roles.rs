@@ -1,12 +1,12 @@
 //! Plans, applies and reapplies unmodified third-party roles, and compares the result with
 //! ansible-core's.
 
-use crate::known::{Known, Location};
+use crate::known::{KnownDifferences, Location};
 use crate::peer::{Tool, apply, run};
 use crate::{Failure, IGNORED_PATHS};
 use ::tests::Hosts;
+use ::tests::host_state::HostState;
 use ::tests::roles::provide_packages;
-use ::tests::tree::State;
 use std::path::Path;
 
 /// Paths that differ on every installation: keys, certificates, timestamps, caches and dpkg's
@@ -29,28 +29,28 @@ const VOLATILE_PATHS: [&str; 11] = [
 pub(crate) fn compare(
     hosts: &Hosts,
     playbook: &Path,
-    known: &mut Known,
+    known: &mut KnownDifferences,
 ) -> Result<Vec<String>, Failure> {
     hosts.reset()?;
     for host in [0, 1] {
         provide_packages(hosts, host)?;
     }
-    let state = |host| State::of(hosts, host, &VOLATILE_PATHS).without_timestamps();
+    let state = |host| HostState::capture(hosts, host, &VOLATILE_PATHS).without_timestamps();
     let before = [0, 1].map(state);
     let mut lines = Vec::new();
     let (ansible, output) = apply(Tool::Ansible, hosts, playbook)?;
     if !ansible {
         lines.push(format!("  ansible-core fails:\n{output}"));
     }
-    let (_, again) = apply(Tool::Ansible, hosts, playbook)?;
-    let untouched = State::of(hosts, 1, &VOLATILE_PATHS);
+    let (_, ansible_rerun) = apply(Tool::Ansible, hosts, playbook)?;
+    let untouched = HostState::capture(hosts, 1, &VOLATILE_PATHS);
     let planned = run(Tool::Engine, hosts, playbook, &["plan"])?;
     if planned.0 != Some(0) {
         lines.push(format!("  engine's plan fails:\n{}", planned.1));
     }
     lines.extend(
         untouched
-            .difference(&State::of(hosts, 1, &VOLATILE_PATHS))
+            .difference(&HostState::capture(hosts, 1, &VOLATILE_PATHS))
             .iter()
             .map(|line| format!("  engine's plan touches {line}")),
     );
@@ -60,21 +60,22 @@ pub(crate) fn compare(
     }
     // Some roles are not idempotent, so require no changes only if ansible-core's second run made
     // none.
-    let (_, left) = run(Tool::Engine, hosts, playbook, &["plan"])?;
-    if !plans_nothing(&left) && again.contains(" changed=0 ") {
-        lines.push(format!("  engine would change something again:\n{left}"));
+    let (_, second_plan) = run(Tool::Engine, hosts, playbook, &["plan"])?;
+    if !plans_nothing(&second_plan) && ansible_rerun.contains(" changed=0 ") {
+        lines.push(format!("  engine would change something again:\n{second_plan}"));
     }
-    let (_, second) = apply(Tool::Engine, hosts, playbook)?;
-    if !second.contains(", no changes, ") && again.contains(" changed=0 ") {
-        lines.push(format!("  engine changes something again:\n{second}"));
+    let (_, second_apply) = apply(Tool::Engine, hosts, playbook)?;
+    if !second_apply.contains(", no changes, ") && ansible_rerun.contains(" changed=0 ") {
+        lines.push(format!("  engine changes something again:\n{second_apply}"));
     }
     let changes = [0, 1].map(|host: usize| {
         let mut changes = before[host].changes(&state(host));
-        changes
-            .retain(|line| !IGNORED_PATHS.iter().any(|own| line.contains(own)) && !is_backup(line));
+        changes.retain(|line| {
+            !IGNORED_PATHS.iter().any(|ignored| line.contains(ignored)) && !is_backup(line)
+        });
         changes
     });
-    let only = |these: &[String], those: &[String]| {
+    let subtract = |these: &[String], those: &[String]| {
         these.iter().filter(|l| !those.contains(l)).cloned().collect::<Vec<_>>()
     };
     let module = format!("role {}", playbook.file_stem().unwrap_or_default().to_string_lossy());
@@ -89,7 +90,7 @@ pub(crate) fn compare(
             only: None,
         })
     };
-    let [theirs, ours] = [only(&changes[0], &changes[1]), only(&changes[1], &changes[0])];
+    let [theirs, ours] = [subtract(&changes[0], &changes[1]), subtract(&changes[1], &changes[0])];
     lines.extend(
         theirs
             .iter()

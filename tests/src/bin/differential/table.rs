@@ -15,7 +15,7 @@
 //! ```
 
 use crate::Failure;
-use ::tests::program::repository;
+use ::tests::program::repository_root;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use std::path::PathBuf;
@@ -56,8 +56,8 @@ fn yes() -> bool {
 pub(crate) struct Case {
     pub(crate) module: String,
     pub(crate) args: Value,
-    before: Option<String>,
-    look: Option<String>,
+    setup: Option<String>,
+    state_command: Option<String>,
     keywords: Map<String, Value>,
 }
 
@@ -66,28 +66,28 @@ pub(crate) struct Case {
 pub(crate) struct Table {
     pub(crate) name: String,
     pub(crate) packages: Vec<String>,
-    pub(crate) once: String,
-    pub(crate) without: Vec<String>,
+    pub(crate) one_time_setup: String,
+    pub(crate) excluded_paths: Vec<String>,
     pub(crate) cases: Vec<Case>,
-    before: String,
-    look: String,
-    check: bool,
+    case_setup: String,
+    state_command: String,
+    runs_check_mode: bool,
 }
 
 /// The runs of a case whose results are compared.
 const RUNS: [&str; 3] = ["check", "first", "second"];
 
 /// The key under which a case's results hold the host's final state.
-pub(crate) const HOST: &str = "host";
+pub(crate) const HOST_STATE_KEY: &str = "host";
 
 const DEFAULT_STATE_COMMAND: &str =
     "find . -printf '%P %y %m %u:%g %l\\n' | sort; find . -type f -exec sha1sum {} + | sort -k2";
 
 /// Loads the tables whose names start with one of `wanted`, or all tables if it is empty.
-pub(crate) fn all(wanted: &[String]) -> Result<Vec<Table>, Failure> {
-    let folder = repository().join("tests/differential/modules");
+pub(crate) fn load_all(wanted: &[String]) -> Result<Vec<Table>, Failure> {
+    let directory = repository_root().join("tests/differential/modules");
     let mut paths: Vec<PathBuf> =
-        std::fs::read_dir(folder)?.flatten().map(|entry| entry.path()).collect();
+        std::fs::read_dir(directory)?.flatten().map(|entry| entry.path()).collect();
     paths.retain(|path| path.extension().is_some_and(|ending| ending == "yaml"));
     paths.sort();
     let name = |path: &PathBuf| path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
@@ -96,31 +96,27 @@ pub(crate) fn all(wanted: &[String]) -> Result<Vec<Table>, Failure> {
         short(path).starts_with(start.as_str()) || name(path).starts_with(start.as_str())
     };
     paths.retain(|path| wanted.is_empty() || wanted.iter().any(|start| has_prefix(path, start)));
-    paths.iter().map(|path| Table::read(&name(path), &std::fs::read_to_string(path)?)).collect()
+    paths.iter().map(|path| Table::parse(&name(path), &std::fs::read_to_string(path)?)).collect()
 }
 
 impl Table {
-    fn read(name: &str, text: &str) -> Result<Table, Failure> {
+    fn parse(name: &str, text: &str) -> Result<Table, Failure> {
         let read = || {
             let mut value: serde_yaml::Value = serde_yaml::from_str(text)?;
             value.apply_merge()?;
             serde_yaml::from_value(value)
         };
-        let written: TableFile =
+        let file: TableFile =
             read().map_err(|error: serde_yaml::Error| format!("{name}: {error}"))?;
         Ok(Table {
             name: name.to_owned(),
-            packages: written.packages,
-            once: written.once,
-            without: written.without,
-            cases: written
-                .cases
-                .into_iter()
-                .map(|case| Case::of(case, name, &written.task))
-                .collect(),
-            check: written.check,
-            before: written.before.trim().to_owned(),
-            look: written
+            packages: file.packages,
+            one_time_setup: file.once,
+            excluded_paths: file.without,
+            cases: file.cases.into_iter().map(|case| Case::of(case, name, &file.task)).collect(),
+            runs_check_mode: file.check,
+            case_setup: file.before.trim().to_owned(),
+            state_command: file
                 .look
                 .map_or_else(|| DEFAULT_STATE_COMMAND.to_owned(), |look| look.trim().to_owned()),
         })
@@ -128,8 +124,8 @@ impl Table {
 
     /// Builds a playbook that runs each case in check mode and then twice for real, and writes the
     /// results to `results_file`.
-    pub(crate) fn playbook(&self, answers: &str) -> String {
-        let mut tasks = vec![self.between(None, self.cases.first(), "start".to_owned())];
+    pub(crate) fn playbook(&self, results_file: &str) -> String {
+        let mut tasks = vec![self.transition_task(None, self.cases.first(), "start".to_owned())];
         for (number, case) in self.cases.iter().enumerate() {
             for run in self.runs() {
                 let mut task = case.keywords.clone();
@@ -141,59 +137,59 @@ impl Table {
                 }
                 tasks.push(Value::Object(task));
             }
-            tasks.push(self.between(
+            tasks.push(self.transition_task(
                 Some(case),
                 self.cases.get(number + 1),
                 format!("host_{number}"),
             ));
         }
-        let names = |number: usize| {
+        let results_expression = |number: usize| {
             let named: Vec<String> =
                 self.runs().iter().map(|run| format!("'{run}': {run}_{number}")).collect();
-            format!("{{{}, '{HOST}': host_{number}.stdout}}", named.join(", "))
+            format!("{{{}, '{HOST_STATE_KEY}': host_{number}.stdout}}", named.join(", "))
         };
-        let all: Vec<String> = (0..self.cases.len()).map(names).collect();
-        tasks.push(json!({"copy": {"content": format!("{{{{ [{}] | to_json }}}}", all.join(", ")), "dest": answers}}));
+        let all: Vec<String> = (0..self.cases.len()).map(results_expression).collect();
+        tasks.push(json!({"copy": {"content": format!("{{{{ [{}] | to_json }}}}", all.join(", ")), "dest": results_file}}));
         json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string()
     }
 
     /// Returns the runs that each case gets.
     pub(crate) fn runs(&self) -> &'static [&'static str] {
-        if self.check { &RUNS } else { &RUNS[1..] }
+        if self.runs_check_mode { &RUNS } else { &RUNS[1..] }
     }
 
     /// Builds a task that records the host's state after one case and prepares the host for the
     /// next.
-    fn between(&self, done: Option<&Case>, next: Option<&Case>, register: String) -> Value {
-        let mut line = String::new();
+    fn transition_task(&self, done: Option<&Case>, next: Option<&Case>, register: String) -> Value {
+        let mut script = String::new();
         if let Some(case) = done {
-            line += &format!(
+            script += &format!(
                 "( mkdir -p /srv/m; cd /srv/m\n{}\n) 2>&1\n",
-                case.look.as_ref().unwrap_or(&self.look)
+                case.state_command.as_ref().unwrap_or(&self.state_command)
             );
         }
         if let Some(case) = next {
-            let own = case.before.as_deref().unwrap_or_default();
-            line += &format!(
-                "( rm -rf /srv/m; mkdir /srv/m; cd /srv/m\n{}\n{own}\n) >/dev/null 2>&1\n",
-                self.before
+            let setup = case.setup.as_deref().unwrap_or_default();
+            script += &format!(
+                "( rm -rf /srv/m; mkdir /srv/m; cd /srv/m\n{}\n{setup}\n) >/dev/null 2>&1\n",
+                self.case_setup
             );
         }
-        line += "true";
+        script += "true";
         // Disable templating, because the commands may contain braces.
-        json!({"shell": {"cmd": format!("{{% raw %}}{line}{{% endraw %}}")}, "register": register})
+        json!({"shell": {"cmd": format!("{{% raw %}}{script}{{% endraw %}}")}, "register": register})
     }
 }
 
 impl Case {
     /// Parses a case. `module` and `task` are the table's defaults, which the case may override.
-    fn of(written: Value, module: &str, task: &Map<String, Value>) -> Case {
-        let Value::Object(mut args) = written else {
+    fn of(entry: Value, module: &str, task: &Map<String, Value>) -> Case {
+        let Value::Object(mut args) = entry else {
             return Case {
                 module: module.to_owned(),
-                args: written,
-                before: None,
-                look: None,
+                args: entry,
+                setup: None,
+                state_command: None,
                 keywords: task.clone(),
             };
         };
@@ -213,7 +209,7 @@ impl Case {
             }
         }
         let args = args.shift_remove("_raw").unwrap_or(Value::Object(args));
-        Case { module, args, before, look, keywords }
+        Case { module, args, setup: before, state_command: look, keywords }
     }
 }
 
@@ -224,7 +220,7 @@ mod tests {
     #[test]
     fn a_table_becomes_a_playbook_of_three_runs() {
         let text = "before: touch a\ncases:\n- {path: /srv/m/a, _before: rm a, _task: {become: true}}\n- {_module: stat, state: no, _wrong: true}\n";
-        let table = Table::read("file", text).unwrap();
+        let table = Table::parse("file", text).unwrap();
         let plays: Value = serde_json::from_str(&table.playbook("/x")).unwrap();
         let tasks = plays[0]["tasks"].as_array().unwrap();
         assert_eq!(tasks.len(), 1 + 2 * 4 + 1);

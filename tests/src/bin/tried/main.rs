@@ -3,17 +3,17 @@
 //!
 //! Everything must be tested unless `tests/untried.yaml` lists it with a reason.
 
-mod ways;
+mod scenarios;
 
 use ::tests::Failure;
-use ::tests::program::{built, repository};
+use ::tests::program::{binary_path, repository_root};
 use clap::Parser;
 use regex::Regex;
+use scenarios::{Scenarios, scan_table, unit_test_uses_symlink};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
-use ways::{Scenarios, scan_table, unit_test_uses_symlink};
 
 /// List module arguments that no test uses, and modules that are tested neither as a non-root user
 /// nor with a symlink in their path.
@@ -29,41 +29,52 @@ fn main() -> ExitCode {
 
 fn run(cli: &Cli) -> Result<bool, Failure> {
     let modules = modules()?;
-    let (given, ways) = scan_tests(&modules)?;
-    let untested = untested(&modules, &given);
-    let asked =
+    let (tested_arguments, tested_scenarios) = scan_tests(&modules)?;
+    let untested = untested_arguments(&modules, &tested_arguments);
+    let is_selected =
         |name: &str| cli.modules.is_empty() || cli.modules.iter().any(|wanted| wanted == name);
-    for (module, names) in untested.iter().filter(|(module, _)| asked(&module.name)) {
+    for (module, names) in untested.iter().filter(|(module, _)| is_selected(&module.name)) {
         println!("{}: {}", module.name, names.iter().copied().collect::<Vec<_>>().join(", "));
     }
-    for scenario in [ways::USER, ways::LINK] {
-        let missing = missing(&modules, &ways, scenario);
-        let all = modules
+    for scenario in [scenarios::NON_ROOT_USER, scenarios::THROUGH_SYMLINK] {
+        let missing = modules_lacking_scenario(&modules, &tested_scenarios, scenario);
+        let total = modules
             .iter()
-            .filter(|module| ways::wanted(module).any(|wanted| wanted == scenario))
+            .filter(|module| scenarios::required_for(module).any(|wanted| wanted == scenario))
             .count();
         let named: Vec<&str> = missing
             .iter()
-            .filter(|module| asked(&module.name))
+            .filter(|module| is_selected(&module.name))
             .map(|module| module.name.as_str())
             .collect();
         println!(
-            "{} of {all} modules are not tested {scenario}: {}",
+            "{} of {total} modules are not tested {scenario}: {}",
             missing.len(),
             named.join(", ")
         );
     }
     let count = |core: bool| -> (usize, usize) {
-        let of = |module: &Module| !core || module.is_core();
-        let all =
-            modules.iter().filter(|module| of(module)).map(|module| module.arguments.len()).sum();
-        (untested.iter().filter(|(module, _)| of(module)).map(|(_, names)| names.len()).sum(), all)
+        let is_counted = |module: &Module| !core || module.is_core();
+        let all = modules
+            .iter()
+            .filter(|module| is_counted(module))
+            .map(|module| module.arguments.len())
+            .sum();
+        (
+            untested
+                .iter()
+                .filter(|(module, _)| is_counted(module))
+                .map(|(_, names)| names.len())
+                .sum(),
+            all,
+        )
     };
-    let ((core, of_core), (all, of_all)) = (count(true), count(false));
+    let ((untested_core, total_core), (untested_overall, total_overall)) =
+        (count(true), count(false));
     println!(
-        "{core} of {of_core} arguments of ansible-core's modules are not tested; of all modules {all} of {of_all}"
+        "{untested_core} of {total_core} arguments of ansible-core's modules are not tested; of all modules {untested_overall} of {total_overall}"
     );
-    Ok(core == 0)
+    Ok(untested_core == 0)
 }
 
 /// A module as `engine modules --json` lists it.
@@ -83,7 +94,7 @@ struct Argument {
     aliases: Vec<String>,
     kind: String,
     /// The description. Shared arguments are declared once, so it is identical across modules.
-    text: String,
+    description: String,
 }
 
 impl Module {
@@ -97,14 +108,14 @@ fn strings(value: &Value) -> Vec<String> {
 }
 
 fn modules() -> Result<Vec<Module>, Failure> {
-    let output = Command::new(built("engine")).args(["modules", "--json"]).output()?;
+    let output = Command::new(binary_path("engine")).args(["modules", "--json"]).output()?;
     let listed: Vec<Value> = serde_json::from_slice(&output.stdout)?;
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let argument = |value: &Value| Argument {
         name: text(&value["name"]),
         aliases: strings(&value["aliases"]),
         kind: text(&value["type"]),
-        text: text(&value["description"]),
+        description: text(&value["description"]),
     };
     let module = |value: &Value| Module {
         name: text(&value["name"]),
@@ -133,27 +144,27 @@ type TestedArguments = BTreeMap<String, BTreeSet<String>>;
 /// Scans all tests for the arguments that they pass to each module, and for the scenarios (a
 /// non-root user, a symlink) that they cover.
 fn scan_tests(modules: &[Module]) -> Result<(TestedArguments, Scenarios), Failure> {
-    let mut ways = Scenarios::new();
-    let mut given: TestedArguments =
+    let mut tested_scenarios = Scenarios::new();
+    let mut tested_arguments: TestedArguments =
         modules.iter().map(|module| (module.name.clone(), module.examples.clone())).collect();
-    let root = repository();
-    for folder in ["engine/tests", "tests", "playbooks"] {
-        for file in files(&root.join(folder), &["yaml", "yml", "case", "plan", "rs"])? {
+    let root = repository_root();
+    for directory in ["engine/tests", "tests", "playbooks"] {
+        for file in files(&root.join(directory), &["yaml", "yml", "case", "plan", "rs"])? {
             let text = std::fs::read_to_string(&file)?;
             let name = file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
             match file.parent().is_some_and(|parent| parent.ends_with("differential/modules")) {
                 true => {
-                    scan_table(&name, &text, &mut ways)?;
+                    scan_table(&name, &text, &mut tested_scenarios)?;
                     record_arguments(
-                        &mut given,
+                        &mut tested_arguments,
                         modules,
                         name.rsplit('.').next().unwrap_or_default(),
-                        names(&text),
+                        assigned_names(&text),
                     );
                 }
                 // Playbooks embedded in Rust strings have escaped newlines.
                 false => scan_tasks(&text.replace("\\n", "\n"), |module, names| {
-                    record_arguments(&mut given, modules, module, names)
+                    record_arguments(&mut tested_arguments, modules, module, names)
                 }),
             }
         }
@@ -165,38 +176,40 @@ fn scan_tests(modules: &[Module]) -> Result<(TestedArguments, Scenarios), Failur
     for file in files(&root.join("modules"), &["rs"])? {
         let text = std::fs::read_to_string(&file)?;
         // A directory's tests are in its `mod.rs` or `tests.rs`.
-        let of_folder = file.file_stem().is_some_and(|stem| stem == "mod" || stem == "tests");
+        let covers_directory =
+            file.file_stem().is_some_and(|stem| stem == "mod" || stem == "tests");
         let (code, test) = text
             .split_once("#[cfg(test)]")
             .unwrap_or(if file.ends_with("tests.rs") { ("", &text) } else { (&text, "") });
         let names: BTreeSet<String> =
             quoted.captures_iter(test).map(|found| found[1].to_owned()).collect();
-        let own: Vec<String> =
+        let declared_in_file: Vec<String> =
             declared.captures_iter(code).map(|module| module[1].to_owned()).collect();
         let mut code = code.to_owned();
-        if let Some(folder) = file.parent().filter(|_| of_folder) {
-            for neighbour in files(folder, &["rs"])? {
+        if let Some(directory) = file.parent().filter(|_| covers_directory) {
+            for neighbour in files(directory, &["rs"])? {
                 code += &std::fs::read_to_string(neighbour)?;
             }
-            code += &std::fs::read_to_string(folder.with_extension("rs")).unwrap_or_default();
+            code += &std::fs::read_to_string(directory.with_extension("rs")).unwrap_or_default();
         }
         let declared: Vec<String> =
             declared.captures_iter(&code).map(|module| module[1].to_owned()).collect();
         // A file's tests are attributed to the module that the file declares.
-        if let [module] = if own.is_empty() { &declared[..] } else { &own[..] }
+        if let [module] =
+            if declared_in_file.is_empty() { &declared[..] } else { &declared_in_file[..] }
             && unit_test_uses_symlink(test)
         {
-            ways.insert((module.clone(), ways::LINK));
+            tested_scenarios.insert((module.clone(), scenarios::THROUGH_SYMLINK));
         }
         for module in declared {
-            record_arguments(&mut given, modules, &module, names.clone());
+            record_arguments(&mut tested_arguments, modules, &module, names.clone());
         }
     }
-    Ok((given, ways))
+    Ok((tested_arguments, tested_scenarios))
 }
 
 fn record_arguments(
-    given: &mut TestedArguments,
+    tested_arguments: &mut TestedArguments,
     modules: &[Module],
     name: &str,
     names: BTreeSet<String>,
@@ -205,12 +218,12 @@ fn record_arguments(
         .iter()
         .filter(|module| module.name == name || module.aliases.iter().any(|alias| alias == name))
     {
-        given.entry(module.name.clone()).or_default().extend(names.iter().cloned());
+        tested_arguments.entry(module.name.clone()).or_default().extend(names.iter().cloned());
     }
 }
 
 /// Returns the names that `text` assigns, as `name: x` or `name=x`.
-fn names(text: &str) -> BTreeSet<String> {
+fn assigned_names(text: &str) -> BTreeSet<String> {
     static NAME: std::sync::LazyLock<Regex> =
         std::sync::LazyLock::new(|| Regex::new(r#"([A-Za-z_]\w*)"?[:=]"#).expect("a valid regex"));
     NAME.captures_iter(text).map(|found| found[1].to_owned()).collect()
@@ -225,20 +238,24 @@ fn scan_tasks(text: &str, mut report: impl FnMut(&str, BTreeSet<String>)) {
     let lines: Vec<&str> = text.lines().collect();
     for (number, line) in lines.iter().enumerate() {
         for word in WORD.captures_iter(line) {
-            let (Some(all), Some(name)) = (word.get(0), word.get(1)) else { continue };
-            let inner = |below: &&&str| {
+            let (Some(whole_match), Some(name)) = (word.get(0), word.get(1)) else { continue };
+            let is_nested = |below: &&&str| {
                 below.trim().is_empty() || below.len() - below.trim_start().len() > name.start()
             };
-            let below: Vec<&str> = lines[number + 1..].iter().take_while(inner).copied().collect();
-            report(&word[1], names(&format!("{}\n{}", &line[all.end()..], below.join("\n"))));
+            let below: Vec<&str> =
+                lines[number + 1..].iter().take_while(is_nested).copied().collect();
+            report(
+                &word[1],
+                assigned_names(&format!("{}\n{}", &line[whole_match.end()..], below.join("\n"))),
+            );
         }
     }
 }
 
-/// Recursively lists the files in `folder` that have one of these extensions.
-fn files(folder: &Path, extensions: &[&str]) -> Result<Vec<PathBuf>, Failure> {
+/// Recursively lists the files in `directory` that have one of these extensions.
+fn files(directory: &Path, extensions: &[&str]) -> Result<Vec<PathBuf>, Failure> {
     let mut found = Vec::new();
-    for entry in std::fs::read_dir(folder)? {
+    for entry in std::fs::read_dir(directory)? {
         let path = entry?.path();
         if path.is_dir() {
             found.extend(files(&path, extensions)?);
@@ -254,26 +271,26 @@ fn files(folder: &Path, extensions: &[&str]) -> Result<Vec<PathBuf>, Failure> {
 
 /// Returns each module's untested arguments. A shared argument counts as tested if any module tests
 /// it.
-fn untested<'a>(
+fn untested_arguments<'a>(
     modules: &'a [Module],
-    given: &TestedArguments,
+    tested_arguments: &TestedArguments,
 ) -> BTreeMap<&'a Module, BTreeSet<&'a str>> {
-    let is_given = |module: &Module, argument: &Argument| {
-        let names = &given[&module.name];
+    let is_tested = |module: &Module, argument: &Argument| {
+        let names = &tested_arguments[&module.name];
         names.contains(&argument.name) || argument.aliases.iter().any(|alias| names.contains(alias))
     };
-    let each = || {
+    let all_arguments = || {
         modules
             .iter()
             .flat_map(|module| module.arguments.iter().map(move |argument| (module, argument)))
     };
-    let shared: BTreeSet<(&str, &str)> = each()
-        .filter(|(module, argument)| is_given(module, argument))
-        .map(|(_, argument)| (&*argument.name, &*argument.text))
+    let shared: BTreeSet<(&str, &str)> = all_arguments()
+        .filter(|(module, argument)| is_tested(module, argument))
+        .map(|(_, argument)| (&*argument.name, &*argument.description))
         .collect();
     let mut untested: BTreeMap<&Module, BTreeSet<&str>> = BTreeMap::new();
-    for (module, argument) in
-        each().filter(|(_, argument)| !shared.contains(&(&*argument.name, &*argument.text)))
+    for (module, argument) in all_arguments()
+        .filter(|(_, argument)| !shared.contains(&(&*argument.name, &*argument.description)))
     {
         untested.entry(module).or_default().insert(&argument.name);
     }
@@ -281,17 +298,21 @@ fn untested<'a>(
 }
 
 /// Returns the modules that should be tested in this scenario but are not.
-fn missing<'a>(modules: &'a [Module], ways: &Scenarios, scenario: &'static str) -> Vec<&'a Module> {
+fn modules_lacking_scenario<'a>(
+    modules: &'a [Module],
+    tested_scenarios: &Scenarios,
+    scenario: &'static str,
+) -> Vec<&'a Module> {
     let is_tested = |module: &Module| {
         [&module.name]
             .into_iter()
             .chain(&module.aliases)
-            .any(|name| ways.contains(&(name.clone(), scenario)))
+            .any(|name| tested_scenarios.contains(&(name.clone(), scenario)))
     };
     modules
         .iter()
         .filter(|module| {
-            ways::wanted(module).any(|wanted| wanted == scenario) && !is_tested(module)
+            scenarios::required_for(module).any(|wanted| wanted == scenario) && !is_tested(module)
         })
         .collect()
 }
@@ -302,18 +323,19 @@ mod tests {
 
     #[test]
     fn untested_options_have_a_reason() {
-        let reasons = std::fs::read_to_string(repository().join("tests/untried.yaml")).unwrap();
+        let reasons =
+            std::fs::read_to_string(repository_root().join("tests/untried.yaml")).unwrap();
         let reasons: BTreeMap<String, String> = serde_yaml::from_str(&reasons).unwrap();
         let modules = modules().unwrap();
         let (given, ways) = scan_tests(&modules).unwrap();
-        let untested = untested(&modules, &given);
+        let untested = untested_arguments(&modules, &given);
         let mut found: BTreeSet<String> = untested
             .iter()
             .flat_map(|(module, names)| names.iter().map(|name| format!("{} {name}", module.name)))
             .collect();
-        for scenario in [ways::USER, ways::LINK] {
+        for scenario in [scenarios::NON_ROOT_USER, scenarios::THROUGH_SYMLINK] {
             found.extend(
-                missing(&modules, &ways, scenario)
+                modules_lacking_scenario(&modules, &ways, scenario)
                     .iter()
                     .map(|module| format!("{} {scenario}", module.name)),
             );

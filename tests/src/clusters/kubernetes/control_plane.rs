@@ -18,7 +18,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(180);
 pub struct ControlPlane {
     url: String,
     token: String,
-    programs: PathBuf,
+    bin_dir: PathBuf,
     directory: TempDir,
     processes: Vec<(&'static str, Child)>,
 }
@@ -52,14 +52,15 @@ impl ControlPlane {
     }
 
     fn start() -> Result<ControlPlane, Failure> {
-        let programs = conda::programs("kubernetes-1.34", &["kubernetes-server=1.34", "etcd"])?;
+        let programs =
+            conda::ensure_installed("kubernetes-1.34", &["kubernetes-server=1.34", "etcd"])?;
         let mut random = [0_u8; 16];
         File::open("/dev/urandom")?.read_exact(&mut random)?;
         let (etcd_port, api_port) = free_ports()?;
         let mut plane = ControlPlane {
             url: format!("https://127.0.0.1:{api_port}"),
             token: hex(&random[..]),
-            programs,
+            bin_dir: programs,
             directory: tempfile::tempdir()?,
             processes: Vec::new(),
         };
@@ -119,7 +120,7 @@ impl ControlPlane {
 
     fn spawn(&mut self, program: &'static str, arguments: &str) -> Result<(), Failure> {
         let log = File::create(self.directory.path().join(format!("{program}.log")))?;
-        let child = Command::new(self.programs.join(program))
+        let child = Command::new(self.bin_dir.join(program))
             .args(arguments.split_whitespace())
             .current_dir(self.directory.path())
             .stdin(Stdio::null())

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 type FieldPath = Vec<String>;
 
 /// Returns the keys that identify the items of a list. A list without keys is a single field.
-fn keys(list: &str, item: &Value) -> &'static [&'static str] {
+fn list_keys(list: &str, item: &Value) -> &'static [&'static str] {
     match list {
         "containers" | "initContainers" | "volumes" | "env" => &["name"],
         "volumeMounts" => &["mountPath"],
@@ -19,25 +19,27 @@ fn keys(list: &str, item: &Value) -> &'static [&'static str] {
 }
 
 /// Collects every leaf field under `value`, with its content.
-fn leaves(value: &Value, path: &mut FieldPath, out: &mut Vec<(FieldPath, Value)>) {
-    let below =
+fn collect_leaves(value: &Value, path: &mut FieldPath, out: &mut Vec<(FieldPath, Value)>) {
+    let descend =
         |step: String, part: &Value, path: &mut FieldPath, out: &mut Vec<(FieldPath, Value)>| {
             path.push(step);
-            leaves(part, path, out);
+            collect_leaves(part, path, out);
             path.pop();
         };
     let list = path.last().and_then(|step| step.strip_prefix("f:")).unwrap_or_default().to_owned();
     match value {
         Value::Object(parts) if !parts.is_empty() => {
-            parts.iter().for_each(|(name, part)| below(format!("f:{name}"), part, path, out))
+            parts.iter().for_each(|(name, part)| descend(format!("f:{name}"), part, path, out))
         }
-        Value::Array(items) if items.first().is_some_and(|item| !keys(&list, item).is_empty()) => {
+        Value::Array(items)
+            if items.first().is_some_and(|item| !list_keys(&list, item).is_empty()) =>
+        {
             for item in items {
-                let known: Map<String, Value> = keys(&list, item)
+                let item_keys: Map<String, Value> = list_keys(&list, item)
                     .iter()
                     .map(|key| ((*key).to_owned(), item[key].clone()))
                     .collect();
-                below(format!("k:{}", Value::from(known)), item, path, out);
+                descend(format!("k:{}", Value::from(item_keys)), item, path, out);
             }
         }
         _ => out.push((path.clone(), value.clone())),
@@ -45,7 +47,7 @@ fn leaves(value: &Value, path: &mut FieldPath, out: &mut Vec<(FieldPath, Value)>
 }
 
 /// Returns the declared fields: all except those that identify the object.
-fn declared(object: &Value) -> Vec<(FieldPath, Value)> {
+fn declared_fields(object: &Value) -> Vec<(FieldPath, Value)> {
     let mut object = object.clone();
     for name in ["apiVersion", "kind", "status"] {
         object.as_object_mut().and_then(|object| object.remove(name));
@@ -55,31 +57,31 @@ fn declared(object: &Value) -> Vec<(FieldPath, Value)> {
     object["metadata"] =
         metadata.into_iter().filter(|(_, part)| !part.is_null()).collect::<Map<_, _>>().into();
     let mut out = Vec::new();
-    leaves(&object, &mut FieldPath::new(), &mut out);
+    collect_leaves(&object, &mut FieldPath::new(), &mut out);
     out.retain(|(path, _)| path.len() > 1 || path.first().is_some_and(|step| step != "f:metadata"));
     out
 }
 
 /// Whether `item` is the list item that this path step names.
 fn is_item(item: &Value, step: &str) -> bool {
-    let known: Value = serde_json::from_str(step.trim_start_matches("k:")).unwrap_or_default();
-    known.as_object().is_some_and(|known| known.iter().all(|(key, value)| item[key] == *value))
+    let item_keys: Value = serde_json::from_str(step.trim_start_matches("k:")).unwrap_or_default();
+    item_keys.as_object().is_some_and(|known| known.iter().all(|(key, value)| item[key] == *value))
 }
 
-fn at<'a>(value: &'a Value, path: &[String]) -> Option<&'a Value> {
+fn get_path<'a>(value: &'a Value, path: &[String]) -> Option<&'a Value> {
     path.iter().try_fold(value, |value, step| match step.strip_prefix("f:") {
         Some(name) => value.get(name),
         None => value.as_array()?.iter().find(|item| is_item(item, step)),
     })
 }
 
-fn put(value: &mut Value, path: &[String], content: Value) {
+fn set_path(value: &mut Value, path: &[String], content: Value) {
     let Some((step, rest)) = path.split_first() else {
         *value = content;
         return;
     };
     if let Some(name) = step.strip_prefix("f:") {
-        return put(&mut value[name], rest, content);
+        return set_path(&mut value[name], rest, content);
     }
     if !value.is_array() {
         *value = json!([]);
@@ -89,28 +91,29 @@ fn put(value: &mut Value, path: &[String], content: Value) {
         items.push(serde_json::from_str(step.trim_start_matches("k:")).unwrap_or_default());
         items.len() - 1
     });
-    put(&mut items[index], rest, content);
+    set_path(&mut items[index], rest, content);
 }
 
-fn remove(value: &mut Value, path: &[String]) {
+fn remove_path(value: &mut Value, path: &[String]) {
     let Some((step, rest)) = path.split_first() else { return };
     match (step.strip_prefix("f:"), value) {
         (Some(name), Value::Object(parts)) if rest.is_empty() => drop(parts.remove(name)),
         (Some(name), Value::Object(parts)) => {
-            parts.get_mut(name).into_iter().for_each(|part| remove(part, rest));
+            parts.get_mut(name).into_iter().for_each(|part| remove_path(part, rest));
             parts.retain(|other, part| other != name || *part != json!([]));
         }
         (None, Value::Array(items)) if rest.is_empty() => items.retain(|item| !is_item(item, step)),
-        (None, Value::Array(items)) => {
-            items.iter_mut().filter(|item| is_item(item, step)).for_each(|item| remove(item, rest))
-        }
+        (None, Value::Array(items)) => items
+            .iter_mut()
+            .filter(|item| is_item(item, step))
+            .for_each(|item| remove_path(item, rest)),
         _ => {}
     }
 }
 
 /// Whether the object has this content at `path`. An empty map matches any map.
-fn has(object: &Value, path: &[String], content: &Value) -> bool {
-    at(object, path)
+fn has_value_at(object: &Value, path: &[String], content: &Value) -> bool {
+    get_path(object, path)
         .is_some_and(|actual| actual == content || *content == json!({}) && actual.is_object())
 }
 
@@ -168,26 +171,32 @@ fn write_owners(object: &mut Value, owners: &[Owner]) {
 
 /// Assigns the fields changed by an update, as opposed to an apply, to the manager that changed
 /// them.
-pub(super) fn take_over(before: &Value, after: &mut Value, manager: &str) {
-    let changed: BTreeSet<FieldPath> = declared(after)
+pub(super) fn take_ownership(before: &Value, after: &mut Value, manager: &str) {
+    let changed: BTreeSet<FieldPath> = declared_fields(after)
         .into_iter()
-        .filter(|(path, value)| !has(before, path, value))
+        .filter(|(path, value)| !has_value_at(before, path, value))
         .map(|(path, _)| path)
         .collect();
-    let mut all = owners(before);
-    all.iter_mut().for_each(|owner| owner.paths.retain(|path| !changed.contains(path)));
-    all.push(Owner { manager: manager.to_owned(), operation: "Update".to_owned(), paths: changed });
-    write_owners(after, &all);
+    let mut managers = owners(before);
+    managers.iter_mut().for_each(|owner| owner.paths.retain(|path| !changed.contains(path)));
+    managers.push(Owner {
+        manager: manager.to_owned(),
+        operation: "Update".to_owned(),
+        paths: changed,
+    });
+    write_owners(after, &managers);
 }
 
 /// Applies a declaration, or returns the conflicts that prevent it.
 pub(super) fn apply(object: &mut Value, body: &Value, manager: &str, force: bool) -> Vec<String> {
-    let wanted = declared(body);
-    let mut all = owners(object);
-    let is_own = |owner: &Owner| owner.manager == manager && owner.operation == "Apply";
+    let wanted = declared_fields(body);
+    let mut managers = owners(object);
+    let is_applier = |owner: &Owner| owner.manager == manager && owner.operation == "Apply";
     let mut conflicts = Vec::new();
-    for (path, _) in wanted.iter().filter(|(path, value)| !has(object, path, value)) {
-        for owner in all.iter_mut().filter(|owner| !is_own(owner) && owner.paths.contains(path)) {
+    for (path, _) in wanted.iter().filter(|(path, value)| !has_value_at(object, path, value)) {
+        for owner in
+            managers.iter_mut().filter(|owner| !is_applier(owner) && owner.paths.contains(path))
+        {
             conflicts.push(format!(
                 "conflict with {:?}: .{}",
                 owner.manager,
@@ -200,24 +209,28 @@ pub(super) fn apply(object: &mut Value, body: &Value, manager: &str, force: bool
         return conflicts;
     }
     let paths: BTreeSet<FieldPath> = wanted.iter().map(|(path, _)| path.clone()).collect();
-    let old = all.iter().position(is_own).map(|index| all.remove(index).paths).unwrap_or_default();
-    all.push(Owner { manager: manager.to_owned(), operation: "Apply".to_owned(), paths });
+    let old = managers
+        .iter()
+        .position(is_applier)
+        .map(|index| managers.remove(index).paths)
+        .unwrap_or_default();
+    managers.push(Owner { manager: manager.to_owned(), operation: "Apply".to_owned(), paths });
     let owned = |start: &[String]| {
-        all.iter().any(|owner| owner.paths.iter().any(|path| path.starts_with(start)))
+        managers.iter().any(|owner| owner.paths.iter().any(|path| path.starts_with(start)))
     };
     for path in old.iter().filter(|path| !owned(path)) {
         // Remove the outermost part that no manager declares any more, so that a list item is
         // removed as a whole.
         let items = (1..path.len()).filter(|length| path[length - 1].starts_with("k:"));
         let length = items.filter(|length| !owned(&path[..*length])).min().unwrap_or(path.len());
-        remove(object, &path[..length]);
+        remove_path(object, &path[..length]);
     }
     for (path, value) in wanted {
-        if !has(object, &path, &value) {
-            put(object, &path, value);
+        if !has_value_at(object, &path, &value) {
+            set_path(object, &path, value);
         }
     }
-    write_owners(object, &all);
+    write_owners(object, &managers);
     Vec::new()
 }
 
@@ -265,7 +278,7 @@ mod tests {
         let mut changed = object.clone();
         changed["spec"]["replicas"] = json!(3);
         changed["spec"]["containers"][0]["memory"] = json!("9");
-        take_over(&object, &mut changed, "hand");
+        take_ownership(&object, &mut changed, "hand");
         assert_eq!(apply(&mut changed, &set("1", false), "ours", false).len(), 1);
         apply(&mut changed, &set("1", false), "ours", true);
         assert_eq!(

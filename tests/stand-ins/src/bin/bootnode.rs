@@ -23,9 +23,9 @@ struct Cli {
 }
 
 fn run(cli: &Cli) -> Result<(), String> {
-    let words = |e: std::io::Error| e.to_string();
+    let to_message = |e: std::io::Error| e.to_string();
     if let Some(path) = &cli.genkey {
-        let key = Key::generate().map_err(words)?;
+        let key = Key::generate().map_err(to_message)?;
         let file = std::fs::OpenOptions::new()
             .write(true)
             .create(true)
@@ -33,7 +33,7 @@ fn run(cli: &Cli) -> Result<(), String> {
             .mode(0o600)
             .open(path);
         return file
-            .and_then(|mut f| f.write_all(key.private().as_bytes()))
+            .and_then(|mut f| f.write_all(key.private_hex().as_bytes()))
             .map_err(|e| format!("{}: {e}", path.display()));
     }
     let path = cli.nodekey.clone().unwrap_or_default();

@@ -1,7 +1,7 @@
 //! Plans and pruning distinguish a foreign-architecture package from the native package with the
 //! same name.
 
-use super::RPM;
+use super::RPM_TOOLS;
 use super::plans::{Site, install, play};
 use serde_json::{Value, json};
 use tests::Hosts;
@@ -33,7 +33,7 @@ fn with_debs() -> Option<Site> {
 }
 
 /// Lists the installed packages by their apt names.
-fn debs(site: &Site) -> String {
+fn installed_debs(site: &Site) -> String {
     let listed = "dpkg-query -W -f '${Package}:${Architecture}\\n' 'x-*' | sed \"s/:$(dpkg --print-architecture)//\" | sort | xargs";
     site.hosts.sh(0, listed).trim().to_owned()
 }
@@ -68,10 +68,13 @@ fn apt_distinguishes_architectures() {
         plan_and_apply(&site, &tasks),
         ["x-one:i386", "x-two", "x-game:i386 x-three:i386", "x-three"]
     );
-    assert_eq!(debs(&site), "x-game:i386 x-one x-one:i386 x-three x-three:i386 x-two x-two:i386");
+    assert_eq!(
+        installed_debs(&site),
+        "x-game:i386 x-one x-one:i386 x-three x-three:i386 x-two x-two:i386"
+    );
     assert_eq!(site.plan(&json!([play(&tasks)])).0, [""; 0]);
     prune(&site);
-    assert_eq!(debs(&site), "x-one x-two:i386");
+    assert_eq!(installed_debs(&site), "x-one x-two:i386");
 
     let absent = |name: &str| json!({"apt": {"name": name, "state": "absent"}});
     let file = json!({"apt": {"deb": "/srv/repository/x-one_1_i386.deb"}});
@@ -87,7 +90,7 @@ fn apt_distinguishes_architectures() {
         plan_and_apply(&site, &tasks),
         ["x-game:i386 x-three:i386", "x-game:i386", "x-three:i386", "x-one:i386", "x-two:i386"]
     );
-    assert_eq!(debs(&site), "x-one x-one:i386");
+    assert_eq!(installed_debs(&site), "x-one x-one:i386");
 }
 
 #[test]
@@ -101,11 +104,12 @@ fn ledger_without_architectures_keeps_existing_packages() {
     let deployment = &current["deployments"][0];
     let package = |name: &str, made: bool| json!({"kind": "package", "name": name, "made": made});
     let task = |index: usize, resources: [Value; 2]| {
-        let own = |key: &'static str| (key.to_owned(), deployment["tasks"][index][key].clone());
+        let copy_field =
+            |key: &'static str| (key.to_owned(), deployment["tasks"][index][key].clone());
         let mut task = Value::Object(
             ["name", "place", "module", "identity", "args", "since", "set"]
                 .into_iter()
-                .map(own)
+                .map(copy_field)
                 .collect(),
         );
         (task["project"], task["host"], task["resources"]) =
@@ -119,12 +123,13 @@ fn ledger_without_architectures_keeps_existing_packages() {
     let ledger = json!({"version": 1, "runs": [], "tasks": tasks});
     site.hosts.sh(0, &format!("cat >/var/lib/engine/ledger.json <<'END'\n{ledger}\nEND"));
     prune(&site);
-    assert_eq!(debs(&site), "x-one x-one:i386 x-three x-three:i386 x-two:i386");
+    assert_eq!(installed_debs(&site), "x-one x-one:i386 x-three x-three:i386 x-two:i386");
 }
 
 #[test]
 fn dnf_distinguishes_architectures() {
-    let Some(hosts) = Hosts::for_test(1, &RPM).filter(|_| cfg!(target_arch = "x86_64")) else {
+    let Some(hosts) = Hosts::for_test(1, &RPM_TOOLS).filter(|_| cfg!(target_arch = "x86_64"))
+    else {
         return;
     };
     hosts.sh(0, RPMS);

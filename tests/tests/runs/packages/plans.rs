@@ -1,7 +1,7 @@
 //! A package plan builds on what its earlier tasks install, and resolves the packages of later
 //! tasks in the same query.
 
-use super::{MORE_RPMS, RPM, RPMS, count_runs, packages_by_task, runs};
+use super::{MORE_RPMS, RPM_TOOLS, RPMS, log_runs, packages_by_task, take_run_count};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tests::{Hosts, Program};
@@ -9,7 +9,7 @@ use tests::{Hosts, Program};
 /// `report` and `alarm` need a mail server. A host can have only one, which is `exim` unless
 /// `postfix` is installed. `viewer` needs either of two libraries, and `editor` the second. `suite`
 /// is a metapackage for three others.
-const MAIL: &str = r#"set -e; mkdir -p /srv/repository; cd "$(mktemp -d)"
+const MAIL_REPOSITORY: &str = r#"set -e; mkdir -p /srv/repository; cd "$(mktemp -d)"
 make() { mkdir -p $1/DEBIAN; printf "Package: x-$1\nVersion: $2\nArchitecture: all\nMaintainer: a <a@example.org>\n$3Description: for a test\n" >$1/DEBIAN/control
   dpkg-deb -b $1 $to/x-$1_$2_all.deb >/dev/null; }
 to=.; make kept 1; make spare 1; dpkg -i *.deb >/dev/null; apt-mark auto x-spare >/dev/null
@@ -28,42 +28,42 @@ apt-get -qq update"#;
 /// A host and the directory for its playbooks.
 pub(super) struct Site {
     pub(super) hosts: Hosts,
-    pub(super) folder: TempDir,
+    pub(super) directory: TempDir,
 }
 
 impl Site {
-    /// Boots a host with the repository [`MAIL`].
+    /// Boots a host with the repository [`MAIL_REPOSITORY`].
     fn new() -> Option<Site> {
         let hosts = Hosts::for_test(1, &[])?;
         hosts.remove_debian_sources(0);
-        hosts.sh(0, MAIL);
+        hosts.sh(0, MAIL_REPOSITORY);
         Some(Site::on(hosts, "apt-get"))
     }
 
     /// Uses this host, and counts the invocations of `manager` on it.
     pub(super) fn on(hosts: Hosts, manager: &str) -> Site {
-        let folder = tempfile::tempdir().unwrap();
-        std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
-        count_runs(&hosts, 0, manager);
-        Site { hosts, folder }
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+        log_runs(&hosts, 0, manager);
+        Site { hosts, directory }
     }
 
-    pub(super) fn engine(&self, words: &[&str]) -> String {
-        Program::engine(words.iter().copied(), self.folder.path(), self.folder.path())
+    pub(super) fn engine(&self, args: &[&str]) -> String {
+        Program::engine(args.iter().copied(), self.directory.path(), self.directory.path())
             .run()
-            .expect(0)
+            .expect_exit(0)
             .out
     }
 
     /// Plans these plays into `plan.json`. Returns the packages that each task of the first play
     /// changes, and the number of package manager queries.
     pub(super) fn plan(&self, plays: &Value) -> (Vec<String>, usize) {
-        std::fs::write(self.folder.path().join("site.yaml"), plays.to_string()).unwrap();
+        std::fs::write(self.directory.path().join("site.yaml"), plays.to_string()).unwrap();
         let plan =
             self.engine(&["plan", "-i", "hosts.yaml", "--format", "json", "--out", "plan.json"]);
         let by_task =
             packages_by_task(&plan, "node-0").into_iter().filter(|names| !names.is_empty());
-        (by_task.collect(), runs(&self.hosts, 0, "--simulate|--print-uris|--assumeno"))
+        (by_task.collect(), take_run_count(&self.hosts, 0, "--simulate|--print-uris|--assumeno"))
     }
 }
 
@@ -147,7 +147,7 @@ fn without_pipelining(tasks: &[Value]) -> Vec<Value> {
     tasks.iter().flat_map(|task| [task.clone()].into_iter().chain(pipeline_barrier())).collect()
 }
 
-fn with(mut task: Value, keyword: &str, value: Value) -> Value {
+fn with_keyword(mut task: Value, keyword: &str, value: Value) -> Value {
     task[keyword] = value;
     task
 }
@@ -155,20 +155,21 @@ fn with(mut task: Value, keyword: &str, value: Value) -> Value {
 #[test]
 fn plan_queries_apt_once_for_all_plays() {
     let Some(site) = Site::new() else { return };
-    let looped = with(install("x-{{ letter }}"), "with_items", json!("{{ letters }}"));
+    let looped = with_keyword(install("x-{{ letter }}"), "with_items", json!("{{ letters }}"));
     let first = without_pipelining(&[
         install("x-a"),
         install("x-report"),
-        with(looped, "loop_control", json!({"loop_var": "letter"})),
+        with_keyword(looped, "loop_control", json!({"loop_var": "letter"})),
     ]);
     let second = without_pipelining(&[
-        with(install("x-none"), "when", json!("letters is defined")),
+        with_keyword(install("x-none"), "when", json!("letters is defined")),
         json!({"package": {"name": "x-d,x-e"}}),
     ]);
-    let plays = json!([with(play(&first), "vars", json!({"letters": ["b", "c"]})), play(&second)]);
-    let (planned, asked) = site.plan(&plays);
+    let plays =
+        json!([with_keyword(play(&first), "vars", json!({"letters": ["b", "c"]})), play(&second)]);
+    let (planned, queries) = site.plan(&plays);
     assert_eq!(
-        (planned, asked),
+        (planned, queries),
         (["x-a", "x-exim x-report x-spool", "x-b x-c"].map(String::from).into(), 1)
     );
     site.engine(&["apply", "plan.json"]);
@@ -176,23 +177,23 @@ fn plan_queries_apt_once_for_all_plays() {
     // An included file's packages are known only once it is included, but then for all loop items
     // at once.
     std::fs::write(
-        site.folder.path().join("one.yaml"),
+        site.directory.path().join("one.yaml"),
         json!(without_pipelining(&[install("x-{{ item }}")])).to_string(),
     )
     .unwrap();
-    runs(&site.hosts, 0, ".");
-    let (planned, asked) =
+    take_run_count(&site.hosts, 0, ".");
+    let (planned, queries) =
         site.plan(&json!([play(&[json!({"include_tasks": "one.yaml", "loop": ["f", "g", "h"]})])]));
-    assert_eq!((planned, asked), (["x-f", "x-g", "x-h"].map(String::from).into(), 1));
+    assert_eq!((planned, queries), (["x-f", "x-g", "x-h"].map(String::from).into(), 1));
 }
 
 #[test]
 fn plan_queries_dnf_once_for_all_tasks() {
-    let Some(hosts) = Hosts::for_test(1, &RPM) else { return };
+    let Some(hosts) = Hosts::for_test(1, &RPM_TOOLS) else { return };
     hosts.sh(0, &format!("{RPMS}{MORE_RPMS}"));
     let site = Site::on(hosts, "dnf");
     let install = |name: &str| json!({"dnf": {"name": name}});
-    let never = with(install("wiki"), "when", json!("late"));
+    let never = with_keyword(install("wiki"), "when", json!("late"));
     let tasks = [
         install("tool1"),
         json!({"set_fact": {"late": false}}),
@@ -201,17 +202,17 @@ fn plan_queries_dnf_once_for_all_tasks() {
         install("tool2"),
         install("tool3"),
     ];
-    let (planned, asked) = site.plan(&json!([play(&without_pipelining(&tasks))]));
+    let (planned, queries) = site.plan(&json!([play(&without_pipelining(&tasks))]));
     assert_eq!(planned, ["lib tool1", "news web", "tool2", "tool3"]);
-    assert_eq!(asked, 1);
+    assert_eq!(queries, 1);
 }
 
 #[test]
 fn packages_of_tasks_that_never_run_change_nothing_in_a_plan() {
     let Some(site) = Site::new() else { return };
-    let never = |name: &str| with(install(name), "when", json!("late"));
+    let never = |name: &str| with_keyword(install(name), "when", json!("late"));
     let late = json!({"set_fact": {"late": false}});
-    let (asks, others) = (
+    let (requested, others) = (
         ["x-a", "x-viewer", "x-player", "x-report"],
         ["x-editor", "x-free", "x-postfix", "x-none"],
     );
@@ -219,15 +220,23 @@ fn packages_of_tasks_that_never_run_change_nothing_in_a_plan() {
     for (number, other) in others.iter().enumerate() {
         // Each skipped package could change apt's choice for one task, which is the first to use
         // the combined transaction.
-        let own = (number + 1) % asks.len();
-        let tasks =
-            without_pipelining(&[install("x-b"), late.clone(), never(other), install(asks[own])]);
-        assert_eq!(site.plan(&json!([play(&tasks)])).0, ["x-b", expected[own]], "with {other}");
+        let affected_index = (number + 1) % requested.len();
+        let tasks = without_pipelining(&[
+            install("x-b"),
+            late.clone(),
+            never(other),
+            install(requested[affected_index]),
+        ]);
+        assert_eq!(
+            site.plan(&json!([play(&tasks)])).0,
+            ["x-b", expected[affected_index]],
+            "with {other}"
+        );
     }
     let tasks = [
         vec![install("x-b"), late],
         [&others[..], &["x-exim"]].concat().into_iter().map(never).collect(),
-        asks.map(install).into(),
+        requested.map(install).into(),
     ];
     assert_eq!(
         site.plan(&json!([play(&without_pipelining(&tasks.concat()))])).0[1..],
@@ -240,12 +249,12 @@ fn packages_of_tasks_that_never_run_change_nothing_in_a_plan() {
 #[test]
 fn package_lookahead_runs_nothing_and_leaks_no_secret() {
     let Some(site) = Site::new() else { return };
-    let trace = site.folder.path().join("trace");
-    std::fs::write(site.folder.path().join("name"), "x-d").unwrap();
-    std::fs::create_dir(site.folder.path().join("host_vars")).unwrap();
+    let trace = site.directory.path().join("trace");
+    std::fs::write(site.directory.path().join("name"), "x-d").unwrap();
+    std::fs::create_dir(site.directory.path().join("host_vars")).unwrap();
     let piped = format!("{{{{ lookup('pipe', 'touch {}; echo x-c') }}}}", trace.display());
     std::fs::write(
-        site.folder.path().join("host_vars/node-0.json"),
+        site.directory.path().join("host_vars/node-0.json"),
         json!({"piped": piped}).to_string(),
     )
     .unwrap();
@@ -253,14 +262,14 @@ fn package_lookahead_runs_nothing_and_leaks_no_secret() {
         install("{{ piped }}"),
         install("{{ hostvars['node-0'].piped }}"),
         install("{{ lookup('file', 'name') }}"),
-        with(install("x-e"), "no_log", json!(true)),
+        with_keyword(install("x-e"), "no_log", json!(true)),
         install("x-f"),
     ];
-    let never = never.map(|task| with(task, "when", json!("late")));
+    let never = never.map(|task| with_keyword(task, "when", json!("late")));
     let tasks =
         [without_pipelining(&[install("x-a"), json!({"set_fact": {"late": false}})]), never.into()]
             .concat();
-    std::fs::write(site.folder.path().join("site.yaml"), json!([play(&tasks)]).to_string())
+    std::fs::write(site.directory.path().join("site.yaml"), json!([play(&tasks)]).to_string())
         .unwrap();
     site.engine(&["plan", "-i", "hosts.yaml"]);
     assert_eq!(site.hosts.sh(0, "sed 's/.* -- //' /run/runs").trim(), "x-a x-f");

@@ -5,10 +5,13 @@
 //! <https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_DescribeInstances.html> for the API.
 
 use crate::options::Options;
-use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, Selectors, Unsupported};
+use crate::plugins::{CacheKeyInputs, DiscoveredInventory, FoundHost, Plugin, Unsupported};
 use language::diagnostic::{Diagnostic, Result};
 use protocol::value::{Map, Value};
-use services::aws::{Answer, Chain, Chosen, Client, Credentials, Query, Shape, endpoint};
+use services::aws::{
+    Client, CredentialChain, CredentialOptions, Credentials, Query, Shape, XmlResponse,
+    resolve_endpoint,
+};
 use std::collections::{BTreeMap, HashSet};
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
@@ -19,23 +22,23 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
         Unsupported::Enabled("route53_enabled"),
         Unsupported::Enabled("use_ssm_inventory"),
     ],
-    selectors: SELECTORS,
+    cache_key_inputs: CACHE_KEY_INPUTS,
     group: Some("aws_ec2"),
     query_service,
     hosts,
 };
 
 /// The AWS tools' environment variables and configuration files.
-pub(in crate::plugins) const SELECTORS: Selectors = Selectors {
-    variables: &["AWS_"],
+pub(in crate::plugins) const CACHE_KEY_INPUTS: CacheKeyInputs = CacheKeyInputs {
+    env_prefixes: &["AWS_"],
     files: |options| {
         Ok(["~/.aws/config", "~/.aws/credentials"]
-            .map(|path| options.environment.path(path))
+            .map(|path| options.environment.expand_path(path))
             .to_vec())
     },
 };
 
-const VERSION: &str = "2016-11-15";
+const API_VERSION: &str = "2016-11-15";
 /// The default state filter. Without it, terminated instances appear in responses for an hour.
 const DEFAULT_STATES: [&str; 4] = ["running", "pending", "stopping", "stopped"];
 
@@ -44,31 +47,31 @@ type Filter = (String, Vec<String>);
 
 /// Reads the AWS connection options. Returns the credential options, the region for STS and for
 /// listing regions, and the endpoint URL if it is set.
-pub(in crate::plugins) fn connection(
+pub(in crate::plugins) fn connection_options(
     options: &Options<'_>,
-) -> Result<(Chosen, String, Option<String>)> {
+) -> Result<(CredentialOptions, String, Option<String>)> {
     let environment = &options.environment;
     let conflict_error = |summary: String, hint: &str| {
         Box::new(Diagnostic::input(summary).at(options.file.place()).hint(hint))
     };
     let key_names = ["access_key", "aws_access_key_id", "aws_access_key"];
-    let key = options.text_or_env(&key_names, &["AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY"])?;
-    let secret = options.text_or_env(
+    let key = options.string_or_env(&key_names, &["AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY"])?;
+    let secret = options.string_or_env(
         &["secret_key", "aws_secret_access_key", "aws_secret_key"],
         &["AWS_SECRET_ACCESS_KEY", "AWS_SECRET_KEY"],
     )?;
-    let token = options.text_or_env(
+    let token = options.string_or_env(
         &["session_token", "aws_session_token"],
         &["AWS_SESSION_TOKEN", "AWS_SECURITY_TOKEN"],
     )?;
-    let profile = options.text(&["profile", "aws_profile"])?;
+    let profile = options.string(&["profile", "aws_profile"])?;
     // The file takes precedence over the environment. A key and a profile from the same place may
     // belong to different accounts.
-    let conflicting_profile = if options.text(&key_names)?.is_some() {
+    let conflicting_profile = if options.string(&key_names)?.is_some() {
         profile.as_deref()
     } else {
         environment
-            .first(&["AWS_PROFILE", "AWS_DEFAULT_PROFILE"])
+            .first_set(&["AWS_PROFILE", "AWS_DEFAULT_PROFILE"])
             .filter(|_| key.is_some() && profile.is_none())
     };
     if let Some(profile) = conflicting_profile {
@@ -85,30 +88,30 @@ pub(in crate::plugins) fn connection(
             "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY also set them",
         ));
     }
-    let credential_options = Chosen {
+    let credential_options = CredentialOptions {
         key: key
             .zip(secret)
             .filter(|_| profile.is_none())
             .map(|(key, secret)| (key, secret, token)),
         profile,
-        role: options.text(&["assume_role_arn", "iam_role_arn"])?,
+        role: options.string(&["assume_role_arn", "iam_role_arn"])?,
     };
-    let chain = Chain::new(environment, "");
+    let chain = CredentialChain::new(environment, "");
     // The first of `regions` is at least in the right partition, such as China or GovCloud.
     let region = options
-        .text_or_env(&["region", "aws_region"], &["AWS_REGION", "AWS_DEFAULT_REGION"])?
+        .string_or_env(&["region", "aws_region"], &["AWS_REGION", "AWS_DEFAULT_REGION"])?
         .or_else(|| {
             chain.profiles.get(chain.profile(&credential_options), "region").map(str::to_owned)
         })
-        .or(options.texts("regions")?.into_iter().next())
+        .or(options.strings("regions")?.into_iter().next())
         .unwrap_or_else(|| "us-east-1".into());
-    let url = options.text_or_env(&["endpoint_url", "aws_endpoint_url"], &["AWS_URL"])?;
+    let url = options.string_or_env(&["endpoint_url", "aws_endpoint_url"], &["AWS_URL"])?;
     Ok((credential_options, region, url.map(|url| url.trim_end_matches('/').to_owned())))
 }
 
 /// Resolves the credentials. `url` replaces the STS endpoint for assuming the chosen role.
 pub(in crate::plugins) fn credentials(
-    credential_options: &Chosen,
+    credential_options: &CredentialOptions,
     region: &str,
     url: Option<&str>,
     options: &Options<'_>,
@@ -117,8 +120,8 @@ pub(in crate::plugins) fn credentials(
     if let Some(url) = url.filter(|_| credential_options.role.is_some()) {
         environment.set("AWS_ENDPOINT_URL_STS", url);
     }
-    Chain::new(&environment, region)
-        .find(credential_options)
+    CredentialChain::new(&environment, region)
+        .resolve(credential_options)
         .map_err(|failure| options.service_error(*failure))
 }
 
@@ -127,13 +130,13 @@ pub(in crate::plugins) fn client<'a>(
     service: &'static str,
     region: &str,
     url: Option<&str>,
-    credential_options: &Chosen,
+    credential_options: &CredentialOptions,
     credentials: &Credentials,
     options: &'a Options<'_>,
 ) -> Client<'a> {
-    let chain = Chain::new(&options.environment, region);
+    let chain = CredentialChain::new(&options.environment, region);
     let default_endpoint = || {
-        endpoint(
+        resolve_endpoint(
             service,
             region,
             chain.profile(credential_options),
@@ -154,14 +157,14 @@ pub(in crate::plugins) fn client<'a>(
 /// Fetches the EC2 instances that pass the include and exclude filters, in the configured regions
 /// or all regions, sorted by ID.
 fn query_service(options: &Options<'_>) -> Result<Value> {
-    let (credential_options, default_region, url) = connection(options)?;
+    let (credential_options, default_region, url) = connection_options(options)?;
     let credentials = credentials(&credential_options, &default_region, url.as_deref(), options)?;
     let client = |region: &str| {
         client("ec2", region, url.as_deref(), &credential_options, &credentials, options)
     };
-    let mut regions = options.texts("regions")?;
+    let mut regions = options.strings("regions")?;
     if regions.is_empty() {
-        regions = regions_of(&client(&default_region), options)?;
+        regions = fetch_enabled_regions(&client(&default_region), options)?;
     }
     let strict = options.flag("strict_permissions", true)?;
     let (excluded, included) =
@@ -175,7 +178,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         })
         .collect();
     let responses =
-        services::side_by_side(&requests, |(_, filters, region)| {
+        services::map_parallel(&requests, |(_, filters, region)| {
             match fetch_instances(&client(region), filters) {
                 Err(failure) if !strict && failure.status == Some(403) => {
                     options.warn(format!("a region is skipped: {}", failure.summary));
@@ -203,14 +206,16 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
 }
 
 /// Returns the regions that the account has enabled.
-pub(in crate::plugins) fn regions_of(
+pub(in crate::plugins) fn fetch_enabled_regions(
     client: &Client<'_>,
     options: &Options<'_>,
 ) -> Result<Vec<String>> {
-    let response = client.ask(&Query::new("DescribeRegions", VERSION)).map_err(|failure| {
-        options.service_error(failure.note("with `regions`, the list of regions is not needed"))
-    })?;
-    let regions = response.at(&["regionInfo"]).into_iter().flat_map(|id| response.children(id));
+    let response =
+        client.send_query(&Query::new("DescribeRegions", API_VERSION)).map_err(|failure| {
+            options.service_error(failure.note("with `regions`, the list of regions is not needed"))
+        })?;
+    let regions =
+        response.element_at(&["regionInfo"]).into_iter().flat_map(|id| response.children(id));
     Ok(regions
         .filter_map(|(_, region)| response.child(region, "regionName"))
         .map(|name| response.content(name))
@@ -220,7 +225,7 @@ pub(in crate::plugins) fn regions_of(
 /// Fetches the instances that match one filter set, each with its reservation, owner and requester
 /// IDs.
 fn fetch_instances(client: &Client<'_>, filters: &[Filter]) -> services::Result<Vec<Value>> {
-    let mut query = Query::new("DescribeInstances", VERSION);
+    let mut query = Query::new("DescribeInstances", API_VERSION);
     for (number, (name, values)) in filters.iter().enumerate() {
         query = query.with(format!("Filter.{}.Name", number + 1), name);
         for (value_index, value) in values.iter().enumerate() {
@@ -228,20 +233,26 @@ fn fetch_instances(client: &Client<'_>, filters: &[Filter]) -> services::Result<
         }
     }
     let mut instances = Vec::new();
-    client.pages(&query, "NextToken", |response| {
-        for (_, reservation) in
-            response.at(&["reservationSet"]).into_iter().flat_map(|id| response.children(id))
+    client.for_each_page(&query, "NextToken", |response| {
+        for (_, reservation) in response
+            .element_at(&["reservationSet"])
+            .into_iter()
+            .flat_map(|id| response.children(id))
         {
             append_reservation_instances(response, reservation, &mut instances);
         }
-        response.text(&["nextToken"])
+        response.text_at(&["nextToken"])
     })?;
     Ok(instances)
 }
 
 /// Appends the instances of one reservation in the XML response to `instances`, with the
 /// reservation, owner and requester IDs.
-fn append_reservation_instances(response: &Answer, reservation: usize, instances: &mut Vec<Value>) {
+fn append_reservation_instances(
+    response: &XmlResponse,
+    reservation: usize,
+    instances: &mut Vec<Value>,
+) {
     let text = |name: &str| {
         response
             .child(reservation, name)
@@ -318,8 +329,8 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
     let allow_duplicates = options.flag("allow_duplicated_hosts", false)?;
     let tag_keys = options.flag("use_contrib_script_compatible_ec2_tag_keys", false)?;
     let (prefix, suffix) = (
-        options.text(&["hostvars_prefix"])?.unwrap_or_default(),
-        options.text(&["hostvars_suffix"])?.unwrap_or_default(),
+        options.string(&["hostvars_prefix"])?.unwrap_or_default(),
+        options.string(&["hostvars_suffix"])?.unwrap_or_default(),
     );
     let mut found = Vec::new();
     for instance in response.as_list().unwrap_or_default() {

@@ -5,7 +5,9 @@
 //! <https://docs.aws.amazon.com/AmazonRDS/latest/APIReference/API_DescribeDBInstances.html> for the
 //! API.
 
-use super::aws_ec2::{SELECTORS, client, connection, credentials, regions_of, tags_in};
+use super::aws_ec2::{
+    CACHE_KEY_INPUTS, client, connection_options, credentials, fetch_enabled_regions, tags_in,
+};
 use crate::options::Options;
 use crate::plugins::{DiscoveredInventory, FoundHost, Plugin};
 use language::diagnostic::Result;
@@ -17,7 +19,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     former_names: &[],
     file_suffixes: &["aws_rds"],
     unsupported_options: &[],
-    selectors: SELECTORS,
+    cache_key_inputs: CACHE_KEY_INPUTS,
     group: Some("aws_rds"),
     query_service,
     hosts,
@@ -32,14 +34,14 @@ const KINDS: [(&str, &str, &str); 2] = [
 /// Fetches the RDS instances, and with `include_clusters` the clusters, in the configured regions
 /// or all regions.
 fn query_service(options: &Options<'_>) -> Result<Value> {
-    let (credential_options, region, url) = connection(options)?;
+    let (credential_options, region, url) = connection_options(options)?;
     let credentials = credentials(&credential_options, &region, url.as_deref(), options)?;
     let client = |service: &'static str, region: &str| {
         client(service, region, url.as_deref(), &credential_options, &credentials, options)
     };
-    let mut regions = options.texts("regions")?;
+    let mut regions = options.strings("regions")?;
     if regions.is_empty() {
-        regions = regions_of(&client("ec2", &region), options)?;
+        regions = fetch_enabled_regions(&client("ec2", &region), options)?;
     }
     let kinds = if options.flag("include_clusters", false)? { &KINDS[..] } else { &KINDS[..1] };
     let filters = Value::from(options.dictionary("filters")?);
@@ -51,7 +53,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         }
     }
     let found =
-        services::side_by_side(
+        services::map_parallel(
             &requests,
             |(client, action, list, structure)| match fetch_databases(
                 client, action, list, structure, &filters,
@@ -91,23 +93,23 @@ fn fetch_databases(
     }
     let result = format!("{action}Result");
     let mut databases = Vec::new();
-    client.pages(&query, "Marker", |response| {
+    client.for_each_page(&query, "Marker", |response| {
         for (_, id) in
-            response.at(&[&result, list]).into_iter().flat_map(|id| response.children(id))
+            response.element_at(&[&result, list]).into_iter().flat_map(|id| response.children(id))
         {
             databases.push(Value::from(Shape(structure).read(response, id)));
         }
-        response.text(&[&result, "Marker"])
+        response.text_at(&[&result, "Marker"])
     })?;
     Ok(databases)
 }
 
 /// Converts the fetched databases that have one of the requested statuses to inventory hosts.
 fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
-    let statuses = options.texts_or("statuses", &["creating", "available"])?;
+    let statuses = options.strings_or("statuses", &["creating", "available"])?;
     let (prefix, suffix) = (
-        options.text(&["hostvars_prefix"])?.unwrap_or_default(),
-        options.text(&["hostvars_suffix"])?.unwrap_or_default(),
+        options.string(&["hostvars_prefix"])?.unwrap_or_default(),
+        options.string(&["hostvars_suffix"])?.unwrap_or_default(),
     );
     let mut found = Vec::new();
     for database in response.as_list().unwrap_or_default() {
@@ -146,7 +148,7 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
         found.push(FoundHost {
             names: vec![text(["db_instance_identifier", "db_cluster_identifier"])],
             vars,
-            facts,
+            expression_vars: facts,
             ..FoundHost::default()
         });
     }

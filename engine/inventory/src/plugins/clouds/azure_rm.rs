@@ -5,16 +5,18 @@
 //! for the options, <https://learn.microsoft.com/en-us/rest/api/compute/virtual-machines/list-all>
 //! and related pages for the API.
 
-use crate::formats::constructed::Rules;
+use crate::formats::constructed::PluginQuirks;
 use crate::options::{FixedScope, Options};
-use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, Selectors, Unsupported, at};
+use crate::plugins::{
+    CacheKeyInputs, DiscoveredInventory, FoundHost, Plugin, Unsupported, get_path,
+};
 use language::diagnostic::Result;
 use language::template::Scope;
 use language::yaml::Node;
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 use services::Api;
-use services::azure::{Account, Chosen, FIELDS};
+use services::azure::{AUTH_OPTIONS, Account, CredentialOptions};
 use std::collections::HashMap;
 use std::sync::Arc;
 
@@ -26,13 +28,14 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
         Unsupported::Enabled("include_arc_resource_groups"),
         Unsupported::Enabled("include_hcivm_resource_groups"),
     ],
-    selectors: Selectors {
-        variables: &["AZURE_", "ANSIBLE_AZURE_", "IDENTITY_ENDPOINT"],
+    cache_key_inputs: CacheKeyInputs {
+        env_prefixes: &["AZURE_", "ANSIBLE_AZURE_", "IDENTITY_ENDPOINT"],
         files: |options| {
             let environment = &options.environment;
-            let cli = environment.path(environment.get("AZURE_CONFIG_DIR").unwrap_or("~/.azure"));
+            let cli =
+                environment.expand_path(environment.get("AZURE_CONFIG_DIR").unwrap_or("~/.azure"));
             Ok(vec![
-                environment.path("~/.azure/credentials"),
+                environment.expand_path("~/.azure/credentials"),
                 cli.join("azureProfile.json"),
                 cli.join("config"),
             ])
@@ -43,8 +46,8 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     hosts,
 };
 
-const COMPUTE: &str = "api-version=2024-07-01";
-const NETWORK: &str = "api-version=2024-05-01";
+const COMPUTE_API_VERSION: &str = "api-version=2024-07-01";
+const NETWORK_API_VERSION: &str = "api-version=2024-05-01";
 /// Network interfaces of scale sets can only be queried with this API version.
 const SCALE_SET_NETWORK_VERSION: &str = "api-version=2018-10-01";
 
@@ -64,7 +67,7 @@ fn fetch_all_pages(api: &Api<'_>, path: &str) -> services::Result<Vec<Json>> {
             .filter(|link| !link.is_empty())
             .map(str::to_owned)
     };
-    api.pages(path, "value", next)
+    api.collect_pages(path, "value", next)
 }
 
 /// Fetches each resource in `resource_ids` that is missing from `resources`, at its ID followed by
@@ -82,7 +85,7 @@ fn fetch_missing(
         .iter()
         .filter(|id| !id.is_empty() && !resources.contains_key(&id.to_lowercase()))
         .collect();
-    let fetched = services::side_by_side(&missing, |id| {
+    let fetched = services::map_parallel(&missing, |id| {
         match api.get(&format!("{id}{path_suffix}?{version}")) {
             // The resource was just deleted.
             Err(failure) if failure.status == Some(404) => Ok(Json::Null),
@@ -115,17 +118,17 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     let resource_groups = |name: &str, variable: &str, default: &[&str]| -> Result<Vec<String>> {
         match env_override(variable) {
             Some(names) => Ok(names.split(',').map(|name| name.trim().to_owned()).collect()),
-            None => options.texts_or(name, default),
+            None => options.strings_or(name, default),
         }
     };
     options.choice("cert_validation_mode", &["validate", "ignore"])?;
-    let mut credential_options = Chosen {
-        source: env_override("ANSIBLE_AZURE_AUTH_SOURCE").or(options.text(&["auth_source"])?),
-        profile: options.text(&["profile"])?,
-        ..Chosen::default()
+    let mut credential_options = CredentialOptions {
+        source: env_override("ANSIBLE_AZURE_AUTH_SOURCE").or(options.string(&["auth_source"])?),
+        profile: options.string(&["profile"])?,
+        ..CredentialOptions::default()
     };
-    for (name, _) in FIELDS {
-        credential_options.fields.extend(options.text(&[name])?.map(|value| (name, value)));
+    for (name, _) in AUTH_OPTIONS {
+        credential_options.fields.extend(options.string(&[name])?.map(|value| (name, value)));
     }
     let groups =
         resource_groups("include_vm_resource_groups", "ANSIBLE_AZURE_VM_RESOURCE_GROUPS", &["*"])?;
@@ -141,27 +144,27 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
 /// resource groups `scale_set_groups`, each with its state, network interfaces and public
 /// addresses, under the keys `state`, `cards` and `addresses`.
 fn fetch_machines(
-    credential_options: &Chosen,
+    credential_options: &CredentialOptions,
     groups: &[String],
     scale_set_groups: &[String],
     options: &Options<'_>,
 ) -> services::Result<Vec<Json>> {
     let account = Account::find(credential_options, &options.environment)?;
-    let api = account.manager()?;
+    let api = account.resource_manager_client()?;
     let root = format!("/subscriptions/{}", account.subscription(&api)?);
     let scope_paths = |groups: &[String]| -> Vec<String> {
         match groups.iter().any(|name| name == "*") {
             true => vec![root.clone()],
             false => groups
                 .iter()
-                .map(|name| format!("{root}/resourceGroups/{}", services::encoded(name)))
+                .map(|name| format!("{root}/resourceGroups/{}", services::percent_encode(name)))
                 .collect(),
         }
     };
     let list_resources =
         |groups: &[String], kind: &str, version: &str| -> services::Result<Vec<Json>> {
             let scope_paths = scope_paths(groups);
-            let lists = services::side_by_side(&scope_paths, |scope_path| {
+            let lists = services::map_parallel(&scope_paths, |scope_path| {
                 match fetch_all_pages(&api, &format!("{scope_path}/providers/{kind}?{version}")) {
                     Err(failure)
                         if scope_paths.len() > 1 && matches!(failure.status, Some(403 | 404)) =>
@@ -174,7 +177,8 @@ fn fetch_machines(
             })?;
             Ok(lists.into_iter().flatten().collect())
         };
-    let mut machines = list_resources(groups, "Microsoft.Compute/virtualMachines", COMPUTE)?;
+    let mut machines =
+        list_resources(groups, "Microsoft.Compute/virtualMachines", COMPUTE_API_VERSION)?;
     let index_by_id = |items: Vec<Json>| -> ResourcesById {
         items.into_iter().map(|item| (lowercase_id(&item), item)).collect()
     };
@@ -185,7 +189,7 @@ fn fetch_machines(
         let statuses = fetch_all_pages(
             &api,
             &format!(
-                "{root}/providers/Microsoft.Compute/virtualMachines?{COMPUTE}&statusOnly=true"
+                "{root}/providers/Microsoft.Compute/virtualMachines?{COMPUTE_API_VERSION}&statusOnly=true"
             ),
         )?;
         states = statuses
@@ -195,16 +199,18 @@ fn fetch_machines(
             })
             .collect();
         // An account that may not list these can still be allowed to read some of them.
-        let list_if_allowed = |kind: &str| match list_resources(groups, kind, NETWORK) {
+        let list_if_allowed = |kind: &str| match list_resources(groups, kind, NETWORK_API_VERSION) {
             Err(failure) if failure.status == Some(403) => Ok(Vec::new()),
             list => list,
         };
         nics = index_by_id(list_if_allowed("Microsoft.Network/networkInterfaces")?);
         addresses = index_by_id(list_if_allowed("Microsoft.Network/publicIPAddresses")?);
     }
-    for set in
-        list_resources(scale_set_groups, "Microsoft.Compute/virtualMachineScaleSets", COMPUTE)?
-    {
+    for set in list_resources(
+        scale_set_groups,
+        "Microsoft.Compute/virtualMachineScaleSets",
+        COMPUTE_API_VERSION,
+    )? {
         let id = set.get("id").and_then(Json::as_str).unwrap_or_default().to_owned();
         // Machines in flexible scale sets are already in the standalone list.
         if set.pointer("/properties/orchestrationMode").and_then(Json::as_str) == Some("Flexible") {
@@ -214,9 +220,10 @@ fn fetch_machines(
             &api,
             &format!("{id}/networkInterfaces?{SCALE_SET_NETWORK_VERSION}"),
         )?));
-        for mut machine in
-            fetch_all_pages(&api, &format!("{id}/virtualMachines?{COMPUTE}&$expand=instanceView"))?
-        {
+        for mut machine in fetch_all_pages(
+            &api,
+            &format!("{id}/virtualMachines?{COMPUTE_API_VERSION}&$expand=instanceView"),
+        )? {
             states.extend(
                 machine
                     .pointer("/properties/instanceView")
@@ -228,19 +235,19 @@ fn fetch_machines(
     }
     let machine_ids: Vec<String> =
         machines.iter().filter_map(|machine| machine["id"].as_str()).map(str::to_owned).collect();
-    fetch_missing(&api, &machine_ids, "/instanceView", COMPUTE, &mut states, options)?;
+    fetch_missing(&api, &machine_ids, "/instanceView", COMPUTE_API_VERSION, &mut states, options)?;
     let referenced_ids: Vec<String> = machines
         .iter()
         .flat_map(|machine| strings_at(machine, INTERFACES_POINTER, "/id"))
         .collect();
-    fetch_missing(&api, &referenced_ids, "", NETWORK, &mut nics, options)?;
+    fetch_missing(&api, &referenced_ids, "", NETWORK_API_VERSION, &mut nics, options)?;
     let referenced_ids: Vec<String> = nics
         .values()
         .flat_map(|nic| {
             strings_at(nic, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id")
         })
         .collect();
-    fetch_missing(&api, &referenced_ids, "", NETWORK, &mut addresses, options)?;
+    fetch_missing(&api, &referenced_ids, "", NETWORK_API_VERSION, &mut addresses, options)?;
     for machine in &mut machines {
         let look_up = |ids: Vec<String>, resources: &ResourcesById| -> Vec<Json> {
             ids.iter()
@@ -277,18 +284,19 @@ fn default_host_name(machine: &Value, plain: bool) -> String {
 /// Returns the host variables of a machine from `fetch_machines`, whose `cards` are its network
 /// interfaces. `name` is its default host name.
 fn variables(machine: &Value, name: &str) -> Map {
-    let text = |field_path: &str| at(machine, field_path).map(|value| value.to_string());
+    let text = |field_path: &str| get_path(machine, field_path).map(|value| value.to_string());
     let list = |field_path: &str| {
-        at(machine, field_path)
+        get_path(machine, field_path)
             .and_then(|list| list.as_list().map(<[Value]>::to_vec))
             .unwrap_or_default()
     };
     let mut nics = list("cards");
     // Put the primary interface first, because its address is used to connect.
-    let is_primary =
-        |resource: &Value| at(resource, "properties.primary").is_some_and(|flag| flag.truthy());
+    let is_primary = |resource: &Value| {
+        get_path(resource, "properties.primary").is_some_and(|flag| flag.truthy())
+    };
     let id_at = |resource: &Value, field_path: &str| {
-        at(resource, field_path).map(|id| id.to_string().to_lowercase())
+        get_path(resource, field_path).map(|id| id.to_string().to_lowercase())
     };
     let primary = list("properties.networkProfile.networkInterfaces")
         .into_iter()
@@ -296,12 +304,12 @@ fn variables(machine: &Value, name: &str) -> Map {
         .and_then(|nic| id_at(&nic, "id"));
     nics.sort_by_key(|nic| (id_at(nic, "id") != primary, !is_primary(nic)));
     let from_nics =
-        |field_path: &str| Value::list(nics.iter().filter_map(|nic| at(nic, field_path)));
+        |field_path: &str| Value::list(nics.iter().filter_map(|nic| get_path(nic, field_path)));
     let last_id_segment =
         |id: &Value| Value::str(id.to_string().rsplit('/').next().unwrap_or_default());
     let ip_configurations: Vec<Value> = nics
         .iter()
-        .filter_map(|nic| at(nic, "properties.ipConfigurations"))
+        .filter_map(|nic| get_path(nic, "properties.ipConfigurations"))
         .filter_map(|all| all.as_list().map(<[Value]>::to_vec))
         .flat_map(|mut configurations| {
             configurations.sort_by_key(|configuration| !is_primary(configuration));
@@ -309,7 +317,7 @@ fn variables(machine: &Value, name: &str) -> Map {
         })
         .collect();
     let from_ip_configurations = |field_path: &str| -> Vec<Value> {
-        ip_configurations.iter().filter_map(|part| at(part, field_path)).collect()
+        ip_configurations.iter().filter_map(|part| get_path(part, field_path)).collect()
     };
     let mut addresses = list("addresses");
     addresses.sort_by_key(|address| {
@@ -318,7 +326,7 @@ fn variables(machine: &Value, name: &str) -> Map {
             .position(|part| id_at(part, "properties.publicIPAddress.id") == id_at(address, "id"))
     });
     let from_public_addresses = |field_path: &str| -> Vec<Value> {
-        addresses.iter().filter_map(|public_address| at(public_address, field_path)).collect()
+        addresses.iter().filter_map(|public_address| get_path(public_address, field_path)).collect()
     };
     let (public, private) = (
         from_public_addresses("properties.ipAddress"),
@@ -334,14 +342,13 @@ fn variables(machine: &Value, name: &str) -> Map {
             })
             .next()
     };
-    let pick_fields =
-        |field_path: &str, names: &[(&str, &str)]| {
-            at(machine, field_path).map(|resource| {
-                Value::map(names.iter().map(|(name, source_path)| {
-                    (*name, at(&resource, source_path).unwrap_or_default())
-                }))
-            })
-        };
+    let pick_fields = |field_path: &str, names: &[(&str, &str)]| {
+        get_path(machine, field_path).map(|resource| {
+            Value::map(names.iter().map(|(name, source_path)| {
+                (*name, get_path(&resource, source_path).unwrap_or_default())
+            }))
+        })
+    };
     let os_type = text("properties.storageProfile.osDisk.osType")
         .unwrap_or_else(|| "unknown".into())
         .to_lowercase();
@@ -358,15 +365,13 @@ fn variables(machine: &Value, name: &str) -> Map {
     let data_disks = data_disks.iter().map(|disk| {
         Value::map(
             [("name", "name"), ("lun", "lun"), ("id", "managedDisk.id")]
-                .map(|(name, field_path)| (name, at(disk, field_path).unwrap_or_default())),
+                .map(|(name, field_path)| (name, get_path(disk, field_path).unwrap_or_default())),
         )
     });
     let public_addresses = addresses.iter().map(|public_address| {
-        Value::map(
-            [("id", "id"), ("name", "name"), ("ipv4_address", "properties.ipAddress")].map(
-                |(name, field_path)| (name, at(public_address, field_path).unwrap_or_default()),
-            ),
-        )
+        Value::map([("id", "id"), ("name", "name"), ("ipv4_address", "properties.ipAddress")].map(
+            |(name, field_path)| (name, get_path(public_address, field_path).unwrap_or_default()),
+        ))
     });
     let group = text("id").unwrap_or_default().split('/').nth(4).unwrap_or_default().to_owned();
     let security_group_ids = from_nics("properties.networkSecurityGroup.id");
@@ -387,17 +392,17 @@ fn variables(machine: &Value, name: &str) -> Map {
     let empty = || Value::from(Map::default());
     let mut vars: Map = [
         ("ansible_host", public.first().or_else(|| private.first()).cloned().unwrap_or_default()),
-        ("availability_zone", at(machine, "zones").unwrap_or_default()),
+        ("availability_zone", get_path(machine, "zones").unwrap_or_default()),
         (
             "computer_name",
-            at(machine, "state.computerName")
-                .or_else(|| at(machine, "properties.osProfile.computerName"))
+            get_path(machine, "state.computerName")
+                .or_else(|| get_path(machine, "properties.osProfile.computerName"))
                 .unwrap_or_default(),
         ),
-        ("creation_time", at(machine, "properties.timeCreated").unwrap_or_default()),
+        ("creation_time", get_path(machine, "properties.timeCreated").unwrap_or_default()),
         ("data_disks", Value::list(data_disks)),
         ("default_inventory_hostname", Value::str(name)),
-        ("id", at(machine, "id").unwrap_or_default()),
+        ("id", get_path(machine, "id").unwrap_or_default()),
         (
             "image",
             pick_fields("properties.storageProfile.imageReference", image_fields)
@@ -405,11 +410,11 @@ fn variables(machine: &Value, name: &str) -> Map {
         ),
         (
             "license_type",
-            at(machine, "properties.licenseType").unwrap_or_else(|| Value::str("Unknown")),
+            get_path(machine, "properties.licenseType").unwrap_or_else(|| Value::str("Unknown")),
         ),
-        ("location", at(machine, "location").unwrap_or_default()),
+        ("location", get_path(machine, "location").unwrap_or_default()),
         ("mac_address", from_nics("properties.macAddress")),
-        ("name", at(machine, "name").unwrap_or_default()),
+        ("name", get_path(machine, "name").unwrap_or_default()),
         (
             "network_interface",
             Value::list(ids.as_list().unwrap_or_default().iter().map(last_id_segment)),
@@ -418,7 +423,7 @@ fn variables(machine: &Value, name: &str) -> Map {
         ("network_interface_properties", Value::list(nics.iter().cloned())),
         ("os_disk", disk.unwrap_or_else(empty)),
         ("os_profile", Value::map([("system", Value::str(&os_type))])),
-        ("plan", at(machine, "plan.name").unwrap_or_default()),
+        ("plan", get_path(machine, "plan.name").unwrap_or_default()),
         ("powerstate", status("PowerState/").unwrap_or_else(|| Value::str("unknown"))),
         ("private_ipv4_addresses", Value::list(private)),
         (
@@ -430,7 +435,7 @@ fn variables(machine: &Value, name: &str) -> Map {
         ("public_ip_address", Value::list(public_addresses)),
         ("public_ipv4_address", Value::list(public)),
         ("resource_group", group.to_lowercase().into()),
-        ("resource_type", at(machine, "type").unwrap_or_default()),
+        ("resource_type", get_path(machine, "type").unwrap_or_default()),
         (
             "security_group",
             Value::list(
@@ -439,13 +444,13 @@ fn variables(machine: &Value, name: &str) -> Map {
         ),
         ("security_group_id", security_group_ids),
         ("subnet", Value::list(from_ip_configurations("properties.subnet"))),
-        ("tags", at(machine, "tags").unwrap_or_else(empty)),
+        ("tags", get_path(machine, "tags").unwrap_or_else(empty)),
         (
             "virtual_machine_size",
-            at(machine, "properties.hardwareProfile.vmSize").unwrap_or_default(),
+            get_path(machine, "properties.hardwareProfile.vmSize").unwrap_or_default(),
         ),
-        ("vmid", at(machine, "properties.vmId").unwrap_or_default()),
-        ("vmss", at(machine, "vmss").unwrap_or_else(empty)),
+        ("vmid", get_path(machine, "properties.vmId").unwrap_or_default()),
+        ("vmss", get_path(machine, "vmss").unwrap_or_else(empty)),
     ]
     .into_iter()
     .map(|(name, value)| (Value::str(name), value))
@@ -455,7 +460,7 @@ fn variables(machine: &Value, name: &str) -> Map {
         ("os_version", "state.osVersion"),
         ("hyper_v_generation", "state.hyperVGeneration"),
     ] {
-        vars.extend(at(machine, field_path).map(|value| (Value::str(name), value)));
+        vars.extend(get_path(machine, field_path).map(|value| (Value::str(name), value)));
     }
     if vars.get("ansible_host").is_some_and(|address| !address.truthy()) {
         vars.shift_remove("ansible_host");
@@ -465,12 +470,12 @@ fn variables(machine: &Value, name: &str) -> Map {
 
 /// Evaluates the file's expressions for a machine. A failing expression is an error unless
 /// `fail_on_template_errors` is off.
-struct Expressions<'a> {
+struct ExpressionEvaluator<'a> {
     options: &'a Options<'a>,
     strict: bool,
 }
 
-impl Expressions<'_> {
+impl ExpressionEvaluator<'_> {
     /// Returns a result unchanged in strict mode, and otherwise replaces an error with the default
     /// value.
     fn default_on_template_error<T: Default>(&self, result: Result<T>) -> Result<T> {
@@ -479,7 +484,7 @@ impl Expressions<'_> {
 
     /// Evaluates an expression with the variables `facts`. An error yields `None`, except in strict
     /// mode.
-    fn value(&self, expression: &Node, facts: &Map) -> Result<Option<Value>> {
+    fn evaluate(&self, expression: &Node, facts: &Map) -> Result<Option<Value>> {
         let scope: Arc<dyn Scope> = Arc::new(FixedScope(Arc::new(facts.clone())));
         self.default_on_template_error(
             self.options.evaluate_expression(expression, &scope).map(Some),
@@ -501,7 +506,7 @@ impl Expressions<'_> {
 
     /// Returns a machine's host name: the first truthy expression in `hostnames`, or else
     /// `default`.
-    fn name(&self, default: &str, facts: &Map) -> Result<String> {
+    fn host_name(&self, default: &str, facts: &Map) -> Result<String> {
         for expression in self.options.conditions("hostnames") {
             if expression.as_str() == Some("default") {
                 return Ok(default.to_owned());
@@ -523,7 +528,7 @@ impl Expressions<'_> {
 fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let plain = options.flag("plain_host_names", false)?;
     let expressions =
-        Expressions { options, strict: options.flag("fail_on_template_errors", true)? };
+        ExpressionEvaluator { options, strict: options.flag("fail_on_template_errors", true)? };
     let mut found = Vec::new();
     for machine in response.as_list().unwrap_or_default() {
         let default = default_host_name(machine, plain);
@@ -541,21 +546,21 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
         {
             continue;
         }
-        let name = expressions.name(&default, &vars)?;
+        let name = expressions.host_name(&default, &vars)?;
         for (variable, expression) in options.entries("hostvar_expressions")? {
-            let value = expressions.value(expression, &vars)?;
-            vars.extend(value.map(|value| (variable.raw(), value)));
+            let value = expressions.evaluate(expression, &vars)?;
+            vars.extend(value.map(|value| (variable.raw_value(), value)));
         }
         found.push(FoundHost { names: vec![name], vars, ..FoundHost::default() });
     }
-    let rules = Rules {
+    let quirks = PluginQuirks {
         skip_compose: options.node("hostvar_expressions").is_some(),
         extra_groups_option: Some("conditional_groups"),
         strict_extra_groups: expressions.strict,
-        ..Rules::default()
+        ..PluginQuirks::default()
     };
-    if rules.skip_compose && !options.entries("compose")?.is_empty() {
+    if quirks.skip_compose && !options.entries("compose")?.is_empty() {
         options.warn("`compose` is ignored because `hostvar_expressions` is set".to_owned());
     }
-    Ok(DiscoveredInventory { hosts: found, rules, ..DiscoveredInventory::default() })
+    Ok(DiscoveredInventory { hosts: found, quirks, ..DiscoveredInventory::default() })
 }

@@ -5,28 +5,31 @@
 //! for the options,
 //! <https://cloud.google.com/compute/docs/reference/rest/v1/instances/aggregatedList> for the API.
 
-use crate::formats::constructed::Rules;
+use crate::formats::constructed::PluginQuirks;
 use crate::options::Options;
-use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, Selectors, at};
+use crate::plugins::{CacheKeyInputs, DiscoveredInventory, FoundHost, Plugin, get_path};
 use indexmap::IndexSet;
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
-use services::google::{self, Chosen};
-use services::{Api, Failure, encoded};
+use services::google::{self, CredentialOptions};
+use services::{Api, Failure, percent_encode};
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "google.cloud.gcp_compute",
     former_names: &[],
     file_suffixes: &["gcp", "gcp_compute"],
     unsupported_options: &[],
-    selectors: Selectors {
-        variables: &["GCP_", "GCE_", "GOOGLE_", "CLOUDSDK_"],
+    cache_key_inputs: CacheKeyInputs {
+        env_prefixes: &["GCP_", "GCE_", "GOOGLE_", "CLOUDSDK_"],
         files: |options| {
             let directory =
                 options.environment.get("CLOUDSDK_CONFIG").unwrap_or("~/.config/gcloud");
             Ok(vec![
-                options.environment.path(directory).join("application_default_credentials.json"),
+                options
+                    .environment
+                    .expand_path(directory)
+                    .join("application_default_credentials.json"),
             ])
         },
     },
@@ -41,8 +44,8 @@ const SKIPPED_PROJECT_REASONS: [&str; 4] =
     ["accessNotConfigured", "SERVICE_DISABLED", "vpcServiceControls", "SECURITY_POLICY_VIOLATED"];
 
 /// Reads the Google credentials and OAuth scopes from the options and the environment.
-fn read_credentials(options: &Options<'_>) -> Result<Chosen> {
-    let scopes = match options.texts("scopes")? {
+fn read_credentials(options: &Options<'_>) -> Result<CredentialOptions> {
+    let scopes = match options.strings("scopes")? {
         scopes if !scopes.is_empty() => scopes,
         _ => {
             let configured = options
@@ -52,20 +55,20 @@ fn read_credentials(options: &Options<'_>) -> Result<Chosen> {
             configured.split(',').map(str::to_owned).collect()
         }
     };
-    let contents = options.value(&["service_account_contents"])?.map(|value| value.revealed());
-    let credential_options = Chosen {
-        kind: options.text_or_env(&["auth_kind"], &["GCP_AUTH_KIND"])?,
-        file: options.text_or_env(
+    let contents = options.value(&["service_account_contents"])?.map(|value| value.reveal_deep());
+    let credential_options = CredentialOptions {
+        kind: options.string_or_env(&["auth_kind"], &["GCP_AUTH_KIND"])?,
+        file: options.string_or_env(
             &["service_account_file"],
             &["GCP_SERVICE_ACCOUNT_FILE", "GCE_CREDENTIALS_FILE_PATH"],
         )?,
         contents: match contents {
             Some(key @ Value::Map(_)) => Some(key.to_json().to_string()),
             _ => options
-                .text_or_env(&["service_account_contents"], &["GCP_SERVICE_ACCOUNT_CONTENTS"])?,
+                .string_or_env(&["service_account_contents"], &["GCP_SERVICE_ACCOUNT_CONTENTS"])?,
         },
-        email: options.text_or_env(&["service_account_email"], &["GCP_SERVICE_ACCOUNT_EMAIL"])?,
-        token: options.text_or_env(&["access_token"], &["GCP_ACCESS_TOKEN"])?,
+        email: options.string_or_env(&["service_account_email"], &["GCP_SERVICE_ACCOUNT_EMAIL"])?,
+        token: options.string_or_env(&["access_token"], &["GCP_ACCESS_TOKEN"])?,
         scopes,
     };
     for (name, value, kind) in [
@@ -97,26 +100,26 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         &options.environment,
     );
     let api = api.map_err(to_diagnostic)?;
-    let mut projects: IndexSet<String> = options.texts("projects")?.into_iter().collect();
+    let mut projects: IndexSet<String> = options.strings("projects")?.into_iter().collect();
     projects.extend(
-        projects_in_folders(options.texts("folders")?, &credential_options, options)
+        projects_in_folders(options.strings("folders")?, &credential_options, options)
             .map_err(to_diagnostic)?,
     );
     let projects: Vec<String> = projects.into_iter().collect();
     let parenthesize =
         |filter: String| if filter.starts_with('(') { filter } else { format!("({filter})") };
-    let filters: Vec<String> = options.texts("filters")?.into_iter().map(parenthesize).collect();
+    let filters: Vec<String> = options.strings("filters")?.into_iter().map(parenthesize).collect();
     let query = if filters.is_empty() {
         String::new()
     } else {
-        format!("?filter={}", encoded(&filters.join(" ")))
+        format!("?filter={}", percent_encode(&filters.join(" ")))
     };
     let wants_images = options.flag("retrieve_image_info", false)?;
-    let found = services::side_by_side(&projects, |project| {
+    let found = services::map_parallel(&projects, |project| {
         let list_all = |kind: &str, query: &str| {
             aggregated_list(
                 &api,
-                &format!("/projects/{}/aggregated/{kind}{query}", encoded(project)),
+                &format!("/projects/{}/aggregated/{kind}{query}", percent_encode(project)),
                 kind,
             )
         };
@@ -149,14 +152,14 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
 /// Fetches the IDs of the active projects in these Google Cloud folders and all folders below them.
 fn projects_in_folders(
     mut folders: Vec<String>,
-    credential_options: &Chosen,
+    credential_options: &CredentialOptions,
     options: &Options<'_>,
 ) -> services::Result<Vec<String>> {
     if folders.is_empty() {
         return Ok(Vec::new());
     }
     // The compute scope does not allow listing projects.
-    let credential_options = Chosen {
+    let credential_options = CredentialOptions {
         scopes: vec!["https://www.googleapis.com/auth/cloud-platform.read-only".into()],
         ..credential_options.clone()
     };
@@ -169,10 +172,12 @@ fn projects_in_folders(
         &options.environment,
     )?;
     let children = |folder: &str, kind: &str, field: &str| -> services::Result<Vec<String>> {
-        let path =
-            format!("/{kind}?parent=folders/{}", encoded(folder.trim_start_matches("folders/")));
+        let path = format!(
+            "/{kind}?parent=folders/{}",
+            percent_encode(folder.trim_start_matches("folders/"))
+        );
         let mut found = Vec::new();
-        api.walk(&path, |page| {
+        api.for_each_page(&path, |page| {
             let items = page.get(kind).and_then(Json::as_array).into_iter().flatten();
             let active =
                 items.filter(|item| item.get("state").is_none_or(|state| state == "ACTIVE"));
@@ -183,7 +188,7 @@ fn projects_in_folders(
     };
     let mut projects = Vec::new();
     while !folders.is_empty() {
-        let level = services::side_by_side(&folders, |folder| {
+        let level = services::map_parallel(&folders, |folder| {
             Ok((children(folder, "projects", "projectId")?, children(folder, "folders", "name")?))
         })?;
         folders.clear();
@@ -198,7 +203,7 @@ fn projects_in_folders(
 /// Fetches all resources of a `kind` from every page and zone of an aggregated list.
 fn aggregated_list(api: &Api<'_>, path: &str, kind: &str) -> services::Result<Vec<Json>> {
     let mut found = Vec::new();
-    api.walk(path, |mut page| {
+    api.for_each_page(path, |mut page| {
         let next_path = next_page_path(path, &page);
         // An empty zone has a warning instead of a list.
         for (_, zone) in page.get_mut("items").and_then(Json::as_object_mut).into_iter().flatten() {
@@ -220,7 +225,7 @@ fn next_page_path(path: &str, page: &Json) -> Option<String> {
     Some(format!(
         "{path}{}pageToken={}",
         if path.contains('?') { "&" } else { "?" },
-        encoded(token)
+        percent_encode(token)
     ))
 }
 
@@ -232,8 +237,8 @@ fn last_path_segment(url: &Value) -> String {
 /// Turns the fetched instances in the configured `zones` into inventory hosts, named by
 /// `hostnames`.
 fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
-    let zones = options.texts("zones")?;
-    let mut names = options.texts("hostnames")?;
+    let zones = options.strings("zones")?;
+    let mut names = options.strings("hostnames")?;
     if names.is_empty() {
         names = ["public_ip", "private_ip", "name"].map(str::to_owned).to_vec();
     }
@@ -247,14 +252,14 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
         return Err(options.invalid_option_error("hostnames", expected, &Value::str(kind)));
     }
     let (prefix, suffix) = (
-        options.text(&["vars_prefix"])?.unwrap_or_default(),
-        options.text(&["name_suffix"])?.unwrap_or_default(),
+        options.string(&["vars_prefix"])?.unwrap_or_default(),
+        options.string(&["name_suffix"])?.unwrap_or_default(),
     );
     let mut found = Vec::new();
     for project_data in response.as_list().unwrap_or_default() {
         let list = |name: &str| project_data.get(name).and_then(Value::as_list).unwrap_or_default();
         for instance in list("instances") {
-            let facts = facts(instance, project_data.get("project"), list("disks"));
+            let facts = instance_vars(instance, project_data.get("project"), list("disks"));
             if !zones.is_empty()
                 && !facts.get("zone").is_some_and(|zone| zones.contains(&zone.to_string()))
             {
@@ -262,7 +267,7 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
             }
             let Some(name) = names.iter().find_map(|kind| host_name(instance, kind, &suffix))
             else {
-                let name = at(instance, "name").unwrap_or_default();
+                let name = get_path(instance, "name").unwrap_or_default();
                 options.warn(format!(
                     "the instance `{name}` is skipped: `hostnames` gives it no name"
                 ));
@@ -272,12 +277,17 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
                 .iter()
                 .map(|(name, value)| (Value::from(format!("{prefix}{name}")), value.clone()))
                 .collect();
-            found.push(FoundHost { names: vec![name], vars, facts, ..FoundHost::default() });
+            found.push(FoundHost {
+                names: vec![name],
+                vars,
+                expression_vars: facts,
+                ..FoundHost::default()
+            });
         }
     }
     let raw_group_names = options.flag("use_contrib_script_compatible_sanitization", false)?;
-    let rules = Rules { raw_group_names, ..Rules::default() };
-    Ok(DiscoveredInventory { hosts: found, rules, ..DiscoveredInventory::default() })
+    let quirks = PluginQuirks { raw_group_names, ..PluginQuirks::default() };
+    Ok(DiscoveredInventory { hosts: found, quirks, ..DiscoveredInventory::default() })
 }
 
 /// Returns an instance's host name for one entry of `hostnames`: `public_ip`, `private_ip`, `name`
@@ -297,7 +307,7 @@ fn host_name(instance: &Value, kind: &str, suffix: &str) -> Option<String> {
         "hostname" if instance.get("hostname").is_some() => instance.get("hostname"),
         "name" | "hostname" => return Some(format!("{}{suffix}", instance.get("name")?)),
         other => {
-            return at(instance, other)
+            return get_path(instance, other)
                 .map(|name| name.to_string())
                 .filter(|name| !name.is_empty());
         }
@@ -307,7 +317,7 @@ fn host_name(instance: &Value, kind: &str, suffix: &str) -> Option<String> {
 
 /// Returns an instance's variables: its API fields, with short names in addition to URLs, its
 /// metadata as a dictionary, its project and its image.
-fn facts(instance: &Value, project: Option<&Value>, disks: &[Value]) -> Map {
+fn instance_vars(instance: &Value, project: Option<&Value>, disks: &[Value]) -> Map {
     let mut facts = instance.as_map().cloned().unwrap_or_default();
     for name in ["zone", "machineType"] {
         if let Some(url) = instance.get(name) {
@@ -331,7 +341,10 @@ fn facts(instance: &Value, project: Option<&Value>, disks: &[Value]) -> Map {
         );
     }
     facts.extend(project.map(|project| (Value::str("project"), project.clone())));
-    facts.insert(Value::str("image"), image(instance, disks).map_or(Value::Null, Value::from));
+    facts.insert(
+        Value::str("image"),
+        boot_image_name(instance, disks).map_or(Value::Null, Value::from),
+    );
     facts
 }
 
@@ -358,7 +371,7 @@ fn network_interface(network_interface: &Value) -> Value {
 }
 
 /// Returns the name of the source image of an instance's boot disk, or else the disk's own name.
-fn image(instance: &Value, disks: &[Value]) -> Option<String> {
+fn boot_image_name(instance: &Value, disks: &[Value]) -> Option<String> {
     let attached = instance.get("disks")?.as_list()?;
     let boot = attached.iter().find(|disk| disk.get("boot").is_some_and(Value::truthy));
     let source = boot.or(attached.first())?.get("source")?;

@@ -5,7 +5,7 @@
 //! the options, <https://docs.hetzner.cloud> for the API.
 
 use crate::options::Options;
-use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, Selectors, at};
+use crate::plugins::{CacheKeyInputs, DiscoveredInventory, FoundHost, Plugin, get_path};
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
@@ -16,7 +16,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     former_names: &[],
     file_suffixes: &["hcloud"],
     unsupported_options: &[],
-    selectors: Selectors::variables(&["HCLOUD_"]),
+    cache_key_inputs: CacheKeyInputs::from_env_prefixes(&["HCLOUD_"]),
     group: None,
     query_service,
     hosts,
@@ -25,9 +25,9 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
 /// Fetches the servers from Hetzner Cloud's API, and the networks if any server is attached to one.
 fn query_service(options: &Options<'_>) -> Result<Value> {
     let token =
-        options.required_text("Hetzner Cloud", &["api_token", "token"], &["HCLOUD_TOKEN"])?;
+        options.required_string("Hetzner Cloud", &["api_token", "token"], &["HCLOUD_TOKEN"])?;
     let root = options
-        .text_or_env(&["api_endpoint"], &["HCLOUD_ENDPOINT"])?
+        .string_or_env(&["api_endpoint"], &["HCLOUD_ENDPOINT"])?
         .unwrap_or_else(|| "https://api.hetzner.cloud/v1".into());
     let api = Api::new("Hetzner Cloud", root, &options.environment).with_bearer_token(&token);
     let list_all = |kind: &str, query: &str| {
@@ -35,14 +35,15 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         let next_page = |response: &Json| {
             response.pointer("/meta/pagination/next_page").and_then(Json::as_u64).map(page)
         };
-        api.pages(&page(1), kind, next_page).map_err(|failure| options.service_error(*failure))
+        api.collect_pages(&page(1), kind, next_page)
+            .map_err(|failure| options.service_error(*failure))
     };
     let mut query = String::new();
-    if let Some(labels) = options.text(&["label_selector"])? {
-        query += &format!("label_selector={}&", services::encoded(&labels));
+    if let Some(labels) = options.string(&["label_selector"])? {
+        query += &format!("label_selector={}&", services::percent_encode(&labels));
     }
-    for status in options.texts("status")? {
-        query += &format!("status={}&", services::encoded(&status));
+    for status in options.strings("status")? {
+        query += &format!("status={}&", services::percent_encode(&status));
     }
     let servers = list_all("servers", &query)?;
     // Servers refer to their networks only by ID.
@@ -59,16 +60,16 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
 fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let list = |name: &str| response.get(name).and_then(Value::as_list).unwrap_or_default();
     let filters: [(Vec<String>, &[&str]); 4] = [
-        (options.texts("locations")?, &["location.name", "datacenter.location.name"]),
-        (options.texts("types")?, &["server_type.name"]),
+        (options.strings("locations")?, &["location.name", "datacenter.location.name"]),
+        (options.strings("types")?, &["server_type.name"]),
         // The option takes OS flavours, such as `debian`.
-        (options.texts("images")?, &["image.os_flavor"]),
-        (options.texts("status")?, &["status"]),
+        (options.strings("images")?, &["image.os_flavor"]),
+        (options.strings("status")?, &["status"]),
     ];
     let first = |server: &Value, field_paths: &[&str]| {
-        field_paths.iter().find_map(|field_path| at(server, field_path))
+        field_paths.iter().find_map(|field_path| get_path(server, field_path))
     };
-    let network = options.text(&["network"])?;
+    let network = options.string(&["network"])?;
     let is_network = |candidate: &&Value| {
         ["id", "name"].iter().any(|key| candidate.get(key).map(ToString::to_string) == network)
     };
@@ -86,10 +87,12 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
     if network == Some(Value::Null) {
         options.warn("no server is attached to the Hetzner Cloud network in `network`".to_owned());
     }
-    let group = options.text(&["group"])?.unwrap_or_else(|| "hcloud".into());
-    let (prefix, suffix) =
-        (options.text_or("hostvars_prefix", "hcloud_")?, options.text_or("hostvars_suffix", "")?);
-    let address = options.text(&["connect_with"])?.unwrap_or_else(|| "public_ipv4".into());
+    let group = options.string(&["group"])?.unwrap_or_else(|| "hcloud".into());
+    let (prefix, suffix) = (
+        options.string_or("hostvars_prefix", "hcloud_")?,
+        options.string_or("hostvars_suffix", "")?,
+    );
+    let connect_with = options.string(&["connect_with"])?.unwrap_or_else(|| "public_ipv4".into());
     let mut found = Vec::new();
     for server in list("servers") {
         let matches_filter = |(names, field_paths): &(Vec<String>, &[&str])| {
@@ -107,12 +110,12 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
             selected_attachment.flatten().and_then(|attachment| attachment.get("ip")).cloned();
         let vars = variables(server, attachments, list("networks"), private_ip);
         let get = |name: &str| vars.get(name).cloned();
-        let address = match address.as_str() {
+        let address = match connect_with.as_str() {
             "public_ipv4" => get("ipv4"),
             "public_ipv6" => get("ipv6"),
             "private_ipv4" => get("private_ipv4"),
             "hostname" => get("name"),
-            "ipv4_dns_ptr" => at(server, "public_net.ipv4.dns_ptr"),
+            "ipv4_dns_ptr" => get_path(server, "public_net.ipv4.dns_ptr"),
             other => {
                 return Err(options.invalid_option_error(
                     "connect_with",
@@ -128,10 +131,10 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
         let name = match options.file.get("hostname") {
             Some(template) if template.as_str().is_some_and(|text| !text.is_empty()) => {
                 let mut variables = vars.clone();
-                variables.extend((*options.reading.extra).clone());
-                options.rendered(template, &variables)?.to_string()
+                variables.extend((*options.read_options.extra).clone());
+                options.render(template, &variables)?.to_string()
             }
-            _ => at(server, "name").unwrap_or_default().to_string(),
+            _ => get_path(server, "name").unwrap_or_default().to_string(),
         };
         vars.extend(address.map(|address| (Value::str("ansible_host"), address)));
         found.push(FoundHost {
@@ -152,9 +155,10 @@ fn variables(
     networks: &[Value],
     private_ip: Option<Value>,
 ) -> Map {
-    let ipv6 = at(server, "public_net.ipv6.ip").map(|ip| ip.to_string());
+    let ipv6 = get_path(server, "public_net.ipv6.ip").map(|ip| ip.to_string());
     let (network, mask) = ipv6.as_deref().and_then(|text| text.split_once('/')).unzip();
-    let location = at(server, "location.name").or_else(|| at(server, "datacenter.location.name"));
+    let location =
+        get_path(server, "location.name").or_else(|| get_path(server, "datacenter.location.name"));
     let private_networks = attachments.iter().map(|attachment| {
         let id = attachment.get("network").cloned().unwrap_or_default();
         let name = networks
@@ -169,13 +173,13 @@ fn variables(
         ])
     });
     let fields = [
-        ("id", at(server, "id")),
-        ("name", at(server, "name")),
-        ("status", at(server, "status")),
-        ("type", at(server, "server_type.name")),
-        ("server_type", at(server, "server_type.name")),
-        ("architecture", at(server, "server_type.architecture")),
-        ("ipv4", at(server, "public_net.ipv4.ip")),
+        ("id", get_path(server, "id")),
+        ("name", get_path(server, "name")),
+        ("status", get_path(server, "status")),
+        ("type", get_path(server, "server_type.name")),
+        ("server_type", get_path(server, "server_type.name")),
+        ("architecture", get_path(server, "server_type.architecture")),
+        ("ipv4", get_path(server, "public_net.ipv4.ip")),
         // The first address in the server's IPv6 network.
         ("ipv6", network.map(|network| Value::from(format!("{network}1")))),
         ("ipv6_network", network.map(Value::str)),
@@ -183,11 +187,14 @@ fn variables(
         ("private_ipv4", private_ip),
         ("private_networks", Some(Value::list(private_networks))),
         ("location", location),
-        ("datacenter", Some(at(server, "datacenter.name").unwrap_or_default())),
-        ("image_id", at(server, "image.id")),
-        ("image_name", at(server, "image.name").or_else(|| at(server, "image.description"))),
-        ("image_os_flavor", at(server, "image.os_flavor")),
-        ("labels", at(server, "labels")),
+        ("datacenter", Some(get_path(server, "datacenter.name").unwrap_or_default())),
+        ("image_id", get_path(server, "image.id")),
+        (
+            "image_name",
+            get_path(server, "image.name").or_else(|| get_path(server, "image.description")),
+        ),
+        ("image_os_flavor", get_path(server, "image.os_flavor")),
+        ("labels", get_path(server, "labels")),
     ];
     fields.into_iter().filter_map(|(name, value)| Some((Value::str(name), value?))).collect()
 }

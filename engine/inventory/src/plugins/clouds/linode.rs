@@ -6,7 +6,7 @@
 //! API.
 
 use crate::options::Options;
-use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, Selectors, at};
+use crate::plugins::{CacheKeyInputs, DiscoveredInventory, FoundHost, Plugin, get_path};
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
@@ -17,7 +17,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     former_names: &[],
     file_suffixes: &["linode"],
     unsupported_options: &[],
-    selectors: Selectors::variables(&["LINODE_"]),
+    cache_key_inputs: CacheKeyInputs::from_env_prefixes(&["LINODE_"]),
     group: None,
     query_service,
     hosts,
@@ -25,7 +25,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
 
 /// Fetches all Linode instances, with the details of their addresses if `ip_style` is `api`.
 fn query_service(options: &Options<'_>) -> Result<Value> {
-    let token = options.required_text("Linode", &["access_token"], &["LINODE_ACCESS_TOKEN"])?;
+    let token = options.required_string("Linode", &["access_token"], &["LINODE_ACCESS_TOKEN"])?;
     // These are the Linode CLI's environment variables.
     let host = options.environment.get("LINODE_CLI_API_HOST").unwrap_or("api.linode.com");
     let (scheme, version) = ("LINODE_CLI_API_SCHEME", "LINODE_CLI_API_VERSION");
@@ -40,12 +40,12 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
             let (current, last) = (page.get("page")?.as_u64()?, page.get("pages")?.as_u64()?);
             (current < last).then(|| format!("{path}?page_size=500&page={}", current + 1))
         };
-        api.pages(&format!("{path}?page_size=500"), "data", next)
+        api.collect_pages(&format!("{path}?page_size=500"), "data", next)
     };
     let to_diagnostic = |failure: Box<Failure>| options.service_error(*failure);
     let mut instances = list_all("/linode/instances").map_err(to_diagnostic)?;
     if options.choice("ip_style", &["plain", "api"])? == "api" {
-        let address_details = services::side_by_side(&instances, |linode| {
+        let address_details = services::map_parallel(&instances, |linode| {
             api.get(&format!("/linode/instances/{}/ips", linode["id"]))
         })
         .map_err(to_diagnostic)?;
@@ -59,7 +59,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
 /// Turns the fetched instances that match `regions`, `types` and `tags` into inventory hosts.
 fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let (regions, types, tags) =
-        (options.texts("regions")?, options.texts("types")?, options.texts("tags")?);
+        (options.strings("regions")?, options.strings("types")?, options.strings("tags")?);
     let mut found = Vec::new();
     for instance in response.as_list().unwrap_or_default() {
         let text = |name: &str| instance.get(name).map(ToString::to_string).unwrap_or_default();
@@ -92,7 +92,7 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
 /// Returns the `ipv4` and `ipv6…` host variables with the API's full details of each address, for
 /// `ip_style: api`.
 fn address_details(addresses: &Value) -> Map {
-    let part = |field_path: &str| at(addresses, field_path);
+    let part = |field_path: &str| get_path(addresses, field_path);
     let ipv4 = ["public", "private", "shared", "reserved"]
         .iter()
         .filter_map(|kind| part(&format!("ipv4.{kind}")));

@@ -8,14 +8,14 @@
 
 mod config;
 
-use crate::formats::constructed::Rules;
+use crate::formats::constructed::PluginQuirks;
 use crate::options::Options;
-use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, Selectors, at};
+use crate::plugins::{CacheKeyInputs, DiscoveredInventory, FoundHost, Plugin, get_path};
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 use services::openstack::Session;
-use services::{Api, encoded, page_of};
+use services::{Api, next_page_path, percent_encode};
 use std::collections::HashMap;
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
@@ -23,14 +23,14 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     former_names: &["community.openstack.openstack"],
     file_suffixes: &["openstack", "clouds"],
     unsupported_options: &[],
-    selectors: Selectors { variables: &["OS_"], files: config::all_files },
+    cache_key_inputs: CacheKeyInputs { env_prefixes: &["OS_"], files: config::all_files },
     group: None,
     query_service,
     hosts,
 };
 
 /// The server fields to expose, as `variable=api_field`, or as a single name if both are the same.
-const SERVER: &str = "access_ipv4=accessIPv4 access_ipv6=accessIPv6 addresses admin_password=adminPass \
+const SERVER_FIELDS: &str = "access_ipv4=accessIPv4 access_ipv6=accessIPv6 addresses admin_password=adminPass \
     availability_zone=OS-EXT-AZ:availability_zone block_device_mapping=block_device_mapping_v2 compute_host=OS-EXT-SRV-ATTR:host config_drive \
     created_at=created description disk_config=OS-DCF:diskConfig fault flavor_id=flavorRef has_config_drive=config_drive host host_id=hostId \
     host_status hostname=OS-EXT-SRV-ATTR:hostname hypervisor_hostname=OS-EXT-SRV-ATTR:hypervisor_hostname id image_id=imageRef \
@@ -41,13 +41,13 @@ const SERVER: &str = "access_ipv4=accessIPv4 access_ipv6=accessIPv6 addresses ad
     scheduler_hints=os:scheduler_hints security_groups server_groups status tags task_state=OS-EXT-STS:task_state \
     terminated_at=OS-SRV-USG:terminated_at trusted_image_certificates updated_at=updated user_data=OS-EXT-SRV-ATTR:user_data user_id \
     vm_state=OS-EXT-STS:vm_state";
-const FLAVOR: &str = "description disk ephemeral extra_specs id=original_name is_disabled location name=original_name original_name ram \
+const FLAVOR_FIELDS: &str = "description disk ephemeral extra_specs id=original_name is_disabled location name=original_name original_name ram \
     rxtx_factor swap vcpus";
-const IMAGE: &str = "id links location name properties";
-const ATTACHED: &str =
+const IMAGE_FIELDS: &str = "id links location name properties";
+const ATTACHED_VOLUME_FIELDS: &str =
     "attachment_id bdm_id delete_on_termination device id location name tag volume_id";
 /// The volume fields that `expand_hostvars` exposes.
-const VOLUME: &str = "attachments availability_zone backup_id cluster_name consistency_group_id=consistencygroup_id consumes_quota created_at \
+const VOLUME_FIELDS: &str = "attachments availability_zone backup_id cluster_name consistency_group_id=consistencygroup_id consumes_quota created_at \
     description encryption_key_id extended_replication_status=os-volume-replication:extended_status group_id host=os-vol-host-attr:host id \
     image_id=imageRef is_encrypted=encrypted is_multiattach=multiattach metadata migration_id=os-vol-mig-status-attr:name_id \
     migration_status=os-vol-mig-status-attr:migstat name project_id=os-vol-tenant-attr:tenant_id provider_id \
@@ -86,10 +86,10 @@ fn api_parameter(filter: &str) -> Option<&'static str> {
 
 /// Returns true if a value equals `expected`. A dictionary only needs to contain the wanted
 /// entries.
-fn contains(value: &Value, expected: &Value) -> bool {
+fn matches_filter(value: &Value, expected: &Value) -> bool {
     match expected.as_map() {
         Some(entries) => entries.iter().all(|(name, expected)| {
-            value.get(&name.to_string()).is_some_and(|value| contains(value, expected))
+            value.get(&name.to_string()).is_some_and(|value| matches_filter(value, expected))
         }),
         None => value == expected,
     }
@@ -107,9 +107,9 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         let filter = name.to_string();
         if let Some(parameter) = api_parameter(&filter) {
             for value in value.as_list().unwrap_or(std::slice::from_ref(value)) {
-                query += &format!("&{parameter}={}", encoded(&value.to_string()));
+                query += &format!("&{parameter}={}", percent_encode(&value.to_string()));
             }
-        } else if !SERVER
+        } else if !SERVER_FIELDS
             .split_whitespace()
             .any(|word| word.split('=').next() == Some(filter.as_str()))
         {
@@ -123,7 +123,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     let path = format!("/servers/detail?{}", query.trim_start_matches('&'));
     let expand_hostvars = options.flag("expand_hostvars", false)?;
     let strict = options.flag("fail_on_errors", false)?;
-    let found = services::side_by_side(&regions, |region| {
+    let found = services::map_parallel(&regions, |region| {
         match fetch_region(
             &region.cloud_name,
             &region.settings,
@@ -143,7 +143,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
 }
 
 /// Returns the newest microversion of the compute API that both sides support.
-fn microversion(nova: &Api<'_>) -> services::Result<Option<(u32, u32)>> {
+fn negotiate_microversion(nova: &Api<'_>) -> services::Result<Option<(u32, u32)>> {
     // The version document is at `…/v2.1/`, even if the catalogue appends a project ID.
     let is_version = |url: &str| {
         url.rsplit('/').next().is_some_and(|last| last == "v2" || last.starts_with("v2."))
@@ -182,7 +182,7 @@ fn fetch_region(
     let session = Session::open(name, cloud, region, &options.environment)?;
     let mut nova = session.service("OpenStack's compute service", &["compute"])?;
     // The server fields in the response depend on the requested microversion.
-    match microversion(&nova) {
+    match negotiate_microversion(&nova) {
         Ok(Some((major, minor))) => {
             nova.headers.push(("OpenStack-API-Version".into(), format!("compute {major}.{minor}")))
         }
@@ -192,9 +192,9 @@ fn fetch_region(
     }
     let next = |links: &str, page: &Json| {
         let link = page.get(links)?.as_array()?.iter().find(|link| link["rel"] == "next")?;
-        page_of(path, link.get("href"))
+        next_page_path(path, link.get("href"))
     };
-    let servers = nova.pages(path, "servers", |page| next("servers_links", page))?;
+    let servers = nova.collect_pages(path, "servers", |page| next("servers_links", page))?;
     let mut volumes = Vec::new();
     if expand_hostvars
         && let Ok(cinder) = session.service(
@@ -203,8 +203,9 @@ fn fetch_region(
         )
     {
         let path = "/volumes/detail";
-        volumes = cinder
-            .pages(path, "volumes", |page| page_of(path, page.pointer("/volumes_links/0/href")))?;
+        volumes = cinder.collect_pages(path, "volumes", |page| {
+            next_page_path(path, page.pointer("/volumes_links/0/href"))
+        })?;
     }
     let list = |items: Vec<Json>| Value::from_json(&Json::Array(items));
     let region = region.map_or(Value::str(""), Value::str);
@@ -218,12 +219,12 @@ fn fetch_region(
 
 /// Builds a server's `openstack` variable.
 fn openstack_variable(server: &Value, cloud: &Value, expand_hostvars: bool) -> Map {
-    let mut server_vars = pick_fields(server, SERVER);
+    let mut server_vars = pick_fields(server, SERVER_FIELDS);
     let text = |name: &str| cloud.get(name).cloned().unwrap_or_default();
     let mut add = |name: &str, value: Value| server_vars.insert(Value::str(name), value);
     if let Some(flavor) = server.get("flavor") {
         let lacks_original_name = flavor.get("original_name").is_none();
-        let mut parts = pick_fields(flavor, FLAVOR);
+        let mut parts = pick_fields(flavor, FLAVOR_FIELDS);
         parts.insert(Value::str("is_public"), true.into());
         parts.extend(
             flavor
@@ -238,13 +239,14 @@ fn openstack_variable(server: &Value, cloud: &Value, expand_hostvars: bool) -> M
         server
             .get("image")
             .filter(|image| image.as_map().is_some())
-            .map_or(Value::Null, |image| pick_fields(image, IMAGE).into()),
+            .map_or(Value::Null, |image| pick_fields(image, IMAGE_FIELDS).into()),
     );
     let attached = server
         .get("os-extended-volumes:volumes_attached")
         .and_then(Value::as_list)
         .unwrap_or_default();
-    let attached = Value::list(attached.iter().map(|entry| pick_fields(entry, ATTACHED).into()));
+    let attached =
+        Value::list(attached.iter().map(|entry| pick_fields(entry, ATTACHED_VOLUME_FIELDS).into()));
     let id = server.get("id").cloned().unwrap_or_default();
     let volumes =
         cloud.get("volumes").and_then(Value::as_list).unwrap_or_default().iter().filter(|volume| {
@@ -256,7 +258,7 @@ fn openstack_variable(server: &Value, cloud: &Value, expand_hostvars: bool) -> M
                 .any(|entry| entry.get("server_id") == Some(&id))
         });
     let volume = |entry: &Value| {
-        let mut parts = pick_fields(entry, VOLUME);
+        let mut parts = pick_fields(entry, VOLUME_FIELDS);
         parts.insert(
             Value::str("is_bootable"),
             entry
@@ -302,10 +304,12 @@ fn address(server: &Value, private: bool, only_ipv4: bool) -> Option<Value> {
 }
 
 /// Returns a server's legacy groups: by cloud, region, zone, metadata, ID, flavour and image.
-fn groups(server_vars: &Map) -> Vec<String> {
+fn legacy_groups(server_vars: &Map) -> Vec<String> {
     let server_vars = Value::from(server_vars.clone());
     let text = |field_path: &str| {
-        at(&server_vars, field_path).map(|value| value.to_string()).filter(|text| !text.is_empty())
+        get_path(&server_vars, field_path)
+            .map(|value| value.to_string())
+            .filter(|text| !text.is_empty())
     };
     let (cloud, region, zone) =
         (text("cloud.name").unwrap_or_default(), text("cloud.region"), text("availability_zone"));
@@ -345,7 +349,7 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
         (options.flag("use_names", false)?, options.flag("show_all", false)?);
     let (legacy, expand_hostvars) =
         (options.flag("legacy_groups", true)?, options.flag("expand_hostvars", false)?);
-    let use_uuid = match options.text(&["inventory_hostname"])?.as_deref() {
+    let use_uuid = match options.string(&["inventory_hostname"])?.as_deref() {
         None | Some("name") => false,
         Some("uuid") => true,
         Some(other) => {
@@ -356,15 +360,15 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
             ));
         }
     };
-    let rules = Rules { strict_compose: true, ..Rules::default() };
-    let mut discovered = DiscoveredInventory { rules, ..DiscoveredInventory::default() };
+    let quirks = PluginQuirks { strict_compose: true, ..PluginQuirks::default() };
+    let mut discovered = DiscoveredInventory { quirks, ..DiscoveredInventory::default() };
     let mut filters = options.dictionary("server_filters")?;
     filters.retain(|name, _| api_parameter(&name.to_string()).is_none());
     let filters = Value::from(filters);
     let mut servers = Vec::new();
     for cloud in response.as_list().unwrap_or_default() {
         for server in cloud.get("servers").and_then(Value::as_list).unwrap_or_default() {
-            if contains(&Value::from(pick_fields(server, SERVER)), &filters) {
+            if matches_filter(&Value::from(pick_fields(server, SERVER_FIELDS)), &filters) {
                 servers.push((cloud, server, address(server, private, only_ipv4)));
             }
         }
@@ -384,7 +388,7 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
             .into_iter()
             .filter_map(|name| Some((Value::str(name), address.clone()?)))
             .collect();
-        let groups = if legacy { groups(&server_vars) } else { Vec::new() };
+        let groups = if legacy { legacy_groups(&server_vars) } else { Vec::new() };
         vars.insert(Value::str("openstack"), server_vars.into());
         let host_name = if use_uuid || count.get(&server_name).is_some_and(|count| *count > 1) {
             id

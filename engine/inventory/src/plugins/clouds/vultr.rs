@@ -4,11 +4,11 @@
 //! for the options, <https://www.vultr.com/api/#operation/list-instances> for the API.
 
 use crate::options::Options;
-use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, Selectors};
+use crate::plugins::{CacheKeyInputs, DiscoveredInventory, FoundHost, Plugin};
 use language::diagnostic::Result;
 use protocol::value::Value;
 use serde_json::Value as Json;
-use services::{Api, encoded};
+use services::{Api, percent_encode};
 use std::time::Duration;
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
@@ -16,20 +16,20 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     former_names: &["ngine_io.vultr.vultr"],
     file_suffixes: &["vultr", "vultr_hosts", "vultr_instances"],
     unsupported_options: &[],
-    selectors: Selectors::variables(&["VULTR_"]),
+    cache_key_inputs: CacheKeyInputs::from_env_prefixes(&["VULTR_"]),
     group: None,
     query_service,
     hosts,
 };
 
-const ATTRIBUTES: [&str; 9] =
+const DEFAULT_ATTRIBUTES: [&str; 9] =
     ["id", "region", "label", "plan", "hostname", "main_ip", "v6_main_ip", "tags", "internal_ip"];
 
 /// Fetches all cloud instances or bare-metal servers from Vultr's API.
 fn query_service(options: &Options<'_>) -> Result<Value> {
-    let token = options.required_text("Vultr", &["api_key"], &["VULTR_API_KEY"])?;
+    let token = options.required_string("Vultr", &["api_key"], &["VULTR_API_KEY"])?;
     let root = options
-        .text_or_env(&["api_endpoint"], &["VULTR_API_ENDPOINT"])?
+        .string_or_env(&["api_endpoint"], &["VULTR_API_ENDPOINT"])?
         .unwrap_or_else(|| "https://api.vultr.com/v2".into());
     let number = |name: &str, variable: &str, default: u64| {
         let env_value = options.environment.get(variable).and_then(|text| text.parse().ok());
@@ -40,7 +40,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         timeout: Duration::from_secs(number("api_timeout", "VULTR_API_TIMEOUT", 180)?),
         ..Api::new("Vultr", root, &options.environment).with_bearer_token(&token)
     };
-    let (kind, key) = match options.text(&["instance_type"])?.as_deref() {
+    let (kind, key) = match options.string(&["instance_type"])?.as_deref() {
         None | Some("cloud") => ("instances", "instances"),
         Some("bare_metal") => ("bare-metals", "bare_metals"),
         Some(other) => {
@@ -58,9 +58,9 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     let next = |page: &Json| {
         let cursor =
             page.pointer("/meta/links/next")?.as_str().filter(|cursor| !cursor.is_empty())?;
-        Some(format!("{path}&cursor={}", encoded(cursor)))
+        Some(format!("{path}&cursor={}", percent_encode(cursor)))
     };
-    let found = api.pages(&path, key, next);
+    let found = api.collect_pages(&path, key, next);
     found
         .map(|found| Value::from_json(&Json::Array(found)))
         .map_err(|failure| options.service_error(*failure))
@@ -68,10 +68,10 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
 
 /// Turns the fetched instances that pass `filters` into inventory hosts.
 fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
-    let prefix = options.text_or("variable_prefix", "vultr_")?;
+    let prefix = options.string_or("variable_prefix", "vultr_")?;
     let mut found = Vec::new();
     for instance in response.as_list().unwrap_or_default() {
-        let vars = options.attributes(instance, &ATTRIBUTES, &prefix)?;
+        let vars = options.select_attributes(instance, &DEFAULT_ATTRIBUTES, &prefix)?;
         if options.all_conditions_hold("filters", &vars)? {
             found.push(FoundHost {
                 names: instance.get("label").map(ToString::to_string).into_iter().collect(),

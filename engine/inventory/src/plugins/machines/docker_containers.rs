@@ -5,7 +5,9 @@
 //! for the options, <https://docs.docker.com/reference/api/engine/> for the API.
 
 use crate::options::Options;
-use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, Selectors, controller_module_host};
+use crate::plugins::{
+    CacheKeyInputs, DiscoveredInventory, FoundHost, Plugin, controller_module_host,
+};
 use host::clients::docker::Engine;
 use language::diagnostic::{Diagnostic, Result};
 use protocol::outcome::ModuleError;
@@ -18,7 +20,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     former_names: &[],
     file_suffixes: &["docker"],
     unsupported_options: &[],
-    selectors: Selectors::variables(&["DOCKER_"]),
+    cache_key_inputs: CacheKeyInputs::from_env_prefixes(&["DOCKER_"]),
     group: None,
     query_service,
     hosts,
@@ -43,12 +45,15 @@ impl Connection {
         let text = |names: &[&str], variable: &str| {
             Ok::<_, Box<Diagnostic>>(
                 options
-                    .text(names)?
+                    .string(names)?
                     .or_else(|| options.environment.get(variable).map(str::to_owned)),
             )
         };
         let in_cert_dir = |file: &str| {
-            options.environment.get("DOCKER_CERT_PATH").map(|folder| format!("{folder}/{file}"))
+            options
+                .environment
+                .get("DOCKER_CERT_PATH")
+                .map(|directory| format!("{directory}/{file}"))
         };
         let default_timeout =
             options.environment.get("DOCKER_TIMEOUT").and_then(|text| text.parse().ok());
@@ -66,20 +71,21 @@ impl Connection {
             )?,
             tls_hostname: text(&["tls_hostname"], "DOCKER_TLS_HOSTNAME")?,
             ca_path: options
-                .text(&["ca_path", "ca_cert", "tls_ca_cert", "cacert_path"])?
+                .string(&["ca_path", "ca_cert", "tls_ca_cert", "cacert_path"])?
                 .or_else(|| in_cert_dir("ca.pem")),
             client_cert: options
-                .text(&["client_cert", "tls_client_cert", "cert_path"])?
+                .string(&["client_cert", "tls_client_cert", "cert_path"])?
                 .or_else(|| in_cert_dir("cert.pem")),
             client_key: options
-                .text(&["client_key", "tls_client_key", "key_path"])?
+                .string(&["client_key", "tls_client_key", "key_path"])?
                 .or_else(|| in_cert_dir("key.pem")),
             use_ssh_client: options.flag("use_ssh_client", false)?,
         })
     }
 
-    fn engine(&self, options: &Options<'_>) -> Engine {
-        let path = |text: &Option<String>| text.as_ref().map(|text| options.environment.path(text));
+    fn docker_engine(&self, options: &Options<'_>) -> Engine {
+        let path =
+            |text: &Option<String>| text.as_ref().map(|text| options.environment.expand_path(text));
         Engine {
             address: self.address.clone(),
             version: Some(self.version.clone()).filter(|version| version != "auto"),
@@ -121,7 +127,7 @@ impl Connection {
 /// Lists all containers of the Docker Engine, including stopped ones, and returns their inspect
 /// data.
 fn query_service(options: &Options<'_>) -> Result<Value> {
-    let engine = Connection::new(options)?.engine(options);
+    let engine = Connection::new(options)?.docker_engine(options);
     let fetch = |path: &str| {
         let response = controller_module_host().docker_get(&engine, path);
         response.map(|json| json.map(|json| Value::from_json(&json))).map_err(|error| {
@@ -151,7 +157,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         .map(ToString::to_string)
         .collect();
     // Skip containers that were removed after they were listed.
-    let found = services::side_by_side(&ids, |id| fetch(&format!("/containers/{id}/json")));
+    let found = services::map_parallel(&ids, |id| fetch(&format!("/containers/{id}/json")));
     Ok(Value::list(found.map_err(|failure| options.service_error(*failure))?.into_iter().flatten()))
 }
 
@@ -221,7 +227,7 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
             .chain(names)
             .collect();
         if passes_filters(&filter_vars, options)? {
-            found.push(FoundHost { names: vec![name], vars, facts, groups });
+            found.push(FoundHost { names: vec![name], vars, expression_vars: facts, groups });
         }
     }
     Ok(DiscoveredInventory { hosts: found, ..DiscoveredInventory::default() })
@@ -234,7 +240,7 @@ fn connection_variables(
     connection: &Connection,
     options: &Options<'_>,
 ) -> Result<Map> {
-    let kind = options.text(&["connection_type"])?.unwrap_or_else(|| "docker-api".into());
+    let kind = options.string(&["connection_type"])?.unwrap_or_else(|| "docker-api".into());
     let plugin_vars = |plugin: &str| {
         [("ansible_host", Value::str(name)), ("ansible_connection", Value::str(plugin))]
             .map(|(key, value)| (Value::str(key), value))
@@ -249,7 +255,7 @@ fn connection_variables(
             Ok(vars)
         }
         "ssh" => {
-            let port = options.text(&["private_ssh_port"])?.unwrap_or_else(|| "22".into());
+            let port = options.string(&["private_ssh_port"])?.unwrap_or_else(|| "22".into());
             let ports = container.get("NetworkSettings").and_then(|settings| settings.get("Ports"));
             let port_binding = ports
                 .and_then(|ports| ports.get(&format!("{port}/tcp")))
@@ -259,7 +265,7 @@ fn connection_variables(
                 |key: &str| port_binding.and_then(|port_binding| port_binding.get(key)).cloned();
             let address = match part("HostIp") {
                 Some(address) if address.as_str() == Some("0.0.0.0") => Value::from(
-                    options.text(&["default_ip"])?.unwrap_or_else(|| "127.0.0.1".into()),
+                    options.string(&["default_ip"])?.unwrap_or_else(|| "127.0.0.1".into()),
                 ),
                 address => address.unwrap_or_else(|| Value::str("")),
             };
@@ -283,7 +289,7 @@ fn passes_filters(filter_vars: &Map, options: &Options<'_>) -> Result<bool> {
     for filter in options.items("filters")? {
         if filter.get("include").is_some() == filter.get("exclude").is_some() {
             let expected = "needs either `include` or `exclude` in each entry";
-            return Err(options.invalid_option_error("filters", expected, &filter.raw()));
+            return Err(options.invalid_option_error("filters", expected, &filter.raw_value()));
         }
         for (name, is_include) in [("include", true), ("exclude", false)] {
             if let Some(condition) = filter.get(name)

@@ -6,7 +6,8 @@
 
 use crate::options::Options;
 use crate::plugins::{
-    DiscoveredInventory, FoundGroup, FoundHost, Plugin, Selectors, at, controller_module_host,
+    CacheKeyInputs, DiscoveredInventory, FoundGroup, FoundHost, Plugin, controller_module_host,
+    get_path,
 };
 use language::diagnostic::Result;
 use protocol::outcome::ModuleError;
@@ -18,15 +19,15 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     former_names: &["community.kubernetes.k8s"],
     file_suffixes: &["k8s"],
     unsupported_options: &[],
-    selectors: Selectors {
-        variables: &["K8S_AUTH_", "KUBECONFIG", "KUBERNETES_"],
+    cache_key_inputs: CacheKeyInputs {
+        env_prefixes: &["K8S_AUTH_", "KUBECONFIG", "KUBERNETES_"],
         files: |options| {
             let connections = options.list("connections")?;
             let kubeconfigs =
                 connections.iter().filter_map(|connection| connection.get("kubeconfig")?.as_str());
             Ok(kubeconfigs
                 .chain(["~/.kube/config"])
-                .map(|path| options.environment.path(path))
+                .map(|path| options.environment.expand_path(path))
                 .collect())
         },
     },
@@ -92,7 +93,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
             true => fetch_objects(&connection, "Namespace", None)
                 .map_err(to_diagnostic)?
                 .iter()
-                .filter_map(|object| at(object, "metadata.name"))
+                .filter_map(|object| get_path(object, "metadata.name"))
                 .map(|name| name.to_string())
                 .collect(),
             false => configured_namespaces,
@@ -101,7 +102,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
             .iter()
             .flat_map(|name| ["Pod", "Service"].map(|kind| (name, kind)))
             .collect();
-        let found = services::side_by_side(&requests, |(name, kind)| {
+        let found = services::map_parallel(&requests, |(name, kind)| {
             Ok(Value::map([
                 ("namespace", Value::str(name)),
                 ("kind", Value::str(kind)),
@@ -135,7 +136,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
 fn hosts(response: &Value, _: &Options<'_>) -> Result<DiscoveredInventory> {
     let mut discovered = DiscoveredInventory::default();
     let text = |object: &Value, field_path: &str| {
-        at(object, field_path).map(|value| value.to_string()).unwrap_or_default()
+        get_path(object, field_path).map(|value| value.to_string()).unwrap_or_default()
     };
     let mut group = |name: String, children: Vec<String>| {
         discovered.groups.push(FoundGroup { name, children, vars: Map::default() })
@@ -148,7 +149,7 @@ fn hosts(response: &Value, _: &Options<'_>) -> Result<DiscoveredInventory> {
             group(text(cluster, "name"), vec![namespace.clone()]);
             group(namespace, vec![kind_group.clone()]);
             for item in listing.get("items").and_then(Value::as_list).unwrap_or_default() {
-                let labels = at(item, "metadata.labels").unwrap_or_default();
+                let labels = get_path(item, "metadata.labels").unwrap_or_default();
                 let mut groups = vec![kind_group.clone()];
                 groups.extend(
                     labels
@@ -166,7 +167,7 @@ fn hosts(response: &Value, _: &Options<'_>) -> Result<DiscoveredInventory> {
                     });
                     continue;
                 }
-                for container in at(item, "status.containerStatuses")
+                for container in get_path(item, "status.containerStatuses")
                     .as_ref()
                     .and_then(Value::as_list)
                     .unwrap_or_default()
@@ -195,7 +196,7 @@ fn pick_fields(object: &Value, field_paths: &[(&str, &str)]) -> Map {
         } else {
             Value::Null
         };
-        at(object, field_path).unwrap_or(default)
+        get_path(object, field_path).unwrap_or(default)
     };
     field_paths.iter().map(|(name, field_path)| (Value::str(name), value(field_path))).collect()
 }
@@ -225,7 +226,7 @@ fn service_variables(service: &Value) -> Map {
         ("load_balancer_ip", "spec.loadBalancerIP"),
         ("load_balancer", "status.loadBalancer.ingress"),
     ] {
-        vars.extend(at(service, field_path).map(|value| (Value::str(name), value)));
+        vars.extend(get_path(service, field_path).map(|value| (Value::str(name), value)));
     }
     vars
 }
@@ -261,7 +262,7 @@ fn container_variables(pod: &Value, container: &Value) -> Map {
     let state =
         ["running", "terminated", "waiting"].iter().zip(["Running", "Terminated", "Waiting"]);
     let state = state
-        .filter(|(name, _)| at(container, &format!("state.{name}")).is_some())
+        .filter(|(name, _)| get_path(container, &format!("state.{name}")).is_some())
         .map(|(_, label)| label)
         .next();
     let extra_vars = [

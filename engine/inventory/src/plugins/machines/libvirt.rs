@@ -5,7 +5,7 @@
 //! for the options, <https://www.libvirt.org/manpages/virsh.html> for `virsh`.
 
 use crate::options::Options;
-use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, Selectors};
+use crate::plugins::{CacheKeyInputs, DiscoveredInventory, FoundHost, Plugin};
 use host::formats::python_regex::{Flags, Pattern};
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
@@ -18,7 +18,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     former_names: &[],
     file_suffixes: &[],
     unsupported_options: &[],
-    selectors: Selectors::variables(&["LIBVIRT_"]),
+    cache_key_inputs: CacheKeyInputs::from_env_prefixes(&["LIBVIRT_"]),
     group: None,
     query_service,
     hosts,
@@ -38,7 +38,7 @@ const STATES: [(&str, &str); 8] = [
 ];
 
 fn uri(options: &Options<'_>) -> Result<String> {
-    options.required_text("libvirt", &["uri"], &["LIBVIRT_DEFAULT_URI"])
+    options.required_string("libvirt", &["uri"], &["LIBVIRT_DEFAULT_URI"])
 }
 
 /// Runs `virsh` and returns each domain's ID, info, XML, interface addresses and guest info as raw
@@ -71,7 +71,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
     let ids =
         virsh(&["list", "--all", "--uuid"]).map_err(|failure| options.service_error(*failure))?;
     let ids: Vec<&str> = ids.lines().map(str::trim).filter(|id| !id.is_empty()).collect();
-    let found = services::side_by_side(&ids, |id| {
+    let found = services::map_parallel(&ids, |id| {
         let (info, xml) = (virsh(&["dominfo", id])?, virsh(&["dumpxml", id])?);
         // A stopped domain has no addresses, and not every domain type provides guest info.
         let (interfaces, guest_info) = (
@@ -94,7 +94,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
 
 /// Turns the domains whose host name matches `filter` into inventory hosts, named by name or UUID.
 fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
-    let use_uuid = match options.text(&["inventory_hostname"])?.as_deref() {
+    let use_uuid = match options.string(&["inventory_hostname"])?.as_deref() {
         None | Some("name") => false,
         Some("uuid") => true,
         Some(invalid) => {
@@ -105,7 +105,7 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
             ));
         }
     };
-    let filter = options.text(&["filter"])?.unwrap_or_default();
+    let filter = options.string(&["filter"])?.unwrap_or_default();
     let name_filter = Pattern::new(&filter, Flags::default()).map_err(|_| {
         options.invalid_option_error("filter", "must be a regular expression", &Value::str(&filter))
     })?;
@@ -123,7 +123,7 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
         let is_named_by_uuid = use_uuid || count.get(&domain_name).is_some_and(|count| *count > 1);
         let (host_name, alternate_id) =
             if is_named_by_uuid { (id, domain_name) } else { (domain_name, id) };
-        if name_filter.found(&host_name) {
+        if name_filter.is_found_in(&host_name) {
             let groups = if alternate_id_groups { vec![alternate_id] } else { Vec::new() };
             let mut vars = variables(machine);
             // Ansible's plugin also selects a libvirt connection. `engine` has none, and uses SSH.
@@ -181,14 +181,14 @@ fn variables(machine: &Value) -> Map {
     Map::from_iter([
         (Value::str("xml_desc"), Value::from(text("xml"))),
         (Value::str("info"), info),
-        (Value::str("interface_addresses"), addresses(&text("cards"))),
+        (Value::str("interface_addresses"), parse_interface_addresses(&text("cards"))),
         (Value::str("guest_info"), Value::map(guest_info)),
     ])
 }
 
 /// Parses lines of `virsh domifaddr`, such as `vnet0 52:54:00:… ipv4 192.168.122.3/24`, into the
 /// MAC and IP addresses of each interface.
-fn addresses(lines: &str) -> Value {
+fn parse_interface_addresses(lines: &str) -> Value {
     let mut interfaces: indexmap::IndexMap<String, (String, Vec<Value>)> =
         indexmap::IndexMap::new();
     for line in lines.lines() {

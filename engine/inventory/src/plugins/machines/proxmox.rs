@@ -4,32 +4,34 @@
 //! <https://docs.ansible.com/ansible/latest/collections/community/proxmox/proxmox_inventory.html>
 //! for the options, <https://pve.proxmox.com/pve-docs/api-viewer/> for the API.
 
-use crate::formats::constructed::Rules;
+use crate::formats::constructed::PluginQuirks;
 use crate::options::Options;
-use crate::plugins::{DiscoveredInventory, FoundGroup, FoundHost, Plugin, Selectors, at};
+use crate::plugins::{
+    CacheKeyInputs, DiscoveredInventory, FoundGroup, FoundHost, Plugin, get_path,
+};
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
-use services::{Api, Failure, encoded};
+use services::{Api, Failure, percent_encode};
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "community.proxmox.proxmox",
     former_names: &["community.general.proxmox"],
     file_suffixes: &["proxmox"],
     unsupported_options: &[],
-    selectors: Selectors::variables(&["PROXMOX_"]),
+    cache_key_inputs: CacheKeyInputs::from_env_prefixes(&["PROXMOX_"]),
     group: None,
     query_service,
     hosts,
 };
 
 /// Guest types.
-const KINDS: [&str; 2] = ["lxc", "qemu"];
+const GUEST_TYPES: [&str; 2] = ["lxc", "qemu"];
 
 /// Returns a client for the Proxmox API, authenticated by password or API token.
-fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
+fn authenticated_api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
     let root = options
-        .text_or_env(&["url"], &["PROXMOX_URL"])?
+        .string_or_env(&["url"], &["PROXMOX_URL"])?
         .unwrap_or_else(|| "http://localhost:8006".into());
     let root = format!("{}/api2/json", root.trim_end_matches('/'));
     // `settled` lists the statuses not to retry. That includes 500: Proxmox uses it for permanent
@@ -37,30 +39,30 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
     let validate_certs = options.flag("validate_certs", true)?;
     let mut api =
         Api { validate_certs, settled: &[500], ..Api::new("Proxmox", root, &options.environment) };
-    let user = options.required_text("Proxmox", &["user"], &["PROXMOX_USER"])?;
-    let token = options.text_or_env(&["token_id"], &["PROXMOX_TOKEN_ID"])?;
+    let user = options.required_string("Proxmox", &["user"], &["PROXMOX_USER"])?;
+    let token = options.string_or_env(&["token_id"], &["PROXMOX_TOKEN_ID"])?;
     // A password takes precedence over a token.
-    let has_password = options.text_or_env(&["password"], &["PROXMOX_PASSWORD"])?.is_some();
+    let has_password = options.string_or_env(&["password"], &["PROXMOX_PASSWORD"])?.is_some();
     if !has_password
         && let Some((id, secret)) =
-            token.zip(options.text_or_env(&["token_secret"], &["PROXMOX_TOKEN_SECRET"])?)
+            token.zip(options.string_or_env(&["token_secret"], &["PROXMOX_TOKEN_SECRET"])?)
     {
         api.headers.push(("Authorization".into(), format!("PVEAPIToken={user}!{id}={secret}")));
         return Ok(api);
     }
-    let password = options.required_text("Proxmox", &["password"], &["PROXMOX_PASSWORD"])?;
-    let form = format!("username={}&password={}", encoded(&user), encoded(&password));
+    let password = options.required_string("Proxmox", &["password"], &["PROXMOX_PASSWORD"])?;
+    let form = format!("username={}&password={}", percent_encode(&user), percent_encode(&password));
     let response =
-        api.ask("POST", "/access/ticket", Some(("application/x-www-form-urlencoded", form)));
+        api.send("POST", "/access/ticket", Some(("application/x-www-form-urlencoded", form)));
     let response =
-        response.and_then(|response| services::json(&response)).map_err(|failure| match failure
-            .status
-        {
-            Some(401) => options.service_error(
-                Failure::new(format!("Proxmox rejected the login of `{user}`"))
-                    .hint("check `user`, with its realm, and `password`"),
-            ),
-            _ => options.service_error(*failure),
+        response.and_then(|response| services::parse_json_body(&response)).map_err(|failure| {
+            match failure.status {
+                Some(401) => options.service_error(
+                    Failure::new(format!("Proxmox rejected the login of `{user}`"))
+                        .hint("check `user`, with its realm, and `password`"),
+                ),
+                _ => options.service_error(*failure),
+            }
         })?;
     let ticket = response.pointer("/data/ticket").and_then(Json::as_str).unwrap_or_default();
     api.headers.push(("Cookie".into(), format!("PVEAuthCookie={ticket}")));
@@ -75,7 +77,7 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
             options.service_error(Failure::new("`qemu_extended_statuses` requires `want_facts`"))
         );
     }
-    let api = api(options)?;
+    let api = authenticated_api(options)?;
     let get = |path: &str| {
         api.get(path).map(|response| response.get("data").map(Value::from_json).unwrap_or_default())
     };
@@ -91,14 +93,14 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         .collect();
     let wants_addresses = options.flag("want_proxmox_nodes_ansible_host", false)?
         && !options.flag("exclude_nodes", false)?;
-    let networks = services::side_by_side(if wants_addresses { &online } else { &[] }, |node| {
+    let networks = services::map_parallel(if wants_addresses { &online } else { &[] }, |node| {
         get(&format!("/nodes/{node}/network"))
     });
     let networks = online.iter().map(String::as_str).zip(networks.map_err(to_diagnostic)?);
     let requests: Vec<(&String, &str)> =
-        online.iter().flat_map(|node| KINDS.map(|kind| (node, kind))).collect();
+        online.iter().flat_map(|node| GUEST_TYPES.map(|kind| (node, kind))).collect();
     let guest_lists =
-        services::side_by_side(&requests, |(node, kind)| get(&format!("/nodes/{node}/{kind}")))
+        services::map_parallel(&requests, |(node, kind)| get(&format!("/nodes/{node}/{kind}")))
             .map_err(to_diagnostic)?;
     let mut guests = Vec::new();
     for ((node, kind), list) in requests.iter().zip(&guest_lists) {
@@ -115,19 +117,19 @@ fn query_service(options: &Options<'_>) -> Result<Value> {
         if !want_facts {
             let mut selected = Vec::new();
             for guest in guests {
-                if options.no_condition_is_false("filters", &facts(&guest, options)?)? {
+                if options.no_condition_is_false("filters", &guest_vars(&guest, options)?)? {
                     selected.push(guest);
                 }
             }
             guests = selected;
         }
-        guests = services::side_by_side(&guests, |guest| Ok(with_facts(guest, &get, options)))
+        guests = services::map_parallel(&guests, |guest| Ok(with_facts(guest, &get, options)))
             .map_err(to_diagnostic)?;
     }
     let pools = items(&get("/pools").map_err(to_diagnostic)?);
-    let pools = services::side_by_side(&pools, |pool| {
+    let pools = services::map_parallel(&pools, |pool| {
         let id = text(pool, "poolid");
-        let members = get(&format!("/pools/{}", encoded(&id)))?;
+        let members = get(&format!("/pools/{}", percent_encode(&id)))?;
         Ok(Value::map([
             ("name", Value::from(id)),
             ("members", members.get("members").cloned().unwrap_or_default()),
@@ -149,8 +151,9 @@ fn with_facts(
     options: &Options<'_>,
 ) -> Value {
     let mut details = guest.as_map().cloned().unwrap_or_default();
-    let field_text =
-        |field_path: &str| at(guest, field_path).map(|value| value.to_string()).unwrap_or_default();
+    let field_text = |field_path: &str| {
+        get_path(guest, field_path).map(|value| value.to_string()).unwrap_or_default()
+    };
     let root = format!(
         "/nodes/{}/{}/{}",
         field_text("node"),
@@ -221,32 +224,32 @@ fn parse_config_value(name: &str, value: &Value) -> Value {
 }
 
 /// Returns a guest's host variables.
-fn facts(guest: &Value, options: &Options<'_>) -> Result<Map> {
-    let prefix = options.text_or("facts_prefix", "proxmox_")?;
+fn guest_vars(guest: &Value, options: &Options<'_>) -> Result<Map> {
+    let prefix = options.string_or("facts_prefix", "proxmox_")?;
     let mut facts = Map::default();
     let mut add = |name: &str, value: Option<Value>| {
         let value = value.map(|value| (Value::from(prefixed_name(&prefix, name)), value));
         facts.extend(value);
     };
     let list = |field_path: &str| {
-        at(guest, field_path).and_then(|found| found.as_list().map(<[Value]>::to_vec))
+        get_path(guest, field_path).and_then(|found| found.as_list().map(<[Value]>::to_vec))
     };
-    add("node", at(guest, "node"));
-    add("vmtype", at(guest, "kind"));
+    add("node", get_path(guest, "node"));
+    add("vmtype", get_path(guest, "kind"));
     for name in ["vmid", "name", "status", "tags"] {
-        add(name, at(guest, &format!("guest.{name}")));
+        add(name, get_path(guest, &format!("guest.{name}")));
     }
     add("template", Some(is_template(guest).into()));
     for (name, value) in guest.get("config").and_then(Value::as_map).into_iter().flatten() {
         add(&name.to_string(), Some(parse_config_value(&name.to_string(), value)));
     }
     let tags =
-        at(guest, "config.tags").map(|tags| tags.to_string()).filter(|tags| !tags.is_empty());
+        get_path(guest, "config.tags").map(|tags| tags.to_string()).filter(|tags| !tags.is_empty());
     add(
         "tags_parsed",
         tags.map(|tags| Value::list(tags.split([',', ';']).map(|tag| Value::str(tag.trim())))),
     );
-    add("qmpstatus", at(guest, "current.qmpstatus"));
+    add("qmpstatus", get_path(guest, "current.qmpstatus"));
     add("lxc_interfaces", list("interfaces").map(Value::list));
     let snapshot =
         |entry: &Value| entry.get("name").filter(|name| name.as_str() != Some("current")).cloned();
@@ -275,7 +278,7 @@ fn facts(guest: &Value, options: &Options<'_>) -> Result<Map> {
 }
 
 fn is_template(guest: &Value) -> bool {
-    at(guest, "guest.template").is_some_and(|flag| flag.truthy())
+    get_path(guest, "guest.template").is_some_and(|flag| flag.truthy())
 }
 
 /// Builds a group or variable name as Ansible's plugin does: `My Pool-1` becomes `mypool_1`.
@@ -290,14 +293,14 @@ fn prefixed_name(prefix: &str, name: &str) -> String {
 /// Turns the fetched nodes and guests into inventory hosts, grouped by kind, node, status and pool.
 fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let list = |name: &str| response.get(name).and_then(Value::as_list).unwrap_or_default();
-    let prefix = options.text_or("group_prefix", "proxmox_")?;
+    let prefix = options.string_or("group_prefix", "proxmox_")?;
     let group_name = |name: &str| prefixed_name(&prefix, name);
     let text = |object: &Value, field_path: &str| {
-        at(object, field_path).map(|value| value.to_string()).unwrap_or_default()
+        get_path(object, field_path).map(|value| value.to_string()).unwrap_or_default()
     };
     let extended_statuses =
         options.flag("want_facts", false)? && options.flag("qemu_extended_statuses", false)?;
-    let is_filtered =
+    let is_already_filtered =
         !options.flag("want_facts", false)? && options.flag("want_post_filter_facts", false)?;
     let mut groups: Vec<String> =
         ["all_lxc", "all_qemu", "all_running", "all_stopped", "all_templates"]
@@ -310,12 +313,12 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
             .map(|name| group_name(name)),
     );
     let mut found: Vec<FoundHost> = Vec::new();
-    let mut rules = Rules::default();
+    let mut quirks = PluginQuirks::default();
     let exclude_nodes = options.flag("exclude_nodes", false)?;
     for node in list("nodes") {
         let name = text(node, "node");
         if text(node, "status") == "online" {
-            groups.extend(KINDS.map(|kind| group_name(&format!("{name}_{kind}"))));
+            groups.extend(GUEST_TYPES.map(|kind| group_name(&format!("{name}_{kind}"))));
         }
         if !exclude_nodes {
             let interfaces = response
@@ -336,7 +339,7 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
                 .and_then(|interface| interface.get("address"))
                 .cloned();
             // `groups` and `keyed_groups` are meant for guests, so do not apply them to nodes.
-            rules.compose_only.insert(name.clone());
+            quirks.compose_only.insert(name.clone());
             let vars =
                 address.map(|address| (Value::str("ansible_host"), address)).into_iter().collect();
             found.push(FoundHost {
@@ -348,8 +351,8 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
         }
     }
     for guest in list("guests") {
-        let vars = facts(guest, options)?;
-        if !is_filtered && !options.no_condition_is_false("filters", &vars)? {
+        let vars = guest_vars(guest, options)?;
+        if !is_already_filtered && !options.no_condition_is_false("filters", &vars)? {
             continue;
         }
         let kind = text(guest, "kind");
@@ -359,7 +362,7 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
             }
             _ => text(guest, "guest.status"),
         };
-        let all = match is_template(guest) {
+        let unprefixed_groups = match is_template(guest) {
             true => vec!["all_templates".to_owned()],
             false => vec![
                 format!("all_{kind}"),
@@ -367,7 +370,8 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
                 format!("all_{status}"),
             ],
         };
-        let mut groups: Vec<String> = all.iter().map(|name| group_name(name)).collect();
+        let mut groups: Vec<String> =
+            unprefixed_groups.iter().map(|name| group_name(name)).collect();
         for pool in list("pools") {
             let members = pool.get("members").and_then(Value::as_list).unwrap_or_default();
             if members.iter().any(|member| {
@@ -390,5 +394,5 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
         .into_iter()
         .map(|name| FoundGroup { name, children: Vec::new(), vars: Map::default() })
         .collect();
-    Ok(DiscoveredInventory { hosts: found, groups, rules, ..DiscoveredInventory::default() })
+    Ok(DiscoveredInventory { hosts: found, groups, quirks, ..DiscoveredInventory::default() })
 }

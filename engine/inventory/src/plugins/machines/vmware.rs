@@ -7,10 +7,10 @@
 
 mod objects;
 
-use crate::formats::constructed::{Rules, sanitize_group_name};
+use crate::formats::constructed::{PluginQuirks, sanitize_group_name};
 use crate::options::Options;
 use crate::plugins::{
-    DiscoveredInventory, FoundGroup, FoundHost, Plugin, Selectors, Unsupported, at,
+    CacheKeyInputs, DiscoveredInventory, FoundGroup, FoundHost, Plugin, Unsupported, get_path,
 };
 use language::diagnostic::{Diagnostic, Result};
 use language::yaml::Node;
@@ -18,7 +18,7 @@ use objects::query_service;
 use protocol::value::{Map, Value};
 use std::collections::HashSet;
 
-pub(in crate::plugins) const MACHINES: Plugin = Plugin {
+pub(in crate::plugins) const VMS: Plugin = Plugin {
     name: "vmware.vmware.vms",
     former_names: &[],
     file_suffixes: &["vms"],
@@ -26,13 +26,13 @@ pub(in crate::plugins) const MACHINES: Plugin = Plugin {
         Unsupported::Enabled("proxy_host"),
         Unsupported::Variable("VMWARE_PROXY_HOST"),
     ],
-    selectors: Selectors::variables(&["VMWARE_"]),
+    cache_key_inputs: CacheKeyInputs::from_env_prefixes(&["VMWARE_"]),
     group: None,
-    query_service: |options| query_service(options, &PluginProfile::MACHINES),
-    hosts: |response, options| hosts(response, options, &PluginProfile::MACHINES),
+    query_service: |options| query_service(options, &PluginProfile::VMS),
+    hosts: |response, options| hosts(response, options, &PluginProfile::VMS),
 };
 
-pub(in crate::plugins) const HOSTS: Plugin = Plugin {
+pub(in crate::plugins) const ESXI_HOSTS: Plugin = Plugin {
     name: "vmware.vmware.esxi_hosts",
     former_names: &[],
     file_suffixes: &["esxi_hosts"],
@@ -40,10 +40,10 @@ pub(in crate::plugins) const HOSTS: Plugin = Plugin {
         Unsupported::Enabled("proxy_host"),
         Unsupported::Variable("VMWARE_PROXY_HOST"),
     ],
-    selectors: Selectors::variables(&["VMWARE_"]),
+    cache_key_inputs: CacheKeyInputs::from_env_prefixes(&["VMWARE_"]),
     group: None,
-    query_service: |options| query_service(options, &PluginProfile::HOSTS),
-    hosts: |response, options| hosts(response, options, &PluginProfile::HOSTS),
+    query_service: |options| query_service(options, &PluginProfile::ESXI_HOSTS),
+    hosts: |response, options| hosts(response, options, &PluginProfile::ESXI_HOSTS),
 };
 
 /// The older plugin for virtual machines, which uses different option names.
@@ -58,7 +58,7 @@ pub(in crate::plugins) const LEGACY: Plugin = Plugin {
         Unsupported::Enabled("subproperties"),
         Unsupported::Variable("VMWARE_PROXY_HOST"),
     ],
-    selectors: Selectors::variables(&["VMWARE_"]),
+    cache_key_inputs: CacheKeyInputs::from_env_prefixes(&["VMWARE_"]),
     group: None,
     query_service: |options| query_service(options, &PluginProfile::LEGACY),
     hosts: |response, options| hosts(response, options, &PluginProfile::LEGACY),
@@ -66,15 +66,15 @@ pub(in crate::plugins) const LEGACY: Plugin = Plugin {
 
 /// The object type and defaults of one of the plugins.
 struct PluginProfile {
-    kind: &'static str,
+    object_type: &'static str,
     /// The default properties to fetch.
-    defaults: &'static [&'static str],
+    default_properties: &'static [&'static str],
     /// Properties that are always fetched.
     required_properties: &'static [&'static str],
     /// The default host name expressions.
-    names: &'static [&'static str],
+    default_hostnames: &'static [&'static str],
     /// The properties whose values become groups by default.
-    groups: &'static [&'static str],
+    default_group_properties: &'static [&'static str],
     is_legacy: bool,
 }
 
@@ -101,47 +101,47 @@ const DEFAULT_VM_PROPERTIES: [&str; 16] = [
 const NET_CONFIG_PROPERTY: &str = "config.virtualNicManagerInfo.netConfig";
 
 impl PluginProfile {
-    const MACHINES: PluginProfile = PluginProfile {
-        kind: "VirtualMachine",
-        defaults: &DEFAULT_VM_PROPERTIES,
+    const VMS: PluginProfile = PluginProfile {
+        object_type: "VirtualMachine",
+        default_properties: &DEFAULT_VM_PROPERTIES,
         required_properties: &[
             "name",
             "summary.runtime.powerState",
             "config.guestId",
             "guest.ipAddress",
         ],
-        names: &["name"],
-        groups: &["config.guestId", "summary.runtime.powerState"],
+        default_hostnames: &["name"],
+        default_group_properties: &["config.guestId", "summary.runtime.powerState"],
         is_legacy: false,
     };
-    const HOSTS: PluginProfile = PluginProfile {
-        kind: "HostSystem",
-        defaults: &["customValue"],
+    const ESXI_HOSTS: PluginProfile = PluginProfile {
+        object_type: "HostSystem",
+        default_properties: &["customValue"],
         required_properties: &[
             "name",
             "summary.runtime.powerState",
             "summary.runtime.connectionState",
         ],
-        names: &["name"],
-        groups: &["summary.runtime.powerState"],
+        default_hostnames: &["name"],
+        default_group_properties: &["summary.runtime.powerState"],
         is_legacy: false,
     };
     const LEGACY: PluginProfile = PluginProfile {
-        kind: "VirtualMachine",
-        defaults: &DEFAULT_VM_PROPERTIES,
+        object_type: "VirtualMachine",
+        default_properties: &DEFAULT_VM_PROPERTIES,
         required_properties: &["runtime.connectionState"],
-        names: &["config.name ~ '_' ~ config.uuid"],
-        groups: &["config.guestId", "summary.runtime.powerState"],
+        default_hostnames: &["config.name ~ '_' ~ config.uuid"],
+        default_group_properties: &["config.guestId", "summary.runtime.powerState"],
         is_legacy: true,
     };
 
-    fn is_host(&self) -> bool {
-        self.kind == "HostSystem"
+    fn is_esxi_host(&self) -> bool {
+        self.object_type == "HostSystem"
     }
 
     /// Returns the vSphere property paths to request. An empty list means all properties.
     fn properties(&self, options: &Options<'_>) -> Result<Vec<String>> {
-        let mut paths = options.texts_or("properties", self.defaults)?;
+        let mut paths = options.strings_or("properties", self.default_properties)?;
         if paths.iter().any(|path| path == "all") {
             return Ok(Vec::new());
         }
@@ -151,7 +151,7 @@ impl PluginProfile {
         for path in self.required_properties {
             paths.push((*path).to_owned());
         }
-        if self.is_host() {
+        if self.is_esxi_host() {
             paths.push(NET_CONFIG_PROPERTY.to_owned());
         }
         if options.flag("gather_compute_objects", false)? {
@@ -232,7 +232,7 @@ fn flatten_into(source: &Map, prefix: &str, separator: &str, output: &mut Map) {
 }
 
 /// Returns an object's properties as nested dictionaries, as expressions and playbooks see them.
-fn facts(object: &Value, profile: &PluginProfile) -> Map {
+fn nested_properties(object: &Value, profile: &PluginProfile) -> Map {
     let mut facts = Map::default();
     let properties = object.get("properties").and_then(Value::as_map).cloned().unwrap_or_default();
     for (path, value) in &properties {
@@ -261,8 +261,8 @@ fn facts(object: &Value, profile: &PluginProfile) -> Map {
         };
         insert_at_path(&mut facts, &path, value);
     }
-    let interfaces =
-        at(&Value::from(facts.clone()), NET_CONFIG_PROPERTY).filter(|_| profile.is_host());
+    let interfaces = get_path(&Value::from(facts.clone()), NET_CONFIG_PROPERTY)
+        .filter(|_| profile.is_esxi_host());
     facts.extend(
         interfaces.map(|interfaces| (Value::str("management_ip"), management_address(&interfaces))),
     );
@@ -283,13 +283,13 @@ fn management_address(interfaces: &Value) -> Value {
         .iter()
         .rfind(|entry| entry.get("key").is_some_and(|key| selected_keys.contains(key)));
     interface
-        .and_then(|interface| at(interface, "spec.ip.ipAddress"))
+        .and_then(|interface| get_path(interface, "spec.ip.ipAddress"))
         .unwrap_or_else(|| Value::str(""))
 }
 
 /// Returns the tag variables in the format of the selected plugin. Each of the object's tags is a
 /// list of its ID, name and category.
-fn tags(object: &Value, profile: &PluginProfile) -> Vec<(&'static str, Value)> {
+fn tag_variables(object: &Value, profile: &PluginProfile) -> Vec<(&'static str, Value)> {
     let Some(tags) = object.get("tags").and_then(Value::as_list) else { return Vec::new() };
     let part = |tag: &Value, index: usize| {
         tag.as_list().and_then(|parts| parts.get(index)).cloned().unwrap_or_default()
@@ -382,7 +382,7 @@ fn host_name(
     let configured = options.conditions("hostnames");
     let defaults: Vec<Node> = match configured {
         [] => profile
-            .names
+            .default_hostnames
             .iter()
             .map(|name| {
                 Node::new(options.file.place().clone(), language::yaml::Data::Str((*name).into()))
@@ -411,20 +411,22 @@ fn hosts(
     profile: &PluginProfile,
 ) -> Result<DiscoveredInventory> {
     // Expressions use the properties' original names, even if the variables are renamed.
-    let rules = Rules { data_hides_variables: true, ..Rules::default() };
-    let mut discovered = DiscoveredInventory { rules, ..DiscoveredInventory::default() };
+    let quirks = PluginQuirks { data_hides_variables: true, ..PluginQuirks::default() };
+    let mut discovered = DiscoveredInventory { quirks, ..DiscoveredInventory::default() };
     let (strict, mut names) = (options.flag("strict", false)?, HashSet::new());
     let has_keyed_groups = options.node("keyed_groups").is_some();
     let by_paths = !profile.is_legacy && options.flag("group_by_paths", false)?;
     let prefix = options
-        .text(&["group_by_paths_prefix"])?
+        .string(&["group_by_paths_prefix"])?
         .map(|prefix| format!("{prefix}_"))
         .unwrap_or_default();
     let mut children: indexmap::IndexMap<String, Vec<String>> = indexmap::IndexMap::new();
     for object in response.as_list().unwrap_or_default() {
-        let mut facts = facts(object, profile);
+        let mut facts = nested_properties(object, profile);
         facts.extend(
-            tags(object, profile).into_iter().map(|(name, value)| (Value::str(name), value)),
+            tag_variables(object, profile)
+                .into_iter()
+                .map(|(name, value)| (Value::str(name), value)),
         );
         for name in ["moid", "path", "cluster", "esxi_host"] {
             facts.extend(
@@ -461,7 +463,7 @@ fn hosts(
         let mut groups: Vec<String> = match has_keyed_groups {
             true => Vec::new(),
             false => profile
-                .groups
+                .default_group_properties
                 .iter()
                 .filter_map(|path| fact(path))
                 .filter(Value::truthy)
@@ -487,10 +489,16 @@ fn hosts(
         }
         let mut vars = variables(&facts, options, profile)?;
         if !profile.is_legacy && options.flag("set_ansible_host", true)? {
-            let address = fact(if profile.is_host() { "management_ip" } else { "guest.ipAddress" });
+            let address =
+                fact(if profile.is_esxi_host() { "management_ip" } else { "guest.ipAddress" });
             vars.insert(Value::str("ansible_host"), address.unwrap_or_else(|| Value::str("")));
         }
-        discovered.hosts.push(FoundHost { names: vec![name], vars, facts, groups });
+        discovered.hosts.push(FoundHost {
+            names: vec![name],
+            vars,
+            expression_vars: facts,
+            groups,
+        });
     }
     discovered.groups = children
         .into_iter()
@@ -501,14 +509,14 @@ fn hosts(
 
 /// Returns true for an object that the plugin skips because vCenter cannot reach it.
 fn is_disconnected(facts: &Map, profile: &PluginProfile) -> bool {
-    let (field_path, states): (&str, &[&str]) = if profile.is_host() {
+    let (field_path, states): (&str, &[&str]) = if profile.is_esxi_host() {
         ("summary.runtime.connectionState", &["disconnected", "notResponding"])
     } else if profile.is_legacy {
         ("runtime.connectionState", &["disconnected", "inaccessible", "orphaned"])
     } else {
         return false;
     };
-    at(&Value::from(facts.clone()), field_path)
+    get_path(&Value::from(facts.clone()), field_path)
         .is_some_and(|state| states.contains(&state.to_string().as_str()))
 }
 

@@ -5,10 +5,10 @@ use crate::options::Options;
 use language::diagnostic::Result;
 use protocol::value::Value;
 use serde_json::Value as Json;
-use services::{Api, Failure, encoded};
+use services::{Api, Failure, percent_encode};
 
 /// The lists of machines: their paths, their names in messages and their own filter options.
-const LISTS: [(&str, &str, &str); 2] = [
+const MACHINE_ENDPOINTS: [(&str, &str, &str); 2] = [
     ("/dcim/devices/", "devices", "device_query_filters"),
     ("/virtualization/virtual-machines/", "virtual machines", "vm_query_filters"),
 ];
@@ -20,8 +20,10 @@ type Filter = (String, String);
 /// `query_filters` but no filter applies to that list.
 pub(super) fn machine_paths(api: &Api<'_>, options: &Options<'_>) -> Result<Vec<Option<String>>> {
     let shared = filters(options, "query_filters")?;
-    let list_filters =
-        LISTS.iter().map(|(.., option)| filters(options, option)).collect::<Result<Vec<_>>>()?;
+    let list_filters = MACHINE_ENDPOINTS
+        .iter()
+        .map(|(.., option)| filters(options, option))
+        .collect::<Result<Vec<_>>>()?;
     let has_filters = !shared.is_empty() || list_filters.iter().any(|filters| !filters.is_empty());
     let schema = if has_filters {
         fetch_schema(api).map_err(|failure| options.service_error(*failure))?
@@ -35,14 +37,13 @@ pub(super) fn machine_paths(api: &Api<'_>, options: &Options<'_>) -> Result<Vec<
             &Value::str(name),
         )
     };
-    if let Some((name, _)) = shared
-        .iter()
-        .find(|(name, _)| !LISTS.iter().any(|(path, ..)| has_filter(&schema, path, name)))
-    {
+    if let Some((name, _)) = shared.iter().find(|(name, _)| {
+        !MACHINE_ENDPOINTS.iter().any(|(path, ..)| has_filter(&schema, path, name))
+    }) {
         return Err(unknown_error("query_filters", name));
     }
     let mut paths = Vec::new();
-    for ((path, title, option), list_filters) in LISTS.into_iter().zip(&list_filters) {
+    for ((path, title, option), list_filters) in MACHINE_ENDPOINTS.into_iter().zip(&list_filters) {
         if let Some((name, _)) =
             list_filters.iter().find(|(name, _)| !has_filter(&schema, path, name))
         {
@@ -60,7 +61,7 @@ pub(super) fn machine_paths(api: &Api<'_>, options: &Options<'_>) -> Result<Vec<
         }
         let query: Vec<String> = applied
             .iter()
-            .map(|(name, value)| format!("&{}={}", encoded(name), encoded(value)))
+            .map(|(name, value)| format!("&{}={}", percent_encode(name), percent_encode(value)))
             .collect();
         paths.push(Some(format!("{path}?limit=0{}", query.concat())));
     }

@@ -1,8 +1,8 @@
 //! `group_by`: groups for devices and virtual machines, and for the places that contain them.
 
 use super::super::FoundGroup;
-use super::text;
-use super::variables::texts;
+use super::string_at;
+use super::variables::variable_strings;
 use crate::options::Options;
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
@@ -10,7 +10,7 @@ use protocol::value::{Map, Value};
 /// The grouping options.
 pub(super) struct Grouping {
     group_by: Vec<String>,
-    raw: bool,
+    raw_group_names: bool,
 }
 
 /// The supported entries of `group_by`.
@@ -24,7 +24,7 @@ const LOCATION_KINDS: [&[&str]; 4] =
 
 impl Grouping {
     pub(super) fn new(options: &Options<'_>) -> Result<Grouping> {
-        let mut group_by = options.texts("group_by")?;
+        let mut group_by = options.strings("group_by")?;
         if group_by.iter().any(|name| name == "utc_offset") {
             return Err(options.invalid_option_error(
                 "group_by",
@@ -47,12 +47,12 @@ impl Grouping {
         if has(&["region", "location"]) && !has(LOCATION_KINDS[2]) {
             group_by.push(if options.flag("plurals", true)? { "sites" } else { "site" }.to_owned());
         }
-        Ok(Grouping { group_by, raw: options.flag("group_names_raw", false)? })
+        Ok(Grouping { group_by, raw_group_names: options.flag("group_names_raw", false)? })
     }
 
     /// Returns the group name `kind_value`, or the value alone with `group_names_raw`.
     fn format_group_name(&self, kind: &str, value: &str) -> String {
-        if self.raw { value.to_owned() } else { format!("{kind}_{value}") }
+        if self.raw_group_names { value.to_owned() } else { format!("{kind}_{value}") }
     }
 
     /// Returns the first entry of `group_by` that is one of these spellings of a kind of place,
@@ -80,8 +80,8 @@ impl Grouping {
         let slug_of = |list_name: &str, id: Option<String>| {
             list(list_name)
                 .iter()
-                .find(|entry| id.is_some() && text(entry, "id") == id)
-                .and_then(|entry| text(entry, "slug"))
+                .find(|entry| id.is_some() && string_at(entry, "id") == id)
+                .and_then(|entry| string_at(entry, "slug"))
         };
         for (kind, list_name) in [
             (self.configured_grouping(LOCATION_KINDS[0]), "regions"),
@@ -91,13 +91,13 @@ impl Grouping {
             let Some(kind) = kind else { continue };
             for entry in list(list_name) {
                 let group_name =
-                    self.format_group_name(kind, &text(entry, "slug").unwrap_or_default());
+                    self.format_group_name(kind, &string_at(entry, "slug").unwrap_or_default());
                 add(group_name.clone(), None);
-                if let Some(parent) = slug_of(list_name, text(entry, "parent.id")) {
+                if let Some(parent) = slug_of(list_name, string_at(entry, "parent.id")) {
                     add(self.format_group_name(kind, &parent), Some(group_name));
                 } else if let (Some(site), "locations") =
                     (self.configured_grouping(LOCATION_KINDS[2]), list_name)
-                    && let Some(slug) = slug_of("sites", text(entry, "site.id"))
+                    && let Some(slug) = slug_of("sites", string_at(entry, "site.id"))
                 {
                     add(self.format_group_name(site, &slug), Some(group_name));
                 }
@@ -106,14 +106,14 @@ impl Grouping {
         if let Some(site) = self.configured_grouping(LOCATION_KINDS[2]) {
             for entry in list("sites") {
                 let group_name =
-                    self.format_group_name(site, &text(entry, "slug").unwrap_or_default());
+                    self.format_group_name(site, &string_at(entry, "slug").unwrap_or_default());
                 add(group_name.clone(), None);
                 for (kind, list_name, field_path) in [
                     (self.configured_grouping(LOCATION_KINDS[0]), "regions", "region.id"),
                     (self.configured_grouping(LOCATION_KINDS[1]), "site_groups", "group.id"),
                 ] {
                     if let (Some(kind), Some(slug)) =
-                        (kind, slug_of(list_name, text(entry, field_path)))
+                        (kind, slug_of(list_name, string_at(entry, field_path)))
                     {
                         add(self.format_group_name(kind, &slug), Some(group_name.clone()));
                     }
@@ -124,10 +124,10 @@ impl Grouping {
     }
 
     /// Returns a machine's groups, based on its variables.
-    pub(super) fn of(&self, machine: &Value, host_vars: &Map) -> Vec<String> {
+    pub(super) fn groups_for(&self, machine: &Value, host_vars: &Map) -> Vec<String> {
         let mut groups = Vec::new();
-        let site = texts(host_vars, &["sites", "site"]);
-        let location = texts(host_vars, &["locations"]).into_iter().next();
+        let site = variable_strings(host_vars, &["sites", "site"]);
+        let location = variable_strings(host_vars, &["locations"]).into_iter().next();
         for group_by in &self.group_by {
             let values = match group_by.as_str() {
                 "location" => location.clone().into_iter().collect(),
@@ -145,8 +145,10 @@ impl Grouping {
                 {
                     Vec::new()
                 }
-                "region" => texts(host_vars, &["regions"]).into_iter().take(1).collect(),
-                "site_group" => texts(host_vars, &["site_groups"]).into_iter().take(1).collect(),
+                "region" => variable_strings(host_vars, &["regions"]).into_iter().take(1).collect(),
+                "site_group" => {
+                    variable_strings(host_vars, &["site_groups"]).into_iter().take(1).collect()
+                }
                 "is_virtual" => {
                     let is_virtual = host_vars.get("is_virtual").is_some_and(Value::truthy);
                     groups.extend(Some("is_virtual".to_owned()).filter(|_| is_virtual));
@@ -158,15 +160,18 @@ impl Grouping {
                     groups.extend(
                         services
                             .iter()
-                            .filter_map(|service| text(service, "name"))
+                            .filter_map(|service| string_at(service, "name"))
                             .map(|name| self.format_group_name("service", &name)),
                     );
                     continue;
                 }
-                "status" => text(machine, "status.value").into_iter().collect(),
-                "tags" | "tag" => texts(host_vars, &["tags"]),
-                "role" | "device_roles" => texts(host_vars, &["device_roles", "role"]),
-                name => texts(host_vars, &[name, &format!("{name}s"), name.trim_end_matches('s')]),
+                "status" => string_at(machine, "status.value").into_iter().collect(),
+                "tags" | "tag" => variable_strings(host_vars, &["tags"]),
+                "role" | "device_roles" => variable_strings(host_vars, &["device_roles", "role"]),
+                name => variable_strings(
+                    host_vars,
+                    &[name, &format!("{name}s"), name.trim_end_matches('s')],
+                ),
             };
             groups.extend(
                 values

@@ -1,8 +1,8 @@
 //! The host variables of a device or virtual machine.
 
-use super::text;
+use super::string_at;
 use crate::options::Options;
-use crate::plugins::at;
+use crate::plugins::get_path;
 use host::formats::python_regex::{Flags, Pattern};
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
@@ -13,9 +13,9 @@ pub(super) struct VariableBuilder<'a> {
     /// If true, most values are one-item lists with plural names.
     plurals: bool,
     site_data: bool,
-    flat_fields: bool,
-    flat_context: bool,
-    flat_local: bool,
+    flatten_custom_fields: bool,
+    flatten_config_context: bool,
+    flatten_local_context_data: bool,
     use_dns_name: bool,
     use_oob_ip: bool,
     /// For each rule: the pattern anchored at the start, which selects names, the pattern itself,
@@ -26,7 +26,7 @@ pub(super) struct VariableBuilder<'a> {
 }
 
 /// Variables by plural name, singular name and the path to their value.
-const SLUGS: [(&str, &str, &str); 6] = [
+const SLUG_VARIABLES: [(&str, &str, &str); 6] = [
     ("device_roles", "role", "role.slug"),
     ("device_types", "device_type", "device_type.slug"),
     ("manufacturers", "manufacturer", "device_type.manufacturer.slug"),
@@ -41,12 +41,14 @@ pub(super) fn slugs_with_ancestors(entries: &[Value], first: Option<String>) -> 
     let mut slugs = Vec::new();
     let mut current_id = first;
     while let Some(entry) = current_id
-        .and_then(|id| entries.iter().find(|entry| text(entry, "id").as_deref() == Some(&id)))
+        .and_then(|id| entries.iter().find(|entry| string_at(entry, "id").as_deref() == Some(&id)))
     {
         // Stop at a repeated slug, in case of a cycle.
-        let Some(slug) = text(entry, "slug").filter(|slug| !slugs.contains(slug)) else { break };
+        let Some(slug) = string_at(entry, "slug").filter(|slug| !slugs.contains(slug)) else {
+            break;
+        };
         slugs.push(slug);
-        current_id = text(entry, "parent.id");
+        current_id = string_at(entry, "parent.id");
     }
     slugs
 }
@@ -57,7 +59,7 @@ impl<'a> VariableBuilder<'a> {
         for entry in options.list("rename_variables")? {
             let part = |name: &str| entry.get(name).map(ToString::to_string).unwrap_or_default();
             let source = part("pattern");
-            let at_start = Pattern::at_start(&source, Flags::default());
+            let at_start = Pattern::anchored_at_start(&source, Flags::default());
             let patterns = at_start
                 .and_then(|at_start| Ok((at_start, Pattern::new(&source, Flags::default())?)));
             let (at_start, pattern) = patterns.map_err(|_| {
@@ -73,19 +75,19 @@ impl<'a> VariableBuilder<'a> {
             response,
             plurals: options.flag("plurals", true)?,
             site_data: options.flag("site_data", false)? || options.flag("prefixes", false)?,
-            flat_fields: options.flag("flatten_custom_fields", false)?,
-            flat_context: options.flag("flatten_config_context", false)?,
-            flat_local: options.flag("flatten_local_context_data", false)?,
+            flatten_custom_fields: options.flag("flatten_custom_fields", false)?,
+            flatten_config_context: options.flag("flatten_config_context", false)?,
+            flatten_local_context_data: options.flag("flatten_local_context_data", false)?,
             use_dns_name: options.flag("ansible_host_dns_name", false)?,
             use_oob_ip: options.flag("oob_ip_as_primary_ip", false)?,
             rename_rules,
-            group_by: options.texts("group_by")?,
+            group_by: options.strings("group_by")?,
         })
     }
 
     /// Returns the fetched objects of one kind, such as `racks`, or `None` if they were not
     /// fetched.
-    fn list(&self, name: &str) -> Option<&'a [Value]> {
+    fn fetched_objects(&self, name: &str) -> Option<&'a [Value]> {
         self.response.get(name).and_then(Value::as_list)
     }
 
@@ -95,12 +97,12 @@ impl<'a> VariableBuilder<'a> {
     }
 
     /// Returns all variables of a machine, under the names that Ansible's plugin uses.
-    pub(super) fn of(&self, machine: &Value, is_virtual: bool) -> Result<Map> {
+    pub(super) fn variables_for(&self, machine: &Value, is_virtual: bool) -> Result<Map> {
         let mut host_vars = Map::default();
         let mut add = |name: &str, value: Value| {
             host_vars.insert(Value::str(name), value);
         };
-        let field = |name: &str| at(machine, name);
+        let field = |name: &str| get_path(machine, name);
         add("is_virtual", is_virtual.into());
         for name in ["status", "serial", "asset_tag", "vcpus", "memory", "disk"] {
             if let Some(value) = field(name) {
@@ -110,12 +112,13 @@ impl<'a> VariableBuilder<'a> {
         if let Some(device) = field("device") {
             add("cluster_device", device);
         }
-        for (plural, singular, field_path) in SLUGS {
+        for (plural, singular, field_path) in SLUG_VARIABLES {
             // Before NetBox 3.6, the field was called `device_role`.
-            let legacy_role = || text(machine, "device_role.slug").filter(|_| singular == "role");
-            if let Some(value) = text(machine, field_path)
+            let legacy_role =
+                || string_at(machine, "device_role.slug").filter(|_| singular == "role");
+            if let Some(value) = string_at(machine, field_path)
                 .or_else(legacy_role)
-                .filter(|_| singular != "rack" || self.list("racks").is_some())
+                .filter(|_| singular != "rack" || self.fetched_objects("racks").is_some())
             {
                 add(
                     if self.plurals { plural } else { singular },
@@ -126,25 +129,25 @@ impl<'a> VariableBuilder<'a> {
         let tags = machine.get("tags").and_then(Value::as_list).unwrap_or_default();
         add("tags", Value::list(tags.iter().filter_map(|tag| tag.get("slug").cloned())));
         self.add_location_variables(machine, &mut add);
-        let id = text(machine, "id").unwrap_or_default();
+        let id = string_at(machine, "id").unwrap_or_default();
         let belongs_to_machine = |entry: &Value| {
             let (kind, field_path) = if is_virtual {
                 ("virtualization.virtualmachine", "virtual_machine.id")
             } else {
                 ("dcim.device", "device.id")
             };
-            text(entry, field_path).as_deref() == Some(&id)
-                || text(entry, "parent_object_type").as_deref() == Some(kind)
-                    && text(entry, "parent_object_id").as_deref() == Some(&id)
+            string_at(entry, field_path).as_deref() == Some(&id)
+                || string_at(entry, "parent_object_type").as_deref() == Some(kind)
+                    && string_at(entry, "parent_object_id").as_deref() == Some(&id)
         };
-        if let Some(services) = self.list("services") {
+        if let Some(services) = self.fetched_objects("services") {
             add(
                 "services",
                 Value::list(services.iter().filter(|entry| belongs_to_machine(entry)).cloned()),
             );
         }
         if let Some(network_interfaces) =
-            self.list(if is_virtual { "virtual_interfaces" } else { "interfaces" })
+            self.fetched_objects(if is_virtual { "virtual_interfaces" } else { "interfaces" })
         {
             add(
                 "interfaces",
@@ -155,7 +158,7 @@ impl<'a> VariableBuilder<'a> {
                 ),
             );
         }
-        if let Some(disks) = self.list("virtual_disks") {
+        if let Some(disks) = self.fetched_objects("virtual_disks") {
             add(
                 "virtual_disks",
                 Value::list(
@@ -169,13 +172,14 @@ impl<'a> VariableBuilder<'a> {
             .filter(|(_, value)| !matches!(value, Value::Null))
             .map(|(name, value)| (name.clone(), value.clone()))
             .collect();
-        match self.flat_fields {
+        match self.flatten_custom_fields {
             true => fields.iter().for_each(|(name, value)| add(&name.to_string(), value.clone())),
             false => add("custom_fields", fields.into()),
         }
-        for (name, flat) in
-            [("config_context", self.flat_context), ("local_context_data", self.flat_local)]
-        {
+        for (name, flat) in [
+            ("config_context", self.flatten_config_context),
+            ("local_context_data", self.flatten_local_context_data),
+        ] {
             match machine.get(name) {
                 None => {}
                 Some(context) if flat => {
@@ -196,19 +200,21 @@ impl<'a> VariableBuilder<'a> {
     fn add_location_variables(&self, machine: &Value, add: &mut dyn FnMut(&str, Value)) {
         let texts = |items: Vec<String>| Value::list(items.into_iter().map(Value::from));
         let find = |name: &str, id: Option<String>| {
-            self.list(name)?.iter().find(|entry| id.is_some() && text(entry, "id") == id)
+            self.fetched_objects(name)?
+                .iter()
+                .find(|entry| id.is_some() && string_at(entry, "id") == id)
         };
-        if let Some(site) = find("sites", text(machine, "site.id")) {
+        if let Some(site) = find("sites", string_at(machine, "site.id")) {
             let site_value = match self.site_data {
                 true => {
                     let mut parts = site.as_map().cloned().unwrap_or_default();
-                    if let Some(prefixes) = self.list("prefixes") {
+                    if let Some(prefixes) = self.fetched_objects("prefixes") {
                         let is_at_site = |entry: &&Value| {
-                            text(entry, "site.id").or_else(|| {
-                                text(entry, "scope_id").filter(|_| {
-                                    text(entry, "scope_type").as_deref() == Some("dcim.site")
+                            string_at(entry, "site.id").or_else(|| {
+                                string_at(entry, "scope_id").filter(|_| {
+                                    string_at(entry, "scope_type").as_deref() == Some("dcim.site")
                                 })
-                            }) == text(site, "id")
+                            }) == string_at(site, "id")
                         };
                         parts.insert(
                             Value::str("prefixes"),
@@ -228,46 +234,46 @@ impl<'a> VariableBuilder<'a> {
             add(
                 "regions",
                 texts(slugs_with_ancestors(
-                    self.list("regions").unwrap_or_default(),
-                    text(site, "region.id"),
+                    self.fetched_objects("regions").unwrap_or_default(),
+                    string_at(site, "region.id"),
                 )),
             );
             add(
                 "site_groups",
                 texts(slugs_with_ancestors(
-                    self.list("site_groups").unwrap_or_default(),
-                    text(site, "group.id"),
+                    self.fetched_objects("site_groups").unwrap_or_default(),
+                    string_at(site, "group.id"),
                 )),
             );
             for name in ["facility", "time_zone"] {
-                if let Some(value) = text(site, name)
+                if let Some(value) = string_at(site, name)
                     .filter(|_| self.group_by.iter().any(|group_by| group_by == name))
                 {
                     add(name, value.replace('/', "_").into());
                 }
             }
         }
-        if self.list("racks").is_some() {
+        if self.fetched_objects("racks").is_some() {
             add(
                 "locations",
                 texts(slugs_with_ancestors(
-                    self.list("locations").unwrap_or_default(),
-                    text(machine, "location.id"),
+                    self.fetched_objects("locations").unwrap_or_default(),
+                    string_at(machine, "location.id"),
                 )),
             );
         }
-        if let Some(role) =
-            find("racks", text(machine, "rack.id")).and_then(|rack| text(rack, "role.slug"))
+        if let Some(role) = find("racks", string_at(machine, "rack.id"))
+            .and_then(|rack| string_at(rack, "role.slug"))
         {
             add("rack_role", role.into());
         }
-        if let Some(cluster) = find("clusters", text(machine, "cluster.id")) {
+        if let Some(cluster) = find("clusters", string_at(machine, "cluster.id")) {
             for (name, field_path) in [
                 ("cluster", "name"),
                 ("cluster_type", "type.slug"),
                 ("cluster_group", "group.slug"),
             ] {
-                if let Some(value) = text(cluster, field_path) {
+                if let Some(value) = string_at(cluster, field_path) {
                     add(name, value.into());
                 }
             }
@@ -278,10 +284,11 @@ impl<'a> VariableBuilder<'a> {
     fn network_interface(&self, network_interface: &Value, is_virtual: bool) -> Value {
         let kind = if is_virtual { "virtualization.vminterface" } else { "dcim.interface" };
         let is_assigned = |address: &&Value| {
-            text(address, "assigned_object_type").as_deref() == Some(kind)
-                && text(address, "assigned_object_id") == text(network_interface, "id")
+            string_at(address, "assigned_object_type").as_deref() == Some(kind)
+                && string_at(address, "assigned_object_id") == string_at(network_interface, "id")
         };
-        let addresses = self.list("addresses").unwrap_or_default().iter().filter(is_assigned);
+        let addresses =
+            self.fetched_objects("addresses").unwrap_or_default().iter().filter(is_assigned);
         let mut parts = network_interface.as_map().cloned().unwrap_or_default();
         let addresses = addresses.map(|address| {
             without_keys(
@@ -297,7 +304,7 @@ impl<'a> VariableBuilder<'a> {
     /// `add`.
     fn add_address_variables(&self, machine: &Value, add: &mut dyn FnMut(&str, Value)) {
         let without_prefix_length = |name: &str| {
-            text(machine, &format!("{name}.address"))
+            string_at(machine, &format!("{name}.address"))
                 .map(|address| address.split('/').next().unwrap_or_default().to_owned())
         };
         for name in ["primary_ip4", "primary_ip6", "oob_ip"] {
@@ -305,13 +312,13 @@ impl<'a> VariableBuilder<'a> {
                 add(name, address.into());
             }
         }
-        let primary_id = text(machine, "primary_ip.id");
+        let primary_id = string_at(machine, "primary_ip.id");
         let primary_address = self
-            .list("addresses")
+            .fetched_objects("addresses")
             .unwrap_or_default()
             .iter()
-            .find(|entry| primary_id.is_some() && text(entry, "id") == primary_id);
-        let name = primary_address.and_then(|entry| text(entry, "dns_name"));
+            .find(|entry| primary_id.is_some() && string_at(entry, "id") == primary_id);
+        let name = primary_address.and_then(|entry| string_at(entry, "dns_name"));
         if let Some(name) = &name {
             add("dns_name", Value::str(name));
         }
@@ -328,7 +335,7 @@ impl<'a> VariableBuilder<'a> {
     pub(super) fn rename_variables(&self, host_vars: Map) -> Result<Map> {
         let name = |name: &str| {
             let apply_rule = |(at_start, pattern, replacement): &(Pattern, Pattern, String)| {
-                pattern.replace_all(name, replacement).ok().filter(|_| at_start.found(name))
+                pattern.replace_all(name, replacement).ok().filter(|_| at_start.is_found_in(name))
             };
             self.rename_rules
                 .iter()
@@ -354,10 +361,10 @@ fn without_keys(object: &Value, names: &[&str]) -> Value {
 
 /// Returns the items of the first of these variables that exists, as strings, whether or not
 /// `plurals` made it a list. An object is represented by its slug.
-pub(super) fn texts(host_vars: &Map, names: &[&str]) -> Vec<String> {
+pub(super) fn variable_strings(host_vars: &Map, names: &[&str]) -> Vec<String> {
     let Some(value) = names.iter().find_map(|name| host_vars.get(*name)) else { return Vec::new() };
     let slug_or_text =
-        |value: &Value| at(value, "slug").unwrap_or_else(|| value.clone()).to_string();
+        |value: &Value| get_path(value, "slug").unwrap_or_else(|| value.clone()).to_string();
     value
         .as_list()
         .map_or_else(|| vec![slug_or_text(value)], |items| items.iter().map(slug_or_text).collect())

@@ -90,7 +90,7 @@ fn multiply_delta(micros: i128, factor: &JinjaValue) -> Option<Result<JinjaValue
 
 /// Adds microseconds to a date or datetime. Returns `None` for the other types.
 fn add_micros(start: &Temporal, micros: i128) -> Option<Result<JinjaValue, Error>> {
-    let clock = from_epoch_micros(epoch_micros(start.clock()?) + micros);
+    let clock = from_epoch_micros(epoch_micros(start.civil_datetime()?) + micros);
     let result = match start {
         Temporal::Date(_) => clock.map(|clock| Temporal::Date(clock.date())),
         Temporal::DateTime(_, zone) => clock.map(|clock| Temporal::DateTime(clock, zone.clone())),

@@ -6,7 +6,7 @@ use crate::python::datetime::{
     MICROS_PER_DAY, Temporal, Zone, epoch_micros, from_epoch_micros, local_zone, microsecond,
     parse, unix_micros,
 };
-use crate::template::values::call_arguments::{Call, float};
+use crate::template::values::call_arguments::{Call, to_float};
 use crate::template::values::errors::template_error;
 use jiff::civil::DateTime;
 use minijinja::value::{Enumerator, Object, ObjectRepr};
@@ -19,7 +19,7 @@ const EPOCH_ORDINAL: i64 = 719_163;
 /// Calls a method. The error's kind is `UnknownMethod` if the type has none of that name.
 pub(super) fn call(this: &Temporal, method: &str, call: &Call) -> Result<JinjaValue, Error> {
     let object = JinjaValue::from_object::<Temporal>;
-    let Some(clock) = this.clock() else {
+    let Some(clock) = this.civil_datetime() else {
         return match (this, method) {
             (Temporal::Delta(micros), "total_seconds") => Ok((*micros as f64 / 1e6).into()),
             (Temporal::Zone(zone), "utcoffset") => {
@@ -34,7 +34,7 @@ pub(super) fn call(this: &Temporal, method: &str, call: &Call) -> Result<JinjaVa
     let text = |position, name| call.required_data(position, name).map(|value| value.to_string());
     let timestamp = || {
         seconds_to_micros(
-            float(&call.required_data(0, "timestamp")?)
+            to_float(&call.required_data(0, "timestamp")?)
                 .ok_or_else(|| template_error("a timestamp must be a number"))?,
         )
     };

@@ -2,7 +2,7 @@
 
 use crate::python::datetime::{Temporal, Zone, from_epoch_micros, local_zone, parse, strftime};
 use crate::template::datetime::{out_of_range_error, read_clock, seconds_to_micros};
-use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter, float};
+use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter, to_float};
 use crate::template::values::convert::to_plain_data;
 use crate::template::values::errors::template_error;
 use jiff::civil::DateTime;
@@ -45,7 +45,7 @@ fn strftime(value: &Value, call: &Call) -> Result<Value, Error> {
                     "Invalid value for epoch value ({seconds}): expected seconds since 1970"
                 ))
             };
-            seconds_to_micros(float(&seconds).ok_or_else(invalid)?)?
+            seconds_to_micros(to_float(&seconds).ok_or_else(invalid)?)?
         }
     };
     let utc = call.flag(1, "utc")?;

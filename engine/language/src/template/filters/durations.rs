@@ -28,7 +28,7 @@ fn unit_millis(unit: &str, call: &Call) -> Result<Option<f64>, Error> {
         Ok::<_, Error>(
             call.data(usize::MAX, name)?
                 .as_ref()
-                .and_then(call_arguments::float)
+                .and_then(call_arguments::to_float)
                 .unwrap_or(default),
         )
     };

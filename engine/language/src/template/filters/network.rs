@@ -5,7 +5,7 @@ mod forms;
 mod hardware;
 mod queries;
 
-use crate::template::values::call_arguments::{Call, DataFilter, int};
+use crate::template::values::call_arguments::{Call, DataFilter, to_int};
 use crate::template::values::errors::template_error;
 use address::Address;
 use minijinja::Error;
@@ -26,12 +26,12 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("ipsubnet", ipsubnet),
     ("ipmath", |v, c| {
         let amount = c.required_data(0, "amount")?;
-        let amount = int(&amount)
+        let amount = to_int(&amount)
             .ok_or_else(|| template_error(format!("ipmath requires an integer, not {amount}")))?;
         let sum = require_address(v)?
             .offset_by(amount.into())
             .ok_or_else(|| template_error(format!("{v} plus {amount} is not a valid address")))?;
-        Ok(Value::from(sum.host()))
+        Ok(Value::from(sum.format_host()))
     }),
     ("next_nth_usable", |v, c| Ok(nth_usable(v, c, 1)?.map_or(Value::Null, Value::from))),
     ("previous_nth_usable", |v, c| Ok(nth_usable(v, c, -1)?.map_or(Value::Null, Value::from))),
@@ -100,7 +100,7 @@ fn query_addresses(value: &Value, call: &Call, v6: Option<bool>) -> Result<Value
     let original = value
         .as_str()
         .filter(|text| text.contains(['.', ':']))
-        .map_or_else(|| address.with_prefix(), str::to_owned);
+        .map_or_else(|| address.format_with_prefix(), str::to_owned);
     queries::evaluate_query(&address, &original, &query)
 }
 
@@ -117,7 +117,7 @@ fn nthhost(value: &Value, call: &Call) -> Result<Value, Error> {
     let index = call.int(0, "query")?.unwrap_or(0);
     Ok(parse_address(value)
         .and_then(|a| a.nth(index))
-        .map_or(Value::Bool(false), |a| Value::from(a.host())))
+        .map_or(Value::Bool(false), |a| Value::from(a.format_host())))
 }
 
 /// Implements `next_nth_usable` (`sign` 1) and `previous_nth_usable` (`sign` -1). Returns `None` if
@@ -129,8 +129,9 @@ fn nth_usable(value: &Value, call: &Call, sign: i128) -> Result<Option<String>, 
 
 /// Returns true if `tested` is entirely within the usable host addresses of `network`.
 fn is_in_usable_range(network: &Address, tested: &Address) -> bool {
-    let (from, to) = network.usable_bounds().unwrap_or((network.first(), network.last()));
-    network.is_v6 == tested.is_v6 && from <= tested.first() && tested.last() <= to
+    let (from, to) =
+        network.usable_bounds().unwrap_or((network.first_address(), network.last_address()));
+    network.is_v6 == tested.is_v6 && from <= tested.first_address() && tested.last_address() <= to
 }
 
 /// Implements `ipsubnet`. `ipsubnet(prefix)` counts subnets, `ipsubnet(prefix, index)` returns one
@@ -139,18 +140,20 @@ fn ipsubnet(value: &Value, call: &Call) -> Result<Value, Error> {
     let Some(a) = parse_address(value) else { return Ok(Value::Bool(false)) };
     let query = call.text(0, "query")?.unwrap_or_default();
     if query.is_empty() {
-        return Ok(Value::from(a.subnet()));
+        return Ok(Value::from(a.format_subnet()));
     }
     let Ok(prefix) = query.parse::<u32>() else {
         let network = require_address(&Value::from(query))?;
         if !network.contains_network(&a) {
             return Err(template_error(format!(
                 "{} is not in the subnet {}",
-                a.subnet(),
-                network.subnet()
+                a.format_subnet(),
+                network.format_subnet()
             )));
         }
-        let position = (a.first() - network.first()).checked_shr(a.bits() - a.prefix).unwrap_or(0);
+        let position = (a.first_address() - network.first_address())
+            .checked_shr(a.bits() - a.prefix)
+            .unwrap_or(0);
         return Ok(Value::from((position + 1).to_string()));
     };
     if prefix > a.bits() {
@@ -161,7 +164,7 @@ fn ipsubnet(value: &Value, call: &Call) -> Result<Value, Error> {
         // Only a single address has numbered supernets.
         if let Some(index) = index.filter(|_| a.host_mask() > 0) {
             return Ok(if index == 0 {
-                Value::from(format!("{}/{prefix}", a.format_number(a.first())))
+                Value::from(format!("{}/{prefix}", a.format_number(a.first_address())))
             } else {
                 Value::Bool(false)
             });
@@ -169,8 +172,9 @@ fn ipsubnet(value: &Value, call: &Call) -> Result<Value, Error> {
         let prefix = i64::from(prefix)
             + index.map_or(0, |i| if i < 0 { i64::from(a.prefix - prefix) + i } else { i });
         let supernet = u32::try_from(prefix).ok().filter(|p| *p < a.prefix);
-        return Ok(supernet
-            .map_or(Value::Bool(false), |prefix| Value::from(Address { prefix, ..a }.subnet())));
+        return Ok(supernet.map_or(Value::Bool(false), |prefix| {
+            Value::from(Address { prefix, ..a }.format_subnet())
+        }));
     }
     let count = 1u128.checked_shl(prefix - a.prefix).unwrap_or(u128::MAX);
     let Some(index) = index else { return Ok(Value::from(count.to_string())) };
@@ -182,8 +186,8 @@ fn ipsubnet(value: &Value, call: &Call) -> Result<Value, Error> {
     let Some(subnet_index) = subnet_index.filter(|subnet_index| *subnet_index < count) else {
         return Ok(Value::Bool(false));
     };
-    let first = a.first() + subnet_index.checked_shl(a.bits() - prefix).unwrap_or(0);
-    Ok(Value::from(Address { value: first, prefix, ..a }.subnet()))
+    let first = a.first_address() + subnet_index.checked_shl(a.bits() - prefix).unwrap_or(0);
+    Ok(Value::from(Address { value: first, prefix, ..a }.format_subnet()))
 }
 
 /// Merges networks into the shortest equivalent list. With `span`, returns the single network that
@@ -195,7 +199,7 @@ fn cidr_merge(value: &Value, call: &Call) -> Result<Value, Error> {
         .iter()
         .map(require_address)
         .collect::<Result<Vec<_>, _>>()?;
-    networks.sort_by_key(|a| (a.is_v6, a.first(), a.prefix));
+    networks.sort_by_key(|a| (a.is_v6, a.first_address(), a.prefix));
     match call.text(0, "action")?.as_deref() {
         None | Some("merge") => {}
         Some("span") => return spanning_network(&networks).map(Value::from),
@@ -210,13 +214,14 @@ fn cidr_merge(value: &Value, call: &Call) -> Result<Value, Error> {
         if merged.last().is_some_and(|last| last.contains_network(&next)) {
             continue;
         }
-        merged.push(Address { value: next.first(), is_bare: false, ..next });
+        merged.push(Address { value: next.first_address(), has_no_prefix: false, ..next });
         while let [.., left, right] = merged.as_slice() {
             let supernet = Address { prefix: left.prefix.saturating_sub(1), ..*left };
-            let are_siblings =
-                left.prefix == right.prefix && left.prefix > 0 && left.first() != right.first();
+            let are_siblings = left.prefix == right.prefix
+                && left.prefix > 0
+                && left.first_address() != right.first_address();
             if !(are_siblings
-                && supernet.first() == left.first()
+                && supernet.first_address() == left.first_address()
                 && supernet.contains_network(right))
             {
                 break;
@@ -225,12 +230,14 @@ fn cidr_merge(value: &Value, call: &Call) -> Result<Value, Error> {
             merged.push(supernet);
         }
     }
-    Ok(Value::list(merged.iter().map(|a| Value::from(a.subnet()))))
+    Ok(Value::list(merged.iter().map(|a| Value::from(a.format_subnet()))))
 }
 
 /// Returns the smallest network that contains all of the sorted networks, in CIDR notation.
 fn spanning_network(sorted: &[Address]) -> Result<String, Error> {
-    let (Some(first), Some(last)) = (sorted.first(), sorted.iter().max_by_key(|a| a.last())) else {
+    let (Some(first), Some(last)) =
+        (sorted.first(), sorted.iter().max_by_key(|a| a.last_address()))
+    else {
         return Err(template_error("cidr_merge needs networks to span"));
     };
     let spanning = (0..=first.prefix)
@@ -238,6 +245,6 @@ fn spanning_network(sorted: &[Address]) -> Result<String, Error> {
         .map(|prefix| Address { prefix, ..*first })
         .find(|supernet| supernet.contains_network(last));
     spanning
-        .map(|a| a.subnet())
+        .map(|a| a.format_subnet())
         .ok_or_else(|| template_error("cidr_merge cannot span IPv4 and IPv6 at once"))
 }

@@ -1,8 +1,8 @@
 //! Filters on numbers and booleans.
 
 use super::containers::select::attribute;
-use crate::template::scope::guess::is_speculative;
-use crate::template::values::call_arguments::{Call, DataFilter, float};
+use crate::template::scope::speculation::is_speculative;
+use crate::template::values::call_arguments::{Call, DataFilter, to_float};
 use crate::template::values::convert::to_plain_data;
 use crate::template::values::errors::template_error;
 use crate::template::values::frame::Frame;
@@ -18,7 +18,7 @@ const MAX_FLOAT_DECIMALS: u32 = 1100;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("int", to_int),
-    ("float", to_float),
+    ("float", float_filter),
     ("bool", to_bool),
     ("abs", |v, _| match integers::from_data(v) {
         Some(integer) => integers::to_data(integer.abs()),
@@ -28,7 +28,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("sum", sum),
     ("log", |v, c| {
         let x = require_number_for_filter("log", v)?;
-        match c.data(0, "base")?.as_ref().and_then(float) {
+        match c.data(0, "base")?.as_ref().and_then(to_float) {
             Some(10.0) => check_math_result(x.log10(), [x, 10.0]),
             Some(base) if base <= 0.0 => Err(template_error(DOMAIN_ERROR)),
             Some(base) => check_math_result(x.log(base), [x, base]),
@@ -43,7 +43,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
         check_math_result(x.powf(y), [x, y])
     }),
     ("root", |v, c| {
-        let base = c.data(0, "base")?.as_ref().and_then(float).unwrap_or(2.0);
+        let base = c.data(0, "base")?.as_ref().and_then(to_float).unwrap_or(2.0);
         let x = require_number_for_filter("root", v)?;
         if base == 0.0 {
             return Err(template_error("float division by zero"));
@@ -71,7 +71,7 @@ fn require_number(value: &Value) -> Result<f64, Error> {
         Value::Str(_) if value.as_big_integer().is_none() => {
             Err(template_error(format!("expected a number, not the string {value}")))
         }
-        other => float(other)
+        other => to_float(other)
             .ok_or_else(|| template_error(format!("expected a number, not {}", other.type_name()))),
     }
 }
@@ -94,17 +94,16 @@ fn to_int(value: &Value, call: &Call) -> Result<Value, Error> {
     let integer = match value {
         Value::Int(_) => return Ok(value.clone()),
         Value::Float(float) => integers::from_float(*float),
-        Value::Str(text) if value.as_big_integer().is_none() => {
-            integers::try_parse(text, base)?.or_else(|| float(value).and_then(integers::from_float))
-        }
+        Value::Str(text) if value.as_big_integer().is_none() => integers::try_parse(text, base)?
+            .or_else(|| to_float(value).and_then(integers::from_float)),
         other => integers::from_data(other),
     };
     integer.map_or(Ok(default), integers::to_data)
 }
 
-fn to_float(value: &Value, call: &Call) -> Result<Value, Error> {
+fn float_filter(value: &Value, call: &Call) -> Result<Value, Error> {
     let default = call.data(0, "default")?.unwrap_or(Value::Float(0.0));
-    Ok(float(value).map_or(default, Value::Float))
+    Ok(to_float(value).map_or(default, Value::Float))
 }
 
 fn to_bool(value: &Value, _: &Call) -> Result<Value, Error> {
@@ -118,13 +117,13 @@ fn to_bool(value: &Value, _: &Call) -> Result<Value, Error> {
                 false
             }
         }),
-        other => Value::Bool(float(other) == Some(1.0)),
+        other => Value::Bool(to_float(other) == Some(1.0)),
     })
 }
 
 /// Warns that a word such as `y` is treated as false, which the author may not expect.
 fn warn_of_invalid_boolean(word: &str) {
-    let Some(frame) = Frame::running().filter(|_| !is_speculative()) else { return };
+    let Some(frame) = Frame::current().filter(|_| !is_speculative()) else { return };
     // A longer word may be a password that is not marked as secret.
     let may_quote =
         !taint::current().secret && word.len() == 1 && word.chars().all(char::is_alphanumeric);
@@ -242,7 +241,7 @@ const UNITS: [&str; 9] = ["", "K", "M", "G", "T", "P", "E", "Z", "Y"];
 fn human_readable(value: &Value, call: &Call) -> Result<Value, Error> {
     let bits = call.flag(0, "isbits")?;
     let requested_unit = call.text(1, "unit")?.map(|u| u.to_uppercase());
-    let size = float(value)
+    let size = to_float(value)
         .ok_or_else(|| template_error(format!("human_readable() failed on bad input: {value}")))?;
     let base = if bits { "b" } else { "B" };
     for (i, unit) in UNITS.iter().enumerate().rev() {

@@ -6,7 +6,7 @@ mod crypt;
 use super::containers::random::PythonRandom;
 use crate::template::values::call_arguments::{self, DataFilter};
 use crate::template::values::errors::template_error;
-use crate::template::values::frame::use_volatile;
+use crate::template::values::frame::record_volatile_use;
 use crate::template::values::limits;
 use base64::Engine;
 use base64::engine::general_purpose::{GeneralPurpose, GeneralPurposeConfig};
@@ -17,11 +17,12 @@ use protocol::value::Value;
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[("password_hash", |v, c| {
     let scheme = Scheme::from_name(&c.text(0, "hashtype")?.unwrap_or_else(|| "sha512".into()))?;
     if let Some(size) = c.data(2, "salt_size")?.filter(|s| *s != Value::Null)
-        && call_arguments::int(&size).is_none()
+        && call_arguments::to_int(&size).is_none()
     {
         return Err(template_error(format!("salt_size must be an integer, not {size}")));
     }
-    let salt = c.text(1, "salt")?.filter(|s| !s.is_empty()).map_or_else(|| scheme.salt(), Ok)?;
+    let salt =
+        c.text(1, "salt")?.filter(|s| !s.is_empty()).map_or_else(|| scheme.random_salt(), Ok)?;
     let rounds = c.int(3, "rounds")?;
     let ident = c.text(4, "ident")?;
     hash_password(scheme, &v.to_string(), &salt, rounds, ident.as_deref()).map(Value::from)
@@ -37,7 +38,7 @@ pub(crate) enum Scheme {
 }
 
 /// bcrypt's base64 variant. 22 characters encode 16 bytes, plus four bits that are ignored.
-const BCRYPT: GeneralPurpose = GeneralPurpose::new(
+const BCRYPT_BASE64: GeneralPurpose = GeneralPurpose::new(
     &base64::alphabet::BCRYPT,
     GeneralPurposeConfig::new()
         .with_encode_padding(false)
@@ -70,13 +71,13 @@ impl Scheme {
     }
 
     /// Generates a random salt.
-    pub(crate) fn salt(self) -> Result<String, Error> {
-        use_volatile("a random salt");
+    pub(crate) fn random_salt(self) -> Result<String, Error> {
+        record_volatile_use("a random salt");
         let mut bytes = [0u8; 16];
         let read = std::fs::File::open("/dev/urandom")
             .and_then(|mut f| std::io::Read::read_exact(&mut f, &mut bytes));
         read.map_err(|e| template_error(format!("cannot read /dev/urandom: {e}")))?;
-        let text = BCRYPT.encode(bytes);
+        let text = BCRYPT_BASE64.encode(bytes);
         Ok(text[..self.salt_length()].to_owned())
     }
 }
@@ -143,14 +144,19 @@ fn bcrypt(password: &str, salt: &str, rounds: u32, ident: &str) -> Result<String
             "unknown bcrypt variant `{ident}`; expected 2a, 2b or 2y"
         )));
     }
-    let decoded = BCRYPT.decode(salt).ok().and_then(|bytes| <[u8; 16]>::try_from(bytes).ok());
+    let decoded =
+        BCRYPT_BASE64.decode(salt).ok().and_then(|bytes| <[u8; 16]>::try_from(bytes).ok());
     let salt = decoded
         .ok_or_else(|| template_error("the salt is not 22 characters of bcrypt's base64"))?;
-    let mut secret = byte_text::restored(password);
+    let mut secret = byte_text::to_raw_bytes(password);
     secret.push(0);
     secret.truncate(72);
     let hash = bcrypt::bcrypt(rounds, salt, &secret);
-    Ok(format!("${ident}${rounds:02}${}{}", BCRYPT.encode(salt), BCRYPT.encode(&hash[..23])))
+    Ok(format!(
+        "${ident}${rounds:02}${}{}",
+        BCRYPT_BASE64.encode(salt),
+        BCRYPT_BASE64.encode(&hash[..23])
+    ))
 }
 
 /// Generates a random password of `length` characters from an alphabet. The result is deterministic
@@ -166,12 +172,12 @@ pub(crate) fn generate_password(
     limits::check_item_count(length)?;
     let Some(seed) = seed else { return password_from_urandom(alphabet, length) };
     let mut rng = PythonRandom::seeded(seed);
-    Ok((0..length).map(|_| alphabet[rng.below(alphabet.len() as u64) as usize]).collect())
+    Ok((0..length).map(|_| alphabet[rng.random_below(alphabet.len() as u64) as usize]).collect())
 }
 
 /// Generates a password of `length` characters from an alphabet, using `/dev/urandom`.
 fn password_from_urandom(alphabet: &[char], length: usize) -> Result<String, Error> {
-    use_volatile("a random password");
+    record_volatile_use("a random password");
     use std::io::Read;
     let mut source = std::fs::File::open("/dev/urandom")
         .map_err(|e| template_error(format!("cannot open /dev/urandom: {e}")))?;

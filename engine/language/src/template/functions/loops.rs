@@ -66,7 +66,7 @@ struct LoopState {
 }
 
 /// Creates the state of a `{% for … if … %}` loop whose condition is evaluated item by item.
-pub(crate) fn filtered(source: JinjaValue) -> Result<JinjaValue, Error> {
+pub(crate) fn new_filtered_loop(source: JinjaValue) -> Result<JinjaValue, Error> {
     if source.is_undefined() {
         return Err(ErrorKind::UndefinedError.into());
     }

@@ -7,7 +7,7 @@ use crate::template::values::containers::{List, list};
 use crate::template::values::convert::{python_type, text_of, to_plain_data};
 use crate::template::values::errors::template_error;
 use crate::template::values::integers::{self, is_number};
-use crate::template::values::undefined::Gap;
+use crate::template::values::undefined::Placeholder;
 use crate::template::values::{comparison, limits, sequences};
 use minijinja::value::{Tuple, ValueKind};
 use minijinja::{Error, Value as JinjaValue};
@@ -69,7 +69,7 @@ fn concatenate_lists(left: &JinjaValue, right: &JinjaValue) -> Result<JinjaValue
     let both = (left.downcast_object_ref::<List>(), right.downcast_object_ref::<List>());
     if let (Some(left), Some(right)) = both {
         return Ok(JinjaValue::from_object(List::new(
-            left.slots().into_iter().chain(right.slots()).collect(),
+            left.lazy_items().into_iter().chain(right.lazy_items()).collect(),
         )));
     }
     Ok(list(items(left)?.into_iter().chain(items(right)?)))
@@ -290,7 +290,7 @@ pub(crate) fn negate(value: JinjaValue) -> Result<JinjaValue, Error> {
     match integers::from_jinja(&value) {
         Some(integer) => integers::to_jinja(-integer),
         None if is_number(&value) => Ok(JinjaValue::from(-float_of(&value)?)),
-        None if value.downcast_object_ref::<Gap>().is_some() => Ok(value),
+        None if value.downcast_object_ref::<Placeholder>().is_some() => Ok(value),
         None => {
             to_plain_data(&value)?;
             Err(template_error(format!("bad operand type for unary -: '{}'", python_type(&value))))

@@ -4,26 +4,33 @@ use super::*;
 
 /// Returns a scope without variables.
 fn empty_scope() -> Arc<dyn Scope> {
-    data([])
+    data_scope([])
 }
 
 /// Asserts that each template, without variables, renders to the text recorded from Ansible.
 #[track_caller]
-pub(crate) fn print_as_seen(cases: &[(&str, &str)]) {
-    let mut wrong = Vec::new();
+pub(crate) fn assert_matches_ansible(cases: &[(&str, &str)]) {
+    let mut differences = Vec::new();
     for (text, wanted) in cases {
-        match value(text, &empty_scope()).map(|v| v.reveal().to_string()) {
+        match render_template(text, &empty_scope()).map(|v| v.reveal().to_string()) {
             Ok(got) if got == *wanted => {}
-            Ok(got) => wrong.push(format!("{text}\n  wanted {wanted:?}\n  got    {got:?}")),
-            Err(e) => wrong.push(format!("{text}\n  wanted {wanted:?}\n  failed {}", message(&e))),
+            Ok(got) => differences.push(format!("{text}\n  wanted {wanted:?}\n  got    {got:?}")),
+            Err(e) => differences
+                .push(format!("{text}\n  wanted {wanted:?}\n  failed {}", format_error(&e))),
         }
     }
-    assert!(wrong.is_empty(), "{} of {} differ:\n{}", wrong.len(), cases.len(), wrong.join("\n"));
+    assert!(
+        differences.is_empty(),
+        "{} of {} differ:\n{}",
+        differences.len(),
+        cases.len(),
+        differences.join("\n")
+    );
 }
 
 #[test]
 fn macros_accept_extra_arguments() {
-    print_as_seen(&[
+    assert_matches_ansible(&[
         (
             "{% macro m(a) %}{{ a }}{{ varargs | length }}{{ kwargs.k | default('-') }}{% endmacro %}{{ m(1) }} {{ m(1, 2, k=3) }}",
             "10- 113",
@@ -50,7 +57,7 @@ fn macros_accept_extra_arguments() {
 
 #[test]
 fn loops_run_over_items_with_commas() {
-    print_as_seen(&[
+    assert_matches_ansible(&[
         ("{% for x in \"a\",\"b\" %}{{ x }}{% endfor %}", "ab"),
         ("{% for x in 1, 2 if x > 1 %}{{ x }}{% endfor %}", "2"),
         ("{% for a, b in (1, 2), (3, 4) %}{{ a }}{{ b }}{% endfor %}", "1234"),
@@ -69,7 +76,7 @@ fn loops_run_over_items_with_commas() {
 /// The expected output follows the `community.general` documentation.
 #[test]
 fn pairs_make_a_dictionary() {
-    print_as_seen(&[(
+    assert_matches_ansible(&[(
         "{{ ['a', 'b'] | zip([1, 2]) | community.general.dict }}",
         "{'a': 1, 'b': 2}",
     )]);
@@ -78,7 +85,7 @@ fn pairs_make_a_dictionary() {
 /// ansible-core 2.19.14 rejects the cases that use `default`. Their output is from later releases.
 #[test]
 fn an_if_without_else_is_undefined_and_prints_nothing() {
-    print_as_seen(&[
+    assert_matches_ansible(&[
         ("{{ ('x' if false) | default('d') }}", "d"),
         ("{% set y = 'x' if false %}{{ y | default('e') }}", "e"),
         ("a{{ 'x' if false }}b", "ab"),
@@ -91,7 +98,7 @@ fn an_if_without_else_is_undefined_and_prints_nothing() {
 
 #[test]
 fn dates() {
-    print_as_seen(&[
+    assert_matches_ansible(&[
         (
             "{{ '%Y-%m-%d %H:%M:%S %Z %z' | strftime(second=0, utc=true) }}",
             "1970-01-01 00:00:00 UTC +0000",
@@ -151,13 +158,15 @@ fn dates() {
         ("{{ 5 - 3.5 }} {{ 2 - 3 }} {{ [3, 1] | max - 1 }}", "1.5 -1 2"),
         ("{{ (now() - (now())).days }}", "-1"),
     ]);
-    assert!(value("{{ '2024-02-30' | to_datetime('%Y-%m-%d') }}", &empty_scope()).is_err());
+    assert!(
+        render_template("{{ '2024-02-30' | to_datetime('%Y-%m-%d') }}", &empty_scope()).is_err()
+    );
 }
 
 /// ansible-core 2.19.14 produces the same hashes with and without passlib.
 #[test]
 fn passwords_and_seeded_choices() {
-    print_as_seen(&[
+    assert_matches_ansible(&[
         (
             "x{{ 'secret' | password_hash('sha512', 'mysecretsalt', rounds=5000) }}",
             "x$6$mysecretsalt$UxXf96m7qWf4gFJuQUWygLlhUrikalIr1qiN7P0Vz3ILP2s1EdopPgostsusBpNxETNkjpIYpr4lfwih0HmvD.",
@@ -208,39 +217,42 @@ fn passwords_and_seeded_choices() {
         "'s' | password_hash('nope')",
         "'s' | password_hash('sha512', 'salt', rounds=10)",
     ] {
-        assert!(value(&format!("{{{{ {refused} }}}}"), &empty_scope()).is_err(), "{refused}");
+        assert!(
+            render_template(&format!("{{{{ {refused} }}}}"), &empty_scope()).is_err(),
+            "{refused}"
+        );
     }
 }
 
 #[test]
 fn stored_passwords_are_reused() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("pw");
-    let asked = |options: &str| {
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("pw");
+    let lookup_password = |options: &str| {
         let text = format!("{{{{ lookup('password', '{} {options}') }}}}", file.display());
-        value(&text, &empty_scope()).unwrap().reveal().to_string()
+        render_template(&text, &empty_scope()).unwrap().reveal().to_string()
     };
-    let first = asked("length=8 seed=s");
-    assert_eq!(first, asked("length=9"), "the file's password stays");
+    let first = lookup_password("length=8 seed=s");
+    assert_eq!(first, lookup_password("length=9"), "the file's password stays");
     assert_eq!(std::fs::read_to_string(&file).unwrap(), "96RaapZT\n");
-    let hash = asked("length=8 encrypt=md5_crypt");
+    let hash = lookup_password("length=8 encrypt=md5_crypt");
     assert!(hash.starts_with("$1$"), "{hash}");
-    assert_eq!(hash, asked("length=8 encrypt=md5_crypt"), "its salt is kept too");
+    assert_eq!(hash, lookup_password("length=8 encrypt=md5_crypt"), "its salt is kept too");
     std::fs::write(&file, "96RaapZT salt=TpL78PUb\n").unwrap();
     assert_eq!(
-        asked("encrypt=md5_crypt"),
-        value("{{ '96RaapZT' | password_hash('md5', 'TpL78PUb') }}", &empty_scope())
+        lookup_password("encrypt=md5_crypt"),
+        render_template("{{ '96RaapZT' | password_hash('md5', 'TpL78PUb') }}", &empty_scope())
             .unwrap()
             .to_string()
     );
 
     // Simulate many hosts looking up the password concurrently.
     std::fs::remove_file(&file).unwrap();
-    let made: std::collections::HashSet<String> = std::thread::scope(|scope| {
-        let hosts: Vec<_> = (0..16).map(|_| scope.spawn(|| asked("length=30"))).collect();
+    let passwords: std::collections::HashSet<String> = std::thread::scope(|scope| {
+        let hosts: Vec<_> = (0..16).map(|_| scope.spawn(|| lookup_password("length=30"))).collect();
         hosts.into_iter().map(|host| host.join().unwrap()).collect()
     });
-    assert_eq!(made.len(), 1);
+    assert_eq!(passwords.len(), 1);
 }
 
 #[test]
@@ -251,7 +263,7 @@ fn unreadable_password_files_are_not_replaced() {
     let (latin1, utf16) = (b"caf\xe9\n".as_slice(), b"\xff\xfep\0w\0".as_slice());
     for content in [latin1, utf16] {
         std::fs::write(&file, content).unwrap();
-        let error = value(&template, &empty_scope()).unwrap_err();
+        let error = render_template(&template, &empty_scope()).unwrap_err();
         assert!(format!("{error:?}").contains("UTF-8"), "{error:?}");
         assert_eq!(std::fs::read(&file).unwrap(), content);
     }
@@ -262,17 +274,17 @@ fn addresses_are_looked_up() {
     use std::io::{BufRead, BufReader, Write};
     let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = format!("http://{}", server.local_addr().unwrap());
-    let answers = ["200 OK", "200 OK", "404 Not Found"];
+    let statuses = ["200 OK", "200 OK", "404 Not Found"];
     let served =
         std::thread::spawn(move || {
-            let mut agents = Vec::new();
-            for answer in answers {
+            let mut user_agents = Vec::new();
+            for answer in statuses {
                 let (mut stream, _) = server.accept().unwrap();
                 let lines = BufReader::new(stream.try_clone().unwrap())
                     .lines()
                     .map_while(Result::ok)
                     .take_while(|l| !l.is_empty());
-                agents.extend(lines.filter_map(|l| {
+                user_agents.extend(lines.filter_map(|l| {
                     l.to_lowercase().strip_prefix("user-agent: ").map(str::to_owned)
                 }));
                 write!(
@@ -281,24 +293,24 @@ fn addresses_are_looked_up() {
                 )
                 .unwrap();
             }
-            agents
+            user_agents
         });
-    let scope = data([
+    let scope = data_scope([
         ("a", Value::from(address.clone())),
         ("ansible_lookup_url_agent", Value::str("mine")),
     ]);
-    prints("{{ q('url', a) }}", &scope, "['one', 'two']");
-    prints(
+    assert_renders_to("{{ q('url', a) }}", &scope, "['one', 'two']");
+    assert_renders_to(
         "{{ q('url', a, split_lines=false, http_agent='other') | to_json }}",
         &scope,
         r#"["one\ntwo\n"]"#,
     );
-    let e = value("{{ lookup('url', a) }}", &scope).unwrap_err();
+    let e = render_template("{{ lookup('url', a) }}", &scope).unwrap_err();
     assert!(
-        message(&e)
+        format_error(&e)
             .contains(&format!("Received HTTP error for {address}: HTTP Error 404: Not Found")),
         "{}",
-        message(&e)
+        format_error(&e)
     );
     assert_eq!(served.join().unwrap(), ["mine", "other", "mine"]);
 }

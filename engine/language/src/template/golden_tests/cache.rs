@@ -1,6 +1,6 @@
 //! Tests that a file is rendered only once for hosts with the same variable values.
 
-use crate::source::{Place, Source};
+use crate::source::{Source, SourceLocation};
 use crate::template::rendering::files;
 use crate::template::scope::cache::{FileKey, RenderCache};
 use crate::template::scope::{Binding, Scope, Scopes};
@@ -45,43 +45,44 @@ impl Scope for Host {
 /// Returns two hosts that see a third through `hostvars`. They share one variable definition, which
 /// reads a per-host variable.
 fn hosts(port: [i64; 2]) -> ([Arc<dyn Scope>; 2], Arc<AtomicU64>) {
-    let age = Arc::new(AtomicU64::new(0));
-    let shared: Node = golden_tests::written("{{ port + 1 }}");
+    let version = Arc::new(AtomicU64::new(0));
+    let shared: Node = golden_tests::template_node("{{ port + 1 }}");
     let third: Arc<dyn Scope> = Arc::new(Host(
         [("address".to_owned(), Binding::Value("10.0.0.3".into()))].into(),
-        age.clone(),
+        version.clone(),
     ));
     let fleet = Arc::new(Fleet([("third", third)].into()));
     let host = |name: &str, port: i64| -> Arc<dyn Scope> {
-        let own = [
+        let variables = [
             ("inventory_hostname", Binding::Value(name.into())),
             ("port", Binding::Value(port.into())),
             ("next", Binding::Source(shared.clone())),
             ("hostvars", Binding::Scopes(fleet.clone())),
         ];
-        Arc::new(Host(own.map(|(k, v)| (k.to_owned(), v)).into(), age.clone()))
+        Arc::new(Host(variables.map(|(k, v)| (k.to_owned(), v)).into(), version.clone()))
     };
-    ([host("first", port[0]), host("second", port[1])], age)
+    ([host("first", port[0]), host("second", port[1])], version)
 }
 
 /// Renders a file for each host. Returns the results and the number of uncached renders.
 fn render_on_hosts(
-    memo: &RenderCache<FileKey, Value>,
+    cache: &RenderCache<FileKey, Value>,
     text: &str,
     hosts: &[Arc<dyn Scope>],
 ) -> (Vec<String>, u32) {
     let (templates, times, source) =
         (Templates::new(), Cell::new(0), Source::new("peers.j2", text));
-    let place = Place { source: source.clone(), line: 1, column: 1, length: 0 };
-    let one = |scope: &Arc<dyn Scope>| {
+    let place = SourceLocation { source: source.clone(), line: 1, column: 1, length: 0 };
+    let render_on_host = |scope: &Arc<dyn Scope>| {
         let render = || {
             times.set(times.get() + 1);
-            files::render_file(text, &[], &place, &templates.frame(scope))
+            files::render_file(text, &[], &place, &templates.new_frame(scope))
         };
-        memo.of(FileKey(source.clone(), Vec::new()), scope, render)
+        cache
+            .get_or_render(FileKey(source.clone(), Vec::new()), scope, render)
             .map_or_else(|e| e.to_string(), |v: Value| v.to_string())
     };
-    (hosts.iter().map(one).collect(), times.get())
+    (hosts.iter().map(render_on_host).collect(), times.get())
 }
 
 /// Asserts a template file's output on two hosts with these ports, and that it was rendered `times`
@@ -89,8 +90,8 @@ fn render_on_hosts(
 #[track_caller]
 fn assert_renders(text: &str, port: [i64; 2], wanted: [&str; 2], times: u32) {
     let (hosts, _) = hosts(port);
-    let (texts, took) = render_on_hosts(&RenderCache::default(), text, &hosts);
-    assert_eq!((texts, took), (wanted.map(str::to_owned).into(), times), "{text}");
+    let (texts, render_count) = render_on_hosts(&RenderCache::default(), text, &hosts);
+    assert_eq!((texts, render_count), (wanted.map(str::to_owned).into(), times), "{text}");
 }
 
 #[test]
@@ -113,11 +114,11 @@ fn identical_inputs_are_rendered_once() {
 
 #[test]
 fn variables_of_other_hosts_may_change() {
-    let ([first, second], age) = hosts([1, 2]);
-    let (memo, text) = (RenderCache::default(), "{{ hostvars['third'].address }}");
-    assert_eq!(render_on_hosts(&memo, text, &[first.clone(), second.clone()]).1, 1);
-    age.fetch_add(1, Ordering::Relaxed);
-    assert_eq!(render_on_hosts(&memo, text, &[second, first]).1, 1);
+    let ([first, second], version) = hosts([1, 2]);
+    let (cache, text) = (RenderCache::default(), "{{ hostvars['third'].address }}");
+    assert_eq!(render_on_hosts(&cache, text, &[first.clone(), second.clone()]).1, 1);
+    version.fetch_add(1, Ordering::Relaxed);
+    assert_eq!(render_on_hosts(&cache, text, &[second, first]).1, 1);
 }
 
 #[test]
@@ -145,20 +146,20 @@ fn external_data_is_not_cached() {
 fn each_host_has_its_own_values_and_conditions() {
     let templates = Templates::new();
     let (value, condition, both): (Node, Node, Node) = (
-        golden_tests::written("{{ port + 1 }}"),
-        golden_tests::written("port > 50"),
-        golden_tests::written("{{ {'a': [port % 2], 'b': 'x'} }}"),
+        golden_tests::template_node("{{ port + 1 }}"),
+        golden_tests::template_node("port > 50"),
+        golden_tests::template_node("{{ {'a': [port % 2], 'b': 'x'} }}"),
     );
     // Use enough distinct hosts to disable caching, then repeat them.
     for port in (0..200).chain(0..200) {
         let ([host, _], _) = hosts([port, 0]);
-        assert_eq!(templates.value(&value, &host).unwrap(), Value::Int(port + 1));
+        assert_eq!(templates.render_value(&value, &host).unwrap(), Value::Int(port + 1));
         assert_eq!(
-            templates.condition(&condition, &host).unwrap(),
+            templates.evaluate_condition(&condition, &host).unwrap(),
             if port > 50 { Condition::True } else { Condition::False }
         );
         assert_eq!(
-            templates.value(&both, &host).unwrap().to_string(),
+            templates.render_value(&both, &host).unwrap().to_string(),
             format!("{{'a': [{}], 'b': 'x'}}", port % 2)
         );
     }

@@ -1,7 +1,7 @@
-//! Plugins of collections whose short names are those of other plugins. The results were recorded
-//! from Ansible 14.
+//! Collection plugins that share a short name with another plugin. The results were recorded from
+//! Ansible 14.
 
-use super::{message, prints, scope, value};
+use super::{assert_renders_to, format_error, render_template, scope};
 
 #[test]
 fn filters_of_community_general_differ_from_their_namesakes() {
@@ -18,7 +18,7 @@ fn filters_of_community_general_differ_from_their_namesakes() {
         ("map('community.general.to_nice_yaml') | first", "ab: 1\nba:\n  ab: 2\nc: 3\n"),
         ("first | ansible.builtin.to_nice_yaml", "ab: 1\nba:\n    ab: 2\nc: 3\n"),
     ] {
-        prints(&format!("{{{{ items | {filter} }}}}"), &scope, expected);
+        assert_renders_to(&format!("{{{{ items | {filter} }}}}"), &scope, expected);
     }
 }
 
@@ -32,9 +32,10 @@ fn a_plugin_of_a_missing_collection_is_not_its_built_in_namesake() {
         "word is acme.tools.string",
         "[word] | select('acme.tools.string') | list",
     ] {
-        let error = message(&value(&format!("{{{{ {expression} }}}}"), &scope).unwrap_err());
+        let error =
+            format_error(&render_template(&format!("{{{{ {expression} }}}}"), &scope).unwrap_err());
         assert!(error.contains("galaxy collection install acme.tools`"), "{expression}: {error}");
     }
-    prints("{{ '192.0.2.1' | ansible.netcommon.ipaddr }}", &scope, "192.0.2.1");
-    prints("{{ word | community.crypto.upper }}", &scope, "A");
+    assert_renders_to("{{ '192.0.2.1' | ansible.netcommon.ipaddr }}", &scope, "192.0.2.1");
+    assert_renders_to("{{ word | community.crypto.upper }}", &scope, "A");
 }

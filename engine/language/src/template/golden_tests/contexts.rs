@@ -22,10 +22,10 @@ fn undefined_values_propagate_until_used() {
         "made.x.y | default(5)",
         "names | map('extract', {'x': 5}) | first | default(d.b.c)",
     ] {
-        prints(&format!("{{{{ {template} }}}}"), &scope, "5");
+        assert_renders_to(&format!("{{{{ {template} }}}}"), &scope, "5");
     }
-    prints("{% set x = d.b.c %}{{ x | default(5) }}", &scope, "5");
-    prints(
+    assert_renders_to("{% set x = d.b.c %}{{ x | default(5) }}", &scope, "5");
+    assert_renders_to(
         "{{ names[0:1] }}{{ names.index('x') }}{{ 'a,b'.split(',')[1:] | first }}",
         &scope,
         "['x']0b",
@@ -39,26 +39,26 @@ fn undefined_values_propagate_until_used() {
         ("{{ d.b.c | upper }}", "`d` has no attribute `b`"),
         ("{% if true | ternary(d.b.c, 5) %}{% endif %}", "`d` has no attribute `b`"),
     ] {
-        let error = value(template, &scope).expect_err(template);
+        let error = render_template(template, &scope).expect_err(template);
         assert_eq!(error.summary, missing, "{template}");
     }
 }
 
 #[test]
 fn imports_see_variables_only_with_context() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let shared = "{% set own = 'own' %}{% macro hello(name=who | default('nothing')) %}{{ own }} sees {{ name }}{% endmacro %}{% set seen = who | default('nothing') %}";
-    std::fs::write(folder.path().join("macros.j2"), shared).unwrap();
+    std::fs::write(directory.path().join("macros.j2"), shared).unwrap();
     std::fs::write(
-        folder.path().join("part.j2"),
+        directory.path().join("part.j2"),
         "{{ who | default('nothing') }}{{ local | default('') }}",
     )
     .unwrap();
     let names = [
         ("who", Value::str("world")),
-        ("folder", Value::from(folder.path().display().to_string())),
+        ("folder", Value::from(directory.path().display().to_string())),
     ];
-    let scope = data(names);
+    let scope = data_scope(names);
     for (template, wanted) in [
         ("{% import 'macros.j2' as m %}{{ m.hello() }}, {{ m.seen }}", "own sees nothing, nothing"),
         (
@@ -76,19 +76,20 @@ fn imports_see_variables_only_with_context() {
         ("{% include 'part.j2' without context %}", "nothing"),
         ("{% include ['none.j2', 'part.j2'] without context %}", "nothing"),
     ] {
-        prints(template, &scope, wanted);
+        assert_renders_to(template, &scope, wanted);
     }
 }
 
 #[test]
 fn regular_expression_types_are_named_correctly() {
-    let none = data([]);
-    prints(
+    let empty_scope = data_scope([]);
+    assert_renders_to(
         "{{ 'abc' is regex('b') }}{{ 'abc' is regex('b', match_type='match') }}",
-        &none,
+        &empty_scope,
         "TrueFalse",
     );
-    let error = value("{{ 'abc' is regex('b', match_type='somewhere') }}", &none).unwrap_err();
+    let error = render_template("{{ 'abc' is regex('b', match_type='somewhere') }}", &empty_scope)
+        .unwrap_err();
     assert!(
         error.ansible_message().contains("match, fullmatch, search"),
         "{}",
@@ -118,6 +119,6 @@ fn yaml_dates_and_large_numbers_are_not_strings() {
         ("{{ day is string }} {{ said is string }} {{ day == said }}", "False True False"),
         ("{{ (at - east).total_seconds() }}", "5399.5"),
     ] {
-        prints(template, &scope, wanted);
+        assert_renders_to(template, &scope, wanted);
     }
 }

@@ -1,6 +1,6 @@
 //! Integers of any size and binary data. The expected output was recorded from ansible-core 2.21.5.
 
-use super::{prints, scope, value};
+use super::{assert_renders_to, render_template, scope};
 
 const VARIABLES: &str = r#"
 big: 1606938044258990275541962092341162602522202993782792835301376
@@ -11,16 +11,16 @@ private: "\U0010FFE9"
 "#;
 
 #[track_caller]
-fn check(cases: &[(&str, &str)]) {
+fn assert_expressions(cases: &[(&str, &str)]) {
     let scope = scope(VARIABLES);
     for (expression, expected) in cases {
-        prints(&format!("<{{{{ {expression} }}}}>"), &scope, &format!("<{expected}>"));
+        assert_renders_to(&format!("<{{{{ {expression} }}}}>"), &scope, &format!("<{expected}>"));
     }
 }
 
 #[test]
 fn integers_are_exact_at_any_size() {
-    check(&[
+    assert_expressions(&[
         ("'web-1' | hash('md5') | int(base=16)", "216517020614757585766844616419861376072"),
         ("'web-1' | hash('sha1') | int(0, 16) % 60", "45"),
         ("'web-1' | hash('sha512') | int(base=16) // 7 ** 170", "17946356251"),
@@ -106,16 +106,20 @@ fn oversized_integers_are_refused() {
     for expression in
         ["10 ** 4301", "9 ** (9 ** 9)", "('9' * 1000000) | int", "(2 ** 14000) * (2 ** 14000)"]
     {
-        let Err(error) = value(&format!("{{{{ {expression} }}}}"), &scope(VARIABLES)) else {
+        let Err(error) = render_template(&format!("{{{{ {expression} }}}}"), &scope(VARIABLES))
+        else {
             panic!("{expression} is accepted")
         };
-        assert!(super::message(&error).contains("up to 4300 digits"), "{expression}: {error:?}");
+        assert!(
+            super::format_error(&error).contains("up to 4300 digits"),
+            "{expression}: {error:?}"
+        );
     }
 }
 
 #[test]
 fn strings_carry_binary_data() {
-    check(&[
+    assert_expressions(&[
         ("key | b64encode", "hYdr/w=="),
         ("key | length", "4"),
         ("key | hash('sha1')", "43ca54fc794abfdbccfe9b16ff406c866eb50e0a"),
@@ -144,7 +148,10 @@ fn a_result_that_is_not_a_real_number_is_an_error() {
         "0.0 ** -1",
         "9.0 ** 999",
     ] {
-        assert!(value(&format!("{{{{ {expression} }}}}"), &scope).is_err(), "{expression}");
+        assert!(
+            render_template(&format!("{{{{ {expression} }}}}"), &scope).is_err(),
+            "{expression}"
+        );
     }
-    check(&[("'inf' | float | log", "inf"), ("(-8.0) ** 2.0", "64.0")]);
+    assert_expressions(&[("'inf' | float | log", "inf"), ("(-8.0) ** 2.0", "64.0")]);
 }

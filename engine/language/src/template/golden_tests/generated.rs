@@ -1,6 +1,6 @@
 //! Templates from the generator in `tests/expressions`, with the answers that ansible-core gave.
 
-use super::{Names, written};
+use super::{MapScope, template_node};
 use crate::template::{Binding, Scope, Templates};
 use protocol::byte_text;
 use protocol::value::Value;
@@ -15,7 +15,7 @@ const RECORDED: &str = include_str!("../../../../../tests/expressions/recorded.j
 fn canonical(value: &Value) -> String {
     match value.reveal() {
         Value::Str(text) if value.as_big_integer().is_none() => {
-            format!("'{}'", byte_text::restored(text).escape_ascii())
+            format!("'{}'", byte_text::to_raw_bytes(text).escape_ascii())
         }
         Value::List(items) => {
             format!("[{}]", items.iter().map(canonical).collect::<Vec<_>>().join(", "))
@@ -33,27 +33,27 @@ fn canonical(value: &Value) -> String {
 
 /// Returns a function that renders a template to its canonical value, or to `!` and the error
 /// message.
-fn renderer() -> impl Fn(&str) -> String {
+fn canonical_renderer() -> impl Fn(&str) -> String {
     let variables = Value::parse_json(VARIABLES).unwrap();
     let bindings = variables
         .as_map()
         .unwrap()
         .iter()
         .map(|(name, value)| (name.to_string(), Binding::Value(value.clone())));
-    let scope: Arc<dyn Scope> = Arc::new(Names(bindings.collect()));
+    let scope: Arc<dyn Scope> = Arc::new(MapScope(bindings.collect()));
     let templates = Templates::new();
     move |template| {
         templates
-            .value(&written(template), &scope)
+            .render_value(&template_node(template), &scope)
             .map_or_else(|error| format!("!{}", error.summary), |value| canonical(&value))
     }
 }
 
 /// Renders the new templates that `compare.py` has put in a directory.
-fn answer_new_templates(directory: &Path) {
+fn render_new_templates(directory: &Path) {
     let templates: Vec<String> =
         serde_json::from_slice(&std::fs::read(directory.join("templates.json")).unwrap()).unwrap();
-    let render = renderer();
+    let render = canonical_renderer();
     let answers: Vec<String> = templates
         .iter()
         .map(|template| {
@@ -66,9 +66,9 @@ fn answer_new_templates(directory: &Path) {
 #[test]
 fn generated_templates_give_the_recorded_answers() {
     if let Some(directory) = std::env::var_os("ENGINE_TEST_EXPRESSIONS") {
-        return answer_new_templates(Path::new(&directory));
+        return render_new_templates(Path::new(&directory));
     }
-    let render = renderer();
+    let render = canonical_renderer();
     let mut differences = Vec::new();
     for line in RECORDED.lines() {
         let (template, expected): (String, Option<String>) = serde_json::from_str(line).unwrap();
@@ -85,7 +85,7 @@ fn generated_templates_give_the_recorded_answers() {
 
 #[test]
 fn values_behave_as_in_python() {
-    let render = renderer();
+    let render = canonical_renderer();
     for (template, expected) in [
         (
             "{{ [sizes.pop('token', none), host.find('.', 5), 'my_service'.title(), '{:.0%}'.format(ratio)] }}",
@@ -119,7 +119,10 @@ fn values_behave_as_in_python() {
 fn bool_warns_once_of_a_word_that_it_treats_as_false() {
     let templates = Templates::new();
     let value = templates
-        .value(&written("{{ ['y', 'y', 'no', 'hunter2'] | map('bool') }}"), &super::data([]))
+        .render_value(
+            &template_node("{{ ['y', 'y', 'no', 'hunter2'] | map('bool') }}"),
+            &super::data_scope([]),
+        )
         .unwrap();
     assert_eq!(canonical(&value), "[False, False, False, False]");
     let warnings = templates.take_warnings();

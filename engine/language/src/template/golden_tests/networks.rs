@@ -1,10 +1,10 @@
 //! Output recorded from the network address filters of `ansible.utils` 6.0.3.
 
-use super::ansible_output::print_as_seen;
+use super::ansible_output::assert_matches_ansible;
 
 #[test]
 fn addresses() {
-    print_as_seen(&[
+    assert_matches_ansible(&[
         ("x{{ '192.168.1.5/24' | ipaddr }}", "x192.168.1.5/24"),
         ("x{{ '192.168.1.5/24' | ipaddr('address') }}", "x192.168.1.5"),
         ("x{{ '192.168.1.5/24' | ipaddr('net') }}", "x"),

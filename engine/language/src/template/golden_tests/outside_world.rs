@@ -1,6 +1,6 @@
 //! Templates that read the clock, files or other variables.
 
-use super::{data, prints, scope, value};
+use super::{assert_renders_to, data_scope, render_template, scope};
 use crate::source::Source;
 use crate::template::Templates;
 use crate::template::scope::{Binding, Scope};
@@ -11,11 +11,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The scope of a task that is rendered while earlier tasks still run.
 #[derive(Default)]
-struct Speculative {
+struct SpeculativeScope {
     must_wait: AtomicBool,
 }
 
-impl Scope for Speculative {
+impl Scope for SpeculativeScope {
     fn lookup(&self, _: &str) -> Option<Binding> {
         None
     }
@@ -44,9 +44,11 @@ fn data_that_earlier_tasks_can_change_is_not_read_ahead() {
         ("'%s' | strftime(0)", false),
         ("'~/a' | expanduser", false),
     ] {
-        let speculative = Arc::new(Speculative::default());
-        let result =
-            value(&format!("{{{{ {expression} }}}}"), &(speculative.clone() as Arc<dyn Scope>));
+        let speculative = Arc::new(SpeculativeScope::default());
+        let result = render_template(
+            &format!("{{{{ {expression} }}}}"),
+            &(speculative.clone() as Arc<dyn Scope>),
+        );
         assert_eq!(
             speculative.must_wait.load(Ordering::Relaxed),
             must_wait,
@@ -59,15 +61,17 @@ fn data_that_earlier_tasks_can_change_is_not_read_ahead() {
 fn included_templates_get_the_line_endings_of_the_outer_one() {
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("part.j2"), "a\r\nb\rc\n").unwrap();
-    let scope = data([("folder", Value::from(directory.path().display().to_string()))]);
+    let scope = data_scope([("folder", Value::from(directory.path().display().to_string()))]);
     let outer = Source::new("outer.j2", "{% include 'part.j2' %}.\n");
     for (newline, expected) in [("\n", "a\nb\nc.\n"), ("\r\n", "a\r\nb\r\nc.\r\n")] {
         assert_eq!(
-            Templates::new().file(&outer, &[("newline_sequence", newline.into())], &scope).unwrap(),
+            Templates::new()
+                .render_file(&outer, &[("newline_sequence", newline.into())], &scope)
+                .unwrap(),
             Value::str(expected)
         );
     }
-    prints("{{ lookup('template', 'part.j2') }}", &scope, "a\nb\nc\n");
+    assert_renders_to("{{ lookup('template', 'part.j2') }}", &scope, "a\nb\nc\n");
 }
 
 #[test]
@@ -85,7 +89,7 @@ fn the_vars_lookup_reports_the_error_in_the_value() {
             "query('vars', NAME)",
         ] {
             let template = format!("{{{{ {} }}}}", call.replace("NAME", &format!("'{name}'")));
-            let summary = value(&template, &scope).unwrap_err().summary;
+            let summary = render_template(&template, &scope).unwrap_err().summary;
             assert!(summary.contains(cause), "{template}: {summary}");
         }
     }

@@ -4,20 +4,20 @@
 //! Each line of a fixture is a JSON array: variables in YAML, a template, and its output or `null`
 //! for an error.
 
-use super::{prints, scope, written};
+use super::{assert_renders_to, scope, template_node};
 use crate::template::Templates;
 use std::path::Path;
 use std::process::Command;
 
 #[track_caller]
-fn check(fixture: &str) {
+fn assert_matches_fixture(fixture: &str) {
     let templates = Templates::new();
     let mut differences = Vec::new();
     for line in fixture.lines() {
         let (variables, template, expected): (String, String, Option<String>) =
             serde_json::from_str(line).unwrap();
         let actual = templates
-            .value(&written(&template), &scope(&variables))
+            .render_value(&template_node(&template), &scope(&variables))
             .map(|value| value.reveal().to_string());
         if actual.as_ref().ok() != expected.as_ref() {
             differences.push(format!("{line}\n  got {:?}", actual.map_err(|error| error.summary)));
@@ -28,22 +28,22 @@ fn check(fixture: &str) {
 
 #[test]
 fn regular_expressions() {
-    check(include_str!("recorded/regex.jsonl"));
+    assert_matches_fixture(include_str!("recorded/regex.jsonl"));
 }
 
 #[test]
 fn yaml_and_json_output() {
-    check(include_str!("recorded/yaml.jsonl"));
+    assert_matches_fixture(include_str!("recorded/yaml.jsonl"));
 }
 
 #[test]
 fn ip_addresses() {
-    check(include_str!("recorded/ipaddr.jsonl"));
+    assert_matches_fixture(include_str!("recorded/ipaddr.jsonl"));
 }
 
 #[test]
 fn headers_colons_and_aliases() {
-    check(include_str!("recorded/syntax.jsonl"));
+    assert_matches_fixture(include_str!("recorded/syntax.jsonl"));
 }
 
 /// Returns true if `TZ` has this value. Otherwise runs the current test in a child process that has
@@ -67,7 +67,7 @@ fn is_in_zone(zone: &str) -> bool {
 #[test]
 fn dates_and_times() {
     if is_in_zone("CET-1CEST,M3.5.0,M10.5.0/3") {
-        check(include_str!("recorded/dates.jsonl"));
+        assert_matches_fixture(include_str!("recorded/dates.jsonl"));
     }
 }
 
@@ -89,7 +89,7 @@ fn tz_selects_the_local_zone() {
     }
     for (zone, expected) in zones {
         if is_in_zone(zone) {
-            prints("{{ '%H:%M' | strftime(1719831600) }}", &scope("{}"), expected);
+            assert_renders_to("{{ '%H:%M' | strftime(1719831600) }}", &scope("{}"), expected);
         }
     }
 }

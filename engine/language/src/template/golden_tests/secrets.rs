@@ -7,17 +7,18 @@ use services::test_support::serve;
 
 /// The age identity for `secrets.sops.yaml`, which was encrypted with age 1.1.1 following the
 /// documented SOPS format.
-const KEY: &str = "AGE-SECRET-KEY-1PWK4SCZNUUFAWVGVX6MFL0FU5DWHQTF46PXVV0DDGX5MJFJC4L0QU3EKYS";
+const AGE_KEY: &str = "AGE-SECRET-KEY-1PWK4SCZNUUFAWVGVX6MFL0FU5DWHQTF46PXVV0DDGX5MJFJC4L0QU3EKYS";
 
 /// Asserts that a template renders to `wanted` and that the result is secret.
 #[track_caller]
 fn assert_secret(text: &str, scope: &Arc<dyn Scope>, wanted: &str) {
-    let value = value(text, scope).unwrap_or_else(|e| panic!("{text}: {}", message(&e)));
+    let value =
+        render_template(text, scope).unwrap_or_else(|e| panic!("{text}: {}", format_error(&e)));
     assert_eq!((value.reveal().to_string().as_str(), value.has_secret()), (wanted, true), "{text}");
 }
 
 /// Answers a request to the mock HashiCorp Vault with a status and a body.
-fn vault(target: &str, body: &str) -> (u16, String) {
+fn mock_vault(target: &str, body: &str) -> (u16, String) {
     let wrapped = |data: serde_json::Value| {
         json!({"request_id": "x", "lease_id": "", "lease_duration": 0, "data": data, "auth": null})
             .to_string()
@@ -43,7 +44,7 @@ fn vault(target: &str, body: &str) -> (u16, String) {
 
 #[test]
 fn vault_is_queried_once_and_its_values_are_secret() {
-    let (url, asked) = serve(vault);
+    let (url, requests) = serve(mock_vault);
     let scope =
         scope(&format!("{{ansible_hashi_vault_url: '{url}', ansible_hashi_vault_token: tok}}"));
     for (text, wanted) in [
@@ -56,31 +57,34 @@ fn vault_is_queried_once_and_its_values_are_secret() {
     ] {
         assert_secret(text, &scope, wanted);
     }
-    assert_eq!(asked.lock().unwrap().len(), 2, "each path once");
+    assert_eq!(requests.lock().unwrap().len(), 2, "each path once");
     assert_secret(
         "{{ lookup('community.hashi_vault.vault_list', 'secret/metadata').data['keys'] | first }}",
         &scope,
         "shop",
     );
-    let sealed = value("{{ lookup('hashi_vault', 'secret/data/sealed') }}", &scope).unwrap_err();
-    assert!(message(&sealed).contains("is sealed"), "{}", message(&sealed));
-    let missing = value("{{ lookup('hashi_vault', 'secret/data/none') }}", &scope).unwrap_err();
+    let sealed =
+        render_template("{{ lookup('hashi_vault', 'secret/data/sealed') }}", &scope).unwrap_err();
+    assert!(format_error(&sealed).contains("is sealed"), "{}", format_error(&sealed));
+    let missing =
+        render_template("{{ lookup('hashi_vault', 'secret/data/none') }}", &scope).unwrap_err();
     assert!(
         missing.ansible_message().contains("The secret 'secret/data/none' doesn't seem to exist."),
         "{}",
-        message(&missing)
+        format_error(&missing)
     );
-    let refused = value("{{ lookup('hashi_vault', 'secret/data/closed') }}", &scope).unwrap_err();
+    let refused =
+        render_template("{{ lookup('hashi_vault', 'secret/data/closed') }}", &scope).unwrap_err();
     assert!(
         refused.ansible_message().contains("Permission Denied to secret 'secret/data/closed'"),
         "{}",
-        message(&refused)
+        format_error(&refused)
     );
 }
 
 #[test]
 fn login_happens_once() {
-    let (url, asked) = serve(vault);
+    let (url, requests) = serve(mock_vault);
     let scope = scope(&format!(
         "{{ansible_hashi_vault_url: '{url}', ansible_hashi_vault_auth_method: approle, ansible_hashi_vault_role_id: r}}"
     ));
@@ -91,16 +95,20 @@ fn login_happens_once() {
             if path == "kv/shop" { "1" } else { "2" },
         );
     }
-    let logins = asked.lock().unwrap().iter().filter(|line| line.contains("login")).count();
+    let logins = requests.lock().unwrap().iter().filter(|line| line.contains("login")).count();
     assert_eq!(logins, 1);
-    let refused =
-        value("{{ lookup('hashi_vault', 'kv/shop secret_id=wrong') }}", &scope).unwrap_err();
-    assert!(message(&refused).contains("invalid role or secret ID"), "{}", message(&refused));
+    let refused = render_template("{{ lookup('hashi_vault', 'kv/shop secret_id=wrong') }}", &scope)
+        .unwrap_err();
+    assert!(
+        format_error(&refused).contains("invalid role or secret ID"),
+        "{}",
+        format_error(&refused)
+    );
 }
 
 #[test]
 fn aws_secret_stores() {
-    let (url, asked) = serve(|_, body| {
+    let (url, requests) = serve(|_, body| {
         let body: serde_json::Value = serde_json::from_str(body).unwrap();
         let parameter =
             |name: &str, value: &str| json!({"Name": name, "Value": value, "Type": "SecureString"});
@@ -131,7 +139,8 @@ fn aws_secret_stores() {
         }
     });
     let scope = scope("{}");
-    let with = format!("region='eu-west-1', access_key='A', secret_key='B', endpoint_url='{url}'");
+    let aws_options =
+        format!("region='eu-west-1', access_key='A', secret_key='B', endpoint_url='{url}'");
     for (call, wanted) in [
         ("'amazon.aws.ssm_parameter', '/shop/password'", "pw"),
         ("'aws_ssm', '/shop/password'", "pw"),
@@ -142,43 +151,45 @@ fn aws_secret_stores() {
         ("'amazon.aws.secretsmanager_secret', 'shop.db.user', nested=true", "me"),
         ("'amazon.aws.aws_secret', 'none', on_missing='skip'", "[]"),
     ] {
-        let value = value(&format!("{{{{ lookup({call}, {with}) }}}}"), &scope)
-            .unwrap_or_else(|e| panic!("{call}: {}", message(&e)));
+        let value = render_template(&format!("{{{{ lookup({call}, {aws_options}) }}}}"), &scope)
+            .unwrap_or_else(|e| panic!("{call}: {}", format_error(&e)));
         assert_eq!(value.reveal().to_string(), wanted, "{call}");
     }
     let skipped = format!(
-        "{{{{ lookup('amazon.aws.ssm_parameter', 'none', on_missing='skip', {with}) | default('root', true) }}}}"
+        "{{{{ lookup('amazon.aws.ssm_parameter', 'none', on_missing='skip', {aws_options}) | default('root', true) }}}}"
     );
-    let skipped = value(&skipped, &scope).unwrap();
+    let skipped = render_template(&skipped, &scope).unwrap();
     assert_eq!(
         (skipped.reveal().to_string().as_str(), skipped.has_secret()),
         ("root", false),
         "what stands in for it was written by the user"
     );
-    assert_eq!(asked.lock().unwrap().len(), 6, "the same parameter is asked for once");
-    let missing =
-        value(&format!("{{{{ lookup('amazon.aws.ssm_parameter', 'none', {with}) }}}}"), &scope)
-            .unwrap_err();
+    assert_eq!(requests.lock().unwrap().len(), 6, "the same parameter is asked for once");
+    let missing = render_template(
+        &format!("{{{{ lookup('amazon.aws.ssm_parameter', 'none', {aws_options}) }}}}"),
+        &scope,
+    )
+    .unwrap_err();
     assert!(
         missing.ansible_message().contains("Failed to find SSM parameter none (ResourceNotFound)"),
         "{}",
-        message(&missing)
+        format_error(&missing)
     );
 }
 
 #[test]
 fn sops_files() {
-    let folder = tempfile::tempdir().unwrap();
-    let sealed = include_str!("secrets.sops.yaml");
-    std::fs::write(folder.path().join("shop.sops.yaml"), sealed).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let encrypted = include_str!("secrets.sops.yaml");
+    std::fs::write(directory.path().join("shop.sops.yaml"), encrypted).unwrap();
     std::fs::write(
-        folder.path().join("changed.sops.yaml"),
-        sealed.replace("all may read this", "all may change this"),
+        directory.path().join("changed.sops.yaml"),
+        encrypted.replace("all may read this", "all may change this"),
     )
     .unwrap();
-    let scope = data([
-        ("folder", Value::from(folder.path().display().to_string())),
-        ("sops_age_key", Value::str(KEY)),
+    let scope = data_scope([
+        ("folder", Value::from(directory.path().display().to_string())),
+        ("sops_age_key", Value::str(AGE_KEY)),
     ]);
     let lookup = "lookup('community.sops.sops', 'shop.sops.yaml'";
     assert_secret(
@@ -188,13 +199,14 @@ fn sops_files() {
     );
     assert_secret(&format!("{{{{ ({lookup}) | from_yaml).ports | sum }}}}"), &scope, "5434.5");
     assert_secret(&format!("{{{{ {lookup}, extract='[\"db\"][\"user\"]') }}}}"), &scope, "shop");
-    assert!(value(&format!("{{{{ {lookup}) }}}}"), &scope).unwrap().has_secret());
+    assert!(render_template(&format!("{{{{ {lookup}) }}}}"), &scope).unwrap().has_secret());
     let changed =
-        value("{{ lookup('community.sops.sops', 'changed.sops.yaml') }}", &scope).unwrap_err();
+        render_template("{{ lookup('community.sops.sops', 'changed.sops.yaml') }}", &scope)
+            .unwrap_err();
     assert!(
         changed.ansible_message().contains("it was changed without SOPS"),
         "{}",
-        message(&changed)
+        format_error(&changed)
     );
 }
 
@@ -222,12 +234,14 @@ fn azure_secrets() {
         &scope,
         "k0",
     );
-    let missing =
-        value(&format!("{{{{ lookup('azure_keyvault_secret', 'none', {azure}) }}}}"), &scope)
-            .unwrap_err();
+    let missing = render_template(
+        &format!("{{{{ lookup('azure_keyvault_secret', 'none', {azure}) }}}}"),
+        &scope,
+    )
+    .unwrap_err();
     assert!(
         missing.ansible_message().contains("Failed to fetch secret none from http"),
         "{}",
-        message(&missing)
+        format_error(&missing)
     );
 }

@@ -42,7 +42,12 @@ fn tested_address(call: &Call) -> Result<Option<Address>, Error> {
 fn unmapped(address: &Address) -> Address {
     let is_mapped = address.is_v6 && address.value >> 32 == 0xffff;
     if is_mapped {
-        Address { is_v6: false, value: address.value & 0xffff_ffff, prefix: 32, is_bare: true }
+        Address {
+            is_v6: false,
+            value: address.value & 0xffff_ffff,
+            prefix: 32,
+            has_no_prefix: true,
+        }
     } else {
         *address
     }
@@ -51,7 +56,7 @@ fn unmapped(address: &Address) -> Address {
 /// Returns true if the tested value is an address without a prefix length that satisfies
 /// `predicate`.
 fn test_bare_address(call: &Call, predicate: fn(&Address) -> bool) -> Result<bool, Error> {
-    Ok(tested_address(call)?.is_some_and(|a| a.is_bare && predicate(&a)))
+    Ok(tested_address(call)?.is_some_and(|a| a.has_no_prefix && predicate(&a)))
 }
 
 /// Returns true if the tested value and the `network` argument both parse and satisfy `predicate`,

@@ -1,7 +1,7 @@
 //! The `config` lookup: returns Ansible's settings.
 
-use super::{Lookup, Request};
-use crate::configuration::{self, Origin};
+use super::{Lookup, LookupRequest};
+use crate::configuration::{self, OptionOrigin};
 use crate::template::values::errors::template_error;
 use minijinja::Error;
 use protocol::arguments::FromValue;
@@ -68,7 +68,7 @@ fn default_setting(name: &str) -> Option<Value> {
 }
 
 /// Returns a setting's environment variable, and its section and key in `ansible.cfg`.
-fn location(name: &str) -> (String, &'static str, String) {
+fn env_var_and_ini_key(name: &str) -> (String, &'static str, String) {
     let short_name = match name {
         "COLLECTIONS_PATHS" => "COLLECTIONS_PATH",
         "DEFAULT_HOST_LIST" => "INVENTORY",
@@ -111,25 +111,27 @@ fn parse_setting(
 /// Returns a setting's value and its origin, or `None` if the setting is not supported.
 fn value_and_origin(name: &str) -> Option<(Value, String)> {
     let default = default_setting(name)?;
-    let (variable, section, key) = location(name);
-    if let Some(text) = Origin::Env(&variable).configured() {
+    let (variable, section, key) = env_var_and_ini_key(name);
+    if let Some(text) = OptionOrigin::Env(&variable).configured_value() {
         let current_dir = std::env::current_dir().unwrap_or_default();
         let path = |text: &str| current_dir.join(configuration::expand_path(text));
         return Some((parse_setting(name, &default, text, path), format!("env: {variable}")));
     }
-    Some(match Origin::Ini(section, &key).configured().zip(configuration::file_path()) {
-        Some((text, file)) => (
-            parse_setting(name, &default, text, configuration::resolve_config_path),
-            file.display().to_string(),
-        ),
-        None => (default, "default".to_owned()),
-    })
+    Some(
+        match OptionOrigin::Ini(section, &key).configured_value().zip(configuration::file_path()) {
+            Some((text, file)) => (
+                parse_setting(name, &default, text, configuration::resolve_config_path),
+                file.display().to_string(),
+            ),
+            None => (default, "default".to_owned()),
+        },
+    )
 }
 
 /// Implements the `config` lookup: returns Ansible settings from the environment, `ansible.cfg` or
 /// their defaults.
-fn config(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let on_missing = request.text("on_missing")?.unwrap_or_else(|| "error".into());
+fn config(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
+    let on_missing = request.string_option("on_missing")?.unwrap_or_else(|| "error".into());
     if !matches!(on_missing.as_str(), "error" | "skip" | "warn") {
         return Err(template_error(format!(
             "Invalid value '{on_missing}' for config 'on_missing' for 'config' lookup plugin."
@@ -140,7 +142,7 @@ fn config(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             "Both plugin_type and plugin_name are required, cannot use one without the other.",
         ));
     }
-    if request.text("plugin_type")?.is_some() {
+    if request.string_option("plugin_type")?.is_some() {
         return Err(template_error(
             "the options `plugin_type` and `plugin_name` are not supported: the lookup cannot read plugin settings",
         ));
@@ -153,7 +155,7 @@ fn config(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     }
     let shows_origin = request.flag("show_origin", false)?;
     let mut out = Vec::new();
-    for name in request.texts() {
+    for name in request.term_strings() {
         match (value_and_origin(&name), on_missing.as_str()) {
             (Some((value, origin)), _) if shows_origin => {
                 out.push(Value::list([value, origin.into()]))

@@ -1,14 +1,14 @@
 //! Lookups of files on the controller.
 
-use super::{Lookup, Request};
-use crate::files::planned::{self, Found};
-use crate::source::{Place, Source};
+use super::{Lookup, LookupRequest};
+use crate::files::planned::{self, PathLookup};
+use crate::source::{Source, SourceLocation};
 use crate::template::filters::text::paths::{self, glob};
 use crate::template::filters::text::patterns::{compile_pattern, glob_to_regex};
 use crate::template::rendering::evaluate::evaluate_with;
-use crate::template::scope::configured;
+use crate::template::scope::settings;
 use crate::template::syntax::delimiters::Syntax;
-use crate::template::values::convert::{data, text_of};
+use crate::template::values::convert::{text_of, to_data};
 use crate::template::values::errors::{from_diagnostic, template_error};
 use crate::template::values::{lazy_value, taint};
 use minijinja::Error;
@@ -26,16 +26,16 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
 ];
 
 /// Returns the absolute path as a value, which is how lookups return paths.
-fn absolute(path: &Path) -> Value {
+fn absolute_path_value(path: &Path) -> Value {
     Value::from(std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display().to_string())
 }
 
 /// Returns the candidate paths of the file `name` on the search path for `kind` (`files`,
 /// `templates`, `vars`).
-fn candidate_paths(request: &Request<'_>, name: &str, kind: &str) -> Vec<PathBuf> {
+fn candidate_paths(request: &LookupRequest<'_>, name: &str, kind: &str) -> Vec<PathBuf> {
     let name = paths::expand_user(name);
-    let folders = request.frame.search_path(kind);
-    folders
+    let directories = request.frame.search_path(kind);
+    directories
         .iter()
         .map(|f| f.join(&name))
         .chain(Path::new(&name).is_absolute().then(|| PathBuf::from(&name)))
@@ -47,38 +47,38 @@ fn candidate_paths(request: &Request<'_>, name: &str, kind: &str) -> Vec<PathBuf
 /// # Errors
 /// In a plan, if an earlier task may create the file.
 pub(super) fn find_file(
-    request: &Request<'_>,
+    request: &LookupRequest<'_>,
     name: &str,
     kind: &str,
 ) -> Result<Option<PathBuf>, Error> {
-    found_path(planned::first(candidate_paths(request, name, kind), false))
+    found_path(planned::first_existing(candidate_paths(request, name, kind), false))
 }
 
 /// Converts a search result to the path or `None`. A result that is unknown until apply becomes an
 /// "unknown" error.
-fn found_path(found: Found) -> Result<Option<PathBuf>, Error> {
+fn found_path(found: PathLookup) -> Result<Option<PathBuf>, Error> {
     match found {
-        Found::There(path) => Ok(Some(path)),
-        Found::Missing => Ok(None),
-        Found::Open(reason) => Err(taint::unknown(&reason)),
+        PathLookup::There(path) => Ok(Some(path)),
+        PathLookup::Missing => Ok(None),
+        PathLookup::Open(reason) => Err(taint::unknown_error(&reason)),
     }
 }
 
 /// Finds a file on the search path for `kind`, and returns its path and its text, decrypted if it
 /// is vaulted.
 pub(crate) fn read_text(
-    request: &Request<'_>,
+    request: &LookupRequest<'_>,
     name: &str,
     kind: &str,
 ) -> Result<(PathBuf, String), Error> {
     let (path, bytes) = read_bytes(request, name, kind)?;
-    Ok((path, byte_text::lossless(&bytes)))
+    Ok((path, byte_text::decode_lossless(&bytes)))
 }
 
 /// Finds a file on the search path for `kind`, and returns its path and its bytes, decrypted if it
 /// is vaulted. Secret content makes the result secret.
 pub(crate) fn read_bytes(
-    request: &Request<'_>,
+    request: &LookupRequest<'_>,
     name: &str,
     kind: &str,
 ) -> Result<(PathBuf, Vec<u8>), Error> {
@@ -86,22 +86,26 @@ pub(crate) fn read_bytes(
         find_file(request, name, kind)?.ok_or_else(|| not_found_error(request, name, kind))?;
     let bytes = crate::files::inputs::read(&path)
         .map_err(|e| template_error(format!("cannot read {}: {e}", path.display())))?;
-    if let Some(identity) = request.frame.engine().vault().undecryptable(&path, &bytes) {
-        return Err(taint::unknown(&identity.label()));
+    if let Some(identity) = request.frame.engine().vault().digest_if_undecryptable(&path, &bytes) {
+        return Err(taint::unknown_error(&identity.label()));
     }
-    let decrypted =
-        request.frame.engine().vault().content(&path, &bytes).map_err(|d| from_diagnostic(*d))?;
+    let decrypted = request
+        .frame
+        .engine()
+        .vault()
+        .decrypt_if_encrypted(&path, &bytes)
+        .map_err(|d| from_diagnostic(*d))?;
     let planned_secret = matches!(planned::content(&path), Ok(Some((_, true))));
     if let Some(secret) = decrypted.as_deref().or(planned_secret.then_some(bytes.as_slice())) {
-        let text = Value::str(byte_text::lossless(secret));
-        request.frame.engine().vault().remember(text.to_string().into());
+        let text = Value::str(byte_text::decode_lossless(secret));
+        request.frame.engine().vault().record_secret(text.to_string().into());
         taint::record_secret(&lazy_value::LazyValue::Data(text));
     }
     Ok((path, decrypted.map_or(bytes, |decrypted| decrypted.to_vec())))
 }
 
-fn not_found_error(request: &Request<'_>, name: &str, kind: &str) -> Error {
-    let folders = request.frame.search_path(kind);
+fn not_found_error(request: &LookupRequest<'_>, name: &str, kind: &str) -> Error {
+    let directories = request.frame.search_path(kind);
     let error = crate::diagnostic::Diagnostic::new(
         crate::diagnostic::Kind::Template,
         format!("the file `{name}` was not found"),
@@ -109,39 +113,42 @@ fn not_found_error(request: &Request<'_>, name: &str, kind: &str) -> Error {
     .with_ansible_message(format!(
         "Unable to access the file '{name}': File not found: No such file or directory"
     ));
-    from_diagnostic(if folders.is_empty() {
+    from_diagnostic(if directories.is_empty() {
         error
     } else {
-        error.note(format!("looked in {}", crate::files::listed(&folders)))
+        error.note(format!("looked in {}", crate::files::format_path_list(&directories)))
     })
 }
 
-fn file(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+fn file(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
     let (strip_left, strip_right) = (request.flag("lstrip", false)?, request.flag("rstrip", true)?);
     let read = |name: String| {
         let (_, text) = read_text(request, &name, "files")?;
         let text = if strip_left { text.trim_start() } else { &text };
         Ok(Value::str(if strip_right { text.trim_end() } else { text }))
     };
-    request.texts().map(read).collect()
+    request.term_strings().map(read).collect()
 }
 
 /// Returns the full content of each file, decrypted if it is vaulted.
-fn unvault(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    request.texts().map(|name| Ok(Value::from(read_text(request, &name, "files")?.1))).collect()
+fn unvault(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
+    request
+        .term_strings()
+        .map(|name| Ok(Value::from(read_text(request, &name, "files")?.1)))
+        .collect()
 }
 
-fn template(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+fn template(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
     let template_vars: indexmap::IndexMap<String, Value> = match request.option("template_vars")? {
         Some(Value::Map(m)) => m.iter().map(|(k, v)| (k.to_string(), v.clone())).collect(),
         _ => indexmap::IndexMap::new(),
     };
     let mut out = Vec::new();
-    for name in request.texts() {
+    for name in request.term_strings() {
         let (path, text) = read_text(request, &name, "templates")?;
-        let mut names = template_variables(request, &name, &path);
-        names.extend(template_vars.clone());
-        let frame = request.frame.with(names);
+        let mut variables = template_variables(request, &name, &path);
+        variables.extend(template_vars.clone());
+        let frame = request.frame.with_variables(variables);
         let mut syntax = Syntax::default();
         for option in [
             "variable_start_string",
@@ -151,18 +158,22 @@ fn template(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             "trim_blocks",
             "lstrip_blocks",
         ] {
-            if let Some(value) = request.text(option)? {
+            if let Some(value) = request.string_option(option)? {
                 syntax.set(option, &value);
             }
         }
         let (syntax, body, lines) = syntax.with_header(&text)?;
-        let place =
-            Place { source: Source::new(path, text.as_str()), line: 1, column: 1, length: 0 };
+        let place = SourceLocation {
+            source: Source::new(path, text.as_str()),
+            line: 1,
+            column: 1,
+            length: 0,
+        };
         let rendered =
             evaluate_with(&syntax, &syntax.normalize_newlines(body), &place, Some(lines), &frame)
                 .map_err(|d| from_diagnostic(*d))?;
         out.push(if request.flag("convert_data", true)? {
-            data(&rendered)?
+            to_data(&rendered)?
         } else {
             Value::from(text_of(&rendered)?)
         });
@@ -173,13 +184,13 @@ fn template(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 /// Returns the variables that the `template` lookup adds for a file: `template_path`,
 /// `template_fullpath` and, unless it is defined, `ansible_managed`.
 fn template_variables(
-    request: &Request<'_>,
+    request: &LookupRequest<'_>,
     name: &str,
     path: &Path,
 ) -> indexmap::IndexMap<String, Value> {
-    let managed = || Value::from(configured::managed(name, path));
+    let managed = || Value::from(settings::ansible_managed(name, path));
     let managed = request.frame.lookup("ansible_managed").is_none().then(managed);
-    let path = absolute(path);
+    let path = absolute_path_value(path);
     let mut names: indexmap::IndexMap<String, Value> = ["template_path", "template_fullpath"]
         .into_iter()
         .map(|name| (name.to_owned(), path.clone()))
@@ -195,45 +206,46 @@ fn planned_glob(pattern: &Path) -> Result<Vec<PathBuf>, Error> {
     let is_match = |path: &str| {
         matcher.as_ref().is_some_and(|matcher| matcher.is_match(path).unwrap_or(false))
     };
-    planned::matching(pattern, glob(pattern), &is_match).map_err(|reason| taint::unknown(&reason))
+    planned::glob_matches(pattern, glob(pattern), &is_match)
+        .map_err(|reason| taint::unknown_error(&reason))
 }
 
-fn fileglob(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+fn fileglob(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
     // Asking for the search path also records that the controller's files are read, which absolute
     // patterns need too.
-    let folders = request.frame.search_path("files");
+    let directories = request.frame.search_path("files");
     let mut out = Vec::new();
-    for term in request.texts() {
+    for term in request.term_strings() {
         let term = paths::expand_user(&term);
         let found = match Path::new(&term).is_absolute() {
             true => planned_glob(Path::new(&term))?,
             false => {
-                let found = folders
+                let found = directories
                     .iter()
-                    .map(|folder| planned_glob(&folder.join(&term)))
+                    .map(|directory| planned_glob(&directory.join(&term)))
                     .find(|found| !matches!(found, Ok(files) if files.is_empty()));
                 found.transpose()?.unwrap_or_default()
             }
         };
-        out.extend(found.iter().map(|p| absolute(p)));
+        out.extend(found.iter().map(|p| absolute_path_value(p)));
     }
     Ok(out)
 }
 
-fn filetree(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let exclude = request.text("exclude")?.filter(|pattern| !pattern.is_empty());
+fn filetree(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
+    let exclude = request.string_option("exclude")?.filter(|pattern| !pattern.is_empty());
     let exclude = exclude.map(|pattern| compile_pattern(&format!("^(?:{pattern})"), false, false));
     let exclude = exclude.transpose()?;
     let is_excluded = |name: &str| {
         exclude.as_ref().is_some_and(|pattern| pattern.is_match(name).unwrap_or(false))
     };
     let mut out = Vec::new();
-    for name in request.texts() {
+    for name in request.term_strings() {
         let root = candidate_paths(request, &name, "files")
             .iter()
-            .map(|candidate| planned::at(candidate, false))
-            .find(|found| *found != Found::Missing);
-        if let Some(root) = found_path(root.unwrap_or(Found::Missing))? {
+            .map(|candidate| planned::lookup(candidate, false))
+            .find(|found| *found != PathLookup::Missing);
+        if let Some(root) = found_path(root.unwrap_or(PathLookup::Missing))? {
             walk_filetree(&root, &root, &is_excluded, &mut out)?;
         }
     }
@@ -247,15 +259,15 @@ fn filetree(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 /// relative to `root`.
 fn walk_filetree(
     root: &Path,
-    folder: &Path,
+    directory: &Path,
     is_excluded: &dyn Fn(&str) -> bool,
     out: &mut Vec<Value>,
 ) -> Result<(), Error> {
     use std::os::unix::fs::MetadataExt;
     let read_error =
-        |e: std::io::Error| template_error(format!("cannot read {}: {e}", folder.display()));
+        |e: std::io::Error| template_error(format!("cannot read {}: {e}", directory.display()));
     let mut entries: Vec<PathBuf> =
-        std::fs::read_dir(folder).map_err(read_error)?.flatten().map(|e| e.path()).collect();
+        std::fs::read_dir(directory).map_err(read_error)?.flatten().map(|e| e.path()).collect();
     entries.retain(|path| !is_excluded(&path.file_name().unwrap_or_default().to_string_lossy()));
     entries.sort();
     for path in entries {
@@ -306,7 +318,7 @@ fn split_names(value: Option<&Value>, separators: &[char]) -> Vec<String> {
     }
 }
 
-fn first_found(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+fn first_found(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
     let mut skip = request.flag("skip", false)?;
     let mut candidates: Vec<PathBuf> = Vec::new();
     let mut add_candidates = |files: Vec<String>, paths: Vec<String>| match paths.is_empty() {
@@ -315,10 +327,10 @@ fn first_found(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             .extend(paths.iter().flat_map(|p| files.iter().map(move |f| Path::new(p).join(f)))),
     };
     let files = |files: Option<&Value>| split_names(files, &[',', ';']);
-    let folders = |folders: Option<&Value>| split_names(folders, &[',', ':', ';']);
+    let directories = |directories: Option<&Value>| split_names(directories, &[',', ':', ';']);
     add_candidates(
         files(request.option("files")?.as_ref()),
-        folders(request.option("paths")?.as_ref()),
+        directories(request.option("paths")?.as_ref()),
     );
     let mut flat_terms = Vec::new();
     for term in &request.terms {
@@ -337,24 +349,26 @@ fn first_found(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             }
             Some(map) => {
                 skip |= map.get("skip").is_some_and(Value::truthy);
-                add_candidates(files(map.get("files")), folders(map.get("paths")));
+                add_candidates(files(map.get("files")), directories(map.get("paths")));
             }
             None => add_candidates(vec![term.to_string()], Vec::new()),
         }
     }
     let mut missing = Vec::new();
     for path in &candidates {
-        for candidate in candidate_paths(request, &path.display().to_string(), request.folder) {
+        for candidate in
+            candidate_paths(request, &path.display().to_string(), request.role_subdirectory)
+        {
             // A candidate that a task might create, but that no task mentions, does not stop the
             // search.
-            match found_path(planned::at(&candidate, false))? {
-                Some(found) => return Ok(vec![absolute(&found)]),
+            match found_path(planned::lookup(&candidate, false))? {
+                Some(found) => return Ok(vec![absolute_path_value(&found)]),
                 None => missing.push(candidate),
             }
         }
     }
     if !skip {
-        found_path(planned::first(missing, false))?;
+        found_path(planned::first_existing(missing, false))?;
     }
     match skip {
         true => Ok(Vec::new()),

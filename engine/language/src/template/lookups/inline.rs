@@ -1,6 +1,6 @@
 //! Inline options in a lookup term: `key name=value other="a b"`.
 
-use super::Request;
+use super::LookupRequest;
 use crate::template::values::errors::template_error;
 use minijinja::Error;
 
@@ -44,13 +44,13 @@ impl InlineTerm {
     ///
     /// # Errors
     /// An option is not listed in `valid_options`.
-    pub(crate) fn parse(term: &str, known: &[&str]) -> Result<InlineTerm, Error> {
+    pub(crate) fn parse(term: &str, valid_options: &[&str]) -> Result<InlineTerm, Error> {
         let (mut key, mut options) = (Vec::new(), Vec::new());
         for word in split_words(term) {
             match word.split_once('=').filter(|(name, _)| {
                 name.chars().all(|c| c.is_alphanumeric() || c == '_') && !name.is_empty()
             }) {
-                Some((name, value)) if known.contains(&name) => {
+                Some((name, value)) if valid_options.contains(&name) => {
                     options.push((name.to_owned(), strip_quotes(value).to_owned()))
                 }
                 Some((name, _)) => {
@@ -63,18 +63,26 @@ impl InlineTerm {
     }
 
     /// Returns an option from the term, falling back to the lookup's keyword arguments.
-    pub(crate) fn text(&self, request: &Request<'_>, name: &str) -> Result<Option<String>, Error> {
+    pub(crate) fn string_option(
+        &self,
+        request: &LookupRequest<'_>,
+        name: &str,
+    ) -> Result<Option<String>, Error> {
         match self.options.iter().rfind(|(n, _)| n == name) {
             Some((_, value)) => Ok(Some(value.clone())),
-            None => request.text(name),
+            None => request.string_option(name),
         }
     }
 
     /// Returns an option as a boolean.
-    pub(crate) fn flag(&self, request: &Request<'_>, name: &str) -> Result<Option<bool>, Error> {
+    pub(crate) fn flag(
+        &self,
+        request: &LookupRequest<'_>,
+        name: &str,
+    ) -> Result<Option<bool>, Error> {
         let truth = |text: String| {
             matches!(text.to_lowercase().as_str(), "true" | "yes" | "on" | "1" | "y" | "t")
         };
-        Ok(self.text(request, name)?.map(truth))
+        Ok(self.string_option(request, name)?.map(truth))
     }
 }

@@ -1,10 +1,10 @@
 //! Lookups that only rearrange their terms.
 
-use super::{Lookup, Request};
+use super::{Lookup, LookupRequest};
 use crate::diagnostic::{Diagnostic, Kind};
 use crate::template::filters::containers::subelements::subelements;
 use crate::template::values::errors::{from_diagnostic, template_error};
-use crate::template::values::frame::use_volatile;
+use crate::template::values::frame::record_volatile_use;
 use minijinja::Error;
 use protocol::value::Value;
 
@@ -60,7 +60,7 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
     ("random_choice", |r| {
         use std::hash::{BuildHasher, Hasher};
         if r.terms.len() > 1 {
-            use_volatile("a random value");
+            record_volatile_use("a random value");
         }
         let random_number =
             std::collections::hash_map::RandomState::new().build_hasher().finish() as usize;
@@ -92,7 +92,7 @@ fn flatten_all(terms: &[Value]) -> Vec<Value> {
     out
 }
 
-fn dict(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+fn dict(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
     let mut out = Vec::new();
     for term in request.terms.iter().flat_map(items_or_single) {
         let map = term.as_map().ok_or_else(|| {
@@ -109,7 +109,7 @@ fn dict(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     Ok(out)
 }
 
-fn nested(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+fn nested(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
     let mut rows: Vec<Vec<Value>> = vec![Vec::new()];
     for items in request.terms.iter().map(items_or_single) {
         crate::template::values::limits::check_container_count(

@@ -1,7 +1,7 @@
 //! The `password` lookup: generates a password once, stores it in a file, and optionally hashes it.
 
-use super::{Lookup, Request};
-use crate::files::planned::{self, Found};
+use super::{Lookup, LookupRequest};
+use crate::files::planned::{self, PathLookup};
 use crate::template::filters::passwords::{Scheme, generate_password, hash_password};
 use crate::template::values::errors::template_error;
 use crate::template::values::taint;
@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 pub(crate) const LOOKUPS: &[(&str, Lookup)] =
-    &[("password", |r| r.texts().map(|t| password(r, &t)).collect())];
+    &[("password", |r| r.term_strings().map(|t| password(r, &t)).collect())];
 
 /// Ensures that only one host generates a password when several request it concurrently.
 static GENERATION_LOCK: Mutex<()> = Mutex::new(());
@@ -39,7 +39,7 @@ impl PasswordFile {
 
     /// Formats the line of a password file: `PASSWORD salt=SALT ident=IDENT`, without the parts
     /// that are unset.
-    fn line(&self) -> String {
+    fn to_line(&self) -> String {
         let salt = self.salt.as_ref().map(|s| format!(" salt={s}")).unwrap_or_default();
         let ident = self.ident.as_ref().map(|i| format!(" ident={i}")).unwrap_or_default();
         format!("{}{salt}{ident}\n", self.password)
@@ -50,7 +50,7 @@ impl PasswordFile {
 /// Returns the password stored in the file, generating it if there is none. A plan writes no file,
 /// so the result is unknown if the password has yet to be generated, or if the file depends on an
 /// earlier task (`Open`).
-fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
+fn password(request: &LookupRequest<'_>, term: &str) -> Result<Value, Error> {
     let options_start = OPTIONS.iter().filter_map(|o| term.find(&format!(" {o}="))).min();
     let (path, options) = term.split_at(options_start.unwrap_or(term.len()));
     let option = |name: &str| -> Result<Option<Value>, Error> {
@@ -73,8 +73,8 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
     };
     let is_persistent = path != Path::new("/dev/null");
     let _guard = GENERATION_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Found::Open(reason) = planned::at(&path, true) {
-        return Err(taint::unknown(&reason));
+    if let PathLookup::Open(reason) = planned::lookup(&path, true) {
+        return Err(taint::unknown_error(&reason));
     }
     let existing = if is_persistent { read_password_file(&path)? } else { None };
     let is_complete = existing.as_ref().is_some_and(|k| scheme.is_none() || k.salt.is_some());
@@ -84,7 +84,7 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
     };
     if is_persistent && !is_complete && is_plan() {
         planned::mark_content_unknown(&path, "the lookup `password`");
-        return Err(taint::unknown(&format!("the password in {}", path.display())));
+        return Err(taint::unknown_error(&format!("the password in {}", path.display())));
     }
     let mut record = match existing {
         Some(record) => record,
@@ -101,7 +101,7 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
         )));
     }
     if let Some(scheme) = scheme.filter(|_| record.salt.is_none()) {
-        record.salt = Some(scheme.salt()?);
+        record.salt = Some(scheme.random_salt()?);
         record.ident =
             ident.clone().or_else(|| (scheme == Scheme::Bcrypt).then(|| "2b".to_owned()));
     }
@@ -109,7 +109,7 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
         write_password_file(&path, &record)
             .map_err(|e| template_error(format!("cannot write {}: {e}", path.display())))?;
     }
-    request.frame.engine().vault().remember(record.password.as_str().into());
+    request.frame.engine().vault().record_secret(record.password.as_str().into());
     match scheme {
         Some(scheme) => hash_password(
             scheme,
@@ -124,9 +124,10 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
 }
 
 /// Returns `playbook_dir`, or an empty path if it is not set.
-fn playbook_dir(request: &Request<'_>) -> PathBuf {
-    let folder = request.frame.lookup("playbook_dir").and_then(|d| d.as_str().map(PathBuf::from));
-    folder.unwrap_or_default()
+fn playbook_dir(request: &LookupRequest<'_>) -> PathBuf {
+    let directory =
+        request.frame.lookup("playbook_dir").and_then(|d| d.as_str().map(PathBuf::from));
+    directory.unwrap_or_default()
 }
 
 /// Reads a password file, or returns `None` if it does not exist. Any other failure is an error,
@@ -145,11 +146,11 @@ fn read_password_file(path: &Path) -> Result<Option<PasswordFile>, Error> {
 
 /// Writes a password file atomically, creating its parent directories with mode 0700.
 fn write_password_file(path: &Path, record: &PasswordFile) -> std::io::Result<()> {
-    let folder = path.parent().unwrap_or(Path::new("/"));
+    let directory = path.parent().unwrap_or(Path::new("/"));
     std::os::unix::fs::DirBuilderExt::mode(std::fs::DirBuilder::new().recursive(true), 0o700)
-        .create(folder)?;
-    let mut file = tempfile::Builder::new().prefix(".password").tempfile_in(folder)?;
-    file.write_all(record.line().as_bytes())?;
+        .create(directory)?;
+    let mut file = tempfile::Builder::new().prefix(".password").tempfile_in(directory)?;
+    file.write_all(record.to_line().as_bytes())?;
     file.as_file().sync_all()?;
     file.persist(path)?;
     Ok(())

@@ -12,7 +12,7 @@ mod passwordstore;
 mod program;
 mod sops;
 
-use super::{Lookup, Request};
+use super::{Lookup, LookupRequest};
 use crate::diagnostic::{Diagnostic, Kind};
 use crate::template::rendering::plugins;
 use crate::template::values::errors::from_diagnostic;
@@ -32,16 +32,16 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
     ("vault_read", hashi_vault::read),
     ("vault_kv1_get", hashi_vault::kv1_get),
     ("vault_kv2_get", hashi_vault::kv2_get),
-    ("ssm_parameter", aws::parameters),
-    ("aws_ssm", aws::parameters),
-    ("secretsmanager_secret", aws::secrets),
-    ("aws_secret", aws::secrets),
-    ("gcp_secret_manager", google::secrets),
-    ("azure_keyvault_secret", azure::secrets),
+    ("ssm_parameter", aws::ssm_parameter_lookup),
+    ("aws_ssm", aws::ssm_parameter_lookup),
+    ("secretsmanager_secret", aws::secretsmanager_lookup),
+    ("aws_secret", aws::secretsmanager_lookup),
+    ("gcp_secret_manager", google::secret_manager_lookup),
+    ("azure_keyvault_secret", azure::keyvault_lookup),
     ("sops", sops::decrypt_files),
-    ("passwordstore", passwordstore::entries),
-    ("onepassword", onepassword::fields),
-    ("bitwarden", bitwarden::items),
+    ("passwordstore", passwordstore::passwordstore_lookup),
+    ("onepassword", onepassword::onepassword_lookup),
+    ("bitwarden", bitwarden::bitwarden_lookup),
 ];
 
 /// The responses cached in this run, keyed by request.
@@ -82,7 +82,7 @@ type StoreResponse = Result<Value, Failure>;
 /// # Errors
 /// An earlier task, which may create the secret, has not finished.
 fn cached_response(
-    request: &Request<'_>,
+    request: &LookupRequest<'_>,
     cache_key: &str,
     fetch: impl FnOnce() -> services::Result<(Value, Option<Duration>)>,
 ) -> Result<StoreResponse, Error> {
@@ -137,7 +137,7 @@ fn store_error(failure: Failure, ansible_message: Option<String>) -> Error {
 /// # Errors
 /// The Python lookup is not installed, or it fails.
 fn delegate_to_collection(
-    request: &Request<'_>,
+    request: &LookupRequest<'_>,
     name: &str,
     feature: &str,
 ) -> Result<Vec<Value>, Error> {

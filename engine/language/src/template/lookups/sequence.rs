@@ -1,6 +1,6 @@
 //! The `sequence` lookup: `start=1 end=9 stride=2 format=host%02d`, or `1-9/2:host%02d`.
 
-use super::{Lookup, Request};
+use super::{Lookup, LookupRequest};
 use crate::template::filters::text::printf;
 use crate::template::values::errors::template_error;
 use minijinja::Error;
@@ -20,16 +20,16 @@ struct Sequence {
     format: String,
 }
 
-fn sequence(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+fn sequence(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
     let mut out = Vec::new();
     let names = ["start", "end", "count", "stride", "format"];
     let mut keyword_options = Vec::new();
     for name in names {
-        keyword_options.extend(request.text(name)?.map(|value| (name, value)));
+        keyword_options.extend(request.string_option(name)?.map(|value| (name, value)));
     }
     let has_only_options = request.terms.is_empty() && !keyword_options.is_empty();
     let terms: Vec<String> =
-        if has_only_options { vec![String::new()] } else { request.texts().collect() };
+        if has_only_options { vec![String::new()] } else { request.term_strings().collect() };
     for term in terms {
         let mut sequence =
             Sequence { start: 1, end: None, count: None, stride: 1, format: "%d".into() };
@@ -53,7 +53,7 @@ fn sequence(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             }
             false => sequence.parse_shorthand(term)?,
         }
-        sequence.write(&mut out)?;
+        sequence.append_to(&mut out)?;
     }
     Ok(out)
 }
@@ -111,7 +111,7 @@ impl Sequence {
 
     /// Appends the sequence's formatted numbers to `out`. Fails if the options conflict or produce
     /// more than a million numbers.
-    fn write(&self, out: &mut Vec<Value>) -> Result<(), Error> {
+    fn append_to(&self, out: &mut Vec<Value>) -> Result<(), Error> {
         let end = match (self.end, self.count) {
             (_, Some(0)) => return Ok(()),
             (None, Some(count)) => self.start + count * self.stride - 1,

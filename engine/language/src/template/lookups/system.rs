@@ -1,15 +1,15 @@
 //! Lookups of variables, environment variables and command output on the controller.
 
-use super::{Lookup, Request};
+use super::{Lookup, LookupRequest};
 use crate::diagnostic::{Diagnostic, Kind};
 use crate::environment;
 use crate::files::planned;
 use crate::template::filters::text::patterns;
-use crate::template::values::convert::data;
+use crate::template::values::convert::to_data;
 use crate::template::values::errors::{self, from_diagnostic, template_error};
-use crate::template::values::frame::use_volatile;
+use crate::template::values::frame::record_volatile_use;
 use crate::template::values::taint;
-use host::formats::command_line::{is_volatile, words};
+use host::formats::command_line::{candidate_names, is_volatile};
 use minijinja::{Error, Value as JinjaValue};
 use protocol::byte_text;
 use protocol::value::Value;
@@ -23,7 +23,7 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
     ("env", |r| {
         let default_value =
             || Ok::<_, Error>(r.option("default")?.unwrap_or_else(|| Value::str("")));
-        r.texts()
+        r.term_strings()
             .map(|name| {
                 environment::record_read(&name).map_err(|error| from_diagnostic(*error))?;
                 std::env::var(name).map_or_else(|_| default_value(), |found| Ok(Value::from(found)))
@@ -31,11 +31,13 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
             .collect()
     }),
     ("pipe", |r| {
-        r.texts().map(|c| run_shell_command(r, &c).map(|t| Value::str(t.trim_end()))).collect()
+        r.term_strings()
+            .map(|c| run_shell_command(r, &c).map(|t| Value::str(t.trim_end())))
+            .collect()
     }),
     ("lines", |r| {
         let mut out = Vec::new();
-        for command in r.texts() {
+        for command in r.term_strings() {
             out.extend(run_shell_command(r, &command)?.lines().map(Value::str));
         }
         Ok(out)
@@ -43,7 +45,7 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
     ("inventory_hostnames", inventory_hostnames),
 ];
 
-fn vars(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+fn vars(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
     let resolve_term = |term: &Value| {
         let Some(name) = term.as_str() else {
             return Err(template_error(format!(
@@ -51,9 +53,9 @@ fn vars(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 term.python_type()
             )));
         };
-        match (request.frame.lookup(name), request.options.by_name("default")) {
+        match (request.frame.lookup(name), request.options.keyword_arg("default")) {
             // A checked iterator yields the error of a variable that failed to render.
-            (Some(found), _) => data(
+            (Some(found), _) => to_data(
                 &JinjaValue::from(vec![found])
                     .try_iter()?
                     .checked()
@@ -63,7 +65,7 @@ fn vars(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             ),
             (None, _)
                 if let Some(cause) =
-                    errors::latest_miss().and_then(|miss| miss.cause_for(name)) =>
+                    errors::last_failed_lookup().and_then(|miss| miss.cause_for(name)) =>
             {
                 Err(from_diagnostic(cause))
             }
@@ -75,7 +77,7 @@ fn vars(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 Err(from_diagnostic(
                     error
                         .with_ansible_message(format!("No variable named '{name}' was found."))
-                        .nearest(name, candidates),
+                        .suggest_similar(name, candidates),
                 ))
             }
         }
@@ -83,7 +85,7 @@ fn vars(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     request.terms.iter().map(resolve_term).collect()
 }
 
-fn varnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+fn varnames(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
     let mut names = request.frame.names();
     names.sort();
     let mut out = Vec::new();
@@ -108,26 +110,29 @@ fn varnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 
 /// Runs a shell command on the controller, in the playbook's directory, and returns its stdout.
 /// Fails on a non-zero exit code.
-fn run_shell_command(request: &Request<'_>, command: &str) -> Result<String, Error> {
+fn run_shell_command(request: &LookupRequest<'_>, command: &str) -> Result<String, Error> {
     environment::record_references(command).map_err(|error| from_diagnostic(*error))?;
     let mut shell = Command::new("/bin/sh");
     shell.arg("-c").arg(command);
     // The last search directory is the playbook's. An empty path means the working directory, so no
     // change is needed.
-    let folder = request.frame.search_path("files").pop().filter(|f| f.is_dir());
+    let directory = request.frame.search_path("files").pop().filter(|f| f.is_dir());
     if request.frame.is_prediction() {
-        let base_dir = folder.clone().unwrap_or_default();
-        if let Some(word) =
-            words(command).find(|word| *word != "/" && planned::is_affected(&base_dir.join(word)))
+        let base_dir = directory.clone().unwrap_or_default();
+        if let Some(word) = candidate_names(command)
+            .find(|word| *word != "/" && planned::is_affected(&base_dir.join(word)))
         {
-            return Err(taint::unknown(&format!("{word}, which an earlier task changes")));
+            return Err(taint::unknown_error(&format!("{word}, which an earlier task changes")));
         }
         if is_volatile(command) {
-            use_volatile(&format!("the output of `{}`", words(command).next().unwrap_or_default()));
+            record_volatile_use(&format!(
+                "the output of `{}`",
+                candidate_names(command).next().unwrap_or_default()
+            ));
         }
     }
-    if let Some(folder) = folder {
-        shell.current_dir(folder);
+    if let Some(directory) = directory {
+        shell.current_dir(directory);
     }
     let output = run_with_watchdog(&mut shell, command)
         .map_err(|e| template_error(format!("cannot run `{command}`: {e}")))?;
@@ -139,7 +144,7 @@ fn run_shell_command(request: &Request<'_>, command: &str) -> Result<String, Err
             stderr.trim_end()
         )));
     }
-    Ok(byte_text::lossless(&output.stdout))
+    Ok(byte_text::decode_lossless(&output.stdout))
 }
 
 /// A watchdog script that kills a process and its descendants if stdin closes before a line
@@ -158,7 +163,7 @@ fn run_with_watchdog(command: &mut Command, name: &str) -> std::io::Result<Outpu
     watchdog.args(["-c", WATCHDOG_SCRIPT, &child.id().to_string()]).process_group(0);
     let mut watchdog =
         watchdog.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
-    let output = crate::files::output::finished(child, name);
+    let output = crate::files::output::wait_with_output(child, name);
     if let Some(mut input) = watchdog.stdin.take() {
         input.write_all(b"done\n")?;
     }
@@ -168,8 +173,9 @@ fn run_with_watchdog(command: &mut Command, name: &str) -> std::io::Result<Outpu
 
 /// Implements `inventory_hostnames`: matches host patterns, including `:!` and `:&`, against the
 /// `groups` variable.
-fn inventory_hostnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let groups = request.frame.lookup("groups").map(|g| data(&g)).transpose()?.unwrap_or_default();
+fn inventory_hostnames(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
+    let groups =
+        request.frame.lookup("groups").map(|g| to_data(&g)).transpose()?.unwrap_or_default();
     let all_hosts: Vec<Value> =
         groups.get("all").and_then(Value::as_list).unwrap_or_default().to_vec();
     let members = |name: &str| -> Vec<Value> {
@@ -183,7 +189,7 @@ fn inventory_hostnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     };
     let mut out: Vec<Value> = Vec::new();
     for term in request
-        .texts()
+        .term_strings()
         .flat_map(|t| t.split([':', ',']).map(|p| p.trim().to_owned()).collect::<Vec<_>>())
     {
         if let Some(name) = term.strip_prefix('!') {

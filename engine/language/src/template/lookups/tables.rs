@@ -2,7 +2,7 @@
 
 use super::files::read_bytes;
 use super::inline::InlineTerm;
-use super::{Lookup, Request};
+use super::{Lookup, LookupRequest};
 use crate::template::filters::text::charset::decode_bytes;
 use crate::template::filters::text::patterns;
 use crate::template::values::errors::template_error;
@@ -28,7 +28,7 @@ const INI_OPTIONS: [&str; 10] = [
 type Entries = Vec<(String, Option<String>)>;
 
 /// Options for reading an INI file.
-struct Ini {
+struct IniOptions {
     file: String,
     section: String,
     properties: bool,
@@ -37,15 +37,15 @@ struct Ini {
     interpolation: bool,
 }
 
-impl Ini {
+impl IniOptions {
     /// Normalises a key: lowercases it unless the lookup is `case_sensitive`.
-    fn key(&self, key: &str) -> String {
+    fn normalize_key(&self, key: &str) -> String {
         if self.case_sensitive { key.to_owned() } else { key.to_lowercase() }
     }
 
     /// Parses INI or properties text, and returns the entries of the requested section and those of
     /// `DEFAULT`.
-    fn entries(&self, text: &str) -> Result<(Entries, Entries), Error> {
+    fn parse_entries(&self, text: &str) -> Result<(Entries, Entries), Error> {
         let (mut section_entries, mut defaults, mut has_section) =
             (Entries::new(), Entries::new(), self.properties);
         let mut section = if self.properties { self.section.clone() } else { String::new() };
@@ -68,8 +68,10 @@ impl Ini {
                 continue;
             }
             let (key, value) = match line.entry(&['=', ':'], &[]) {
-                Some((key, value)) => (self.key(key), Some(value.to_owned())),
-                None if self.allow_no_value || self.properties => (self.key(trimmed), None),
+                Some((key, value)) => (self.normalize_key(key), Some(value.to_owned())),
+                None if self.allow_no_value || self.properties => {
+                    (self.normalize_key(trimmed), None)
+                }
                 None => {
                     return Err(template_error(format!(
                         "Source contains parsing errors: {} has a line without a value: {trimmed}",
@@ -109,7 +111,7 @@ impl Ini {
             } else if let Some((name, tail)) =
                 after.strip_prefix('(').and_then(|a| a.split_once(")s"))
             {
-                let key = self.key(name);
+                let key = self.normalize_key(name);
                 let found = entries.iter().find(|(k, _)| *k == key).and_then(|(_, v)| v.clone());
                 let found = found.ok_or_else(|| {
                     template_error(format!(
@@ -129,9 +131,9 @@ impl Ini {
     }
 }
 
-fn ini(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+fn ini(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
     let mut out = Vec::new();
-    for term in request.texts() {
+    for term in request.term_strings() {
         let inline = InlineTerm::parse(&term, &INI_OPTIONS)?;
         if inline.key.is_empty() {
             return Err(template_error(format!(
@@ -139,12 +141,14 @@ fn ini(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             )));
         }
         let text = |name: &str, default: &str| {
-            Ok::<_, Error>(inline.text(request, name)?.unwrap_or_else(|| default.to_owned()))
+            Ok::<_, Error>(
+                inline.string_option(request, name)?.unwrap_or_else(|| default.to_owned()),
+            )
         };
         let flag = |name: &str, default: bool| {
             Ok::<_, Error>(inline.flag(request, name)?.unwrap_or(default))
         };
-        let ini = Ini {
+        let ini = IniOptions {
             file: text("file", "ansible.ini")?,
             section: text("section", "global")?,
             properties: text("type", "ini")? == "properties",
@@ -154,7 +158,7 @@ fn ini(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         };
         let (_, content) = read_bytes(request, &ini.file, "files")?;
         let content = decode_bytes(&content, &text("encoding", "utf-8")?)?;
-        let (section_entries, defaults) = ini.entries(&content)?;
+        let (section_entries, defaults) = ini.parse_entries(&content)?;
         let merged: Entries = section_entries
             .iter()
             .chain(defaults.iter().filter(|(k, _)| !section_entries.iter().any(|(o, _)| o == k)))
@@ -171,7 +175,7 @@ fn ini(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             }
             continue;
         }
-        let key = ini.key(&inline.key);
+        let key = ini.normalize_key(&inline.key);
         match merged.iter().find(|(k, _)| *k == key) {
             Some((_, Some(value))) => out.push(Value::from(ini.interpolate(value, &merged, 0)?)),
             Some((_, None)) => {}
@@ -220,18 +224,18 @@ fn parse_csv(text: &str, delimiter: char, quote: char) -> Vec<Vec<String>> {
 const CSV_OPTIONS: [&str; 7] =
     ["file", "delimiter", "encoding", "col", "keycol", "default", "quotechar"];
 
-fn csvfile(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+fn csvfile(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
     let missing_key_error = || template_error("Search key is required but was not found");
     if request.terms.is_empty() {
         return Err(missing_key_error());
     }
     let mut out = Vec::new();
-    for term in request.texts() {
+    for term in request.term_strings() {
         let inline = InlineTerm::parse(&term, &CSV_OPTIONS)?;
         if inline.key.is_empty() {
             return Err(missing_key_error());
         }
-        let column = |name: &str, default: usize| match inline.text(request, name)? {
+        let column = |name: &str, default: usize| match inline.string_option(request, name)? {
             None => Ok(default),
             Some(text) => text.trim().parse().map_err(|_| {
                 template_error(format!(
@@ -239,9 +243,9 @@ fn csvfile(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 ))
             }),
         };
-        let (value_column, key) = (column("col", 1)?, column("keycol", 0)?);
+        let (value_column, key_column) = (column("col", 1)?, column("keycol", 0)?);
         let char_option = |name: &str, default: char| {
-            Ok::<_, Error>(match inline.text(request, name)?.as_deref() {
+            Ok::<_, Error>(match inline.string_option(request, name)?.as_deref() {
                 Some("TAB" | "t" | "\\t") => '\t',
                 Some(given) => given.chars().next().unwrap_or(default),
                 None => default,
@@ -250,21 +254,21 @@ fn csvfile(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         let (delimiter, quote) = (char_option("delimiter", '\t')?, char_option("quotechar", '"')?);
         let (_, bytes) = read_bytes(
             request,
-            &inline.text(request, "file")?.unwrap_or_else(|| "ansible.csv".into()),
+            &inline.string_option(request, "file")?.unwrap_or_else(|| "ansible.csv".into()),
             "files",
         )?;
-        let text = match inline.text(request, "encoding")? {
+        let text = match inline.string_option(request, "encoding")? {
             Some(encoding) => decode_bytes(&bytes, &encoding)?,
-            None => protocol::byte_text::lossless(&bytes),
+            None => protocol::byte_text::decode_lossless(&bytes),
         };
         let row = parse_csv(&text, delimiter, quote)
             .into_iter()
-            .find(|row| row.get(key).is_some_and(|k| *k == inline.key));
+            .find(|row| row.get(key_column).is_some_and(|k| *k == inline.key));
         match row
             .and_then(|mut row| (value_column < row.len()).then(|| row.swap_remove(value_column)))
         {
             Some(field) => out.push(Value::from(field)),
-            None => match (inline.text(request, "default")?, request.option("default")?) {
+            None => match (inline.string_option(request, "default")?, request.option("default")?) {
                 (_, Some(Value::List(items))) => out.extend(items.iter().cloned()),
                 (Some(default), _) => out.push(Value::from(default)),
                 (None, _) => {}

@@ -1,8 +1,8 @@
 //! The `url` lookup: fetches a URL from the controller.
 
-use super::settings::Settings;
-use super::{Lookup, Request};
-use crate::configuration::Origin::{self, Argument, Env, Ini, Variable};
+use super::settings::LookupOptions;
+use super::{Lookup, LookupRequest};
+use crate::configuration::OptionOrigin::{self, Argument, Env, Ini, Variable};
 use crate::template::values::errors::template_error;
 use host::clients::http;
 use minijinja::Error;
@@ -25,9 +25,9 @@ macro_rules! origins {
     };
 }
 
-type Origins = &'static [Origin<'static>];
+type Origins = &'static [OptionOrigin<'static>];
 
-const AGENT: Origins = origins!("http_agent", "agent", "AGENT");
+const USER_AGENT: Origins = origins!("http_agent", "agent", "AGENT");
 const CA_PATH: Origins = origins!("ca_path", "ca_path", "CA_PATH");
 const CIPHERS: Origins = origins!("ciphers", "ciphers", "CIPHERS");
 const FOLLOW_REDIRECTS: Origins =
@@ -46,12 +46,12 @@ const UNREDIRECTED_HEADERS: Origins = &[
 const USE_GSSAPI: Origins = origins!("use_gssapi", "use_gssapi", "USE_GSSAPI");
 const USE_NETRC: Origins = origins!("use_netrc", "use_netrc", "USE_NETRC");
 
-fn url(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let settings = Settings::new(request);
+fn url(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
+    let settings = LookupOptions::new(request);
     for (name, is_set) in [
         ("ciphers", settings.value(CIPHERS)?.is_some_and(|value| value.truthy())),
-        ("unix_socket", settings.text(UNIX_SOCKET)?.is_some()),
-        ("use_gssapi", settings.typed::<bool>(USE_GSSAPI)? == Some(true)),
+        ("unix_socket", settings.string(UNIX_SOCKET)?.is_some()),
+        ("use_gssapi", settings.parse_as::<bool>(USE_GSSAPI)? == Some(true)),
     ] {
         if is_set {
             return Err(template_error(format!("the option `{name}` is not supported")));
@@ -59,9 +59,9 @@ fn url(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     }
     let keeps_whole_body = !settings.flag("split_lines", true)?;
     let mut out = Vec::new();
-    for target_url in request.texts() {
+    for target_url in request.term_strings() {
         let body = fetch(&settings, &target_url)?;
-        let text = byte_text::lossless(&body);
+        let text = byte_text::decode_lossless(&body);
         match keeps_whole_body {
             true => out.push(Value::str(&text)),
             false => out.extend(text.lines().map(Value::str)),
@@ -72,22 +72,23 @@ fn url(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 
 /// Fetches a URL, including `file://`, with the lookup's options and returns the body. Fails on an
 /// HTTP status of 300 or above.
-fn fetch(settings: &Settings<'_>, target_url: &str) -> Result<Vec<u8>, Error> {
+fn fetch(settings: &LookupOptions<'_>, target_url: &str) -> Result<Vec<u8>, Error> {
     let lookup_error = |reason: String| {
         template_error(format!(
             "Failed lookup url for {}: {reason}",
-            http::without_password(target_url)
+            http::without_credentials(target_url)
         ))
     };
     if let Some(path) = target_url.strip_prefix("file://") {
         return std::fs::read(path).map_err(|e| lookup_error(format!("<urlopen error {e}>")));
     }
-    let seconds = settings.typed::<f64>(TIMEOUT)?.filter(|seconds| *seconds > 0.0).unwrap_or(10.0);
+    let seconds =
+        settings.parse_as::<f64>(TIMEOUT)?.filter(|seconds| *seconds > 0.0).unwrap_or(10.0);
     let mut headers = settings
         .value(&[Argument("headers")])?
         .and_then(|it| it.as_map().cloned())
         .unwrap_or_default();
-    if settings.typed::<bool>(FORCE)? == Some(true) {
+    if settings.parse_as::<bool>(FORCE)? == Some(true) {
         headers.entry(Value::str("Cache-Control")).or_insert_with(|| Value::str("no-cache"));
     }
     let password = settings.argument(&["password"])?.unwrap_or_default();
@@ -101,24 +102,24 @@ fn fetch(settings: &Settings<'_>, target_url: &str) -> Result<Vec<u8>, Error> {
         validate_certs: settings.flag("validate_certs", true)?,
         use_proxy: settings.flag("use_proxy", true)?,
         redirects: match settings.choice(FOLLOW_REDIRECTS, &redirects)? {
-            "no" | "none" | "False" => http::Redirects::None,
-            _ => http::Redirects::All,
+            "no" | "none" | "False" => http::RedirectPolicy::None,
+            _ => http::RedirectPolicy::All,
         },
         unredirected: settings.list(UNREDIRECTED_HEADERS)?.unwrap_or_default(),
         login: settings.argument(&["username"])?.map(|user| (user, password)),
-        eager_login: settings.typed(FORCE_BASIC_AUTH)?.unwrap_or(false),
+        eager_login: settings.parse_as(FORCE_BASIC_AUTH)?.unwrap_or(false),
         ca_path: settings.path(CA_PATH)?,
-        use_netrc: settings.typed(USE_NETRC)?.unwrap_or(true),
-        agent: settings.text(AGENT)?.unwrap_or_else(|| "ansible-httpget".into()),
+        use_netrc: settings.parse_as(USE_NETRC)?.unwrap_or(true),
+        agent: settings.string(USER_AGENT)?.unwrap_or_else(|| "ansible-httpget".into()),
         ..http::Request::get(target_url)
     };
-    let response = http::ask(&http_request).map_err(|error| match error {
+    let response = http::send_request(&http_request).map_err(|error| match error {
         http::HttpError::Request(reason) => lookup_error(format!("<urlopen error {reason}>")),
         transfer_error @ http::HttpError::Broken { .. } => lookup_error(transfer_error.to_string()),
     })?;
     match response.status {
         Some(status) if status >= 300 => {
-            let target_url = http::without_password(target_url);
+            let target_url = http::without_credentials(target_url);
             Err(template_error(format!(
                 "Received HTTP error for {target_url}: HTTP Error {status}: {}",
                 response.reason

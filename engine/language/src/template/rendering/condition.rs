@@ -3,10 +3,10 @@
 use super::evaluate::{compute_as_data, evaluate, evaluate_expression};
 use super::{partial_condition, variables};
 use crate::diagnostic::{Diagnostic, Kind, Result};
-use crate::source::Place;
+use crate::source::SourceLocation;
 use crate::template::scope::cache::RenderResult;
-use crate::template::scope::configured::allows_broken_conditions;
-use crate::template::syntax::free_variables::Names;
+use crate::template::scope::settings::allows_broken_conditions;
+use crate::template::syntax::free_variables::TemplateReferences;
 use crate::template::syntax::{is_template, rewrite};
 use crate::template::values::frame::Frame;
 use crate::template::values::identify::Template;
@@ -16,7 +16,7 @@ use protocol::value::Value;
 use std::sync::{Arc, LazyLock};
 
 /// Evaluates a condition to true, false or unknown until apply. A null condition is true.
-pub(crate) fn condition(node: &Node, frame: &Arc<Frame>) -> Result<Condition> {
+pub(crate) fn evaluate_condition(node: &Node, frame: &Arc<Frame>) -> Result<Condition> {
     match node.data() {
         Data::Bool(b) => Ok(from_bool(*b)),
         Data::Str(text) => evaluate_string(text, node, frame),
@@ -49,9 +49,9 @@ fn from_bool(truth: bool) -> Condition {
 }
 
 /// Returns the variables that a condition reads.
-pub(crate) fn variables_read(text: &str, place: &Place) -> Result<Names> {
+pub(crate) fn variables_read(text: &str, place: &SourceLocation) -> Result<TemplateReferences> {
     expression_to_template(text).map_or_else(
-        || Ok(Names::default()),
+        || Ok(TemplateReferences::default()),
         |template| variables::variables_read(&template, place),
     )
 }
@@ -86,7 +86,7 @@ fn evaluate_string(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condit
         evaluate_expression(&template, node.place(), frame)
     })
     .map_err(|e| Box::new(as_condition_error(*e)))?;
-    let value = Template::new(&template, node.place()).identify(value, frame);
+    let value = Template::new(&template, node.place()).label_if_unknown(value, frame);
     if let Some(label) = value.first_unknown() {
         let truth = sole_expression(&template).and_then(|inner| {
             partial_condition::evaluate_three_valued(inner, &mut |part| {
@@ -104,9 +104,10 @@ fn evaluate_string(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condit
                 && reads_variables(text, node.place())
                 && frame.is_user_written(produced)
             {
-                true => {
-                    condition(&Node::new(node.place().clone(), Data::Str(produced.clone())), frame)
-                }
+                true => evaluate_condition(
+                    &Node::new(node.place().clone(), Data::Str(produced.clone())),
+                    frame,
+                ),
                 false => Err(Box::new(untrusted_error(produced, node))),
             }
         }
@@ -130,7 +131,7 @@ fn evaluate_part(part: &str, node: &Node, frame: &Arc<Frame>) -> Option<bool> {
 fn evaluate_blocks(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condition> {
     let value = compute_as_data(node.place(), frame, || evaluate(text, node.place(), frame))
         .map_err(|e| Box::new(as_condition_error(*e)))?;
-    let value = Template::new(text, node.place()).identify(value, frame);
+    let value = Template::new(text, node.place()).label_if_unknown(value, frame);
     if let Some(label) = value.first_unknown() {
         return Ok(Condition::Unknown(label.to_owned()));
     }
@@ -149,7 +150,7 @@ pub fn sole_expression(text: &str) -> Option<&str> {
 
 /// Returns true if a template reads any variable. A string built by a template without variables is
 /// not evaluated as an expression.
-pub fn reads_variables(text: &str, place: &Place) -> bool {
+pub fn reads_variables(text: &str, place: &SourceLocation) -> bool {
     variables_read(text, place).is_ok_and(|names| !names.read.is_empty())
 }
 

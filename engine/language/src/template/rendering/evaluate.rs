@@ -1,15 +1,15 @@
 //! Renders strings and values. A result that depends on an unknown value is unknown, and one that
 //! depends on a secret is secret.
 
-use super::{defined, files, memory, printed};
+use super::{allocator, defined, files, printed};
 use crate::diagnostic::{Diagnostic, Kind, Result};
-use crate::source::Place;
+use crate::source::SourceLocation;
 use crate::template::scope::omit::{self, OMIT, without_omitted};
 use crate::template::syntax::delimiters::Syntax;
 use crate::template::syntax::{is_template, template_name};
-use crate::template::values::convert::data;
-use crate::template::values::errors::{diagnose, from_diagnostic};
-use crate::template::values::frame::{Frame, Names};
+use crate::template::values::convert::to_data;
+use crate::template::values::errors::{from_diagnostic, to_diagnostic};
+use crate::template::values::frame::{Frame, ScopeDict};
 use crate::template::values::identify::Template;
 use crate::template::values::node_values::{decrypt_value, unrendered_value, with_secrecy};
 use crate::template::values::taint;
@@ -20,16 +20,20 @@ use std::sync::Arc;
 
 /// Renders a template nested in a string of another template, such as a lookup argument.
 pub(crate) fn render_nested(text: &str) -> std::result::Result<JinjaValue, Error> {
-    let Some(frame) = Frame::running() else { return Ok(JinjaValue::from(text)) };
-    evaluate(text, &Place::synthetic("an argument of a lookup"), &frame)
+    let Some(frame) = Frame::current() else { return Ok(JinjaValue::from(text)) };
+    evaluate(text, &SourceLocation::synthetic("an argument of a lookup"), &frame)
         .map_err(|diagnostic| from_diagnostic(*diagnostic))
 }
 
 /// Renders the string at `place`. A lone expression returns its value; anything else returns a
 /// string.
-pub(crate) fn evaluate(text: &str, place: &Place, frame: &Arc<Frame>) -> Result<JinjaValue> {
+pub(crate) fn evaluate(
+    text: &str,
+    place: &SourceLocation,
+    frame: &Arc<Frame>,
+) -> Result<JinjaValue> {
     let (syntax, body, _) =
-        Syntax::from_header(text).map_err(|e| Box::new(diagnose(&e, place, None, frame)))?;
+        Syntax::from_header(text).map_err(|e| Box::new(to_diagnostic(&e, place, None, frame)))?;
     let value = render_by_name(
         &syntax,
         &template_name::for_playbook(strip_trailing_newline(&syntax.normalize_newlines(body))),
@@ -43,7 +47,7 @@ pub(crate) fn evaluate(text: &str, place: &Place, frame: &Arc<Frame>) -> Result<
 /// Renders a bare expression, whose string literals use Jinja's escapes.
 pub(crate) fn evaluate_expression(
     text: &str,
-    place: &Place,
+    place: &SourceLocation,
     frame: &Arc<Frame>,
 ) -> Result<JinjaValue> {
     evaluate_with(&Syntax::default(), text, place, None, frame)
@@ -54,7 +58,7 @@ pub(crate) fn evaluate_expression(
 pub(crate) fn evaluate_with(
     syntax: &Syntax,
     text: &str,
-    place: &Place,
+    place: &SourceLocation,
     line_offset: Option<usize>,
     frame: &Arc<Frame>,
 ) -> Result<JinjaValue> {
@@ -97,62 +101,64 @@ pub(super) fn restore_trailing_newlines(
 pub(super) fn render_by_name(
     syntax: &Syntax,
     name: &str,
-    place: &Place,
+    place: &SourceLocation,
     line_offset: Option<usize>,
     frame: &Arc<Frame>,
 ) -> Result<JinjaValue> {
-    let names = JinjaValue::from_object(Names(frame.clone()));
+    let names = JinjaValue::from_object(ScopeDict(frame.clone()));
     let render = || {
         printed::render_to_value(|| {
             defined::without_unfinished_tests(|| frame.engine().render(syntax, name, names))
         })
     };
-    let folder = line_offset.and_then(|_| place.source.path().parent());
-    let result =
-        files::with_template_dir(folder, || memory::with_place(place, || frame.run(render)));
+    let directory = line_offset.and_then(|_| place.source.path().parent());
+    let result = files::with_template_dir(directory, || {
+        allocator::with_place(place, || frame.run_as_current(render))
+    });
     result.map_err(|e| match taint::is_unknown() {
         // Whatever the error was, report only that the value is unknown until apply.
         true => Box::new(Diagnostic::new(Kind::Unknown, "known only after apply")),
-        false => Box::new(diagnose(&e, place, line_offset, frame)),
+        false => Box::new(to_diagnostic(&e, place, line_offset, frame)),
     })
 }
 
 /// Runs `compute` and returns its result as data. It is unknown if something unknown was used, and
 /// secret if a secret was.
 pub(crate) fn compute_as_data(
-    place: &Place,
+    place: &SourceLocation,
     frame: &Arc<Frame>,
     compute: impl FnOnce() -> Result<JinjaValue>,
 ) -> Result<Value> {
-    let (result, used) = taint::run_isolated(|| {
-        compute()
-            .and_then(|value| data(&value).map_err(|e| Box::new(diagnose(&e, place, None, frame))))
+    let (result, dependencies) = taint::run_isolated(|| {
+        compute().and_then(|value| {
+            to_data(&value).map_err(|e| Box::new(to_diagnostic(&e, place, None, frame)))
+        })
     });
-    let result = used.redact(result, frame.engine().vault());
-    let value = match (used.unknown.is_empty(), result) {
-        (false, _) => Value::unknown(used.names()),
+    let result = dependencies.redact(result, frame.engine().vault());
+    let value = match (dependencies.unknown.is_empty(), result) {
+        (false, _) => Value::unknown(dependencies.unknown_names()),
         (true, result) => match result? {
             text @ Value::Str(_) => without_omitted(text),
             other => other,
         },
     };
-    Ok(if used.secret { value.into_secret() } else { value })
+    Ok(if dependencies.secret { value.into_secret() } else { value })
 }
 
 /// Renders every template in a node.
-pub(crate) fn node_value(node: &Node, frame: &Arc<Frame>) -> Result<Value> {
+pub(crate) fn render_node(node: &Node, frame: &Arc<Frame>) -> Result<Value> {
     match node.data() {
         Data::Str(text) if is_template(text) => {
             let value =
                 compute_as_data(node.place(), frame, || evaluate(text, node.place(), frame))
                     .map(without_omitted)?;
-            let value = Template::new(text, node.place()).identify(value, frame);
+            let value = Template::new(text, node.place()).label_if_unknown(value, frame);
             Ok(with_secrecy(value, node, frame))
         }
         Data::List(items) => {
             let mut out = Vec::with_capacity(items.len());
             for item in items {
-                let value = node_value(item, frame)?;
+                let value = render_node(item, frame)?;
                 if !is_omitted(&value) {
                     out.push(value);
                 }
@@ -163,9 +169,9 @@ pub(crate) fn node_value(node: &Node, frame: &Arc<Frame>) -> Result<Value> {
             let mut out =
                 protocol::value::Map::with_capacity_and_hasher(pairs.len(), Default::default());
             for (key, item) in pairs {
-                let value = node_value(item, frame)?;
+                let value = render_node(item, frame)?;
                 if !is_omitted(&value) {
-                    out.insert(node_value(key, frame)?, value);
+                    out.insert(render_node(key, frame)?, value);
                 }
             }
             Ok(Value::from(out))

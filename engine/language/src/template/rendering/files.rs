@@ -2,11 +2,11 @@
 
 use super::evaluate::{compute_as_data, evaluate_with, strip_trailing_newline};
 use crate::diagnostic::Result;
-use crate::source::{Place, Source};
+use crate::source::{Source, SourceLocation};
 use crate::template::syntax::delimiters::Syntax;
 use crate::template::syntax::template_name;
 use crate::template::values::convert::output_text;
-use crate::template::values::errors::diagnose;
+use crate::template::values::errors::to_diagnostic;
 use crate::template::values::frame::Frame;
 use crate::template::values::identify::Template;
 use crate::template::values::taint;
@@ -24,14 +24,14 @@ thread_local! {
     static TEMPLATE_DIRS: RefCell<Vec<PathBuf>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Runs `render` with `folder` as the current template's directory, which is also searched for
+/// Runs `render` with `directory` as the current template's directory, which is also searched for
 /// includes.
-pub(super) fn with_template_dir<T>(folder: Option<&Path>, render: impl FnOnce() -> T) -> T {
-    if let Some(folder) = folder {
-        TEMPLATE_DIRS.with_borrow_mut(|folders| folders.push(folder.to_owned()));
+pub(super) fn with_template_dir<T>(directory: Option<&Path>, render: impl FnOnce() -> T) -> T {
+    if let Some(directory) = directory {
+        TEMPLATE_DIRS.with_borrow_mut(|directories| directories.push(directory.to_owned()));
     }
     let result = render();
-    if folder.is_some() {
+    if directory.is_some() {
         TEMPLATE_DIRS.with_borrow_mut(Vec::pop);
     }
     result
@@ -39,21 +39,25 @@ pub(super) fn with_template_dir<T>(folder: Option<&Path>, render: impl FnOnce() 
 
 /// Finds the file that `include`, `import` or `extends` names, and returns its path and its text
 /// with the line endings of `syntax`.
-pub(crate) fn find(name: &str, parent: &str, syntax: &Syntax) -> Option<(PathBuf, String)> {
-    if crate::template::scope::guess::is_speculative() {
+pub(crate) fn find_included(
+    name: &str,
+    parent: &str,
+    syntax: &Syntax,
+) -> Option<(PathBuf, String)> {
+    if crate::template::scope::speculation::is_speculative() {
         return None;
     }
     // Ansible searches beside the task's own template, however deep the include is nested.
-    let outermost_dir = TEMPLATE_DIRS.with_borrow(|folders| folders.last().cloned());
+    let outermost_dir = TEMPLATE_DIRS.with_borrow(|directories| directories.last().cloned());
     let parent_dir =
         template_name::file_of(parent).and_then(|(path, _)| path.parent().map(Path::to_owned));
-    let frame = Frame::running();
-    let folders = frame.as_ref().map(|f| f.search_path("templates")).unwrap_or_default();
-    folders.into_iter().chain(outermost_dir).chain(parent_dir).find_map(|folder| {
-        let path = folder.join(name);
+    let frame = Frame::current();
+    let directories = frame.as_ref().map(|f| f.search_path("templates")).unwrap_or_default();
+    directories.into_iter().chain(outermost_dir).chain(parent_dir).find_map(|directory| {
+        let path = directory.join(name);
         let mut source = Source::read(&path).ok()?;
         if let Some(frame) = &frame {
-            source = frame.engine().vault().plain(source).ok()?;
+            source = frame.engine().vault().decrypt_source(source).ok()?;
         }
         if source.is_secret() {
             taint::mark_secret();
@@ -61,7 +65,9 @@ pub(crate) fn find(name: &str, parent: &str, syntax: &Syntax) -> Option<(PathBuf
         let (_, body, _) = Syntax::from_header(source.text()).ok()?;
         Some((
             path,
-            byte_text::escaped(strip_trailing_newline(&syntax.normalize_newlines(body)).to_owned()),
+            byte_text::escape_private_use(
+                strip_trailing_newline(&syntax.normalize_newlines(body)).to_owned(),
+            ),
         ))
     })
 }
@@ -78,8 +84,11 @@ pub(super) fn split_header<'t>(
     }
     let (syntax, body, lines) = syntax.with_header(text)?;
     let body = syntax.normalize_newlines(body);
-    let body =
-        if body.is_ascii() { body } else { Cow::Owned(byte_text::escaped(body.into_owned())) };
+    let body = if body.is_ascii() {
+        body
+    } else {
+        Cow::Owned(byte_text::escape_private_use(body.into_owned()))
+    };
     Ok((syntax, body, lines))
 }
 
@@ -87,19 +96,19 @@ pub(super) fn split_header<'t>(
 pub(crate) fn render_file(
     text: &str,
     options: &[(&str, String)],
-    place: &Place,
+    place: &SourceLocation,
     frame: &Arc<Frame>,
 ) -> Result<Value> {
     let (syntax, body, lines) =
-        split_header(text, options).map_err(|e| Box::new(diagnose(&e, place, None, frame)))?;
+        split_header(text, options).map_err(|e| Box::new(to_diagnostic(&e, place, None, frame)))?;
     let rendered = compute_as_data(place, frame, || {
         let value = evaluate_with(&syntax, &body, place, Some(lines), frame)?;
         match value.kind() {
             ValueKind::None => Ok(JinjaValue::from("")),
             _ => output_text(&value)
                 .map(JinjaValue::from)
-                .map_err(|e| Box::new(diagnose(&e, place, Some(lines), frame))),
+                .map_err(|e| Box::new(to_diagnostic(&e, place, Some(lines), frame))),
         }
     })?;
-    Ok(Template { text, options, place }.identify(rendered, frame))
+    Ok(Template { text, options, place }.label_if_unknown(rendered, frame))
 }

@@ -4,12 +4,14 @@
 use super::{evaluate, files};
 use crate::collections::{plugin_names, redirects};
 use crate::diagnostic::{Diagnostic, Kind as ErrorKind};
-use crate::plugins::{self, Kind, Plugin, Question};
-use crate::source::Place;
-use crate::template::scope::{cache, guess};
+use crate::plugins::{self, Kind, Plugin, PluginRequest};
+use crate::source::SourceLocation;
+use crate::template::scope::{cache, speculation};
 use crate::template::values::call_arguments::Call;
 use crate::template::values::convert::{to_jinja, to_plain_data};
-use crate::template::values::errors::{diagnose, from_diagnostic, plugin_error, template_error};
+use crate::template::values::errors::{
+    from_diagnostic, plugin_error, template_error, to_diagnostic,
+};
 use crate::template::values::frame::{self, Frame};
 use crate::template::values::taint;
 use indexmap::IndexMap;
@@ -25,7 +27,7 @@ const NATIVE_COLLECTIONS: [&str; 4] = ["amazon", "ansible", "community", "kubern
 
 /// Returns the names of the built-in filters, tests or lookups, according to the current frame.
 pub(crate) fn native_names(kind: Kind) -> &'static [&'static str] {
-    Frame::running().map_or(&[], |frame| frame.engine().native_names(kind))
+    Frame::current().map_or(&[], |frame| frame.engine().native_names(kind))
 }
 
 /// Resolves a name to a user's plugin. Returns `None` if it resolves to a built-in (one of
@@ -57,7 +59,7 @@ pub(crate) fn find_python_plugin(
     if found.is_some() || is_native {
         return Ok(found);
     }
-    match plugin_names::moved_name(kind.word(), name) {
+    match plugin_names::moved_name(kind.as_str(), name) {
         Some(moved_name) => plugins::find(kind, &moved_name, false),
         None => Ok(None),
     }
@@ -76,14 +78,14 @@ fn registered_name<'n>(kind: Kind, name: &'n str, native: &[&str]) -> Option<&'n
         plugin_names::is_partly_built_in(collection)
             && matches!(plugins::find(kind, name, false), Ok(None))
     };
-    (plugin_names::is_built_in(kind.word(), collection, short_name) || has_wrong_collection())
+    (plugin_names::is_built_in(kind.as_str(), collection, short_name) || has_wrong_collection())
         .then_some(short_name)
 }
 
 /// Returns the entry of `native` that a name refers to after redirects, even if a user's plugin
 /// overrides it.
 pub(crate) fn builtin_name<'n>(kind: Kind, name: &'n str, native: &[&str]) -> Option<Cow<'n, str>> {
-    match current_name(kind, name, native) {
+    match redirected_name(kind, name, native) {
         Cow::Borrowed(name) => registered_name(kind, name, native).map(Cow::Borrowed),
         Cow::Owned(name) => {
             registered_name(kind, &name, native).map(|name| Cow::Owned(name.to_owned()))
@@ -121,19 +123,19 @@ pub(crate) fn follow_redirects<'n>(
         return Ok(name.into());
     }
     let search_from: Vec<PathBuf> =
-        plugins::bases().into_iter().map(|base| base.join("site.yml")).collect();
-    match redirects::follow(&[kind.word()], name, &search_from) {
+        plugins::base_dirs().into_iter().map(|base| base.join("site.yml")).collect();
+    match redirects::follow(&[kind.as_str()], name, &search_from) {
         Ok(route) => Ok(route.name.into()),
         Err(reason) => Err(Box::new(Diagnostic::new(
             ErrorKind::Template,
-            format!("the {} {reason}", kind.word()),
+            format!("the {} {reason}", kind.as_str()),
         ))),
     }
 }
 
 /// Returns a plugin's name after redirects. If they are broken, returns the name unchanged; the
 /// error is reported when the plugin is called.
-fn current_name<'n>(kind: Kind, name: &'n str, native: &[&str]) -> Cow<'n, str> {
+fn redirected_name<'n>(kind: Kind, name: &'n str, native: &[&str]) -> Cow<'n, str> {
     follow_redirects(kind, name, native).unwrap_or_else(|_| name.into())
 }
 
@@ -145,9 +147,9 @@ pub(crate) fn is_user_plugin(kind: Kind, name: &str, native: &[&str]) -> bool {
 
 /// Calls a user's filter or test.
 pub(crate) fn call(kind: Kind, name: &str, call: &Call) -> Result<JinjaValue, Error> {
-    let current = follow_redirects(kind, name, native_names(kind))
+    let redirected = follow_redirects(kind, name, native_names(kind))
         .map_err(|diagnostic| from_diagnostic(*diagnostic))?;
-    let Some(plugin) = find_python_plugin(kind, &current, false)
+    let Some(plugin) = find_python_plugin(kind, &redirected, false)
         .map_err(|diagnostic| from_diagnostic(*diagnostic))?
     else {
         let unknown = if kind == Kind::Filter {
@@ -155,7 +157,7 @@ pub(crate) fn call(kind: Kind, name: &str, call: &Call) -> Result<JinjaValue, Er
         } else {
             JinjaErrorKind::UnknownTest
         };
-        return Err(Error::new(unknown, format!("{} {name} is unknown", kind.word())));
+        return Err(Error::new(unknown, format!("{} {name} is unknown", kind.as_str())));
     };
     if call.is_undefined() {
         return Err(call
@@ -178,47 +180,50 @@ pub(crate) fn run(
 ) -> Result<Value, Error> {
     // A plugin can read anything and return a different result each time.
     cache::mark_uncacheable();
-    if guess::is_speculative() {
+    if speculation::is_speculative() {
         return Err(template_error("its task has not started"));
     }
     if crate::confinement::is_active() {
-        return Err(taint::unknown(&format!("the {} `{name}`", plugin.kind.word())));
+        return Err(taint::unknown_error(&format!("the {} `{name}`", plugin.kind.as_str())));
     }
     let kwargs = call
         .named
         .iter()
         .map(|(name, value)| Ok((name.clone(), to_plain_data(value)?)))
         .collect::<Result<Vec<_>, Error>>()?;
-    taint::require_known(&format!("the {} `{name}`", plugin.kind.word()))?;
-    let frame = Frame::running();
+    taint::require_known(&format!("the {} `{name}`", plugin.kind.as_str()))?;
+    let frame = Frame::current();
     frame::require_task_started(frame.as_deref())?;
     let mut handler = |request| match &frame {
         Some(frame) => handle_plugin_request(request, frame).map_err(|e| {
-            diagnose(&e, &Place::synthetic("a plugin"), None, frame).ansible_message().to_owned()
+            to_diagnostic(&e, &SourceLocation::synthetic("a plugin"), None, frame)
+                .ansible_message()
+                .to_owned()
         }),
         None => Ok(None),
     };
     let result = plugin.call(args, &kwargs, &mut handler);
     // If the plugin requested an unknown value, its result is unknown, whatever it returned.
-    taint::require_known(&format!("the {} `{name}`", plugin.kind.word()))?;
-    result
-        .map_err(|diagnostic| plugin_error(plugin.kind.word(), name, from_diagnostic(*diagnostic)))
+    taint::require_known(&format!("the {} `{name}`", plugin.kind.as_str()))?;
+    result.map_err(|diagnostic| {
+        plugin_error(plugin.kind.as_str(), name, from_diagnostic(*diagnostic))
+    })
 }
 
 /// Handles a running plugin's request for a variable, names, search directories, a filter or test
 /// call, or rendering. Returns `None` if the variable does not exist.
 pub(crate) fn handle_plugin_request(
-    request: Question,
+    request: PluginRequest,
     frame: &Arc<Frame>,
 ) -> Result<Option<Value>, Error> {
     match request {
-        Question::Variable(path) => {
+        PluginRequest::Variable(path) => {
             variable_at(&path, frame)?.map(|found| to_plain_data(&found)).transpose()
         }
-        Question::Names(path) if path.is_empty() => {
+        PluginRequest::Names(path) if path.is_empty() => {
             Ok(Some(Value::list(frame.names().into_iter().map(Value::from))))
         }
-        Question::Names(path) => match variable_at(&path, frame)? {
+        PluginRequest::Names(path) => match variable_at(&path, frame)? {
             Some(found) => found
                 .try_iter()?
                 .map(|name| to_plain_data(&name))
@@ -226,21 +231,23 @@ pub(crate) fn handle_plugin_request(
                 .map(|names| Some(Value::list(names))),
             None => Ok(None),
         },
-        Question::Folders(kind) => {
+        PluginRequest::Folders(kind) => {
             let current_dir = std::env::current_dir().unwrap_or_default();
             Ok(Some(Value::list(
                 frame
                     .search_path(&kind)
                     .iter()
-                    .map(|folder| Value::str(current_dir.join(folder).to_string_lossy())),
+                    .map(|directory| Value::str(current_dir.join(directory).to_string_lossy())),
             )))
         }
-        Question::Call(kind, name, args, kwargs) => {
+        PluginRequest::Call(kind, name, args, kwargs) => {
             call_through_template(kind, &name, args, kwargs, frame).map(Some)
         }
-        Question::Render(text, names, options) => {
-            let (place, frame) =
-                (Place::synthetic("a plugin's text"), frame.with(names.into_iter().collect()));
+        PluginRequest::Render(text, variables, options) => {
+            let (place, frame) = (
+                SourceLocation::synthetic("a plugin's text"),
+                frame.with_variables(variables.into_iter().collect()),
+            );
             let options: Vec<(&str, String)> =
                 options.iter().map(|(name, value)| (name.as_str(), value.to_string())).collect();
             let rendered = match options.as_slice() {
@@ -252,7 +259,7 @@ pub(crate) fn handle_plugin_request(
             };
             rendered.map(Some)
         }
-        Question::Work(..) => {
+        PluginRequest::Work(..) => {
             Err(template_error("only action plugins can run operations on hosts"))
         }
     }
@@ -281,7 +288,10 @@ fn call_through_template(
 ) -> Result<Value, Error> {
     let is_name = |text: &str| text.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | '.'));
     if !is_name(name) || !kwargs.iter().all(|(name, _)| is_name(name)) {
-        return Err(template_error(format!("`{name}` is not a valid name for a {}", kind.word())));
+        return Err(template_error(format!(
+            "`{name}` is not a valid name for a {}",
+            kind.as_str()
+        )));
     }
     let positional = (1..args.len()).map(|i| format!("_arg{i}"));
     let keyword = kwargs.iter().map(|(name, _)| format!("{name}=_arg_{name}"));
@@ -289,11 +299,11 @@ fn call_through_template(
     let operator = if kind == Kind::Filter { "|" } else { "is" };
     let text = format!("{{{{ _arg0 {operator} {name}({argument_list}) }}}}");
     let values = args.into_iter().enumerate().map(|(i, value)| (format!("_arg{i}"), value));
-    let names: IndexMap<String, Value> = values
+    let variables: IndexMap<String, Value> = values
         .chain(kwargs.into_iter().map(|(name, value)| (format!("_arg_{name}"), value)))
         .collect();
-    let place = Place::synthetic("a plugin's call");
-    evaluate::evaluate(&text, &place, &frame.with(names))
+    let place = SourceLocation::synthetic("a plugin's call");
+    evaluate::evaluate(&text, &place, &frame.with_variables(variables))
         .map_err(|diagnostic| from_diagnostic(*diagnostic))
         .and_then(|value| to_plain_data(&value))
 }

@@ -34,7 +34,7 @@ impl PartialEq for FileKey {
     fn eq(&self, other: &FileKey) -> bool {
         self.1 == other.1
             && self.0.path() == other.0.path()
-            && (self.0.is(&other.0) || self.0.text() == other.0.text())
+            && (self.0.ptr_eq(&other.0) || self.0.text() == other.0.text())
     }
 }
 
@@ -51,7 +51,7 @@ impl Hash for NodeKey {
 
 impl PartialEq for NodeKey {
     fn eq(&self, other: &NodeKey) -> bool {
-        self.0.is(&other.0)
+        self.0.ptr_eq(&other.0)
     }
 }
 
@@ -77,7 +77,7 @@ fn is_reusable(result: &impl RenderResult) -> bool {
 }
 
 /// Cached render results, keyed by template.
-pub(crate) struct RenderCache<S, T>(RwLock<HashMap<S, Results<T>>>);
+pub(crate) struct RenderCache<S, T>(RwLock<HashMap<S, CacheEntry<T>>>);
 
 impl<S, T> Default for RenderCache<S, T> {
     fn default() -> RenderCache<S, T> {
@@ -85,7 +85,7 @@ impl<S, T> Default for RenderCache<S, T> {
     }
 }
 
-struct Results<T> {
+struct CacheEntry<T> {
     /// Each result with its dependencies, newest last.
     results: VecDeque<(Dependencies, T)>,
     misses: AtomicUsize,
@@ -176,7 +176,7 @@ fn is_same_scope(left: &Arc<dyn Scope>, right: &Arc<dyn Scope>) -> bool {
 impl<S: Hash + Eq, T: RenderResult> RenderCache<S, T> {
     /// Returns the template's cached result if every variable that it read is the same in `scope`.
     /// Otherwise calls `render` and caches the result if possible.
-    pub(crate) fn of(
+    pub(crate) fn get_or_render(
         &self,
         template: S,
         scope: &Arc<dyn Scope>,
@@ -222,9 +222,10 @@ impl<S: Hash + Eq, T: RenderResult> RenderCache<S, T> {
         if cache.len() >= MAX_TEMPLATES {
             cache.clear();
         }
-        let cached = cache
-            .entry(template)
-            .or_insert_with(|| Results { results: VecDeque::new(), misses: AtomicUsize::new(0) });
+        let cached = cache.entry(template).or_insert_with(|| CacheEntry {
+            results: VecDeque::new(),
+            misses: AtomicUsize::new(0),
+        });
         match cached.misses.load(Ordering::Relaxed) < MAX_CONSECUTIVE_MISSES {
             true => cached.results.extend(result),
             // Caching is now disabled for this template, so release the hosts' values.
@@ -236,7 +237,7 @@ impl<S: Hash + Eq, T: RenderResult> RenderCache<S, T> {
     }
 }
 
-impl<T: RenderResult> Results<T> {
+impl<T: RenderResult> CacheEntry<T> {
     /// Returns the cached result whose dependencies match `scope`, and counts the hit or miss.
     fn find_matching(&self, scope: &Arc<dyn Scope>) -> Option<T> {
         // Look up each variable only once, however many results it is compared with.
@@ -290,7 +291,7 @@ fn is_same_binding(left: &Binding, right: &Binding) -> bool {
     match (left, right) {
         (Binding::Value(left), Binding::Value(right)) => left.is_identical(right),
         // The variables that the source reads are recorded separately.
-        (Binding::Source(left), Binding::Source(right)) => left.is(right),
+        (Binding::Source(left), Binding::Source(right)) => left.ptr_eq(right),
         // `hostvars` is the same for all hosts, and its version is checked separately.
         (Binding::Scopes(_), Binding::Scopes(_)) => true,
         _ => false,

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 
 /// The variables of one template.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Names {
+pub struct TemplateReferences {
     /// Each variable that is read, with its 1-based line and column.
     pub read: Vec<(String, u32, u32)>,
     /// Variables that may be undefined: `x is defined`, `x | default(…)`.
@@ -26,7 +26,7 @@ pub struct Names {
 
 #[derive(Default)]
 struct VariableCollector {
-    names: Names,
+    names: TemplateReferences,
     bound: BTreeSet<String>,
     /// The number of enclosing conditionals.
     branch_depth: usize,
@@ -47,8 +47,11 @@ impl VariableCollector {
 ///
 /// # Errors
 /// The template has a syntax error.
-pub(crate) fn names(source: &str, syntax: &SyntaxConfig) -> Result<Names, Error> {
-    let source = rewrite::parsable(source, syntax)?;
+pub(crate) fn collect_references(
+    source: &str,
+    syntax: &SyntaxConfig,
+) -> Result<TemplateReferences, Error> {
+    let source = rewrite::make_parsable(source, syntax)?;
     let template = parse(&source, "template", syntax.clone())?;
     let mut collector = VariableCollector::default();
     collector.stmt(&template);
@@ -154,7 +157,7 @@ mod tests {
     use super::*;
 
     fn read(source: &str) -> (Vec<String>, Vec<String>) {
-        let names = names(source, &SyntaxConfig::default()).unwrap();
+        let names = collect_references(source, &SyntaxConfig::default()).unwrap();
         (
             names.read.into_iter().map(|(name, ..)| name).collect(),
             names.optional.into_iter().collect(),
@@ -179,13 +182,13 @@ mod tests {
     #[test]
     fn reports_conditional_uses() {
         let text = "{% if a %}{{ b ~ c }}{% elif d %}{{ e }}{% endif %}{{ f if g else h }}{{ c }}";
-        let names = names(text, &SyntaxConfig::default()).unwrap();
+        let names = collect_references(text, &SyntaxConfig::default()).unwrap();
         assert_eq!(names.conditional.into_iter().collect::<Vec<_>>(), ["b", "d", "e", "f", "h"]);
     }
 
     #[test]
     fn reports_called_functions() {
-        let names = names(
+        let names = collect_references(
             "{{ a | x.y.z(b | upper) }}\n{% if c is odd %}{% endif %}",
             &SyntaxConfig::default(),
         )
@@ -193,7 +196,7 @@ mod tests {
         let called: Vec<_> = names
             .called
             .iter()
-            .map(|(kind, name, line, _)| format!("{} {name} {line}", kind.word()))
+            .map(|(kind, name, line, _)| format!("{} {name} {line}", kind.as_str()))
             .collect();
         assert_eq!(called, ["filter x.y.z 1", "filter upper 1", "test odd 2"]);
     }
@@ -201,7 +204,7 @@ mod tests {
     #[test]
     fn positions_are_one_based() {
         assert_eq!(
-            names("a\n {{ b }}", &SyntaxConfig::default()).unwrap().read,
+            collect_references("a\n {{ b }}", &SyntaxConfig::default()).unwrap().read,
             [("b".to_owned(), 2, 5)]
         );
     }

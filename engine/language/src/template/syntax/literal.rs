@@ -11,19 +11,19 @@ pub(crate) fn with_literal_backslashes(template: &str) -> String {
         rest.find("{{").into_iter().chain(rest.find("{%")).chain(rest.find("{#")).min()
     {
         out.push_str(&rest[..at]);
-        let (inside, end) = (&rest[at..], &rest[at..at + 2]);
-        let length = match end {
-            _ if raw && end != "{%" => 2,
+        let (inside, opening) = (&rest[at..], &rest[at..at + 2]);
+        let length = match opening {
+            _ if raw && opening != "{%" => 2,
             "{#" => inside.find("#}").map_or(inside.len(), |i| i + 2),
             "{%" => tag_length(inside, "%}"),
             _ => tag_length(inside, "}}"),
         };
         let piece = &inside[..length];
-        match end {
+        match opening {
             "{{" if !raw => escape_backslashes(piece, &mut out),
             _ => out.push_str(piece),
         }
-        if end == "{%" {
+        if opening == "{%" {
             match piece[2..].trim_start_matches(['-', '+']).split_whitespace().next() {
                 Some("raw") => raw = true,
                 Some("endraw") => raw = false,

@@ -3,10 +3,10 @@
 
 mod captures;
 mod chains;
-mod gaps;
 mod loops;
 mod names;
 mod operators;
+mod partial;
 
 pub(crate) use names::*;
 
@@ -51,7 +51,7 @@ struct Block {
 struct Rewriter<'s> {
     source: &'s str,
     /// The template's local variables. Set only for partial rendering.
-    locals: Option<gaps::LocalNames>,
+    locals: Option<partial::LocalNames>,
     /// Resolves filter and test names.
     plugins: &'s dyn PluginResolver,
     tokens: Vec<(Token<'s>, usize, usize)>,
@@ -72,13 +72,13 @@ struct Rewriter<'s> {
 
 /// How a template's output expressions are rendered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Printing {
+pub(crate) enum OutputMode {
     /// As text.
     Text,
     /// As text, except that a lone expression keeps its value.
     Value,
     /// As text, with placeholders for unknown values.
-    Gaps,
+    Partial,
 }
 
 /// Rewrites a template's source so that MiniJinja evaluates it as Jinja would. `with_context` is
@@ -89,7 +89,7 @@ pub(crate) enum Printing {
 pub(crate) fn rewrite(
     source: &str,
     syntax: &SyntaxConfig,
-    printing: Printing,
+    output_mode: OutputMode,
     with_context: bool,
     plugins: &dyn PluginResolver,
 ) -> Result<String, Error> {
@@ -102,7 +102,7 @@ pub(crate) fn rewrite(
             ),
         ));
     }
-    let source = &*parsable(source, syntax)?;
+    let source = &*make_parsable(source, syntax)?;
     let parsed = parse(source, "template", syntax.clone())?;
     let mut rewriter = Rewriter {
         source,
@@ -117,9 +117,9 @@ pub(crate) fn rewrite(
         lookup_name: None,
         chained: BTreeSet::new(),
     };
-    match printing {
-        Printing::Value if is_single_expression(&parsed) => rewriter.wrap_single_expression(),
-        Printing::Gaps => rewriter.rewrite_partial(&parsed),
+    match output_mode {
+        OutputMode::Value if is_single_expression(&parsed) => rewriter.wrap_single_expression(),
+        OutputMode::Partial => rewriter.rewrite_partial(&parsed),
         _ => {}
     }
     rewriter.stmt(&parsed);
@@ -137,7 +137,10 @@ pub(crate) fn rewrite(
 ///
 /// # Errors
 /// The template has a syntax error.
-pub(crate) fn parsable<'s>(source: &'s str, syntax: &SyntaxConfig) -> Result<Cow<'s, str>, Error> {
+pub(crate) fn make_parsable<'s>(
+    source: &'s str,
+    syntax: &SyntaxConfig,
+) -> Result<Cow<'s, str>, Error> {
     let source = tags::normalise_tags(source);
     let Err(error) = parse(&source, "template", syntax.clone()) else { return Ok(source) };
     let without_plus = operators::without_unary_plus(&source, syntax);
@@ -311,14 +314,15 @@ impl Rewriter<'_> {
 
     /// Returns true if the tag around the file name `name` has `modifier` (`with` or `without`)
     /// followed by `context`.
-    fn has_context(&self, name: &Expr<'_>, word: &str) -> bool {
+    fn has_context_modifier(&self, name: &Expr<'_>, modifier: &str) -> bool {
         let after = self.tokens.iter().skip_while(|(_, start, _)| *start < end(name));
         let rest: Vec<_> = after
             .map(|(token, ..)| token)
             .take_while(|token| !matches!(token, Token::BlockEnd))
             .collect();
-        rest.windows(2)
-            .any(|pair| matches!(pair, [Token::Ident(a), Token::Ident("context")] if *a == word))
+        rest.windows(2).any(
+            |pair| matches!(pair, [Token::Ident(a), Token::Ident("context")] if *a == modifier),
+        )
     }
 
     /// Wraps the file name of an import or include in `MARK_IMPORTED`, unless it gets this
@@ -367,7 +371,7 @@ impl Rewriter<'_> {
 
     /// Rewrites a filter call: dispatches a user's plugin, shortens a qualified name, and prepares
     /// the input of `default` and `unvault`.
-    fn filter(&mut self, f: &ast::Filter<'_>, at: usize) {
+    fn rewrite_filter(&mut self, f: &ast::Filter<'_>, at: usize) {
         if self.plugins.is_user_plugin(Kind::Filter, f.name) {
             return self.dispatch_user_plugin(f.name, at, &f.args);
         }
@@ -375,7 +379,7 @@ impl Rewriter<'_> {
         self.accept_empty_output(f, at);
         let Some(x) = &f.expr else { return };
         if matches!(f.name, "default" | "d" | "ansible.builtin.default") {
-            self.chain(x);
+            self.wrap_chain(x);
         }
         if unqualified_name(f.name) == "unvault" {
             self.keep_encrypted(x);
@@ -384,7 +388,7 @@ impl Rewriter<'_> {
 
     /// Rewrites a test call: dispatches a user's plugin, shortens a qualified name, and prepares
     /// the input of `defined`, `undefined` and `vault_encrypted`.
-    fn test(&mut self, t: &ast::Test<'_>, at: usize) {
+    fn rewrite_test(&mut self, t: &ast::Test<'_>, at: usize) {
         if self.plugins.is_user_plugin(Kind::Test, t.name) {
             return self.dispatch_user_plugin(t.name, at, &t.args);
         }
@@ -401,7 +405,7 @@ impl Rewriter<'_> {
                 format!("{END_DEFINED_TEST}({BEGIN_DEFINED_TEST}(), "),
             );
             self.insert(to, 0, -(from as i64) + 1, ")");
-            self.chain(&t.expr);
+            self.wrap_chain(&t.expr);
         }
     }
 
@@ -421,10 +425,10 @@ impl Rewriter<'_> {
     }
 
     /// Rewrites a loop and its body.
-    fn for_loop(&mut self, f: &ast::ForLoop<'_>) {
+    fn rewrite_for_loop(&mut self, f: &ast::ForLoop<'_>) {
         let variable = self.filtered_loop_variable(f);
         match &variable {
-            Some(variable) => self.filtered_loop(f, variable),
+            Some(variable) => self.rewrite_filtered_loop(f, variable),
             None => self.wrap(ITEMS, start(&f.iter), end(&f.iter)),
         }
         self.expr(&f.iter);
@@ -458,7 +462,7 @@ impl Visit for Rewriter<'_> {
     fn stmt(&mut self, stmt: &Stmt<'_>) {
         self.rewrite_partial_stmt(stmt, self.source);
         match stmt {
-            Stmt::ForLoop(f) => return self.for_loop(f),
+            Stmt::ForLoop(f) => return self.rewrite_for_loop(f),
             Stmt::Macro(m) => self.wrap_macro(m),
             Stmt::SetBlock(s) => {
                 self.capture_block(s.span().start_offset as usize, s.filter.as_ref())
@@ -466,10 +470,16 @@ impl Visit for Rewriter<'_> {
             Stmt::FilterBlock(f) => {
                 self.capture_block(f.span().start_offset as usize, Some(&f.filter))
             }
-            Stmt::Import(i) => self.mark_import(&i.expr, self.has_context(&i.expr, "with")),
-            Stmt::FromImport(i) => self.mark_import(&i.expr, self.has_context(&i.expr, "with")),
-            Stmt::Include(i) => self.mark_import(&i.name, !self.has_context(&i.name, "without")),
-            Stmt::Set(s) => self.chain(&s.expr),
+            Stmt::Import(i) => {
+                self.mark_import(&i.expr, self.has_context_modifier(&i.expr, "with"))
+            }
+            Stmt::FromImport(i) => {
+                self.mark_import(&i.expr, self.has_context_modifier(&i.expr, "with"))
+            }
+            Stmt::Include(i) => {
+                self.mark_import(&i.name, !self.has_context_modifier(&i.name, "without"))
+            }
+            Stmt::Set(s) => self.wrap_chain(&s.expr),
             _ => {}
         }
         walk_stmt(self, stmt);
@@ -477,18 +487,18 @@ impl Visit for Rewriter<'_> {
 
     fn expr(&mut self, e: &Expr<'_>) {
         self.rewrite_partial_expr(e);
-        self.chain_parts(e);
+        self.wrap_nested_chains(e);
         match e {
             Expr::List(_) | Expr::Map(_) => self.wrap(MAKE_MUTABLE, start(e), end(e)),
-            Expr::Slice(_) => self.slice(e),
-            Expr::GetAttr(_) => self.filtered_loop_attribute(e),
-            Expr::BinOp(b) => self.binary_operator(b, start(e), end(e)),
-            Expr::Compare(c) => self.comparison_chain(c, start(e), end(e)),
+            Expr::Slice(_) => self.rewrite_slice(e),
+            Expr::GetAttr(_) => self.rewrite_loop_attribute(e),
+            Expr::BinOp(b) => self.rewrite_binary_operator(b, start(e), end(e)),
+            Expr::Compare(c) => self.rewrite_comparison_chain(c, start(e), end(e)),
             Expr::UnaryOp(u)
                 if matches!(u.op, ast::UnaryOpKind::Neg)
                     && !matches!(&u.expr, Expr::Const(c) if c.value.is_number()) =>
             {
-                self.negation(e);
+                self.rewrite_negation(e);
             }
             // The `else` precedes the parentheses that close around the whole expression.
             Expr::IfExpr(i) if i.false_expr.is_none() => {
@@ -499,8 +509,8 @@ impl Visit for Rewriter<'_> {
                     format!(" else {MISSING_ELSE}"),
                 );
             }
-            Expr::Filter(f) => self.filter(f, f.span().start_offset as usize),
-            Expr::Test(t) => self.test(t, t.span().start_offset as usize),
+            Expr::Filter(f) => self.rewrite_filter(f, f.span().start_offset as usize),
+            Expr::Test(t) => self.rewrite_test(t, t.span().start_offset as usize),
             Expr::Const(c)
                 if self.in_lookup
                     && self.lookup_name != Some(start(e))

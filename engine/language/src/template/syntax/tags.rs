@@ -35,9 +35,9 @@ pub(crate) fn normalise_tags(template: &str) -> Cow<'_, str> {
                 out.push_str(if bare.is_some() { "+%}" } else { "" });
             }
             found => {
-                let text = raw || piece.starts_with("{#");
+                let is_plain_text = raw || piece.starts_with("{#");
                 raw = raw && found != Some("endraw");
-                if text {
+                if is_plain_text {
                     out.push_str(piece);
                 } else {
                     push_normalised_tag(piece, &mut out);

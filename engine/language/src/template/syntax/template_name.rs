@@ -34,7 +34,7 @@ pub(crate) fn for_file(path: &Path, text: &str) -> String {
 }
 
 /// Marks a template's name for partial rendering, with placeholders for unknown values.
-pub(crate) fn with_gaps(name: &str) -> String {
+pub(crate) fn for_partial_render(name: &str) -> String {
     format!("{PARTIAL_RENDER_PREFIX}{name}")
 }
 
@@ -49,7 +49,7 @@ pub(crate) fn strip_no_context_prefix(name: &str) -> Option<&str> {
 }
 
 /// Returns true if the name is marked for partial rendering by `for_partial_render`.
-pub(crate) fn has_gaps(name: &str) -> bool {
+pub(crate) fn is_partial_render(name: &str) -> bool {
     strip_no_context_prefix(name).unwrap_or(name).starts_with(PARTIAL_RENDER_PREFIX)
 }
 

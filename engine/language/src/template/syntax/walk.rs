@@ -16,26 +16,26 @@ pub(crate) trait Visit {
 /// Visits the children of a statement.
 pub(crate) fn walk_stmt(visit: &mut impl Visit, stmt: &Stmt<'_>) {
     match stmt {
-        Stmt::Template(t) => stmts(visit, &t.children),
+        Stmt::Template(t) => walk_stmts(visit, &t.children),
         Stmt::EmitExpr(e) => visit.expr(&e.expr),
         Stmt::ForLoop(f) => {
             visit.target(&f.target);
             visit.expr(&f.iter);
             f.filter_expr.iter().for_each(|filter| visit.expr(filter));
-            stmts(visit, &f.body);
-            stmts(visit, &f.else_body);
+            walk_stmts(visit, &f.body);
+            walk_stmts(visit, &f.else_body);
         }
         Stmt::IfCond(c) => {
             visit.expr(&c.expr);
-            stmts(visit, &c.true_body);
-            stmts(visit, &c.false_body);
+            walk_stmts(visit, &c.true_body);
+            walk_stmts(visit, &c.false_body);
         }
         Stmt::WithBlock(w) => {
             for (target, value) in &w.assignments {
                 visit.target(target);
                 visit.expr(value);
             }
-            stmts(visit, &w.body);
+            walk_stmts(visit, &w.body);
         }
         Stmt::Set(s) => {
             visit.target(&s.target);
@@ -44,17 +44,17 @@ pub(crate) fn walk_stmt(visit: &mut impl Visit, stmt: &Stmt<'_>) {
         Stmt::SetBlock(s) => {
             visit.target(&s.target);
             s.filter.iter().for_each(|filter| visit.expr(filter));
-            stmts(visit, &s.body);
+            walk_stmts(visit, &s.body);
         }
         Stmt::AutoEscape(a) => {
             visit.expr(&a.enabled);
-            stmts(visit, &a.body);
+            walk_stmts(visit, &a.body);
         }
         Stmt::FilterBlock(f) => {
             visit.expr(&f.filter);
-            stmts(visit, &f.body);
+            walk_stmts(visit, &f.body);
         }
-        Stmt::Block(b) => stmts(visit, &b.body),
+        Stmt::Block(b) => walk_stmts(visit, &b.body),
         Stmt::Import(i) => {
             visit.expr(&i.expr);
             visit.target(&i.name);
@@ -68,15 +68,15 @@ pub(crate) fn walk_stmt(visit: &mut impl Visit, stmt: &Stmt<'_>) {
         Stmt::Macro(m) => {
             m.args.iter().for_each(|arg| visit.target(arg));
             m.defaults.iter().for_each(|default| visit.expr(default));
-            stmts(visit, &m.body);
+            walk_stmts(visit, &m.body);
         }
         Stmt::CallBlock(c) => {
-            call(visit, &c.call);
+            walk_call(visit, &c.call);
             c.macro_decl.args.iter().for_each(|arg| visit.target(arg));
             c.macro_decl.defaults.iter().for_each(|default| visit.expr(default));
-            stmts(visit, &c.macro_decl.body);
+            walk_stmts(visit, &c.macro_decl.body);
         }
-        Stmt::Do(d) => call(visit, &d.call),
+        Stmt::Do(d) => walk_call(visit, &d.call),
         Stmt::EmitRaw(_) | Stmt::Continue(_) | Stmt::Break(_) => {}
     }
 }
@@ -105,34 +105,34 @@ pub(crate) fn walk_expr(visit: &mut impl Visit, expr: &Expr<'_>) {
         }
         Expr::Filter(f) => {
             f.expr.iter().for_each(|x| visit.expr(x));
-            args(visit, &f.args);
+            walk_args(visit, &f.args);
         }
         Expr::Test(t) => {
             visit.expr(&t.expr);
-            args(visit, &t.args);
+            walk_args(visit, &t.args);
         }
         Expr::GetAttr(g) => visit.expr(&g.expr),
         Expr::GetItem(g) => {
             visit.expr(&g.expr);
             visit.expr(&g.subscript_expr);
         }
-        Expr::Call(c) => call(visit, c),
+        Expr::Call(c) => walk_call(visit, c),
         Expr::List(l) => l.items.iter().for_each(|x| visit.expr(x)),
         Expr::Tuple(t) => t.items.iter().for_each(|x| visit.expr(x)),
         Expr::Map(m) => m.keys.iter().chain(&m.values).for_each(|x| visit.expr(x)),
     }
 }
 
-fn stmts(visit: &mut impl Visit, all: &[Stmt<'_>]) {
+fn walk_stmts(visit: &mut impl Visit, all: &[Stmt<'_>]) {
     all.iter().for_each(|stmt| visit.stmt(stmt));
 }
 
-fn call(visit: &mut impl Visit, call: &Call<'_>) {
+fn walk_call(visit: &mut impl Visit, call: &Call<'_>) {
     visit.expr(&call.expr);
-    args(visit, &call.args);
+    walk_args(visit, &call.args);
 }
 
-fn args(visit: &mut impl Visit, all: &[CallArg<'_>]) {
+fn walk_args(visit: &mut impl Visit, all: &[CallArg<'_>]) {
     for arg in all {
         let (CallArg::Pos(e)
         | CallArg::Kwarg(_, e)

@@ -97,7 +97,7 @@ impl Call {
 
     /// Returns MiniJinja's argument list for calling a filter or test on `value` with these
     /// arguments, omitting the first `skip` positional ones.
-    pub(crate) fn apply_to(&self, value: JinjaValue, skip: usize) -> Vec<JinjaValue> {
+    pub(crate) fn to_jinja_args(&self, value: JinjaValue, skip: usize) -> Vec<JinjaValue> {
         let mut args = vec![value];
         args.extend(self.positional.iter().skip(skip).cloned());
         if !self.named.is_empty() {
@@ -124,11 +124,11 @@ impl Call {
 
     /// Returns an argument, by position or name.
     pub(crate) fn arg(&self, position: usize, name: &str) -> Option<&JinjaValue> {
-        self.positional.get(position).or_else(|| self.by_name(name))
+        self.positional.get(position).or_else(|| self.keyword_arg(name))
     }
 
     /// Returns a keyword argument.
-    pub(crate) fn by_name(&self, name: &str) -> Option<&JinjaValue> {
+    pub(crate) fn keyword_arg(&self, name: &str) -> Option<&JinjaValue> {
         self.named.iter().find(|(n, _)| n == name).map(|(_, v)| v)
     }
 
@@ -158,7 +158,7 @@ impl Call {
     pub(crate) fn int(&self, position: usize, name: &str) -> Result<Option<i64>, Error> {
         Ok(match self.data(position, name)? {
             None | Some(Value::Null) => None,
-            Some(v) => Some(int(&v).ok_or_else(|| {
+            Some(v) => Some(to_int(&v).ok_or_else(|| {
                 template_error(format!("the argument `{name}` is not a number: {v}"))
             })?),
         })
@@ -193,7 +193,7 @@ pub(crate) fn is_missing_else(value: &JinjaValue) -> bool {
 }
 
 /// Converts a number, boolean or string to an integer.
-pub(crate) fn int(value: &Value) -> Option<i64> {
+pub(crate) fn to_int(value: &Value) -> Option<i64> {
     match value {
         Value::Int(i) => Some(*i),
         Value::Bool(b) => Some((*b).into()),
@@ -204,7 +204,7 @@ pub(crate) fn int(value: &Value) -> Option<i64> {
 }
 
 /// Converts a number, boolean or numeric string to `f64`; `None` for anything else.
-pub(crate) fn float(value: &Value) -> Option<f64> {
+pub(crate) fn to_float(value: &Value) -> Option<f64> {
     match value {
         Value::Int(i) => Some(*i as f64),
         Value::Bool(b) => Some(f64::from(u8::from(*b))),

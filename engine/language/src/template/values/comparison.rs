@@ -3,7 +3,7 @@
 use super::call_arguments::{is_missing_else, is_undefined};
 use super::convert::{python_type, to_plain_data};
 use super::errors::template_error;
-use super::undefined::Gap;
+use super::undefined::Placeholder;
 use super::{integers, sequences};
 use minijinja::value::ValueKind;
 use minijinja::{Error, Value as JinjaValue};
@@ -67,7 +67,7 @@ pub(crate) fn order(left: &JinjaValue, right: &JinjaValue) -> Result<Option<Orde
     if integers::is_number(left) && integers::is_number(right) {
         return Ok(order_numbers(left, right));
     }
-    if [left, right].iter().any(|value| value.downcast_object_ref::<Gap>().is_some()) {
+    if [left, right].iter().any(|value| value.downcast_object_ref::<Placeholder>().is_some()) {
         return Ok(None);
     }
     let is_object =

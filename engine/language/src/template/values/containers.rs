@@ -3,7 +3,7 @@
 use super::call_arguments::Call;
 use super::convert::{python_type, text_of};
 use super::errors::{
-    NameSource, Owner, record_missing_entry, record_missing_variable, template_error,
+    NameSource, SearchedContainer, record_missing_entry, record_missing_variable, template_error,
 };
 use super::lazy_value::LazyValue;
 use super::{comparison, limits, sequences};
@@ -44,7 +44,7 @@ impl List {
         List(Mutex::new(slots))
     }
     /// Returns the items without rendering them.
-    pub(crate) fn slots(&self) -> Vec<LazyValue> {
+    pub(crate) fn lazy_items(&self) -> Vec<LazyValue> {
         lock(&self.0).clone()
     }
     /// Returns the items, each rendered; unknown values and secrets among them taint the running
@@ -60,8 +60,8 @@ impl List {
             return Some(slot.value());
         }
         let resolved = slot.resolve(None);
-        if let Some(place) = lock(&self.0).get_mut(index) {
-            *place = resolved.clone();
+        if let Some(stored) = lock(&self.0).get_mut(index) {
+            *stored = resolved.clone();
         }
         Some(resolved.value())
     }
@@ -90,7 +90,7 @@ impl List {
     }
     /// Converts a Python index, which counts from the end if negative, to a position; `None` if it
     /// is out of range.
-    fn index(&self, index: i64) -> Option<usize> {
+    fn resolve_index(&self, index: i64) -> Option<usize> {
         let length = lock(&self.0).len() as i64;
         usize::try_from(if index < 0 { index + length } else { index })
             .ok()
@@ -103,7 +103,7 @@ impl Object for List {
         ObjectRepr::Seq
     }
     fn get_value(self: &Arc<Self>, key: &JinjaValue) -> Option<JinjaValue> {
-        self.item(self.index(key.as_i64()?)?)
+        self.item(self.resolve_index(key.as_i64()?)?)
     }
     fn enumerate(self: &Arc<Self>) -> Enumerator {
         Enumerator::Values(self.items())
@@ -152,7 +152,7 @@ impl Object for List {
             "pop" => {
                 let (i,): (Option<i64>,) = from_args(args)?;
                 let i = self
-                    .index(i.unwrap_or(-1))
+                    .resolve_index(i.unwrap_or(-1))
                     .ok_or_else(|| template_error("pop index out of range"))?;
                 let popped = self.item(i).unwrap_or_default();
                 self.edit(|l| l.remove(i));
@@ -181,7 +181,7 @@ impl Object for List {
                 self.edit(|l| *l = items.into_iter().map(LazyValue::Ready).collect());
                 none
             }
-            "copy" => JinjaValue::from_object(List::new(self.slots())),
+            "copy" => JinjaValue::from_object(List::new(self.lazy_items())),
             "__len__" => JinjaValue::from(lock(&self.0).len()),
             _ => return Err(Error::from(ErrorKind::UnknownMethod)),
         })
@@ -194,7 +194,7 @@ impl Dict {
         Dict { entries: Mutex::new(entries), name: name.map(Arc::from) }
     }
     /// Returns the entries without rendering them.
-    pub(crate) fn slots(&self) -> Vec<(JinjaValue, LazyValue)> {
+    pub(crate) fn lazy_entries(&self) -> Vec<(JinjaValue, LazyValue)> {
         lock(&self.entries).iter().map(|(k, v)| (k.clone(), v.clone())).collect()
     }
     /// Returns the entries, each rendered; unknown values and secrets among them taint the running
@@ -239,8 +239,8 @@ impl Dict {
         }
         let name = self.name.as_ref().map(|n| format!("{n}.{key}"));
         let resolved = slot.resolve(name.as_deref());
-        if let Some(place) = lock(&self.entries).get_mut(key) {
-            *place = resolved.clone();
+        if let Some(stored) = lock(&self.entries).get_mut(key) {
+            *stored = resolved.clone();
         }
         Some(resolved.value())
     }
@@ -279,13 +279,13 @@ pub(crate) fn pairs(value: &JinjaValue) -> Result<Vec<(JinjaValue, JinjaValue)>,
     if let Some(dict) = value.downcast_object_ref::<Dict>() {
         return Ok(dict.items());
     }
-    let map = value.kind() == ValueKind::Map;
+    let is_map = value.kind() == ValueKind::Map;
     value
         .try_iter()?
         .checked()
         .map(|x| {
             let x = x?;
-            match map {
+            match is_map {
                 true => value.get_item(&x).map(|v| (x, v)),
                 false => match <[JinjaValue; 2]>::try_from(sequences::items(&x)?) {
                     Ok([key, value]) => Ok((key, value)),
@@ -306,7 +306,8 @@ impl Object for Dict {
         if found.is_none() || cause.is_some() {
             let entry_names =
                 NameSource::Names(self.keys().iter().map(ToString::to_string).collect());
-            let owner = Owner { name: self.name.clone(), entry_noun: "attribute", entry_names };
+            let owner =
+                SearchedContainer { name: self.name.clone(), entry_noun: "attribute", entry_names };
             record_missing_entry(&key.to_string(), owner, cause.map(|c| c.as_ref().clone()));
             return None;
         }
@@ -377,7 +378,7 @@ impl Object for Dict {
                 none
             }
             "copy" => JinjaValue::from_object(Dict {
-                entries: Mutex::new(self.slots().into_iter().collect()),
+                entries: Mutex::new(self.lazy_entries().into_iter().collect()),
                 name: self.name.clone(),
             }),
             "keys" => list(self.keys()),

@@ -53,12 +53,12 @@ pub(crate) fn python_type(value: &JinjaValue) -> &'static str {
     }
 }
 
-fn undefined() -> Error {
+fn undefined_error() -> Error {
     Error::from(ErrorKind::UndefinedError)
 }
 
 /// Converts a template's number to data.
-fn number(value: &JinjaValue) -> Result<Value, Error> {
+fn number_to_data(value: &JinjaValue) -> Result<Value, Error> {
     if let Some(small) = value.as_i64().filter(|_| value.is_integer()) {
         return Ok(Value::Int(small));
     }
@@ -68,18 +68,20 @@ fn number(value: &JinjaValue) -> Result<Value, Error> {
 
 /// Converts a template value to data. Unknown and secret entries of containers stay unknown and
 /// secret.
-pub(crate) fn data(value: &JinjaValue) -> Result<Value, Error> {
+pub(crate) fn to_data(value: &JinjaValue) -> Result<Value, Error> {
     Ok(match value.kind() {
-        ValueKind::Undefined => return Err(undefined()),
+        ValueKind::Undefined => return Err(undefined_error()),
         ValueKind::None => Value::Null,
         ValueKind::Bool => Value::Bool(value.is_true()),
-        ValueKind::Number => number(value)?,
-        ValueKind::Plain if integers::is_integer(value) => number(value)?,
+        ValueKind::Number => number_to_data(value)?,
+        ValueKind::Plain if integers::is_integer(value) => number_to_data(value)?,
         ValueKind::Plain if let Some(temporal) = datetime::as_temporal(value) => temporal.to_data(),
         ValueKind::String => Value::str(value.as_str().unwrap_or_default()),
-        ValueKind::Bytes => Value::str(byte_text::lossless(value.as_bytes().unwrap_or_default())),
+        ValueKind::Bytes => {
+            Value::str(byte_text::decode_lossless(value.as_bytes().unwrap_or_default()))
+        }
         ValueKind::Invalid => return Err(carried_error(value)),
-        _ => return container(value),
+        _ => return container_to_data_limited(value),
     })
 }
 
@@ -110,7 +112,7 @@ fn with_container_limit<T>(convert: impl FnOnce() -> Result<T, Error>) -> Result
 }
 
 /// Converts a container or other object to data, counting it against the limit of containers.
-fn container(value: &JinjaValue) -> Result<Value, Error> {
+fn container_to_data_limited(value: &JinjaValue) -> Result<Value, Error> {
     with_container_limit(|| container_to_data(value))
 }
 
@@ -119,7 +121,7 @@ fn container(value: &JinjaValue) -> Result<Value, Error> {
 fn container_to_data(value: &JinjaValue) -> Result<Value, Error> {
     if let Some(list) = value.downcast_object_ref::<List>() {
         return list
-            .slots()
+            .lazy_items()
             .iter()
             .map(LazyValue::data)
             .collect::<Result<Vec<_>, _>>()
@@ -127,8 +129,8 @@ fn container_to_data(value: &JinjaValue) -> Result<Value, Error> {
     }
     if let Some(dict) = value.downcast_object_ref::<Dict>() {
         let mut map = Map::default();
-        for (key, slot) in dict.slots() {
-            map.insert(data(&key)?, slot.data()?);
+        for (key, slot) in dict.lazy_entries() {
+            map.insert(to_data(&key)?, slot.data()?);
         }
         return Ok(Value::Map(Arc::new(map)));
     }
@@ -144,7 +146,7 @@ fn container_to_data(value: &JinjaValue) -> Result<Value, Error> {
             for key in value.try_iter()? {
                 let item = value.get_item(&key)?;
                 if !item.is_undefined() {
-                    map.insert(data(&key)?, data(&item)?);
+                    map.insert(to_data(&key)?, to_data(&item)?);
                 }
             }
             Ok(Value::Map(Arc::new(map)))
@@ -152,7 +154,7 @@ fn container_to_data(value: &JinjaValue) -> Result<Value, Error> {
         ValueKind::Seq | ValueKind::Iterable => value
             .try_iter()?
             .checked()
-            .map(|x| data(&x?))
+            .map(|x| to_data(&x?))
             .collect::<Result<Vec<_>, _>>()
             .map(Value::list),
         _ => Ok(Value::str(value.to_string())),
@@ -170,7 +172,7 @@ pub(crate) fn to_data_skipping_undefined(value: &JinjaValue) -> Result<Value, Er
     };
     if let Some(list) = value.downcast_object_ref::<List>() {
         return list
-            .slots()
+            .lazy_items()
             .into_iter()
             .filter_map(convert_if_defined)
             .collect::<Result<Vec<_>, _>>()
@@ -185,24 +187,24 @@ pub(crate) fn to_data_skipping_undefined(value: &JinjaValue) -> Result<Value, Er
     }
     if let Some(dict) = value.downcast_object_ref::<Dict>() {
         let pairs = dict
-            .slots()
+            .lazy_entries()
             .into_iter()
-            .filter_map(|(k, slot)| convert_if_defined(slot).map(|v| Ok((data(&k)?, v?))));
+            .filter_map(|(k, slot)| convert_if_defined(slot).map(|v| Ok((to_data(&k)?, v?))));
         return pairs.collect::<Result<Map, Error>>().map(Value::from);
     }
-    data(value)
+    to_data(value)
 }
 
 /// Converts a template value to plain data for a filter, with secrets revealed. Fails if it is
 /// undefined. An unknown part aborts the filter, and a secret part makes the result secret.
 pub(crate) fn to_plain_data(value: &JinjaValue) -> Result<Value, Error> {
-    let value = data(value)?;
+    let value = to_data(value)?;
     if let Some(label) = value.first_unknown() {
-        return Err(taint::unknown(label));
+        return Err(taint::unknown_error(label));
     }
     if value.has_secret() {
         taint::record_secret(&LazyValue::Data(value.clone()));
-        return Ok(value.revealed());
+        return Ok(value.reveal_deep());
     }
     Ok(value)
 }
@@ -212,10 +214,10 @@ pub(crate) fn output_text(value: &JinjaValue) -> Result<String, Error> {
     match value.kind() {
         _ if is_omitted(value) => Ok(String::new()),
         ValueKind::String => text_of(value),
-        ValueKind::Bytes => Ok(byte_text::lossless(value.as_bytes().unwrap_or_default())),
+        ValueKind::Bytes => Ok(byte_text::decode_lossless(value.as_bytes().unwrap_or_default())),
         _ => {
             let mut out = String::new();
-            write(value, false, &mut out)?;
+            write_repr(value, false, &mut out)?;
             Ok(out)
         }
     }
@@ -234,7 +236,7 @@ pub(crate) fn text_of(value: &JinjaValue) -> Result<String, Error> {
 /// Implements Python's `repr`.
 pub(crate) fn repr(value: &JinjaValue) -> Result<String, Error> {
     let mut out = String::new();
-    write(value, true, &mut out)?;
+    write_repr(value, true, &mut out)?;
     Ok(out)
 }
 
@@ -245,10 +247,10 @@ fn write_bytes(bytes: &[u8], out: &mut String) {
 }
 
 /// Writes a value as Python would. Tuples are written as lists unless `keep_tuples` is true.
-fn write(value: &JinjaValue, keep_tuples: bool, out: &mut String) -> Result<(), Error> {
+fn write_repr(value: &JinjaValue, keep_tuples: bool, out: &mut String) -> Result<(), Error> {
     limits::check_text_length(out.len())?;
     match value.kind() {
-        ValueKind::Undefined => return Err(undefined()),
+        ValueKind::Undefined => return Err(undefined_error()),
         ValueKind::Invalid => return Err(carried_error(value)),
         ValueKind::None => out.push_str("None"),
         ValueKind::Bool => out.push_str(if value.is_true() { "True" } else { "False" }),
@@ -295,7 +297,7 @@ fn write_items(
         if i > 0 {
             out.push_str(", ");
         }
-        write(&item?, keep_tuples, out)?;
+        write_repr(&item?, keep_tuples, out)?;
     }
     Ok(())
 }
@@ -308,9 +310,9 @@ fn write_map(value: &JinjaValue, keep_tuples: bool, out: &mut String) -> Result<
         if i > 0 {
             out.push_str(", ");
         }
-        write(&key, keep_tuples, out)?;
+        write_repr(&key, keep_tuples, out)?;
         out.push_str(": ");
-        write(&item, keep_tuples, out)?;
+        write_repr(&item, keep_tuples, out)?;
     }
     out.push('}');
     Ok(())
@@ -337,14 +339,14 @@ mod tests {
         for _ in 0..10 {
             value = JinjaValue::from(vec![value.clone(), value]);
         }
-        assert!(data(&value).is_ok() && output_text(&value).is_ok());
+        assert!(to_data(&value).is_ok() && output_text(&value).is_ok());
         assert_eq!(CONVERSION_STATE.get(), (0, 1023));
         // Pretend that this many containers of the same value were already converted.
         for (before, fits) in
             [(limits::MAX_CONTAINERS - 1023, true), (limits::MAX_CONTAINERS - 1022, false)]
         {
             for convert in [
-                |value: &JinjaValue| data(value).map(drop),
+                |value: &JinjaValue| to_data(value).map(drop),
                 |value: &JinjaValue| output_text(value).map(drop),
             ] {
                 CONVERSION_STATE.set((1, before));

@@ -6,7 +6,7 @@ use super::taint;
 use crate::collections::plugin_names;
 use crate::diagnostic::{Diagnostic, Kind};
 use crate::plugins::Kind as PluginKind;
-use crate::source::Place;
+use crate::source::SourceLocation;
 use crate::template::scope::{Scope, Scopes};
 use minijinja::{Error, ErrorKind};
 use std::cell::RefCell;
@@ -41,7 +41,7 @@ pub(crate) fn from_diagnostic(diagnostic: Diagnostic) -> Error {
 pub(crate) struct FailedLookup {
     key: String,
     /// The container that was searched, or `None` for a variable.
-    owner: Option<Owner>,
+    owner: Option<SearchedContainer>,
     /// Why an existing variable has no value: its own template is undefined.
     cause: Option<Diagnostic>,
 }
@@ -80,7 +80,7 @@ impl NameSource {
 
 /// The container in which a name was looked up.
 #[derive(Clone)]
-pub(crate) struct Owner {
+pub(crate) struct SearchedContainer {
     /// The container's name in messages.
     pub(crate) name: Option<Arc<str>>,
     /// The noun for its entries: attribute, variable or host.
@@ -90,7 +90,7 @@ pub(crate) struct Owner {
 }
 
 thread_local! {
-    static MISSES: RefCell<Vec<FailedLookup>> = const { RefCell::new(Vec::new()) };
+    static FAILED_LOOKUPS: RefCell<Vec<FailedLookup>> = const { RefCell::new(Vec::new()) };
 }
 
 impl fmt::Debug for FailedLookup {
@@ -100,13 +100,13 @@ impl fmt::Debug for FailedLookup {
 }
 
 /// Returns the most recent failed lookup of a variable or entry.
-pub(crate) fn latest_miss() -> Option<FailedLookup> {
-    MISSES.with_borrow(|m| m.last().cloned())
+pub(crate) fn last_failed_lookup() -> Option<FailedLookup> {
+    FAILED_LOOKUPS.with_borrow(|m| m.last().cloned())
 }
 
 /// Records a failed lookup as the most recent one; the last 64 are kept.
-pub(crate) fn record_miss(miss: FailedLookup) {
-    MISSES.with_borrow_mut(|m| {
+pub(crate) fn record_failed_lookup(miss: FailedLookup) {
+    FAILED_LOOKUPS.with_borrow_mut(|m| {
         if m.len() >= 64 {
             m.remove(0);
         }
@@ -116,29 +116,29 @@ pub(crate) fn record_miss(miss: FailedLookup) {
 
 /// Records a variable that does not exist, or whose own template is undefined.
 pub(crate) fn record_missing_variable(name: &str, cause: Option<Diagnostic>) {
-    record_miss(FailedLookup { key: name.to_owned(), owner: None, cause });
+    record_failed_lookup(FailedLookup { key: name.to_owned(), owner: None, cause });
 }
 
 /// Records a missing dictionary entry.
-pub(crate) fn record_missing_entry(key: &str, owner: Owner, cause: Option<Diagnostic>) {
-    record_miss(FailedLookup { key: key.to_owned(), owner: Some(owner), cause });
+pub(crate) fn record_missing_entry(key: &str, owner: SearchedContainer, cause: Option<Diagnostic>) {
+    record_failed_lookup(FailedLookup { key: key.to_owned(), owner: Some(owner), cause });
 }
 
 /// Returns the name of the variable or entry whose lookup failed last.
 pub(crate) fn last_missing_name() -> Option<String> {
-    MISSES.with_borrow(|m| m.last().map(|miss| miss.key.clone()))
+    FAILED_LOOKUPS.with_borrow(|m| m.last().map(|miss| miss.key.clone()))
 }
 
 /// Clears the failed lookups recorded by earlier templates.
-pub(crate) fn clear_misses() {
-    MISSES.take();
+pub(crate) fn clear_failed_lookups() {
+    FAILED_LOOKUPS.take();
 }
 
 /// Converts a MiniJinja error to a diagnostic, located within the template that starts at `place`.
 /// For a file, `line_offset` is the number of lines that precede the text.
-pub(crate) fn diagnose(
+pub(crate) fn to_diagnostic(
     error: &Error,
-    place: &Place,
+    place: &SourceLocation,
     line_offset: Option<usize>,
     frame: &Frame,
 ) -> Diagnostic {
@@ -181,7 +181,7 @@ fn last_quoted_name(error: &Diagnostic) -> Option<&str> {
 /// number of lines that precede the text.
 pub(crate) fn syntax_diagnostic(
     error: &Error,
-    place: &Place,
+    place: &SourceLocation,
     line_offset: Option<usize>,
 ) -> Diagnostic {
     let detail = error
@@ -218,7 +218,7 @@ pub(crate) fn plugin_error(kind: &str, name: &str, error: Error) -> Error {
             return error;
         }
         (None, e) if matches!(e.kind(), ErrorKind::UnknownFilter | ErrorKind::UnknownTest) => {
-            match Frame::running() {
+            match Frame::current() {
                 Some(frame) => unknown_plugin_diagnostic(e, frame.engine()),
                 None => Diagnostic::new(Kind::Template, error_summary(e)),
             }
@@ -249,7 +249,7 @@ fn unknown_plugin_diagnostic(error: &Error, engine: &dyn Engine) -> Diagnostic {
     } else {
         PluginKind::Test
     };
-    let kind_name = kind.word();
+    let kind_name = kind.as_str();
     let error = Diagnostic::new(Kind::Template, format!("there is no {kind_name} `{name}`"))
         .with_ansible_message(format!("No {kind_name} named '{name}'."));
     with_plugin_hint(error, kind, name, engine.native_names(kind))
@@ -268,8 +268,9 @@ pub(crate) fn with_plugin_hint(
     let shares_builtin_name = native.contains(&short_name);
     let candidates =
         native.iter().copied().filter(|candidate| !shares_builtin_name && !candidate.contains('.'));
-    let error = error.nearest(short_name, candidates);
-    let install_hint = plugin_names::install_hint(kind.word(), name, &crate::plugins::bases());
+    let error = error.suggest_similar(short_name, candidates);
+    let install_hint =
+        plugin_names::install_hint(kind.as_str(), name, &crate::plugins::base_dirs());
     install_hint.into_iter().fold(error, Diagnostic::hint)
 }
 
@@ -286,7 +287,7 @@ fn undefined_in_detail(error: &Error) -> Option<&str> {
 fn undefined_diagnostic(error: &Error, frame: &Frame) -> Diagnostic {
     let expression = undefined_in_detail(error).unwrap_or_default();
     let last = last_part(expression);
-    let miss = MISSES.with_borrow(|m| {
+    let miss = FAILED_LOOKUPS.with_borrow(|m| {
         let latest = m.iter().rev().find(|m| last.is_empty() || m.key == last)?;
         // MiniJinja looks the name up again while building its message, so prefer the miss that has
         // a cause.
@@ -322,9 +323,9 @@ fn undefined_diagnostic(error: &Error, frame: &Frame) -> Diagnostic {
             let candidates = names.iter().map(String::as_str).filter(|n| *n != miss.key);
             Diagnostic::new(Kind::Undefined, format!("`{}` is undefined", miss.key))
                 .with_ansible_message(format!("'{}' is undefined", miss.key))
-                .nearest(&miss.key, candidates)
+                .suggest_similar(&miss.key, candidates)
         }
-        Some(Owner { name, entry_noun, entry_names: candidates }) => {
+        Some(SearchedContainer { name, entry_noun, entry_names: candidates }) => {
             let names = candidates.names();
             let name = name.map(|o| o.to_string()).or_else(|| owner_part(expression));
             let owner = name.map_or_else(|| "the dictionary".into(), |name| format!("`{name}`"));
@@ -336,7 +337,7 @@ fn undefined_diagnostic(error: &Error, frame: &Frame) -> Diagnostic {
             };
             Diagnostic::new(Kind::Undefined, format!("{owner} has no {entry_noun} `{}`", miss.key))
                 .with_ansible_message(ansible_message)
-                .nearest(&miss.key, candidates)
+                .suggest_similar(&miss.key, candidates)
         }
     }
 }
@@ -353,7 +354,7 @@ fn type_of(expression: &str, frame: &Frame) -> Option<String> {
     let frame = frame.with_empty_cache()?;
     let template = format!("{{{{ ({expression}) | type_debug }}}}");
     let found = taint::run_isolated(|| {
-        frame.engine().evaluate(&template, &Place::synthetic("type"), &frame)
+        frame.engine().evaluate(&template, &SourceLocation::synthetic("type"), &frame)
     })
     .0
     .ok()?;

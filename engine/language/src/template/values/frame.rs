@@ -1,14 +1,14 @@
 //! Template variables, which are looked up, rendered and converted on first use.
 
 use super::errors::{
-    NameSource, Owner, from_diagnostic, record_missing_entry, record_missing_variable,
+    NameSource, SearchedContainer, from_diagnostic, record_missing_entry, record_missing_variable,
     template_error,
 };
 use super::lazy_value::LazyValue;
 use super::{taint, unreadable};
 use crate::diagnostic::{Diagnostic, Kind, Result};
 use crate::plugins::Kind as PluginKind;
-use crate::source::Place;
+use crate::source::SourceLocation;
 use crate::template::scope::{Binding, Scope, Scopes, cache};
 use crate::template::syntax::delimiters::Syntax;
 use crate::template::syntax::{FUNCTIONS, rewrite};
@@ -37,13 +37,18 @@ pub(crate) trait Engine: Send + Sync {
         &self,
         syntax: &Syntax,
         name: &str,
-        names: JinjaValue,
+        variables: JinjaValue,
     ) -> std::result::Result<String, Error>;
     /// Renders the string at `place` in the scope of `frame`.
     ///
     /// # Errors
     /// The same as `render`.
-    fn evaluate(&self, text: &str, place: &Place, frame: &Arc<Frame>) -> Result<JinjaValue>;
+    fn evaluate(
+        &self,
+        text: &str,
+        place: &SourceLocation,
+        frame: &Arc<Frame>,
+    ) -> Result<JinjaValue>;
     /// Returns the names of the built-in filters, tests or lookups.
     fn native_names(&self, kind: PluginKind) -> &'static [&'static str];
     /// Returns the vault that decrypts encrypted values.
@@ -94,12 +99,12 @@ impl Frame {
     }
 
     /// Records that a name is undefined in this scope, for a later error message.
-    fn record_miss(&self, name: &str) {
+    fn record_undefined(&self, name: &str) {
         match &self.label {
             _ if rewrite::is_internal_name(name) => {}
             Some(label) => record_missing_entry(
                 name,
-                Owner {
+                SearchedContainer {
                     name: Some(label.clone()),
                     entry_noun: "variable",
                     entry_names: NameSource::Scope(self.scope.clone()),
@@ -117,12 +122,12 @@ impl Frame {
     }
 
     /// Returns the frame of the template that this thread is rendering.
-    pub(crate) fn running() -> Option<Arc<Frame>> {
+    pub(crate) fn current() -> Option<Arc<Frame>> {
         RUNNING_FRAMES.with_borrow(|r| r.last().cloned())
     }
 
     /// Runs `f` with this frame as the one that `current` returns.
-    pub(crate) fn run<T>(self: &Arc<Self>, f: impl FnOnce() -> T) -> T {
+    pub(crate) fn run_as_current<T>(self: &Arc<Self>, f: impl FnOnce() -> T) -> T {
         RUNNING_FRAMES.with_borrow_mut(|r| r.push(self.clone()));
         let result = f();
         RUNNING_FRAMES.with_borrow_mut(Vec::pop);
@@ -175,11 +180,14 @@ impl Frame {
     }
 
     /// Returns a frame over the same scope with extra variables, which shadow the scope's own.
-    pub(crate) fn with(
+    pub(crate) fn with_variables(
         self: &Arc<Self>,
-        names: IndexMap<String, protocol::value::Value>,
+        variables: IndexMap<String, protocol::value::Value>,
     ) -> Arc<Frame> {
-        Frame::new(Arc::new(OverlayScope { base: self.scope.clone(), names }), self.engine.clone())
+        Frame::new(
+            Arc::new(ExtendedScope { base: self.scope.clone(), variables }),
+            self.engine.clone(),
+        )
     }
 
     /// Returns a variable's template value, or `None` if it is undefined. A variable that might be
@@ -203,14 +211,15 @@ impl Frame {
                             cache::mark_uncacheable();
                         }
                         // Even whether it is defined is unknown.
-                        return Some(taint::unknown_name(&format!("{name}, {reason}")));
+                        return Some(taint::possibly_undefined_value(&format!("{name}, {reason}")));
                     }
                     if is_variable
-                        && let Some(label) = unreadable::label(&self.scope, self.is_host(), name)
+                        && let Some(label) =
+                            unreadable::unknown_label(&self.scope, self.is_host(), name)
                     {
-                        return Some(taint::unknown_name(&label));
+                        return Some(taint::possibly_undefined_value(&label));
                     }
-                    self.record_miss(name);
+                    self.record_undefined(name);
                     return None;
                 };
                 self.bind(name, binding)
@@ -225,9 +234,9 @@ impl Frame {
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner)
                 .insert(name.to_owned(), resolved.clone());
-            return value_or_miss(&resolved, name);
+            return value_if_defined(&resolved, name);
         }
-        value_or_miss(&slot, name)
+        value_if_defined(&slot, name)
     }
 
     /// Wraps a value as secret if the scope marks the variable `name` as secret.
@@ -254,12 +263,12 @@ impl Frame {
         let slot = match binding {
             Binding::Value(v) => self.mark_if_secret(name, LazyValue::Data(v)),
             Binding::Source(node) => LazyValue::Source(node, self.clone()),
-            Binding::Scopes(scopes) => LazyValue::Ready(JinjaValue::from_object(Frames {
+            Binding::Scopes(scopes) => LazyValue::Ready(JinjaValue::from_object(HostVars {
                 scopes,
                 engine: self.engine.clone(),
                 frames: Mutex::default(),
             })),
-            Binding::Scope(scope) => LazyValue::Ready(JinjaValue::from_object(Names(
+            Binding::Scope(scope) => LazyValue::Ready(JinjaValue::from_object(ScopeDict(
                 Frame::labelled(name, scope, self.engine.clone()),
             ))),
         };
@@ -273,7 +282,7 @@ impl Frame {
 
 /// Returns a variable's value for a template; `None`, with the cause recorded, if its own template
 /// is undefined.
-fn value_or_miss(slot: &LazyValue, name: &str) -> Option<JinjaValue> {
+fn value_if_defined(slot: &LazyValue, name: &str) -> Option<JinjaValue> {
     if let LazyValue::Undefined(cause) = slot {
         record_missing_variable(name, Some(cause.as_ref().clone()));
         return None;
@@ -307,9 +316,9 @@ fn recursion_error(name: &str) -> Diagnostic {
 
 /// A scope's variables as a dictionary: `vars`, `hostvars[h]`, and every template's context.
 #[derive(Debug)]
-pub(crate) struct Names(pub(crate) Arc<Frame>);
+pub(crate) struct ScopeDict(pub(crate) Arc<Frame>);
 
-impl Object for Names {
+impl Object for ScopeDict {
     fn repr(self: &Arc<Self>) -> ObjectRepr {
         ObjectRepr::Map
     }
@@ -332,19 +341,19 @@ impl Object for Names {
 }
 
 /// A dictionary of named scopes: `hostvars`.
-struct Frames {
+struct HostVars {
     scopes: Arc<dyn Scopes>,
     engine: Arc<dyn Engine>,
     frames: Mutex<IndexMap<String, JinjaValue>>,
 }
 
-impl fmt::Debug for Frames {
+impl fmt::Debug for HostVars {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("scopes")
     }
 }
 
-impl Object for Frames {
+impl Object for HostVars {
     fn repr(self: &Arc<Self>) -> ObjectRepr {
         ObjectRepr::Map
     }
@@ -356,7 +365,7 @@ impl Object for Frames {
         let Some(scope) = self.scopes.scope(name) else {
             record_missing_entry(
                 name,
-                Owner {
+                SearchedContainer {
                     name: Some(Arc::from("hostvars")),
                     entry_noun: "host",
                     entry_names: NameSource::Scopes(self.scopes.clone()),
@@ -365,7 +374,7 @@ impl Object for Frames {
             );
             return None;
         };
-        let host_vars = JinjaValue::from_object(Names(Frame::labelled(
+        let host_vars = JinjaValue::from_object(ScopeDict(Frame::labelled(
             format!("hostvars['{name}']"),
             scope,
             self.engine.clone(),
@@ -383,24 +392,24 @@ impl Object for Frames {
 
 /// Returns Ansible's type name for `hostvars` and its entries.
 pub(crate) fn python_type(value: &JinjaValue) -> Option<&'static str> {
-    let hosts = value.downcast_object_ref::<Frames>().map(|_| "HostVars");
+    let hosts = value.downcast_object_ref::<HostVars>().map(|_| "HostVars");
     hosts.or_else(|| {
-        value.downcast_object_ref::<Names>().filter(|n| n.0.is_host()).map(|_| "HostVarsVars")
+        value.downcast_object_ref::<ScopeDict>().filter(|n| n.0.is_host()).map(|_| "HostVarsVars")
     })
 }
 
 /// Extra variables layered over a scope, such as the template lookup's `template_vars`.
-struct OverlayScope {
+struct ExtendedScope {
     base: Arc<dyn Scope>,
-    names: IndexMap<String, protocol::value::Value>,
+    variables: IndexMap<String, protocol::value::Value>,
 }
 
-impl Scope for OverlayScope {
+impl Scope for ExtendedScope {
     fn lookup(&self, name: &str) -> Option<Binding> {
-        self.names.get(name).cloned().map(Binding::Value).or_else(|| self.base.lookup(name))
+        self.variables.get(name).cloned().map(Binding::Value).or_else(|| self.base.lookup(name))
     }
     fn names(&self) -> Vec<String> {
-        self.names.keys().cloned().chain(self.base.names()).collect()
+        self.variables.keys().cloned().chain(self.base.names()).collect()
     }
     fn search_path(&self, kind: &str) -> Vec<std::path::PathBuf> {
         self.base.search_path(kind)
@@ -432,9 +441,9 @@ pub(crate) fn lazy_node(node: &Node, frame: &Arc<Frame>) -> LazyValue {
 
 /// Records that the current template uses `description`, which differs in every run. The result is
 /// not cached, and is unknown in a plan.
-pub(crate) fn use_volatile(description: &str) {
+pub(crate) fn record_volatile_use(description: &str) {
     cache::mark_uncacheable();
-    if Frame::running().is_some_and(|frame| frame.is_prediction()) {
+    if Frame::current().is_some_and(|frame| frame.is_prediction()) {
         taint::mark_unknown(description);
     }
 }

@@ -12,7 +12,7 @@ mod tokens;
 use super::frame::Frame;
 use super::{convert, taint};
 use crate::confinement::{self, Identity, IdentityBuilder};
-use crate::source::Place;
+use crate::source::SourceLocation;
 use minijinja::Value as JinjaValue;
 use minijinja::value::ValueKind;
 use protocol::value::Value;
@@ -42,17 +42,17 @@ pub(crate) struct Template<'a> {
     pub(crate) text: &'a str,
     /// The Jinja options of a template file.
     pub(crate) options: &'a [(&'a str, String)],
-    pub(crate) place: &'a Place,
+    pub(crate) place: &'a SourceLocation,
 }
 
 impl<'a> Template<'a> {
-    pub(crate) fn new(text: &'a str, place: &'a Place) -> Template<'a> {
+    pub(crate) fn new(text: &'a str, place: &'a SourceLocation) -> Template<'a> {
         Template { text, options: &[], place }
     }
 
     /// In `engine diff` (a confined process), labels an unknown result with a digest of its inputs,
     /// so that two revisions can be compared. Any other result is returned unchanged.
-    pub(crate) fn identify(&self, result: Value, frame: &Arc<Frame>) -> Value {
+    pub(crate) fn label_if_unknown(&self, result: Value, frame: &Arc<Frame>) -> Value {
         let Value::Unknown(label) = result.reveal() else { return result };
         let address = self.text.as_ptr().addr();
         if !confinement::is_active()
@@ -90,12 +90,18 @@ impl<'a> Template<'a> {
             let end = start + rest[start..].find("}}")? + 2;
             known_parts.last_mut()?.push_str(&rest[..start]);
             let expression = &rest[start..end];
-            let (value, used) = taint::run_isolated(|| evaluate(expression, self.place, frame));
-            if used.unknown.is_empty() {
+            let (value, dependencies) =
+                taint::run_isolated(|| evaluate(expression, self.place, frame));
+            if dependencies.unknown.is_empty() {
                 let value = value.filter(|value| value.first_unknown().is_none())?;
-                known_parts.last_mut()?.push_str(&value.revealed().to_string());
+                known_parts.last_mut()?.push_str(&value.reveal_deep().to_string());
             } else {
-                unknown_parts.push(identify_expression(expression, &used, self.place, frame));
+                unknown_parts.push(identify_expression(
+                    expression,
+                    &dependencies,
+                    self.place,
+                    frame,
+                ));
                 known_parts.push(String::new());
             }
             rest = &rest[end..];
@@ -107,8 +113,8 @@ impl<'a> Template<'a> {
             return unknown_parts.pop();
         }
         let mut builder = IdentityBuilder::default();
-        known_parts.iter().for_each(|text| builder.text(text));
-        unknown_parts.iter().for_each(|identity| builder.identity(identity));
+        known_parts.iter().for_each(|text| builder.add_text(text));
+        unknown_parts.iter().for_each(|identity| builder.add_identity(identity));
         Some(builder.finish())
     }
 
@@ -116,16 +122,16 @@ impl<'a> Template<'a> {
     /// names the unknown values that it used.
     fn identify_by_text(&self, label: &str, frame: &Arc<Frame>) -> Identity {
         let mut inputs = Inputs::new(frame);
-        inputs.builder.identity(&Identity::of_label(label));
+        inputs.builder.add_identity(&Identity::of_label(label));
         for (name, value) in self.options {
-            inputs.builder.text(&format!("{name}={value}"));
+            inputs.builder.add_text(&format!("{name}={value}"));
         }
         inputs.template_dir = self.place.source.path().parent().map(Path::to_owned);
         if self.has_default_syntax() {
             let terms = inputs.resolve(&tokenize(self.text), self.place);
             inputs.add_terms(&terms);
         } else {
-            inputs.builder.text(self.text);
+            inputs.builder.add_text(self.text);
             inputs.add_words(&files::words_in(self.text).map(str::to_owned).collect());
         }
         inputs.finish()
@@ -140,15 +146,15 @@ pub(crate) fn identify_paths(paths: &[PathBuf], frame: &Arc<Frame>) -> Identity 
     inputs.finish()
 }
 
-fn evaluate(text: &str, place: &Place, frame: &Arc<Frame>) -> Option<Value> {
-    convert::data(&frame.engine().evaluate(text, place, frame).ok()?).ok()
+fn evaluate(text: &str, place: &SourceLocation, frame: &Arc<Frame>) -> Option<Value> {
+    convert::to_data(&frame.engine().evaluate(text, place, frame).ok()?).ok()
 }
 
 /// Computes the digest of one `{{ }}` and its inputs. `used` lists the unknown values that it read.
 fn identify_expression(
     text: &str,
     used: &taint::Taint,
-    place: &Place,
+    place: &SourceLocation,
     frame: &Arc<Frame>,
 ) -> Identity {
     let mut inputs = Inputs::new(frame);
@@ -160,7 +166,7 @@ fn identify_expression(
     {
         return identity.clone();
     }
-    used.unknown.iter().for_each(|label| inputs.builder.identity(&Identity::of_label(label)));
+    used.unknown.iter().for_each(|label| inputs.builder.add_identity(&Identity::of_label(label)));
     inputs.add_terms(&terms);
     inputs.finish()
 }
@@ -200,7 +206,7 @@ impl<'a> Inputs<'a> {
     }
 
     /// Replaces the variables among the tokens with their values.
-    fn resolve<'t>(&mut self, tokens: &[Token<'t>], place: &Place) -> Vec<Term<'t>> {
+    fn resolve<'t>(&mut self, tokens: &[Token<'t>], place: &SourceLocation) -> Vec<Term<'t>> {
         let (mut terms, mut index) = (Vec::new(), 0);
         while let Some(&token) = tokens.get(index) {
             let is_member = index > 0 && matches!(tokens[index - 1], Token::Symbol("." | "|"));
@@ -230,8 +236,8 @@ impl<'a> Inputs<'a> {
     }
 
     /// Resolves a template inside a string, which lookups render.
-    fn resolve_nested<'t>(&mut self, text: &str, place: &Place) -> Term<'t> {
-        self.builder.text(text);
+    fn resolve_nested<'t>(&mut self, text: &str, place: &SourceLocation) -> Term<'t> {
+        self.builder.add_text(text);
         match taint::run_isolated(|| evaluate(text, place, self.frame)) {
             (Some(Value::Str(text)), used) if used.unknown.is_empty() => {
                 Term::String(text.to_string())
@@ -253,7 +259,7 @@ impl<'a> Inputs<'a> {
     ) -> Option<(Term<'t>, usize)> {
         let frame = self.frame;
         let mut builder = IdentityBuilder::default();
-        let (found, used) = taint::run_isolated(|| {
+        let (found, dependencies) = taint::run_isolated(|| {
             let (mut value, mut length, mut depth) = (frame.lookup(name)?, 0, 0);
             while value.kind() == ValueKind::Map
                 && let Some((key, tokens)) = subscript(&after[length..], frame)
@@ -274,14 +280,14 @@ impl<'a> Inputs<'a> {
         });
         let (value, length) = found?;
         let mut unknown: Vec<Identity> =
-            used.unknown.iter().map(|label| Identity::of_label(label)).collect();
+            dependencies.unknown.iter().map(|label| Identity::of_label(label)).collect();
         let term = match value.as_str() {
             Some(text) if unknown.is_empty() => Term::String(text.to_owned()),
             _ if unknown.len() == 1 && value.kind() == ValueKind::Invalid => {
                 Term::Variable(unknown.pop()?)
             }
             _ => {
-                unknown.iter().for_each(|identity| builder.identity(identity));
+                unknown.iter().for_each(|identity| builder.add_identity(identity));
                 Term::Variable(builder.finish())
             }
         };
@@ -298,9 +304,9 @@ impl<'a> Inputs<'a> {
                     | Token::Word(text)
                     | Token::Symbol(text)
                     | Token::Quoted(text),
-                ) => self.builder.text(text),
-                Term::String(text) => self.builder.value(&Value::list([Value::str(text)])),
-                Term::Variable(identity) => self.builder.identity(identity),
+                ) => self.builder.add_text(text),
+                Term::String(text) => self.builder.add_value(&Value::list([Value::str(text)])),
+                Term::Variable(identity) => self.builder.add_identity(identity),
             }
             let Term::Token(Token::Word(word)) = term else { continue };
             match &terms[index + 1..] {
@@ -365,7 +371,7 @@ impl<'a> Inputs<'a> {
     fn add_path(&mut self, path: &Path) {
         if path.exists() && self.added_paths.insert(path.to_owned()) {
             let summary = files::summary(path);
-            self.builder.text(&summary.digest);
+            self.builder.add_text(&summary.digest);
             self.add_words(&summary.words);
         }
     }
@@ -390,14 +396,14 @@ impl<'a> Inputs<'a> {
     /// Adds a variable's name and value to the digest, if it is defined.
     fn add_variable(&mut self, name: &str) {
         match self.resolve_variable(name, &[]) {
-            Some((Term::String(text), _)) => self.builder.text(&format!("{name}={text}")),
+            Some((Term::String(text), _)) => self.builder.add_text(&format!("{name}={text}")),
             // The label names the facts that were read. The other unknown facts are not causes.
             Some((Term::Variable(identity), _)) if name == "ansible_facts" => {
-                self.builder.text(&format!("{name}={}", identity.digest()));
+                self.builder.add_text(&format!("{name}={}", identity.digest()));
             }
             Some((Term::Variable(identity), _)) => {
-                self.builder.text(name);
-                self.builder.identity(&identity);
+                self.builder.add_text(name);
+                self.builder.add_identity(&identity);
             }
             Some((Term::Token(_), _)) | None => {}
         }
@@ -418,7 +424,7 @@ impl<'a> Inputs<'a> {
         if self.reads_any_host {
             let (frame, builder) = (self.frame, &mut self.builder);
             let (_, used) = taint::run_isolated(|| add_hosts(builder, &keys, frame));
-            used.unknown.iter().for_each(|label| builder.identity(&Identity::of_label(label)));
+            used.unknown.iter().for_each(|label| builder.add_identity(&Identity::of_label(label)));
         }
         self.builder.finish()
     }
@@ -438,7 +444,7 @@ fn add_hosts(
         }
         for name in names {
             if let Some(value) = variables.get_attr(name).ok().filter(|v| !v.is_undefined()) {
-                builder.text(&format!("{host}.{name}"));
+                builder.add_text(&format!("{host}.{name}"));
                 add_value(builder, &value, 0);
             }
         }
@@ -449,11 +455,11 @@ fn add_hosts(
 /// Adds a value to the digest. If one entry of a container cannot be evaluated, the others still
 /// count.
 fn add_value(builder: &mut IdentityBuilder, value: &JinjaValue, depth: usize) {
-    if let Ok(data) = convert::data(value) {
-        builder.value(&data);
+    if let Ok(data) = convert::to_data(value) {
+        builder.add_value(&data);
         return;
     }
-    builder.text("invalid");
+    builder.add_text("invalid");
     let is_map = value.kind() == ValueKind::Map;
     if depth == MAX_DEPTH || !is_map && value.kind() != ValueKind::Seq {
         return;

@@ -101,7 +101,9 @@ pub(crate) fn from_data(value: &Value) -> Option<BigInt> {
 pub(crate) fn to_data(integer: BigInt) -> Result<Value, Error> {
     match integer.to_i64() {
         Some(small) => Ok(Value::Int(small)),
-        None => Value::integer(&within_limit(integer)?.to_string()).ok_or_else(too_large_error),
+        None => {
+            Value::parse_integer(&within_limit(integer)?.to_string()).ok_or_else(too_large_error)
+        }
     }
 }
 

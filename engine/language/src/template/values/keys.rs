@@ -1,7 +1,7 @@
 //! Key membership for dictionaries and scopes, whose values are rendered lazily.
 
 use super::containers::Dict;
-use super::frame::Names;
+use super::frame::ScopeDict;
 use minijinja::Value as JinjaValue;
 use minijinja::value::Object;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use std::sync::Arc;
 #[derive(Debug)]
 pub(crate) enum Keys {
     Dict(Arc<Dict>),
-    Scope(Arc<Names>),
+    Scope(Arc<ScopeDict>),
 }
 
 impl Keys {

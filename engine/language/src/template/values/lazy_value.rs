@@ -73,7 +73,7 @@ impl LazyValue {
             LazyValue::Data(Value::Secret(v)) => {
                 let secret =
                     LazyValue::Secret(Box::new(LazyValue::Data(v.reveal().clone()).resolve(name)));
-                v.sealed().map_or_else(
+                v.ciphertext().map_or_else(
                     || secret.clone(),
                     |text| LazyValue::Encrypted(text.clone(), Box::new(secret.clone())),
                 )
@@ -109,9 +109,11 @@ impl LazyValue {
     pub(crate) fn data(&self) -> Result<Value, Error> {
         match self {
             LazyValue::Data(v) => Ok(v.clone()),
-            LazyValue::Ready(v) => convert::data(v),
+            LazyValue::Ready(v) => convert::to_data(v),
             LazyValue::Secret(inner) => Ok(inner.data()?.into_secret()),
-            LazyValue::Encrypted(text, inner) => Ok(inner.data()?.into_sealed(text.clone())),
+            LazyValue::Encrypted(text, inner) => {
+                Ok(inner.data()?.into_secret_with_ciphertext(text.clone()))
+            }
             LazyValue::Source(..) => self.resolve(None).data(),
             LazyValue::Undefined(cause) | LazyValue::Failed(cause) => {
                 Err(from_diagnostic(cause.as_ref().clone()))
@@ -189,15 +191,16 @@ fn lazy_entries(
 /// Renders a variable's template, and stores in the result whether it is unknown, secret, undefined
 /// or failed.
 fn render_variable(text: &str, node: &Node, frame: &Arc<Frame>) -> LazyValue {
-    let (result, used) = taint::run_isolated(|| frame.engine().evaluate(text, node.place(), frame));
-    let result = used.redact(result, frame.engine().vault());
-    if !used.unknown.is_empty() {
-        let unknown = Value::unknown(used.names());
-        let unknown = Template::new(text, node.place()).identify(unknown, frame);
-        return LazyValue::Data(if used.secret { unknown.into_secret() } else { unknown });
+    let (result, dependencies) =
+        taint::run_isolated(|| frame.engine().evaluate(text, node.place(), frame));
+    let result = dependencies.redact(result, frame.engine().vault());
+    if !dependencies.unknown.is_empty() {
+        let unknown = Value::unknown(dependencies.unknown_names());
+        let unknown = Template::new(text, node.place()).label_if_unknown(unknown, frame);
+        return LazyValue::Data(if dependencies.secret { unknown.into_secret() } else { unknown });
     }
     match result {
-        Ok(v) if used.secret => LazyValue::Secret(Box::new(LazyValue::Ready(v))),
+        Ok(v) if dependencies.secret => LazyValue::Secret(Box::new(LazyValue::Ready(v))),
         Ok(v) => LazyValue::Ready(v),
         Err(d) if d.kind == Kind::Undefined => LazyValue::Undefined(Arc::from(d)),
         Err(d) => LazyValue::Failed(Arc::from(d)),

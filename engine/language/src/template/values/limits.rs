@@ -127,10 +127,10 @@ impl io::Write for &mut BoundedOutput {
 /// The template fails, or exceeds the output or step limit.
 pub(crate) fn render_bounded(
     template: &Template<'_, '_>,
-    names: JinjaValue,
+    variables: JinjaValue,
 ) -> Result<String, Error> {
     let mut output = BoundedOutput::default();
-    let result = template.render_captured_to(names, &mut output).map(|_| ());
+    let result = template.render_captured_to(variables, &mut output).map(|_| ());
     match result {
         Err(_) if output.is_full => Err(check_text_length(usize::MAX)
             .err()

@@ -1,6 +1,6 @@
 //! Maps a MiniJinja error to its location in the user's source.
 
-use crate::source::{Place, Source};
+use crate::source::{Source, SourceLocation};
 use crate::template::syntax::{rewrite, template_name};
 use minijinja::Error;
 use std::ops::Range;
@@ -9,14 +9,15 @@ use std::ops::Range;
 /// is the number of lines that precede the text. If `word` is given, that word is highlighted.
 pub(crate) fn locate(
     error: &Error,
-    place: &Place,
+    place: &SourceLocation,
     line_offset: Option<usize>,
     word: Option<&str>,
-) -> Place {
+) -> SourceLocation {
     if let Some((path, text)) = error.name().and_then(template_name::file_of) {
         let line = u32::try_from(error.line().unwrap_or(1)).unwrap_or(1);
-        let start = Place { source: Source::new(path, text), line: 1, column: 1, length: 0 };
-        return locate_word(error, &start, 0, word).unwrap_or(Place { line, ..start });
+        let start =
+            SourceLocation { source: Source::new(path, text), line: 1, column: 1, length: 0 };
+        return locate_word(error, &start, 0, word).unwrap_or(SourceLocation { line, ..start });
     }
     if place.line == 0 {
         return place.clone();
@@ -29,10 +30,10 @@ pub(crate) fn locate(
 /// occurrence as in the rewritten template, which has the same words in the same order.
 fn locate_word(
     error: &Error,
-    start: &Place,
+    start: &SourceLocation,
     line_offset: usize,
     word: Option<&str>,
-) -> Option<Place> {
+) -> Option<SourceLocation> {
     let text = error.template_source()?;
     let range = error.range()?;
     let word = match word {
@@ -60,7 +61,12 @@ fn locate_word(
             if remaining == 0 {
                 let column = u32::try_from(line[..found.start].chars().count()).ok()? + 1;
                 let length = u32::try_from(word.chars().count()).ok()?;
-                return Some(Place { source: start.source.clone(), line: number, column, length });
+                return Some(SourceLocation {
+                    source: start.source.clone(),
+                    line: number,
+                    column,
+                    length,
+                });
             }
             remaining -= 1;
         }
@@ -100,7 +106,11 @@ fn word_ranges<'t>(text: &'t str, word: &'t str) -> impl Iterator<Item = Range<u
 }
 
 /// Locates an error by line only, if no word can be highlighted.
-fn locate_line(error: &Error, place: &Place, line_offset: Option<usize>) -> Place {
+fn locate_line(
+    error: &Error,
+    place: &SourceLocation,
+    line_offset: Option<usize>,
+) -> SourceLocation {
     let Some(line) = error.line() else { return place.clone() };
     if line + line_offset.unwrap_or(0) <= 1 {
         return place.clone();
@@ -118,7 +128,7 @@ fn locate_line(error: &Error, place: &Place, line_offset: Option<usize>) -> Plac
     match place.source.line(number) {
         Some(text) => {
             let column = text.chars().take_while(|c| c.is_whitespace()).count() as u32 + 1;
-            Place { source: place.source.clone(), line: number, column, length: 0 }
+            SourceLocation { source: place.source.clone(), line: number, column, length: 0 }
         }
         None => place.clone(),
     }

@@ -22,7 +22,7 @@ pub(crate) fn unrendered_value(node: &Node) -> Value {
             let (exact, text) = (datetime::parse_exact_scalar(s), || Value::Str(s.clone()));
             datetime::as_temporal(&exact)
                 .map(Temporal::to_data)
-                .or_else(|| Value::integer(&exact.to_string()))
+                .or_else(|| Value::parse_integer(&exact.to_string()))
                 .unwrap_or_else(text)
         }
         Data::Unsafe(inner) => unrendered_value(inner),
@@ -40,7 +40,7 @@ pub(crate) fn with_secrecy(value: Value, node: &Node, frame: &Frame) -> Value {
         return value;
     }
     if let Value::Str(text) = &value {
-        frame.engine().vault().remember(text.clone());
+        frame.engine().vault().record_secret(text.clone());
     }
     value.into_secret()
 }
@@ -48,8 +48,8 @@ pub(crate) fn with_secrecy(value: Value, node: &Node, frame: &Frame) -> Value {
 /// Decrypts a `!vault` string to a secret value. It is data: templates in it are not rendered. In
 /// `engine diff` (a confined process), a string that cannot be decrypted is unknown.
 pub(crate) fn decrypt_value(text: &str, node: &Node, frame: &Frame) -> Result<Value> {
-    match frame.engine().vault().text(text, node.place()) {
-        Ok(plain) => Ok(Value::Str(plain).into_sealed(text.into())),
+    match frame.engine().vault().decrypt_string(text, node.place()) {
+        Ok(plain) => Ok(Value::Str(plain).into_secret_with_ciphertext(text.into())),
         Err(_) if confinement::is_active() => {
             let ciphertext: String = text.split_whitespace().collect();
             let identity = Identity::of_input(&describe_secret(node), ciphertext.as_bytes());

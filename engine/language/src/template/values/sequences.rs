@@ -120,7 +120,7 @@ pub(crate) fn slice(value: &JinjaValue, bounds: &[JinjaValue]) -> Result<JinjaVa
     }
     if let Some(list) = value.downcast_object_ref::<List>() {
         return Ok(JinjaValue::from_object(List::new(slice_items(
-            &list.slots(),
+            &list.lazy_items(),
             start,
             stop,
             step,

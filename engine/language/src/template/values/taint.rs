@@ -34,7 +34,7 @@ pub(crate) enum TaintKind {
 }
 
 /// The name recorded as unknown for a string that contains placeholders.
-pub(crate) const PARTIAL_STRING_NAME: &str = "a part of a text";
+pub(crate) const PARTIAL_STRING_LABEL: &str = "a part of a text";
 
 /// Maximum number of secrets recorded in a taint.
 const MAX_RECORDED_SECRETS: usize = 1000;
@@ -44,7 +44,7 @@ thread_local! {
     /// The number of `is defined` tests in progress.
     static DEFINED_TESTS: Cell<usize> = const { Cell::new(0) };
     /// Whether the current expression may produce a placeholder for an unknown value.
-    static ALLOWS_GAPS: Cell<bool> = const { Cell::new(false) };
+    static ALLOWS_PLACEHOLDERS: Cell<bool> = const { Cell::new(false) };
     /// Whether vaulted values stay encrypted.
     static KEEPS_ENCRYPTED: Cell<bool> = const { Cell::new(false) };
 }
@@ -56,20 +56,20 @@ impl Taint {
         self.used_secrets
             .iter()
             .filter_map(LazyValue::known_data)
-            .for_each(|value| vault.remember_used(&value));
+            .for_each(|value| vault.record_used_secret(&value));
         let redact_error = |error: Box<Diagnostic>| {
             let values: Vec<_> = self
                 .used_secrets
                 .iter()
                 .filter_map(|slot| Some(slot.data().ok()?.into_secret()))
                 .collect();
-            Box::new(Redaction::of(&values, vault).diagnostic(*error))
+            Box::new(Redaction::of(&values, vault).redact_diagnostic(*error))
         };
         if self.secret { result.map_err(redact_error) } else { result }
     }
 
     /// Returns the names of the unknown values that were used, comma-separated.
-    pub(crate) fn names(&self) -> String {
+    pub(crate) fn unknown_names(&self) -> String {
         self.unknown.iter().map(String::as_str).collect::<Vec<_>>().join(", ")
     }
 }
@@ -91,7 +91,7 @@ pub(crate) fn record_secret(slot: &LazyValue) {
 
 /// Marks the running computation as depending on `description`, which is unknown until apply, and
 /// returns the error that stops it.
-pub(crate) fn unknown(description: &str) -> Error {
+pub(crate) fn unknown_error(description: &str) -> Error {
     TAINT.with_borrow_mut(|t| {
         t.unknown.insert(description.to_owned());
     });
@@ -101,9 +101,11 @@ pub(crate) fn unknown(description: &str) -> Error {
 /// Marks the running computation as unknown, and returns a stand-in: an error value, a
 /// `Placeholder` in partial rendering, or an `UnknownValue` inside `is defined`.
 pub(crate) fn unknown_value(description: &str) -> JinjaValue {
-    let error = unknown(description);
+    let error = unknown_error(description);
     match DEFINED_TESTS.get() {
-        0 if ALLOWS_GAPS.get() => JinjaValue::from_object(undefined::Gap { secret: false }),
+        0 if ALLOWS_PLACEHOLDERS.get() => {
+            JinjaValue::from_object(undefined::Placeholder { secret: false })
+        }
         0 => JinjaValue::from(error),
         _ => JinjaValue::from_object(undefined::UnknownValue(description.to_owned())),
     }
@@ -126,8 +128,8 @@ pub(crate) fn restore(taint: Taint) {
 
 /// Sets whether unknown values become placeholders or stop the computation, and returns the
 /// previous setting.
-pub(crate) fn allow_gaps(enabled: bool) -> bool {
-    ALLOWS_GAPS.replace(enabled)
+pub(crate) fn allow_placeholders(enabled: bool) -> bool {
+    ALLOWS_PLACEHOLDERS.replace(enabled)
 }
 
 /// Marks the current computation as unknown without stopping it.
@@ -143,7 +145,7 @@ pub(crate) fn begin() -> Taint {
 /// Classifies what was used since [`begin`], and restores the earlier taint.
 pub(crate) fn take_since(before: Taint) -> TaintKind {
     let used = TAINT.replace(before);
-    match (used.unknown.iter().any(|name| name != PARTIAL_STRING_NAME), used.secret) {
+    match (used.unknown.iter().any(|name| name != PARTIAL_STRING_LABEL), used.secret) {
         (true, _) => TaintKind::Unknown,
         (_, true) => TaintKind::Secret,
         _ if used.unknown.is_empty() => TaintKind::Clean,
@@ -167,11 +169,11 @@ pub(crate) fn forget_unknown_since(before: Taint) {
 
 /// Marks the running computation as unknown, and returns a placeholder for a variable that may not
 /// even be defined, so that `is defined` is unknown too.
-pub(crate) fn unknown_name(description: &str) -> JinjaValue {
-    let error = unknown(description);
-    let allows_gap = DEFINED_TESTS.get() == 0 && ALLOWS_GAPS.get();
-    if allows_gap {
-        JinjaValue::from_object(undefined::Gap { secret: false })
+pub(crate) fn possibly_undefined_value(description: &str) -> JinjaValue {
+    let error = unknown_error(description);
+    let allows_placeholder = DEFINED_TESTS.get() == 0 && ALLOWS_PLACEHOLDERS.get();
+    if allows_placeholder {
+        JinjaValue::from_object(undefined::Placeholder { secret: false })
     } else {
         JinjaValue::from(error)
     }
@@ -182,9 +184,9 @@ pub(crate) fn unknown_name(description: &str) -> JinjaValue {
 pub(crate) fn run_isolated<T>(f: impl FnOnce() -> T) -> (T, Taint) {
     let (outer, defined_tests, kept_encrypted) =
         (TAINT.take(), DEFINED_TESTS.replace(0), KEEPS_ENCRYPTED.replace(false));
-    let allowed_gaps = ALLOWS_GAPS.replace(false);
+    let allowed_placeholders = ALLOWS_PLACEHOLDERS.replace(false);
     let result = f();
-    ALLOWS_GAPS.set(allowed_gaps);
+    ALLOWS_PLACEHOLDERS.set(allowed_placeholders);
     DEFINED_TESTS.set(defined_tests);
     KEEPS_ENCRYPTED.set(kept_encrypted);
     (result, TAINT.replace(outer))

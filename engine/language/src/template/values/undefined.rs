@@ -6,7 +6,7 @@ use super::taint;
 use crate::vault::REDACTED;
 use minijinja::value::{Enumerator, Object, ObjectRepr};
 use minijinja::{Error, ErrorKind, State, Value as JinjaValue};
-use protocol::value::GAP;
+use protocol::value::UNKNOWN_PLACEHOLDER;
 use std::fmt;
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ impl ChainableUndefined {
     /// are unchanged.
     pub(crate) fn begin(value: JinjaValue) -> JinjaValue {
         if value.is_undefined() {
-            JinjaValue::from_object(ChainableUndefined(errors::latest_miss()))
+            JinjaValue::from_object(ChainableUndefined(errors::last_failed_lookup()))
         } else {
             value
         }
@@ -36,14 +36,14 @@ impl ChainableUndefined {
     /// error reports the name that was originally missing.
     pub(crate) fn unchain(value: JinjaValue) -> JinjaValue {
         let Some(chain) = value.downcast_object_ref::<ChainableUndefined>() else { return value };
-        chain.0.iter().cloned().for_each(errors::record_miss);
+        chain.0.iter().cloned().for_each(errors::record_failed_lookup);
         JinjaValue::UNDEFINED
     }
 
     /// Returns the undefined error for using this value, and records the name that was missing for
     /// its message.
     pub(crate) fn undefined_error(&self) -> Error {
-        self.0.iter().cloned().for_each(errors::record_miss);
+        self.0.iter().cloned().for_each(errors::record_failed_lookup);
         Error::from(ErrorKind::UndefinedError)
     }
 }
@@ -111,12 +111,12 @@ impl Object for MissingElse {
 
 /// A placeholder for an unknown value or a secret in partial rendering.
 #[derive(Debug)]
-pub(crate) struct Gap {
+pub(crate) struct Placeholder {
     /// Whether the placeholder is for a secret.
     pub(crate) secret: bool,
 }
 
-impl Object for Gap {
+impl Object for Placeholder {
     fn repr(self: &Arc<Self>) -> ObjectRepr {
         ObjectRepr::Plain
     }
@@ -139,7 +139,7 @@ impl Object for Gap {
         Ok(JinjaValue::from_dyn_object(self.clone()))
     }
     fn render(self: &Arc<Self>, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(if self.secret { REDACTED } else { GAP })
+        f.write_str(if self.secret { REDACTED } else { UNKNOWN_PLACEHOLDER })
     }
 }
 
@@ -152,14 +152,14 @@ impl Object for UnknownValue {
         ObjectRepr::Plain
     }
     fn get_value(self: &Arc<Self>, _: &JinjaValue) -> Option<JinjaValue> {
-        Some(JinjaValue::from(taint::unknown(&self.0)))
+        Some(JinjaValue::from(taint::unknown_error(&self.0)))
     }
 }
 
 /// Returns the first `Placeholder` among a call's value and arguments, if there is one.
-pub(crate) fn first_gap(call: &Call) -> Option<JinjaValue> {
+pub(crate) fn first_placeholder(call: &Call) -> Option<JinjaValue> {
     let all = std::iter::once(&call.value)
         .chain(&call.positional)
         .chain(call.named.iter().map(|(_, value)| value));
-    all.into_iter().find(|value| value.downcast_object_ref::<Gap>().is_some()).cloned()
+    all.into_iter().find(|value| value.downcast_object_ref::<Placeholder>().is_some()).cloned()
 }

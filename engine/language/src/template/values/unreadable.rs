@@ -27,12 +27,12 @@ pub(crate) fn sources(scope: &Arc<dyn Scope>, is_host: bool) -> Vec<Identity> {
         Binding::Value(value) => value.as_str().map(Identity::of_label),
         Binding::Scope(_) | Binding::Scopes(_) => None,
     };
-    confinement::marker_variables().iter().filter_map(identity).collect()
+    confinement::unreadable_source_variables().iter().filter_map(identity).collect()
 }
 
 /// Returns the label of the unknown value that replaces an undefined variable, if an unreadable
 /// source such as an encrypted file is assumed to define it.
-pub(super) fn label(scope: &Arc<dyn Scope>, is_host: bool, name: &str) -> Option<String> {
+pub(super) fn unknown_label(scope: &Arc<dyn Scope>, is_host: bool, name: &str) -> Option<String> {
     if !name.starts_with(CONVENTIONAL_PREFIX) && !ASSUMES_ALL_DEFINED.get() {
         return None;
     }
@@ -42,8 +42,8 @@ pub(super) fn label(scope: &Arc<dyn Scope>, is_host: bool, name: &str) -> Option
     }
     sources.sort_by(|left, right| left.digest().cmp(right.digest()));
     let mut builder = IdentityBuilder::default();
-    builder.text(name);
-    sources.iter().for_each(|source| builder.identity(source));
+    builder.add_text(name);
+    sources.iter().for_each(|source| builder.add_identity(source));
     let names: Vec<&str> =
         sources.iter().flat_map(|source| source.causes().values()).map(String::as_str).collect();
     Some(builder.finish().described_as(&format!("`{name}` from {}", names.join(" or "))).label())
@@ -52,7 +52,7 @@ pub(super) fn label(scope: &Arc<dyn Scope>, is_host: bool, name: &str) -> Option
 /// Runs `render` assuming that unreadable sources, such as encrypted files, define every undefined
 /// variable. Returns `None` if there are no such sources.
 pub(crate) fn with_all_defined<T>(render: impl FnOnce() -> T) -> Option<T> {
-    if confinement::marker_variables().is_empty() {
+    if confinement::unreadable_source_variables().is_empty() {
         return None;
     }
     let before = ASSUMES_ALL_DEFINED.replace(true);

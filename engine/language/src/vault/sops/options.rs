@@ -1,6 +1,6 @@
 //! The options that the lookup and the vars plugin of `community.sops` share.
 
-use crate::configuration::{self, Origin};
+use crate::configuration::{self, OptionOrigin};
 use protocol::arguments::FromValue;
 use protocol::value::Value;
 use services::Environment;
@@ -56,21 +56,21 @@ impl Options {
     /// Reads the options with `get`, which returns the value from the first origin that is set.
     /// `invalid` turns a message into an error.
     pub(crate) fn read<E>(
-        get: impl Fn(&[Origin<'_>]) -> Result<Option<Value>, E>,
+        get: impl Fn(&[OptionOrigin<'_>]) -> Result<Option<Value>, E>,
         invalid: impl Fn(String) -> E,
     ) -> Result<Options, E> {
         let value = |name: &str, kind: Kind| {
             let key = name.strip_prefix("sops_").unwrap_or(name);
             let (variable, env) =
                 (format!("sops_{key}"), format!("ANSIBLE_SOPS_{}", key.to_uppercase()));
-            let mut origins = vec![Origin::Argument(name), Origin::Variable(&variable)];
+            let mut origins = vec![OptionOrigin::Argument(name), OptionOrigin::Variable(&variable)];
             if name == "aws_session_token" {
-                origins.push(Origin::Variable("sops_session_token"));
+                origins.push(OptionOrigin::Variable("sops_session_token"));
             }
-            origins.push(Origin::Env(&env));
+            origins.push(OptionOrigin::Env(&env));
             match kind {
-                Kind::Text => origins.push(Origin::Ini(SECTION, key)),
-                Kind::Path => origins.push(Origin::IniPath(SECTION, key)),
+                Kind::Text => origins.push(OptionOrigin::Ini(SECTION, key)),
+                Kind::Path => origins.push(OptionOrigin::IniPath(SECTION, key)),
                 Kind::Credential => {}
             }
             get(&origins)
@@ -87,8 +87,9 @@ impl Options {
             }
         }
         // A bare name is searched for on `PATH`, not beside `ansible.cfg`.
-        let is_path =
-            Origin::Ini(SECTION, "binary").configured().is_some_and(|it| it.contains('/'));
+        let is_path = OptionOrigin::Ini(SECTION, "binary")
+            .configured_value()
+            .is_some_and(|it| it.contains('/'));
         let program =
             value("sops_binary", if is_path { Kind::Path } else { Kind::Text })?.map(path);
         let mut needs_program = program.as_ref().map(|_| "sops_binary");

@@ -26,7 +26,7 @@ pub(super) fn decrypt(
     let program = program.display();
     let failure = match (run(command, text), options.needs_program) {
         (Ok(finished), _) if finished.status.success() => {
-            return Some(Ok(byte_text::lossless(&finished.stdout)));
+            return Some(Ok(byte_text::decode_lossless(&finished.stdout)));
         }
         (Ok(finished), _) => Failure::new(format!("`{program}` cannot decrypt it"))
             .note(String::from_utf8_lossy(&finished.stderr).trim()),

@@ -3,8 +3,8 @@
 
 use super::may_be_encrypted;
 use super::options::SECTION;
-use crate::configuration::Origin::{Env, Ini};
-use crate::configuration::{first, split_list};
+use crate::configuration::OptionOrigin::{Env, Ini};
+use crate::configuration::{first_configured_value, split_list};
 use crate::diagnostic::{Diagnostic, Result};
 use crate::source::Source;
 use protocol::arguments::FromValue;
@@ -38,15 +38,17 @@ impl SopsVars {
     ///
     /// # Errors
     /// A setting has an invalid value.
-    pub fn configured() -> Result<SopsVars> {
+    pub fn from_config() -> Result<SopsVars> {
         let setting = |key: &str| {
-            first(&[
+            first_configured_value(&[
                 Env(&format!("ANSIBLE_VARS_SOPS_PLUGIN_{}", key.to_uppercase())),
                 Ini(SECTION, key),
             ])
         };
-        let plugins =
-            first(&[Env("ANSIBLE_VARS_ENABLED"), Ini("defaults", "vars_plugins_enabled")]);
+        let plugins = first_configured_value(&[
+            Env("ANSIBLE_VARS_ENABLED"),
+            Ini("defaults", "vars_plugins_enabled"),
+        ]);
         let plugins = split_list(&plugins.unwrap_or_default());
         let sops_position = plugins.iter().position(|name| name == PLUGIN_NAME);
         let plain_position = plugins.iter().position(|name| name.ends_with("host_group_vars"));
@@ -61,7 +63,7 @@ impl SopsVars {
                 ))));
             }
         };
-        let is_disabled = first(&[Env(DISABLING_VARIABLE)])
+        let is_disabled = first_configured_value(&[Env(DISABLING_VARIABLE)])
             .map_or(Ok(false), |text| bool::from_value(&Value::from(text)))
             .map_err(|problem| Diagnostic::input(format!("`{DISABLING_VARIABLE}` {problem}")))?;
         let extensions = setting("valid_extensions");
@@ -95,7 +97,7 @@ impl SopsVars {
     ///
     /// # Errors
     /// The file cannot be read, or it is not encrypted and must be.
-    pub fn includes(
+    pub fn should_read(
         &self,
         path: &Path,
         is_also_plain: bool,

@@ -25,7 +25,7 @@ pub(super) fn documents(source: &Source) -> Result<Vec<Value>, String> {
                 return Err("it has a YAML alias, which SOPS never writes".into());
             }
             EventData::Scalar { value, style: ScalarStyle::Plain, .. } => plain_scalar(value),
-            EventData::Scalar { value, .. } => Value::from(byte_text::escaped(value)),
+            EventData::Scalar { value, .. } => Value::from(byte_text::escape_private_use(value)),
             EventData::SequenceStart { .. } | EventData::MappingStart { .. } => {
                 outer.push(std::mem::take(&mut items));
                 continue;
@@ -48,7 +48,7 @@ pub(super) fn documents(source: &Source) -> Result<Vec<Value>, String> {
 /// Returns the value of an unquoted scalar, in the canonical forms that SOPS writes.
 fn plain_scalar(text: String) -> Value {
     let is_numeric = text.trim_start_matches('-').starts_with(|c: char| c.is_ascii_digit());
-    let number = || Value::integer(&text).or_else(|| text.parse().ok().map(Value::Float));
+    let number = || Value::parse_integer(&text).or_else(|| text.parse().ok().map(Value::Float));
     let typed = match text.as_str() {
         "" | "~" | "null" => Some(Value::Null),
         "true" | "True" => Some(Value::Bool(true)),
@@ -56,7 +56,7 @@ fn plain_scalar(text: String) -> Value {
         _ if is_numeric => number(),
         _ => None,
     };
-    typed.unwrap_or_else(|| Value::from(byte_text::escaped(text)))
+    typed.unwrap_or_else(|| Value::from(byte_text::escape_private_use(text)))
 }
 
 /// Applies the merge keys in a decrypted document, as a YAML parser would.

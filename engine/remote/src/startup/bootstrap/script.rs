@@ -2,7 +2,7 @@
 
 use super::MARK;
 use crate::startup::agent_log;
-use crate::startup::executable::{Executable, Form, Identity};
+use crate::startup::executable::{Executable, Identity, UploadFormat};
 use std::sync::Arc;
 
 /// Where to look for the agent first, and where to install it.
@@ -28,14 +28,15 @@ const SHARED_DIR: &str = "/var/cache/engine";
 /// worth compressing for (`formats` is not empty).
 pub(super) fn script(
     agents: &[(Arc<Executable>, Identity)],
-    formats: &[Form],
+    formats: &[UploadFormat],
     claim: Option<&str>,
     location: AgentLocation,
     fallback_dir: Option<&str>,
 ) -> String {
     let machine_cases = agents.iter().map(|(agent, Identity { hash, size, core })| {
-        let names: Vec<String> = agent.machine.names().map(|name| format!("\"{name}\"")).collect();
-        let xz = if agent.is_available_as(Form::Xz) { "1" } else { "" };
+        let names: Vec<String> =
+            agent.machine.uname_outputs().map(|name| format!("\"{name}\"")).collect();
+        let xz = if agent.is_available_as(UploadFormat::Xz) { "1" } else { "" };
         // Only root could install the full agent next to a shared core agent.
         let core =
             core.as_ref().filter(|_| !formats.is_empty() && location != AgentLocation::Shared);
@@ -53,18 +54,20 @@ pub(super) fn script(
     let decompressors = formats.iter().flat_map(|form| {
         let decompressors: &[(&str, &str)] = match form {
             // apt decompresses packages with its helper, so it exists on hosts without zstd.
-            Form::Zstd => &[
+            UploadFormat::Zstd => &[
                 ("command -v zstd >/dev/null 2>&1", "zstd -dc"),
                 ("[ -x /usr/lib/apt/apt-helper ]", "apt_dc"),
             ],
             // Other programs named `xz` may not support the format.
-            Form::Xz => &[("[ -n \"$x\" ] && xz --version 2>/dev/null | grep -q Utils", "xz -dc")],
-            Form::Gzip => &[("command -v gzip >/dev/null 2>&1", "gzip -dc")],
-            Form::Raw => &[],
+            UploadFormat::Xz => {
+                &[("[ -n \"$x\" ] && xz --version 2>/dev/null | grep -q Utils", "xz -dc")]
+            }
+            UploadFormat::Gzip => &[("command -v gzip >/dev/null 2>&1", "gzip -dc")],
+            UploadFormat::Raw => &[],
         };
         decompressors
             .iter()
-            .map(|(probe, tool)| format!("if {probe}; then f={}; z=\"{tool}\"; el", form.word()))
+            .map(|(probe, tool)| format!("if {probe}; then f={}; z=\"{tool}\"; el", form.name()))
     });
     let decompressors: String = decompressors.collect();
     let not_symlink_test = |path: &str| format!("if [ -L \"{path}\" ]; then false; fi");

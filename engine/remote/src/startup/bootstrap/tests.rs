@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::startup::executable::{Executable, Identity};
-use crate::startup::machine::Machine;
+use crate::startup::platform::Platform;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -10,7 +10,7 @@ const CLAIM: &str = "Y2xhaW0";
 
 /// Creates a fake agent script that prints its first argument and `number` if it receives the
 /// claim.
-fn program(dir: &Path, number: u32) -> Program {
+fn fake_agent(dir: &Path, number: u32) -> Program {
     let path = dir.join(format!("program-{number}"));
     std::fs::write(
         &path,
@@ -20,19 +20,20 @@ fn program(dir: &Path, number: u32) -> Program {
     Program::at(&path)
 }
 
-/// Runs the bootstrap script in `shell` with this home directory, and returns the agent's output.
-async fn boot(
+/// Runs the shell code in `prelude` and then the bootstrap script in `shell` with this home
+/// directory. Returns the agent's output.
+async fn run_bootstrap(
     shell: &[&str],
     home: &Path,
     program: &Program,
-    forms: &[Form],
-    before: &str,
+    forms: &[UploadFormat],
+    prelude: &str,
 ) -> Result<String> {
     let home = format!("HOME={}", home.display());
     let mut forms = forms.to_vec();
     let mut started = loop {
         let line = format!(
-            "{before}{}",
+            "{prelude}{}",
             script(
                 &program.agents().await?,
                 &forms,
@@ -46,9 +47,9 @@ async fn boot(
             .chain(shell.iter().copied())
             .chain(["-c", &line])
             .collect();
-        let channel = Channel::local("/usr/bin/env".as_ref(), "env".as_ref(), &args).unwrap();
-        match receive("web", channel, program, None, std::future::pending()).await? {
-            StartOutcome::OtherPlatform(uname) => program.find("web", &uname)?,
+        let channel = Channel::spawn_local("/usr/bin/env".as_ref(), "env".as_ref(), &args).unwrap();
+        match drive_bootstrap("web", channel, program, None, std::future::pending()).await? {
+            StartOutcome::OtherPlatform(uname) => program.load_agent_for("web", &uname)?,
             received => {
                 if let Some(started) = received.started_or_drop_compression(&mut forms)? {
                     break started;
@@ -61,7 +62,7 @@ async fn boot(
     Ok(output)
 }
 
-fn cached(home: &Path) -> Vec<PathBuf> {
+fn cached_agents(home: &Path) -> Vec<PathBuf> {
     let found = std::fs::read_dir(home.join(".cache/engine")).unwrap().map(|e| e.unwrap().path());
     let mut found: Vec<PathBuf> =
         found.filter(|path| path.to_string_lossy().contains("/agent-")).collect();
@@ -69,7 +70,7 @@ fn cached(home: &Path) -> Vec<PathBuf> {
     found
 }
 
-fn shells() -> Vec<Vec<&'static str>> {
+fn installed_shells() -> Vec<Vec<&'static str>> {
     let all = [vec!["sh"], vec!["bash"], vec!["busybox", "sh"]];
     all.into_iter()
         .filter(|shell| {
@@ -85,10 +86,10 @@ fn shells() -> Vec<Vec<&'static str>> {
 #[test]
 fn script_works_in_every_login_shell() {
     for place in [AgentLocation::Home, AgentLocation::TempDir, AgentLocation::Shared] {
-        let agent = Executable::at("agent".as_ref(), "agent".as_ref(), Machine::local());
+        let agent = Executable::from_file("agent".as_ref(), "agent".as_ref(), Platform::local());
         let script = script(
             &[(agent.into(), Identity { hash: "ab".repeat(32), size: 5, core: None })],
-            &Form::ALL,
+            &UploadFormat::ALL,
             None,
             place,
             Some("$HOME/tmp"),
@@ -99,37 +100,43 @@ fn script_works_in_every_login_shell() {
 
 #[tokio::test]
 async fn agent_is_sent_once_and_resent_if_damaged() {
-    for shell in shells() {
-        for forms in (0..=Form::ALL.len()).map(|from| &Form::ALL[from..]) {
+    for shell in installed_shells() {
+        for forms in (0..=UploadFormat::ALL.len()).map(|from| &UploadFormat::ALL[from..]) {
             let dir = tempfile::tempdir().unwrap();
-            let program = program(dir.path(), 1);
+            let program = fake_agent(dir.path(), 1);
             let umask = String::from_utf8(
                 std::process::Command::new("sh").args(["-c", "umask"]).output().unwrap().stdout,
             )
             .unwrap();
             let expected = format!("agent 1 {umask}");
             assert_eq!(
-                boot(&shell, dir.path(), &program, forms, "").await.unwrap(),
+                run_bootstrap(&shell, dir.path(), &program, forms, "").await.unwrap(),
                 expected,
                 "{shell:?}"
             );
-            let files = cached(dir.path());
+            let files = cached_agents(dir.path());
             assert_eq!(files.len(), 1, "{files:?}");
             let inode = std::fs::metadata(&files[0]).unwrap().ino();
             assert_eq!(std::fs::metadata(&files[0]).unwrap().mode() & 0o777, 0o700);
             assert_eq!(
-                boot(&shell, dir.path(), &program, forms, "echo Welcome; printf unended;")
+                run_bootstrap(&shell, dir.path(), &program, forms, "echo Welcome; printf unended;")
                     .await
                     .unwrap(),
                 expected
             );
             assert_eq!(std::fs::metadata(&files[0]).unwrap().ino(), inode, "found, not sent");
-            let unread = "sha256sum() { echo read again >&2; return 1; };";
-            assert_eq!(boot(&shell, dir.path(), &program, forms, unread).await.unwrap(), expected);
+            let failing_checksum = "sha256sum() { echo read again >&2; return 1; };";
+            assert_eq!(
+                run_bootstrap(&shell, dir.path(), &program, forms, failing_checksum).await.unwrap(),
+                expected
+            );
             assert_eq!(std::fs::metadata(&files[0]).unwrap().ino(), inode, "found, not read");
             let broken = std::fs::read_to_string(&files[0]).unwrap().replace('1', "2");
             std::fs::write(&files[0], broken).unwrap();
-            assert_eq!(boot(&shell, dir.path(), &program, forms, "").await.unwrap(), expected);
+            assert_eq!(
+                run_bootstrap(&shell, dir.path(), &program, forms, "").await.unwrap(),
+                expected
+            );
             assert_ne!(std::fs::metadata(&files[0]).unwrap().ino(), inode, "sent again");
         }
     }
@@ -138,15 +145,15 @@ async fn agent_is_sent_once_and_resent_if_damaged() {
 #[tokio::test]
 async fn falls_back_to_another_format_if_unpacking_fails() {
     let dir = tempfile::tempdir().unwrap();
-    let program = program(dir.path(), 1);
-    let wrong = "zstd() { cat; }; xz() { echo XZ Utils; }; gzip() { echo; };";
+    let program = fake_agent(dir.path(), 1);
+    let broken_decompressors = "zstd() { cat; }; xz() { echo XZ Utils; }; gzip() { echo; };";
     assert!(
-        boot(&["sh"], dir.path(), &program, &Form::ALL, wrong)
+        run_bootstrap(&["sh"], dir.path(), &program, &UploadFormat::ALL, broken_decompressors)
             .await
             .unwrap()
             .starts_with("agent 1 ")
     );
-    assert_eq!(cached(dir.path()).len(), 1);
+    assert_eq!(cached_agents(dir.path()).len(), 1);
 }
 
 #[tokio::test]
@@ -162,13 +169,13 @@ async fn large_agents_are_sent_in_chunks() {
     std::fs::write(&path, &bytes).unwrap();
     let program = Program::at(&path);
     assert!(
-        program.agents().await.unwrap()[0].0.compressed(Form::Gzip).await.unwrap().len()
+        program.agents().await.unwrap()[0].0.compressed(UploadFormat::Gzip).await.unwrap().len()
             > 2 * UPLOAD_CHUNK_BYTES
     );
-    for forms in (0..=Form::ALL.len()).map(|from| &Form::ALL[from..]) {
+    for forms in (0..=UploadFormat::ALL.len()).map(|from| &UploadFormat::ALL[from..]) {
         let home = dir.path().join(forms.len().to_string());
         std::fs::create_dir(&home).unwrap();
-        let output = boot(&["sh"], &home, &program, forms, "").await.unwrap();
+        let output = run_bootstrap(&["sh"], &home, &program, forms, "").await.unwrap();
         assert_eq!(output.trim(), bytes.len().to_string());
     }
 }
@@ -177,31 +184,31 @@ async fn large_agents_are_sent_in_chunks() {
 async fn links_are_ignored_and_old_agents_removed() {
     let dir = tempfile::tempdir().unwrap();
     for number in 1..=4 {
-        let program = program(dir.path(), number);
+        let program = fake_agent(dir.path(), number);
         assert!(
-            boot(&["sh"], dir.path(), &program, &Form::ALL[1..], "")
+            run_bootstrap(&["sh"], dir.path(), &program, &UploadFormat::ALL[1..], "")
                 .await
                 .unwrap()
                 .starts_with(&format!("agent {number} "))
         );
     }
-    assert_eq!(cached(dir.path()).len(), 2);
+    assert_eq!(cached_agents(dir.path()).len(), 2);
     assert_eq!(
         std::fs::read_dir(dir.path().join(".cache/engine")).unwrap().count(),
         4,
         "each with what was seen of it"
     );
-    let program = program(dir.path(), 5);
-    let place = dir
+    let program = fake_agent(dir.path(), 5);
+    let cached_path = dir
         .path()
         .join(".cache/engine")
         .join(format!("agent-{}", program.agents().await.unwrap()[0].1.hash));
     std::fs::set_permissions(&program.path, std::os::unix::fs::PermissionsExt::from_mode(0o755))
         .unwrap();
-    std::os::unix::fs::symlink(&program.path, &place).unwrap();
-    boot(&["sh"], dir.path(), &program, &Form::ALL[1..], "").await.unwrap();
+    std::os::unix::fs::symlink(&program.path, &cached_path).unwrap();
+    run_bootstrap(&["sh"], dir.path(), &program, &UploadFormat::ALL[1..], "").await.unwrap();
     assert!(
-        std::fs::symlink_metadata(&place).unwrap().is_file(),
+        std::fs::symlink_metadata(&cached_path).unwrap().is_file(),
         "a link is replaced by the agent itself"
     );
 }
@@ -209,14 +216,16 @@ async fn links_are_ignored_and_old_agents_removed() {
 #[tokio::test]
 async fn partial_uploads_are_cleaned_up() {
     let dir = tempfile::tempdir().unwrap();
-    let folder = dir.path().join(".cache/engine");
-    std::fs::create_dir_all(&folder).unwrap();
-    let hours = |hours: u64| std::time::SystemTime::now() - Duration::from_secs(hours * 3600);
+    let directory = dir.path().join(".cache/engine");
+    std::fs::create_dir_all(&directory).unwrap();
+    let hours_ago = |hours: u64| std::time::SystemTime::now() - Duration::from_secs(hours * 3600);
     for (name, age) in [(".new-1", 2), (".new-2.zst", 2), (".new-3", 0)] {
-        std::fs::File::create(folder.join(name)).unwrap().set_modified(hours(age)).unwrap();
+        std::fs::File::create(directory.join(name)).unwrap().set_modified(hours_ago(age)).unwrap();
     }
-    boot(&["sh"], dir.path(), &program(dir.path(), 1), &Form::ALL[1..], "").await.unwrap();
-    let left = std::fs::read_dir(&folder)
+    run_bootstrap(&["sh"], dir.path(), &fake_agent(dir.path(), 1), &UploadFormat::ALL[1..], "")
+        .await
+        .unwrap();
+    let left = std::fs::read_dir(&directory)
         .unwrap()
         .map(|entry| entry.unwrap().file_name().into_string().unwrap());
     assert_eq!(left.filter(|name| name.starts_with(".new-")).collect::<Vec<_>>(), [".new-3"]);
@@ -224,28 +233,34 @@ async fn partial_uploads_are_cleaned_up() {
 
 #[tokio::test]
 async fn each_machine_gets_its_own_agent() {
-    for shell in shells() {
+    for shell in installed_shells() {
         let dir = tempfile::tempdir().unwrap();
-        let own = program(dir.path(), 1);
-        std::fs::copy(&program(dir.path(), 2).path, dir.path().join("engine-agent-i686")).unwrap();
-        let other = "uname() { echo Linux i686; }; read() { if [ \"$2\" = m ]; then m=i686; else command read \"$@\"; fi; };";
-        for (before, number) in [("", 1), (other, 2), (other, 2), ("", 1)] {
-            let output = boot(&shell, dir.path(), &own, &Form::ALL[1..], before).await.unwrap();
+        let native = fake_agent(dir.path(), 1);
+        std::fs::copy(&fake_agent(dir.path(), 2).path, dir.path().join("engine-agent-i686"))
+            .unwrap();
+        let fake_i686 = "uname() { echo Linux i686; }; read() { if [ \"$2\" = m ]; then m=i686; else command read \"$@\"; fi; };";
+        for (prelude, number) in [("", 1), (fake_i686, 2), (fake_i686, 2), ("", 1)] {
+            let output =
+                run_bootstrap(&shell, dir.path(), &native, &UploadFormat::ALL[1..], prelude)
+                    .await
+                    .unwrap();
             assert!(output.starts_with(&format!("agent {number} ")), "{shell:?}: {output}");
         }
-        assert_eq!(cached(dir.path()).len(), 2, "both are kept");
+        assert_eq!(cached_agents(dir.path()).len(), 2, "both are kept");
     }
 }
 
 #[tokio::test]
 async fn configured_directory_replaces_the_home_directory() {
     let dir = tempfile::tempdir().unwrap();
-    let (program, place) = (program(dir.path(), 1), dir.path().join("named"));
-    program.set_fallback_dir("web", &place.display().to_string());
+    let (program, fallback_dir) = (fake_agent(dir.path(), 1), dir.path().join("named"));
+    program.set_fallback_dir("web", &fallback_dir.display().to_string());
     let output =
-        boot(&["sh"], &dir.path().join("missing"), &program, &Form::ALL[1..], "").await.unwrap();
+        run_bootstrap(&["sh"], &dir.path().join("missing"), &program, &UploadFormat::ALL[1..], "")
+            .await
+            .unwrap();
     assert!(output.starts_with("agent 1 "), "{output}");
-    let kept = std::fs::read_dir(place)
+    let kept = std::fs::read_dir(fallback_dir)
         .unwrap()
         .map(|entry| entry.unwrap().file_name().into_string().unwrap());
     assert!(kept.into_iter().all(|name| name.starts_with(".engine-")));
@@ -254,24 +269,30 @@ async fn configured_directory_replaces_the_home_directory() {
 #[tokio::test]
 async fn unsupported_hosts_are_reported() {
     let dir = tempfile::tempdir().unwrap();
-    let program = program(dir.path(), 1);
+    let program = fake_agent(dir.path(), 1);
     let foreign = "uname() { echo Linux riscv64; };";
-    let error = boot(&["sh"], dir.path(), &program, &Form::ALL[1..], foreign).await.err().unwrap();
+    let error = run_bootstrap(&["sh"], dir.path(), &program, &UploadFormat::ALL[1..], foreign)
+        .await
+        .err()
+        .unwrap();
     assert_eq!(
         error.summary,
         "web is a `Linux riscv64` machine, and this program has no agent for it"
     );
-    let full = "head() { echo no space >&2; return 1; };";
-    let error = boot(&["sh"], dir.path(), &program, &[Form::Gzip], full).await.err().unwrap();
+    let disk_full = "head() { echo no space >&2; return 1; };";
+    let error = run_bootstrap(&["sh"], dir.path(), &program, &[UploadFormat::Gzip], disk_full)
+        .await
+        .err()
+        .unwrap();
     assert_eq!(
         (error.summary.as_str(), &error.notes[0][..]),
         ("the agent upload was incomplete on web", "no space")
     );
-    let error = boot(
+    let error = run_bootstrap(
         &["sh"],
         dir.path(),
         &program,
-        &Form::ALL[1..],
+        &UploadFormat::ALL[1..],
         "echo This account is closed; exit 1;",
     )
     .await

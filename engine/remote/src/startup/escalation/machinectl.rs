@@ -32,6 +32,6 @@ const FINISH: &str = r#"kill $i 2>/dev/null; if [ -n "$c" ]; then wait $o $e; el
 
 /// Returns the shell line that runs the script in the variable `b`. `command` is the quoted
 /// `machinectl` command line, up to and including `sh -c`.
-pub(super) fn line(command: &str) -> String {
+pub(super) fn command_line(command: &str) -> String {
     format!("{CONNECT_PIPES}; c=$({command} {} <&4 | {REPLY}); {FINISH}", quote(SESSION))
 }

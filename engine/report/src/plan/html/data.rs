@@ -1,20 +1,20 @@
 //! The JSON data for the page's script. Hosts with the same rows are grouped, and rows and diffs
 //! are deduplicated.
 
-use super::timeline::Timed;
+use super::timeline::TaskTimings;
 use crate::plan::markdown::format_host_ranges;
 use crate::plan::outline;
 use crate::plan::outline::{Outline, Sections, TaskLabel};
 use crate::plan::overview::Overview;
-use crate::plan::text::abbreviated_names;
+use crate::plan::text::format_hosts_abbreviated;
 use indexmap::IndexSet;
-use plan::{PlannedChange, PlannedField, PlannedTask, Row};
+use plan::{PlannedChange, PlannedField, PlannedResult, PlannedTask};
 use protocol::change::Action;
 use protocol::value::Value;
 use serde::{Serialize, Serializer};
 use std::borrow::Cow;
 use std::collections::HashMap;
-use terminal::legible;
+use terminal::escape;
 
 #[derive(Serialize)]
 struct Data<'a> {
@@ -33,7 +33,7 @@ struct Data<'a> {
     #[serde(serialize_with = "serialize_escaped_list")]
     warnings: Vec<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    timeline: Option<&'a Timed>,
+    timeline: Option<&'a TaskTimings>,
 }
 
 #[derive(Serialize)]
@@ -49,18 +49,24 @@ struct Play<'a> {
 #[derive(Serialize)]
 struct Task<'a> {
     #[serde(serialize_with = "serialize_escaped")]
-    n: &'a str,
+    #[serde(rename = "n")]
+    name: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
-    o: Option<Cow<'a, str>>,
+    #[serde(rename = "o")]
+    role: Option<Cow<'a, str>>,
     #[serde(serialize_with = "serialize_escaped")]
-    m: &'a str,
+    #[serde(rename = "m")]
+    module: &'a str,
     #[serde(serialize_with = "serialize_escaped")]
-    p: &'a str,
+    #[serde(rename = "p")]
+    location: &'a str,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    h: bool,
+    #[serde(rename = "h")]
+    is_handler: bool,
     /// True if the task removes resources that are no longer declared.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    u: bool,
+    #[serde(rename = "u")]
+    is_prune: bool,
 }
 
 #[derive(Serialize)]
@@ -77,25 +83,35 @@ struct Group {
 /// `f` fields.
 #[derive(Serialize)]
 struct Line<'a> {
-    t: usize,
-    a: &'static str,
+    #[serde(rename = "t")]
+    task_index: usize,
+    #[serde(rename = "a")]
+    action: &'static str,
     #[serde(serialize_with = "serialize_escaped")]
-    k: &'a str,
+    #[serde(rename = "k")]
+    kind: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
-    n: Option<Cow<'a, str>>,
+    #[serde(rename = "n")]
+    name: Option<Cow<'a, str>>,
     /// The script, if the command has several lines.
     #[serde(skip_serializing_if = "Option::is_none")]
-    s: Option<Cow<'a, str>>,
+    #[serde(rename = "s")]
+    script: Option<Cow<'a, str>>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    r: Option<Cow<'a, str>>,
+    #[serde(rename = "r")]
+    reason: Option<Cow<'a, str>>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    b: Option<String>,
+    #[serde(rename = "b")]
+    cause: Option<String>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    x: bool,
+    #[serde(rename = "x")]
+    is_dependency: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
-    w: Option<Cow<'a, str>>,
+    #[serde(rename = "w")]
+    delegate: Option<Cow<'a, str>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    f: Vec<Attribute<'a>>,
+    #[serde(rename = "f")]
+    attributes: Vec<Attribute<'a>>,
 }
 
 /// An attribute: `n` name, and either its values `b` before and `a` after, or `d` the index of its
@@ -103,19 +119,23 @@ struct Line<'a> {
 #[derive(Serialize)]
 struct Attribute<'a> {
     #[serde(serialize_with = "serialize_escaped")]
-    n: &'a str,
+    #[serde(rename = "n")]
+    name: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
-    b: Option<Cow<'a, str>>,
+    #[serde(rename = "b")]
+    before: Option<Cow<'a, str>>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    a: Option<Cow<'a, str>>,
+    #[serde(rename = "a")]
+    after: Option<Cow<'a, str>>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    d: Option<usize>,
+    #[serde(rename = "d")]
+    diff_index: Option<usize>,
 }
 
 /// Serialises a single-line string with control and invisible characters escaped, which the page
 /// does not do itself.
 fn serialize_escaped<S: Serializer>(text: &str, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_str(&legible::line(text))
+    serializer.serialize_str(&escape::escape_single_line(text))
 }
 
 /// Serialises a list of strings with control and invisible characters escaped, keeping line breaks.
@@ -123,7 +143,7 @@ fn serialize_escaped_list<S: Serializer, T: AsRef<str>>(
     texts: &[T],
     serializer: S,
 ) -> Result<S::Ok, S::Error> {
-    serializer.collect_seq(texts.iter().map(|text| legible::lines(text.as_ref())))
+    serializer.collect_seq(texts.iter().map(|text| escape::escape_multiline(text.as_ref())))
 }
 
 /// Returns the data as JSON that is safe inside a `<script>` element: characters that could end the
@@ -131,7 +151,7 @@ fn serialize_escaped_list<S: Serializer, T: AsRef<str>>(
 pub(crate) fn to_embedded_json(
     overview: &Overview<'_>,
     outline: &Outline<'_>,
-    timeline: Option<&Timed>,
+    timeline: Option<&TaskTimings>,
 ) -> String {
     // Plain data with string keys always serialises.
     let json = serde_json::to_string(&build_data(overview, outline, timeline)).unwrap_or_default();
@@ -152,7 +172,7 @@ pub(crate) fn to_embedded_json(
 fn build_data<'a>(
     overview: &Overview<'a>,
     outline: &Outline<'a>,
-    timeline: Option<&'a Timed>,
+    timeline: Option<&'a TaskTimings>,
 ) -> Data<'a> {
     let (plan, parts) = (overview.plan, overview.parts());
     let hosts: IndexSet<&str> = plan.hosts().into_iter().collect();
@@ -163,15 +183,15 @@ fn build_data<'a>(
         let first = tasks.len();
         for task in &play.tasks {
             let number = tasks.len();
-            let TaskLabel { name, place } = outline.task_label(task);
-            let role = outline::split_role(task).0.map(legible::line);
+            let TaskLabel { name, location: place } = outline.task_label(task);
+            let role = outline::split_role(task).0.map(escape::escape_single_line);
             tasks.push(Task {
-                n: name,
-                o: role,
-                m: &task.module,
-                p: place,
-                h: task.handler,
-                u: play.undeclared,
+                name,
+                role,
+                module: &task.module,
+                location: place,
+                is_handler: task.handler,
+                is_prune: play.undeclared,
             });
             for (host, row) in &task.hosts {
                 let lines = build_rows(number, task, row, outline, &mut texts);
@@ -201,14 +221,15 @@ fn build_data<'a>(
             }));
         groups.extend(part_sections.sections.iter().map(|section| Group {
             part: number,
-            title: legible::line(&abbreviated_names(&section.hosts)).into_owned(),
+            title:
+                escape::escape_single_line(&format_hosts_abbreviated(&section.hosts)).into_owned(),
             rows: part_sections.entries_in(section).into_iter().copied().collect(),
             hosts: section.hosts.iter().filter_map(|host| hosts.get_index_of(host)).collect(),
         }));
         sections_by_part.push(part_sections);
     }
     let unchanged_hosts =
-        overview.without_undeclared(outline::unchanged_in_all(sections_by_part.iter()));
+        overview.exclude_hosts_with_undeclared(outline::unchanged_in_all(sections_by_part.iter()));
     Data {
         groups,
         parts: parts.iter().filter_map(|part| part.heading).collect(),
@@ -217,8 +238,10 @@ fn build_data<'a>(
         tasks,
         rows: rows.iter().filter_map(|line| serde_json::from_str(line).ok()).collect(),
         texts: texts.into_iter().collect(),
-        unchanged: Some(legible::line(&format_host_ranges(&unchanged_hosts)).into_owned())
-            .filter(|names| !names.is_empty()),
+        unchanged: Some(
+            escape::escape_single_line(&format_host_ranges(&unchanged_hosts)).into_owned(),
+        )
+        .filter(|names| !names.is_empty()),
         warnings: plan.warnings.iter().map(String::as_str).collect(),
         timeline,
     }
@@ -230,7 +253,7 @@ fn build_data<'a>(
 fn build_rows<'a>(
     number: usize,
     task: &'a PlannedTask,
-    row: &'a Row,
+    row: &'a PlannedResult,
     outline: &Outline<'a>,
     texts: &mut IndexSet<Cow<'a, str>>,
 ) -> Vec<Line<'a>> {
@@ -239,26 +262,26 @@ fn build_rows<'a>(
         Some(reason) if row.is_unknown() => outline::split_reason(reason),
         reason => ("", reason.as_deref().unwrap_or_default()),
     };
-    let subject = || Some(legible::line(subject)).filter(|subject| !subject.is_empty());
-    let reason = || Some(legible::lines(why)).filter(|why| !why.is_empty());
+    let subject =
+        || Some(escape::escape_single_line(subject)).filter(|subject| !subject.is_empty());
+    let reason = || Some(escape::escape_multiline(why)).filter(|why| !why.is_empty());
     let cause = || {
-        outline
-            .certainty
-            .cause_of(outline.task_label(task), row)
-            .map(|cause| legible::line(&format!("{} ({})", cause.name, cause.place)).into_owned())
+        outline.certainty.cause_of(outline.task_label(task), row).map(|cause| {
+            escape::escape_single_line(&format!("{} ({})", cause.name, cause.location)).into_owned()
+        })
     };
-    let delegate = || row.delegate.as_deref().map(legible::line);
+    let delegate = || row.delegate.as_deref().map(escape::escape_single_line);
     let row_without_changes = |a| Line {
-        t: number,
-        a,
-        k: &task.module,
-        n: subject(),
-        s: None,
-        r: reason(),
-        b: cause(),
-        x: false,
-        w: delegate(),
-        f: Vec::new(),
+        task_index: number,
+        action: a,
+        kind: &task.module,
+        name: subject(),
+        script: None,
+        reason: reason(),
+        cause: cause(),
+        is_dependency: false,
+        delegate: delegate(),
+        attributes: Vec::new(),
     };
     if row.failed {
         return vec![row_without_changes("failed")];
@@ -270,20 +293,26 @@ fn build_rows<'a>(
         return vec![row_without_changes("unknown")];
     }
     let mut change_line = |change: &'a PlannedChange| Line {
-        t: number,
-        a: if row.is_unknown() { "unknown" } else { action_name(change.action) },
-        k: &change.kind,
-        n: Some(legible::line(outline::multiline_script(change).map_or(&change.name, |_| "")))
-            .filter(|name| !name.is_empty())
-            .or_else(subject),
-        s: outline::multiline_script(change).map(legible::lines),
-        r: reason()
-            .or_else(|| change.mark().map(|mark| Cow::Owned(legible::line(&mark).into_owned())))
+        task_index: number,
+        action: if row.is_unknown() { "unknown" } else { action_name(change.action) },
+        kind: &change.kind,
+        name: Some(escape::escape_single_line(
+            outline::multiline_script(change).map_or(&change.name, |_| ""),
+        ))
+        .filter(|name| !name.is_empty())
+        .or_else(subject),
+        script: outline::multiline_script(change).map(escape::escape_multiline),
+        reason: reason()
+            .or_else(|| {
+                change
+                    .origin_note()
+                    .map(|mark| Cow::Owned(escape::escape_single_line(&mark).into_owned()))
+            })
             .or_else(|| change.uncertainty_note().map(Cow::Borrowed)),
-        b: cause(),
-        x: change.needed,
-        w: delegate(),
-        f: change.notable_fields().map(|field| build_attribute(field, texts)).collect(),
+        cause: cause(),
+        is_dependency: change.needed,
+        delegate: delegate(),
+        attributes: change.notable_fields().map(|field| build_attribute(field, texts)).collect(),
     };
     tolerated_failure.into_iter().chain(row.changes.iter().map(&mut change_line)).collect()
 }
@@ -294,15 +323,19 @@ fn build_attribute<'a>(
     field: &'a PlannedField,
     texts: &mut IndexSet<Cow<'a, str>>,
 ) -> Attribute<'a> {
-    let value = |value: &'a Value| (!matches!(value, Value::Null)).then(|| legible::value(value));
+    let value =
+        |value: &'a Value| (!matches!(value, Value::Null)).then(|| escape::escape_value(value));
     match outline::field_diff(field) {
-        Some(diff) => {
-            Attribute { n: &field.name, b: None, a: None, d: Some(texts.insert_full(diff).0) }
-        }
+        Some(diff) => Attribute {
+            name: &field.name,
+            before: None,
+            after: None,
+            diff_index: Some(texts.insert_full(diff).0),
+        },
         None => {
             let before =
                 if outline::is_unknown_value(&field.before) { None } else { value(&field.before) };
-            Attribute { n: &field.name, b: before, a: value(&field.after), d: None }
+            Attribute { name: &field.name, before, after: value(&field.after), diff_index: None }
         }
     }
 }

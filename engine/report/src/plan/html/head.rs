@@ -1,11 +1,11 @@
 //! The summary at the top of the page, which is readable without the page's script.
 
-use crate::plan::destructive::{self, Destructive};
+use crate::plan::destructive::{self, DestructiveChange};
 use crate::plan::outline::{Outline, TaskLabel};
 use crate::plan::overview::{Overview, UNDECLARED_HEADING};
-use crate::plan::text::abbreviated_names;
+use crate::plan::text::format_hosts_abbreviated;
 use std::fmt::Write;
-use terminal::legible::html;
+use terminal::escape::escape_html;
 
 /// The number of entries in a list, and of names in an entry. The page lists all changes below.
 const MAX_LISTED: usize = 200;
@@ -17,20 +17,24 @@ pub(super) fn render<'a>(overview: &Overview<'a>, outline: &Outline<'a>) -> Stri
     for failure in overview.failures() {
         failures.push(format!(
             "<code>{}</code> {}",
-            html(failure.reason),
+            escape_html(failure.reason),
             hosts_and_task_line(&failure.hosts, outline.task_label(failure.task))
         ));
     }
     let mut undeclared = Vec::new();
-    for (hosts, resources) in overview.undeclared() {
+    for (hosts, resources) in overview.undeclared_by_hosts() {
         let names: Vec<String> = resources.into_iter().map(code).collect();
-        undeclared.push(format!("{} on {}", names.join(", "), html(&abbreviated_names(&hosts))));
+        undeclared.push(format!(
+            "{} on {}",
+            names.join(", "),
+            escape_html(&format_hosts_abbreviated(&hosts))
+        ));
     }
     let destructive: Vec<String> = destructive.iter().map(destructive_item).collect();
     [
-        origin(overview),
+        render_origin(overview),
         group_table(overview),
-        verdicts(overview),
+        render_verdicts(overview),
         panel("failures", "Failures", true, &failures),
         panel("destructive", "Destructive changes", true, &destructive),
         panel("undeclared", UNDECLARED_HEADING, false, &undeclared),
@@ -39,10 +43,10 @@ pub(super) fn render<'a>(overview: &Overview<'a>, outline: &Outline<'a>) -> Stri
 }
 
 /// Renders what was planned: the commit, inventory, playbooks, limits and tags.
-fn origin(overview: &Overview<'_>) -> String {
+fn render_origin(overview: &Overview<'_>) -> String {
     let mut facts = String::new();
-    for (label, value) in overview.origin() {
-        let _ = write!(facts, "<div><dt>{label}</dt><dd>{}</dd></div>", html(&value));
+    for (label, value) in overview.origin_details() {
+        let _ = write!(facts, "<div><dt>{label}</dt><dd>{}</dd></div>", escape_html(&value));
     }
     if facts.is_empty() { facts } else { format!("<dl id=\"origin\">{facts}</dl>\n") }
 }
@@ -54,7 +58,7 @@ fn group_table(overview: &Overview<'_>) -> String {
     );
     table.columns.iter().for_each(|column| _ = write!(out, "<th>{column}</th>"));
     for row in &table.rows {
-        let _ = write!(out, "</tr><tr><td>{}</td><td>{}</td>", html(&row.names), row.hosts);
+        let _ = write!(out, "</tr><tr><td>{}</td><td>{}</td>", escape_html(&row.names), row.hosts);
         for count in &row.counts {
             let count = if *count == 0 { String::new() } else { count.to_string() };
             let _ = write!(out, "<td>{count}</td>");
@@ -64,7 +68,7 @@ fn group_table(overview: &Overview<'_>) -> String {
 }
 
 /// Renders the results of rules such as `--fail-on`, with rejections first.
-fn verdicts(overview: &Overview<'_>) -> String {
+fn render_verdicts(overview: &Overview<'_>) -> String {
     let mut verdicts: Vec<_> = overview.annotations.verdicts.iter().collect();
     verdicts.sort_by_key(|verdict| verdict.passed);
     let mut items = Vec::new();
@@ -72,8 +76,11 @@ fn verdicts(overview: &Overview<'_>) -> String {
         let result = if verdict.passed { "passed" } else { "<b class=\"delete\">rejected</b> by" };
         let mut item = format!("{result} {}", code(&verdict.rule));
         if !verdict.messages.is_empty() {
-            let _ =
-                write!(item, "<pre tabindex=\"0\">{}</pre>", html(&verdict.messages.join("\n")));
+            let _ = write!(
+                item,
+                "<pre tabindex=\"0\">{}</pre>",
+                escape_html(&verdict.messages.join("\n"))
+            );
         }
         items.push(item);
     }
@@ -81,16 +88,16 @@ fn verdicts(overview: &Overview<'_>) -> String {
     panel("rules", if is_rejected { "Rejected by rules" } else { "Rules" }, is_rejected, &items)
 }
 
-fn destructive_item(entry: &Destructive<'_>) -> String {
-    let Destructive { action, home, size, hosts, .. } = entry;
+fn destructive_item(entry: &DestructiveChange<'_>) -> String {
+    let DestructiveChange { action, home, size, hosts, .. } = entry;
     let (directory, names) = entry.relative_names();
-    let place =
+    let in_directory =
         if directory.is_empty() { String::new() } else { format!(" in {}:", code(directory)) };
     let listed_names: Vec<String> = names.iter().take(MAX_LISTED).copied().map(code).collect();
     let mut out = format!(
-        "<b class=\"delete\">{}</b> {}{place} {}",
+        "<b class=\"delete\">{}</b> {}{in_directory} {}",
         action.verb(),
-        html(&entry.counted_kind()),
+        escape_html(&entry.counted_kind()),
         listed_names.join(", ")
     );
     if names.len() > listed_names.len() {
@@ -108,12 +115,12 @@ fn destructive_item(entry: &Destructive<'_>) -> String {
 
 /// Returns the line that names the hosts and the task of an entry.
 fn hosts_and_task_line(hosts: &[&str], task: TaskLabel<'_>) -> String {
-    let text = format!("{} — {} ({})", abbreviated_names(hosts), task.name, task.place);
-    format!("<div class=\"quiet\">{}</div>", html(&text))
+    let text = format!("{} — {} ({})", format_hosts_abbreviated(hosts), task.name, task.location);
+    format!("<div class=\"quiet\">{}</div>", escape_html(&text))
 }
 
 fn code(text: &str) -> String {
-    format!("<code>{}</code>", html(text))
+    format!("<code>{}</code>", escape_html(text))
 }
 
 /// Renders a titled list of items that are already escaped, or nothing if there are none.

@@ -6,7 +6,7 @@ use plan::event::{Changed, Event, Observer};
 use serde::Serialize;
 use std::sync::Mutex;
 use std::time::Instant;
-use terminal::legible::line;
+use terminal::escape::escape_single_line;
 
 /// An observer that records task timings.
 pub struct Timeline {
@@ -21,7 +21,7 @@ struct Span(String, f64, f64, &'static str);
 
 /// Task timings by host.
 #[derive(Debug, Clone, Serialize)]
-pub struct Timed {
+pub struct TaskTimings {
     /// The total elapsed time in seconds.
     whole: f64,
     lanes: Vec<Lane>,
@@ -35,17 +35,20 @@ struct Lane {
 
 impl Timeline {
     /// Creates a timeline that starts now.
-    pub fn starting() -> Timeline {
+    pub fn start() -> Timeline {
         Timeline { started: Instant::now(), lanes: Mutex::default() }
     }
 
     /// Returns a snapshot of the task timings per host, with the total time so far.
-    pub fn timed(&self) -> Timed {
+    pub fn snapshot(&self) -> TaskTimings {
         let lanes = lock(&self.lanes)
             .iter()
-            .map(|(host, spans)| Lane { host: line(host).into_owned(), spans: spans.clone() })
+            .map(|(host, spans)| Lane {
+                host: escape_single_line(host).into_owned(),
+                spans: spans.clone(),
+            })
             .collect();
-        Timed { whole: self.started.elapsed().as_secs_f64(), lanes }
+        TaskTimings { whole: self.started.elapsed().as_secs_f64(), lanes }
     }
 }
 
@@ -65,7 +68,7 @@ impl Observer for Timeline {
             _ => "",
         };
         lock(&self.lanes).entry(host.clone()).or_default().push(Span(
-            line(&task.name).into_owned(),
+            escape_single_line(&task.name).into_owned(),
             start,
             duration,
             outcome,

@@ -42,7 +42,7 @@ impl Section {
 }
 
 /// Renders the sections in at most `max_bytes`.
-pub(super) fn sections(sections: &[Section], max_bytes: usize) -> String {
+pub(super) fn render_sections(sections: &[Section], max_bytes: usize) -> String {
     let render = |content_bytes: usize| -> String {
         sections
             .iter()
@@ -96,13 +96,15 @@ fn without_some_resources(sections: &[Section], max_bytes: usize) -> String {
             }
             break;
         }
-        out.push_str(&section.render(&items(&split_into_resources(body), allowed_bytes - markup)));
+        out.push_str(
+            &section.render(&join_items(&split_into_resources(body), allowed_bytes - markup)),
+        );
     }
     out
 }
 
 /// Joins the first items that fit into `max_bytes`, with a note on how many are left out.
-pub(super) fn items<T: AsRef<str>>(items: &[T], max_bytes: usize) -> String {
+pub(super) fn join_items<T: AsRef<str>>(items: &[T], max_bytes: usize) -> String {
     let texts = || items.iter().map(AsRef::<str>::as_ref);
     if texts().map(str::len).sum::<usize>() <= max_bytes {
         return texts().collect();

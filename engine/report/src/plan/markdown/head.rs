@@ -1,14 +1,14 @@
 //! The part of a pull request comment that is never collapsed.
 
 use super::{fit, format_task_label};
-use crate::plan::destructive::{self, Destructive};
+use crate::plan::destructive::{self, DestructiveChange};
 use crate::plan::outline::Outline;
 use crate::plan::overview::{Overview, UNDECLARED_HEADING};
-use crate::plan::text::abbreviated_names;
+use crate::plan::text::format_hosts_abbreviated;
 use crate::plan::{leftovers, rolling_update};
 use plan::rules::Verdict;
 use std::fmt::Write;
-use terminal::legible::markdown::{code, escape_inline, fenced, within_html};
+use terminal::escape::markdown::{code, escape_inline, escape_within_html, fenced_block};
 
 /// The maximum number of waves listed per play.
 const MAX_LISTED_WAVES: usize = 20;
@@ -26,13 +26,13 @@ pub(super) fn write<'a>(
 ) {
     let block_budget = max_bytes / 10;
     let blocks = [
-        origin(overview),
+        render_origin(overview),
         group_table(overview),
-        verdicts(&overview.annotations.verdicts, block_budget),
-        failures(overview, outline, block_budget),
+        render_verdicts(&overview.annotations.verdicts, block_budget),
+        render_failures(overview, outline, block_budget),
         destructive_changes(&destructive::collect(overview, outline), max_bytes / 2),
-        undeclared(overview, max_bytes / 4),
-        fit::items(&notes(overview, outline), block_budget),
+        render_undeclared(overview, max_bytes / 4),
+        fit::join_items(&notes(overview, outline), block_budget),
     ];
     for block in blocks {
         if out.len() + block.len() <= max_bytes {
@@ -42,9 +42,10 @@ pub(super) fn write<'a>(
 }
 
 /// Renders what was planned: the commit, inventory, playbooks, limits and tags.
-fn origin(overview: &Overview<'_>) -> String {
-    let format = |(label, value): &(&str, String)| format!("{label} {}", code(&clip(value)));
-    let facts: Vec<String> = overview.origin().iter().map(format).collect();
+fn render_origin(overview: &Overview<'_>) -> String {
+    let format =
+        |(label, value): &(&str, String)| format!("{label} {}", code(&truncate_line(value)));
+    let facts: Vec<String> = overview.origin_details().iter().map(format).collect();
     if facts.is_empty() { String::new() } else { format!("\n{}\n", facts.join(" · ")) }
 }
 
@@ -56,7 +57,7 @@ fn group_table(overview: &Overview<'_>) -> String {
         let cell = |count: &usize| if *count == 0 { String::new() } else { count.to_string() };
         let counts: Vec<String> = row.counts.iter().map(cell).collect();
         // Inline code could not contain a `|` here.
-        let names = within_html(&clip(&row.names));
+        let names = escape_within_html(&truncate_line(&row.names));
         let _ = writeln!(out, "| {names} | {} | {} |", row.hosts, counts.join(" | "));
     }
     if table.rows.len() > MAX_LISTED_GROUPS {
@@ -66,7 +67,7 @@ fn group_table(overview: &Overview<'_>) -> String {
 }
 
 /// Renders the results of rules such as `--fail-on`, with rejections first.
-fn verdicts(verdicts: &[Verdict], max_bytes: usize) -> String {
+fn render_verdicts(verdicts: &[Verdict], max_bytes: usize) -> String {
     if verdicts.is_empty() {
         return String::new();
     }
@@ -74,9 +75,9 @@ fn verdicts(verdicts: &[Verdict], max_bytes: usize) -> String {
     for passed in [false, true] {
         for verdict in verdicts.iter().filter(|verdict| verdict.passed == passed) {
             let result = if passed { "passed" } else { "**rejected** by" };
-            let _ = writeln!(list, "- {result} {}", code(&clip(&verdict.rule)));
+            let _ = writeln!(list, "- {result} {}", code(&truncate_line(&verdict.rule)));
             if !verdict.messages.is_empty() {
-                list.push_str(&fenced("", &verdict.messages.join("\n")));
+                list.push_str(&fenced_block("", &verdict.messages.join("\n")));
             }
         }
     }
@@ -85,21 +86,21 @@ fn verdicts(verdicts: &[Verdict], max_bytes: usize) -> String {
     format!("\n#### {heading}\n\n{}", fit::shorten_contents(&list, max_bytes / verdicts.len()))
 }
 
-fn failures<'a>(overview: &Overview<'a>, outline: &Outline<'a>, max_bytes: usize) -> String {
+fn render_failures<'a>(overview: &Overview<'a>, outline: &Outline<'a>, max_bytes: usize) -> String {
     let mut items = Vec::new();
     for failure in overview.failures() {
         items.push(format!(
             "- {} on {}: {}\n",
             format_task_label(outline.task_label(failure.task)),
-            escape_inline(&abbreviated_names(&failure.hosts)),
-            code(&clip(failure.reason))
+            escape_inline(&format_hosts_abbreviated(&failure.hosts)),
+            code(&truncate_line(failure.reason))
         ));
     }
     titled_list("Failures", &items, max_bytes)
 }
 
 /// Lists removals and replacements, naming fewer resources per entry until the list fits.
-fn destructive_changes(entries: &[Destructive<'_>], max_bytes: usize) -> String {
+fn destructive_changes(entries: &[DestructiveChange<'_>], max_bytes: usize) -> String {
     let mut max_names = entries.iter().map(|entry| entry.names.len()).max().unwrap_or(0);
     loop {
         let items: Vec<String> =
@@ -111,18 +112,18 @@ fn destructive_changes(entries: &[Destructive<'_>], max_bytes: usize) -> String 
     }
 }
 
-fn destructive_item(entry: &Destructive<'_>, max_names: usize) -> String {
-    let Destructive { action, home, size, hosts, .. } = entry;
+fn destructive_item(entry: &DestructiveChange<'_>, max_names: usize) -> String {
+    let DestructiveChange { action, home, size, hosts, .. } = entry;
     let (directory, names) = entry.relative_names();
-    let place = if directory.is_empty() {
+    let in_directory = if directory.is_empty() {
         String::new()
     } else {
-        format!(" in {}:", code(&clip(directory)))
+        format!(" in {}:", code(&truncate_line(directory)))
     };
     let listed_names: Vec<String> =
-        names.iter().take(max_names).map(|name| code(&clip(name))).collect();
+        names.iter().take(max_names).map(|name| code(&truncate_line(name))).collect();
     let mut out = format!(
-        "- **{}** {}{place} {}",
+        "- **{}** {}{in_directory} {}",
         action.verb(),
         escape_inline(&entry.counted_kind()),
         listed_names.join(", ")
@@ -137,16 +138,18 @@ fn destructive_item(entry: &Destructive<'_>, max_names: usize) -> String {
         let _ = write!(out, " **{size}**");
     }
     let drift = if action.is_drift { ", as drift" } else { "" };
-    let hosts = escape_inline(&abbreviated_names(hosts));
+    let hosts = escape_inline(&format_hosts_abbreviated(hosts));
     format!("{out}{drift}\\\n  on {hosts} — {}\n", format_task_label(action.task))
 }
 
 /// Lists the resources that the commit no longer declares, with their hosts.
-fn undeclared(overview: &Overview<'_>, max_bytes: usize) -> String {
+fn render_undeclared(overview: &Overview<'_>, max_bytes: usize) -> String {
     let mut items = Vec::new();
-    for (hosts, resources) in overview.undeclared() {
-        let hosts = escape_inline(&abbreviated_names(&hosts));
-        items.extend(resources.iter().map(|name| format!("- {} on {hosts}\n", code(&clip(name)))));
+    for (hosts, resources) in overview.undeclared_by_hosts() {
+        let hosts = escape_inline(&format_hosts_abbreviated(&hosts));
+        items.extend(
+            resources.iter().map(|name| format!("- {} on {hosts}\n", code(&truncate_line(name)))),
+        );
     }
     titled_list(UNDECLARED_HEADING, &items, max_bytes)
 }
@@ -175,10 +178,10 @@ fn notes(overview: &Overview<'_>, outline: &Outline<'_>) -> Vec<String> {
         let mut note = format!(
             "\n**{}**. {}\n\n",
             escape_inline(&rollout.title()),
-            escape_inline(&rollout.rule)
+            escape_inline(&rollout.stop_rule)
         );
         for (number, hosts) in rollout.waves.iter().take(MAX_LISTED_WAVES).enumerate() {
-            let _ = writeln!(note, "{}. {}", number + 1, escape_inline(&clip(hosts)));
+            let _ = writeln!(note, "{}. {}", number + 1, escape_inline(&truncate_line(hosts)));
         }
         if rollout.waves.len() > MAX_LISTED_WAVES {
             let _ = writeln!(note, "\n… and {} more", rollout.waves.len() - MAX_LISTED_WAVES);
@@ -193,10 +196,10 @@ fn titled_list(heading: &str, items: &[String], max_bytes: usize) -> String {
     if items.is_empty() {
         return String::new();
     }
-    format!("\n#### {heading}\n\n{}", fit::items(items, max_bytes))
+    format!("\n#### {heading}\n\n{}", fit::join_items(items, max_bytes))
 }
 
-fn clip(text: &str) -> String {
+fn truncate_line(text: &str) -> String {
     match text.char_indices().nth(MAX_LINE_CHARS) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.to_owned(),

@@ -33,7 +33,7 @@ fn plan(hosts: &[String], diff: &str) -> Plan {
         needed: false,
         brought_by: None,
     };
-    let row = Row {
+    let row = PlannedResult {
         status: Status::Ok,
         changed: Changed::Yes,
         failed: false,
@@ -101,13 +101,13 @@ fn a_thousand_hosts_fit_into_a_comment_and_each_is_named() {
 fn what_goes_or_fails_is_told_before_all_else() {
     let mut plan = plan(&["a".to_owned()], &format!("+{}\n", "x".repeat(1000)).repeat(20));
     let task = plan.plays[0].tasks[0].clone();
-    let mut gone = task.clone();
-    gone.hosts[0].changes[0] = PlannedChange {
+    let mut removal = task.clone();
+    removal.hosts[0].changes[0] = PlannedChange {
         action: Action::Delete,
         fields: Vec::new(),
-        ..gone.hosts[0].changes[0].clone()
+        ..removal.hosts[0].changes[0].clone()
     };
-    plan.plays[0].tasks = [vec![task; 5], vec![gone]].concat();
+    plan.plays[0].tasks = [vec![task; 5], vec![removal]].concat();
     let text = render(&plan, 45_000);
     assert!(
         text.contains("- **remove** file `/etc/x`")
@@ -207,8 +207,9 @@ fn drift_is_listed_apart_from_the_changes_of_the_commit() {
     let style = text::Style { paint: Paint { colour: false }, width: 100, all: false };
     for report in [comment, text::render_overview(&overview, style)] {
         let (_, parts) = report.split_once("Changes from this commit").unwrap();
-        let (own, drift) = parts.split_once("Drift that the apply will also correct").unwrap();
-        assert!(own.contains("/etc/x") && !own.contains("/stray"), "{report}");
+        let (from_commit, drift) =
+            parts.split_once("Drift that the apply will also correct").unwrap();
+        assert!(from_commit.contains("/etc/x") && !from_commit.contains("/stray"), "{report}");
         assert!(drift.contains("/stray") && !drift.contains("/etc/x"), "{report}");
         assert_eq!(report.matches("o changes: quiet\n").count(), 1, "{report}");
     }

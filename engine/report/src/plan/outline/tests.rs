@@ -27,7 +27,7 @@ fn change(
 }
 
 fn describe(entries: &[Entry<'_>]) -> Vec<String> {
-    let one = |entry: &Entry<'_>| match entry {
+    let describe_entry = |entry: &Entry<'_>| match entry {
         Entry::Change(change) => change.name.clone(),
         Entry::Packages(_, packages, needed) => {
             format!(
@@ -37,7 +37,7 @@ fn describe(entries: &[Entry<'_>]) -> Vec<String> {
         }
         Entry::More(rest) => rest.clone(),
     };
-    entries.iter().map(one).collect()
+    entries.iter().map(describe_entry).collect()
 }
 
 #[test]
@@ -48,7 +48,7 @@ fn of_an_archive_only_new_files_without_text_are_counted() {
     assert_eq!(describe(&display_entries(&changes[..TRUNCATE_ABOVE], false)).len(), TRUNCATE_ABOVE);
     changes.push(change(Action::Delete, "file", "/gone", &[]));
     changes.push(change(Action::Create, "file", "/text", &[("content", Value::Null, "x".into())]));
-    let digest = host::files::content::wanted::describe_by_digest(b"x", false);
+    let digest = host::files::content::desired::describe_by_digest(b"x", false);
     changes.push(change(
         Action::Create,
         "file",
@@ -71,7 +71,7 @@ fn long_structures_are_shown_as_yaml() {
             (1..last).map(|port| Value::map([("port", Value::Int(port)), ("name", "a: b".into())])),
         )
     };
-    let described = |before: Value, after: Value| {
+    let diff_of = |before: Value, after: Value| {
         changed_lines(
             &change(Action::Update, "Service", "web", &[("spec.ports", before, after)]).fields[0],
         )
@@ -79,11 +79,11 @@ fn long_structures_are_shown_as_yaml() {
     for (sign, before, after) in [("+", Value::Null, ports(4)), ("-", ports(4), Value::Null)] {
         let ports: String =
             (1..4).map(|port| format!("{sign}- port: {port}\n{sign}  name: 'a: b'\n")).collect();
-        assert_eq!(described(before, after), Some(format!("{sign}spec.ports:\n{ports}")));
+        assert_eq!(diff_of(before, after), Some(format!("{sign}spec.ports:\n{ports}")));
     }
     let more = "@@ -5,3 +5,5 @@\n   name: 'a: b'\n - port: 3\n   name: 'a: b'\n+- port: 4\n+  name: 'a: b'\n";
-    assert_eq!(described(ports(4), ports(5)).as_deref(), Some(more));
-    assert_eq!(described(ports(2), ports(1)), None, "what is short has no lines of its own");
+    assert_eq!(diff_of(ports(4), ports(5)).as_deref(), Some(more));
+    assert_eq!(diff_of(ports(2), ports(1)), None, "what is short has no lines of its own");
 }
 
 #[test]
@@ -133,7 +133,7 @@ fn hosts_share_equal_changes_and_keep_their_own() {
 
 #[test]
 fn host_name_does_not_prevent_grouping() {
-    let source = TaskLabel { name: "Copy", place: "site.yaml:1" };
+    let source = TaskLabel { name: "Copy", location: "site.yaml:1" };
     let rendered = |text: &str| TaskSummary {
         group: Group::Play,
         task: source,

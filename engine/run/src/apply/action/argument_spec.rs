@@ -32,8 +32,8 @@ pub(crate) fn validate(
             types::python_type_name(spec)
         )));
     };
-    no_log::mark_variables(scope, options);
-    let mut provided = variables(ctx, scope, options)?;
+    no_log::mark_variables_secret(scope, options);
+    let mut provided = variables_for_options(ctx, scope, options)?;
     match args.get("provided_arguments") {
         None | Some(Value::Null) => {}
         Some(provided_arguments) => match provided_arguments.as_map() {
@@ -45,16 +45,16 @@ pub(crate) fn validate(
             }
         },
     }
-    let secrets = no_log::register_values(ctx, options, &provided);
+    let secrets = no_log::register_secret_values(ctx, options, &provided);
     if let Some(cause) = provided.values().find_map(Value::first_unknown) {
         return Ok(ActionResult::unknown(format!("checks arguments that depend on {cause}")));
     }
     let mut errors = Vec::new();
-    Level { options, path: &[] }.check(&mut provided, &mut errors);
+    OptionValidator { options, path: &[] }.check(&mut provided, &mut errors);
     // Error messages quote values, including secrets too short to be redacted from other output.
     let redact = |error: String| {
         secrets
-            .texts()
+            .secret_strings()
             .fold(error, |error, secret| error.replace(secret, language::vault::REDACTED))
     };
     let errors: Vec<String> = errors.into_iter().map(redact).collect();
@@ -74,15 +74,17 @@ pub(crate) fn validate(
 }
 
 /// Returns the defined variables that match an option name or alias.
-fn variables(ctx: &TaskContext<'_>, scope: &HostScope, options: &Map) -> Result<Map> {
+fn variables_for_options(ctx: &TaskContext<'_>, scope: &HostScope, options: &Map) -> Result<Map> {
     let mut variables = Map::default();
     for (name, option) in options {
         let name = name.to_string();
         for name in aliases(option).into_iter().chain([name]) {
             match scope.lookup(&name) {
                 Some(Binding::Value(value)) => variables.insert(Value::str(&name), value),
-                Some(Binding::Source(node)) => variables
-                    .insert(Value::str(&name), ctx.run.templates.value(&node, &scope.shared())?),
+                Some(Binding::Source(node)) => variables.insert(
+                    Value::str(&name),
+                    ctx.run.templates.render_value(&node, &scope.template_scope())?,
+                ),
                 _ => None,
             };
         }
@@ -101,18 +103,18 @@ fn aliases(option: &Value) -> Vec<String> {
 }
 
 /// Returns true if the option's spec sets the key `name`, such as `required`, to a true value.
-fn flag(option: &Value, name: &str) -> bool {
+fn is_enabled(option: &Value, name: &str) -> bool {
     option.get(name).is_some_and(|v| bool::from_value(v).unwrap_or(false))
 }
 
 /// Validates one nesting level of a spec: its top-level options, or the suboptions of one option.
-struct Level<'a> {
+struct OptionValidator<'a> {
     options: &'a Map,
     /// The names of the parent options.
     path: &'a [String],
 }
 
-impl Level<'_> {
+impl OptionValidator<'_> {
     /// Returns the suffix ` found in a -> b` that names the parent options in an error message;
     /// empty at the top level.
     fn found_in_suffix(&self) -> String {
@@ -186,7 +188,7 @@ impl Level<'_> {
         let missing: Vec<String> = self
             .options
             .iter()
-            .filter(|(name, o)| flag(o, "required") && !values.contains_key(*name))
+            .filter(|(name, o)| is_enabled(o, "required") && !values.contains_key(*name))
             .map(|(name, _)| name.to_string())
             .collect();
         if !missing.is_empty() {
@@ -227,7 +229,7 @@ impl Level<'_> {
     fn check_types(&self, values: &mut Map, errors: &mut Vec<String>) {
         for (name, option) in self.options {
             let Some(value) = values.get(name).cloned() else { continue };
-            if matches!(value, Value::Null) && !flag(option, "required") {
+            if matches!(value, Value::Null) && !is_enabled(option, "required") {
                 continue;
             }
             let expected_type =
@@ -329,7 +331,7 @@ impl Level<'_> {
             let Some(suboptions) = option.get("options").and_then(Value::as_map) else { continue };
             let mut path = self.path.to_vec();
             path.push(name.to_string());
-            let level = Level { options: suboptions, path: &path };
+            let validator = OptionValidator { options: suboptions, path: &path };
             let entries = match values.get(name) {
                 None | Some(Value::Null) => continue,
                 Some(Value::List(items)) => items.to_vec(),
@@ -343,7 +345,7 @@ impl Level<'_> {
             for entry in entries {
                 match types::convert("dict", &entry) {
                     Ok(Value::Map(entry)) => {
-                        level.check_all(&mut (*entry).clone(), errors, unsupported)
+                        validator.check_all(&mut (*entry).clone(), errors, unsupported)
                     }
                     Err(reason) if expected_type == "dict" => {
                         errors.push(format!(

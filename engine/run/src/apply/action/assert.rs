@@ -1,13 +1,13 @@
 //! `assert`: fails unless all conditions are true.
 
 use crate::apply::context::TaskContext;
-use crate::apply::module::arguments::defaults::defaults;
+use crate::apply::module::arguments::defaults::module_defaults;
 use crate::apply::module::arguments::not_a_dictionary;
-use crate::apply::outcome::QUIET;
+use crate::apply::outcome::QUIET_KEY;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Kind, Result};
-use language::source::Place;
+use language::source::SourceLocation;
 use language::template::{Binding, Condition, Scope, sole_expression};
 use language::yaml::{Data, Node};
 use playbook::Vars;
@@ -18,7 +18,7 @@ const ARGUMENTS: [&str; 5] = ["that", "fail_msg", "msg", "success_msg", "quiet"]
 
 /// Evaluates the conditions in `that`, stopping at the first false one.
 pub(crate) fn assert(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionResult> {
-    let default_args = defaults(ctx, scope, &ctx.task.action.module)?;
+    let default_args = module_defaults(ctx, scope, &ctx.task.action.module)?;
     let mut args = arguments_as_nodes(scope, &default_args, &ctx.task.action.place)?;
     for template in &ctx.task.action.templates {
         args.extend(arguments_from_template(ctx, template, scope)?);
@@ -29,27 +29,29 @@ pub(crate) fn assert(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionR
     if let Some((name, node)) = args.iter().find(|(name, _)| !ARGUMENTS.contains(&name.as_str())) {
         let error =
             Diagnostic::input(format!("`assert` has no argument `{name}`")).at(node.place());
-        return Err(Box::new(error.nearest(name, ["that", "fail_msg", "success_msg", "quiet"])));
+        return Err(Box::new(
+            error.suggest_similar(name, ["that", "fail_msg", "success_msg", "quiet"]),
+        ));
     }
     let Some(that) = argument("that") else {
         return Ok(ActionResult::failed("missing required arguments: that"));
     };
-    let shared = scope.shared();
-    let text = |names: &[&str]| -> Result<Option<String>> {
+    let shared = scope.template_scope();
+    let render_message = |names: &[&str]| -> Result<Option<String>> {
         let node = names.iter().find_map(|name| argument(name));
-        node.map(|n| ctx.run.templates.value(n, &shared).map(|v| v.redacted().to_string()))
+        node.map(|n| ctx.run.templates.render_value(n, &shared).map(|v| v.redacted().to_string()))
             .transpose()
     };
-    let mut quiet = Map::default();
+    let mut base_returns = Map::default();
     if let Some(node) = argument("quiet") {
-        let value = ctx.run.templates.value(node, &shared)?;
+        let value = ctx.run.templates.render_value(node, &shared)?;
         if bool::from_value(&value).unwrap_or(false) {
-            quiet.insert(QUIET.into(), true.into());
+            base_returns.insert(QUIET_KEY.into(), true.into());
         }
     }
     let conditions = conditions(ctx, that, scope)?;
     for condition in &conditions {
-        match ctx.run.templates.condition(condition, &shared)? {
+        match ctx.run.templates.evaluate_condition(condition, &shared)? {
             Condition::True => {}
             Condition::Unknown(cause) => {
                 return Ok(ActionResult::unknown(format!(
@@ -57,18 +59,19 @@ pub(crate) fn assert(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionR
                 )));
             }
             Condition::False => {
-                let message =
-                    text(&["fail_msg", "msg"])?.unwrap_or_else(|| "Assertion failed".into());
-                let mut returns = quiet;
-                returns.insert("assertion".into(), condition.raw());
+                let message = render_message(&["fail_msg", "msg"])?
+                    .unwrap_or_else(|| "Assertion failed".into());
+                let mut returns = base_returns;
+                returns.insert("assertion".into(), condition.raw_value());
                 returns.insert("evaluated_to".into(), Value::Bool(false));
                 returns.insert("msg".into(), message.as_str().into());
-                let failure_message = format!("{message}: `{}` does not hold", condition.raw());
+                let failure_message =
+                    format!("{message}: `{}` does not hold", condition.raw_value());
                 return Ok(ActionResult { returns, ..ActionResult::failed(failure_message) });
             }
         }
     }
-    let mut returns = quiet;
+    let mut returns = base_returns;
     let is_template =
         |node: &Node| node.as_str().is_some_and(|text| sole_expression(text).is_some());
     if conditions.iter().any(is_template) {
@@ -81,7 +84,7 @@ pub(crate) fn assert(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionR
     }
     returns.insert(
         "msg".into(),
-        text(&["success_msg"])?.unwrap_or_else(|| "All assertions passed".into()).into(),
+        render_message(&["success_msg"])?.unwrap_or_else(|| "All assertions passed".into()).into(),
     );
     Ok(ActionResult::ok(returns))
 }
@@ -108,12 +111,12 @@ fn conditions(ctx: &TaskContext<'_>, that: &Node, scope: &HostScope) -> Result<V
             .map_or_else(|| vec![that.clone()], |items| items.iter().map(as_condition).collect()));
     }
     // Any error is reported later, when `that` is evaluated as a condition.
-    match ctx.run.templates.value(that, &scope.shared()) {
+    match ctx.run.templates.render_value(that, &scope.template_scope()) {
         Ok(value) if value.as_list().is_some() => value
             .as_list()
             .unwrap_or_default()
             .iter()
-            .map(|item| condition(scope, item, that.place()))
+            .map(|item| trusted_condition(scope, item, that.place()))
             .collect(),
         _ => Ok(vec![that.clone()]),
     }
@@ -129,7 +132,7 @@ fn arguments_from_template(
         node.as_map()
             .unwrap_or_default()
             .iter()
-            .map(|(key, value)| (key.raw().to_string(), value.clone()))
+            .map(|(key, value)| (key.raw_value().to_string(), value.clone()))
             .collect()
     };
     if let Some(Binding::Source(node)) =
@@ -138,7 +141,7 @@ fn arguments_from_template(
     {
         return Ok(to_vars(&node));
     }
-    let value = ctx.run.templates.value(template, &scope.shared())?;
+    let value = ctx.run.templates.render_value(template, &scope.template_scope())?;
     let Value::Map(pairs) = value.reveal() else {
         return Err(not_a_dictionary(&value, template.place(), &ctx.task.action.module));
     };
@@ -147,9 +150,9 @@ fn arguments_from_template(
 
 /// Converts already rendered arguments back to YAML nodes. Fails if `that` contains a string that
 /// the user did not write.
-fn arguments_as_nodes(scope: &HostScope, pairs: &Map, place: &Place) -> Result<Vars> {
+fn arguments_as_nodes(scope: &HostScope, pairs: &Map, place: &SourceLocation) -> Result<Vars> {
     let argument = |(name, value): (&Value, &Value)| match name.as_str() {
-        Some("that") => Ok((name.to_string(), condition(scope, value, place)?)),
+        Some("that") => Ok((name.to_string(), trusted_condition(scope, value, place)?)),
         _ => Ok((name.to_string(), scalar_node(value, place))),
     };
     pairs.iter().map(argument).collect()
@@ -157,11 +160,13 @@ fn arguments_as_nodes(scope: &HostScope, pairs: &Map, place: &Place) -> Result<V
 
 /// Converts a computed value to a condition. A string is accepted only if the user wrote it, so
 /// that data is never evaluated as code.
-fn condition(scope: &HostScope, value: &Value, place: &Place) -> Result<Node> {
+fn trusted_condition(scope: &HostScope, value: &Value, place: &SourceLocation) -> Result<Node> {
     match value.reveal() {
         Value::List(items) => {
-            let items =
-                items.iter().map(|item| condition(scope, item, place)).collect::<Result<_>>()?;
+            let items = items
+                .iter()
+                .map(|item| trusted_condition(scope, item, place))
+                .collect::<Result<_>>()?;
             Ok(Node::new(place.clone(), Data::List(items)))
         }
         Value::Str(text) if !text.trim().is_empty() && !scope.is_written(text) => {
@@ -178,7 +183,7 @@ fn condition(scope: &HostScope, value: &Value, place: &Place) -> Result<Node> {
 
 /// Wraps a value in a scalar YAML node at `place`. Anything but null, a boolean or an integer
 /// becomes a string.
-fn scalar_node(value: &Value, place: &Place) -> Node {
+fn scalar_node(value: &Value, place: &SourceLocation) -> Node {
     let data = match value.reveal() {
         Value::Null => Data::Null,
         Value::Bool(flag) => Data::Bool(*flag),

@@ -155,7 +155,7 @@ fn render_leniently(
             };
             Ok(pairs.iter().map(pair).collect::<Result<Map>>()?.into())
         }
-        _ => match ctx.run.templates.value(node, &scope.shared()) {
+        _ => match ctx.run.templates.render_value(node, &scope.template_scope()) {
             Err(error) if error.kind == Kind::Undefined => {
                 let error_text =
                     format!("error {} - {}", errors.len() + 1, error.ansible_message());

@@ -1,10 +1,10 @@
 //! `fetch`: copies a file from the host to a directory on the controller.
 
 use crate::apply::context::TaskContext;
-use crate::apply::module::arguments::content::flag;
-use crate::apply::module::check_mode::changes_host;
+use crate::apply::module::arguments::content::bool_argument;
+use crate::apply::module::check_mode::applies_all_changes;
 use crate::apply::module::request::send_with_journal_step;
-use crate::apply::module::target::target;
+use crate::apply::module::target::resolve_target;
 use crate::apply::outcome::action_result::{ActionResult, result_from_response};
 use crate::vars::HostScope;
 use base64::Engine;
@@ -52,13 +52,13 @@ pub(crate) async fn fetch(
             )));
         }
     }
-    if ctx.run.live && !changes_host(ctx, scope)? {
+    if ctx.run.live && !applies_all_changes(ctx, scope)? {
         let mut returns = Map::default();
         returns.insert("msg".into(), "check mode not (yet) supported for this module".into());
         return Ok(ActionResult { status: Status::Skipped, ..ActionResult::ok(returns) });
     }
     let (source, dest) = (source.reveal().to_string(), dest.reveal().to_string());
-    let target = target(ctx, scope)?;
+    let target = resolve_target(ctx, scope)?;
     let read_chunk = async |offset: u64, compress: bool| {
         // Internal arguments of `slurp`: the offset, the maximum length, and whether to compress.
         let chunk_args = [
@@ -79,7 +79,7 @@ pub(crate) async fn fetch(
         return Ok(adjust_read_failure(
             first_response,
             &source,
-            flag(args, "fail_on_missing", true),
+            bool_argument(args, "fail_on_missing", true),
         ));
     }
     let path = match destination(ctx, args, &source, &dest) {
@@ -101,7 +101,7 @@ pub(crate) async fn fetch(
     returns.insert("dest".into(), path.display().to_string().into());
     returns.insert("file".into(), source.clone().into());
     returns.insert("checksum".into(), checksum.into());
-    let local_digests = digests(&path).await;
+    let local_digests = sha1_and_md5(&path).await;
     if let Some((_, md5)) = local_digests.as_ref().filter(|(sha1, _)| sha1 == checksum) {
         returns.insert("md5sum".into(), md5.as_str().into());
         return Ok(ActionResult::ok(returns));
@@ -110,7 +110,7 @@ pub(crate) async fn fetch(
     returns.insert("remote_md5sum".into(), Value::Null);
     let action = if local_digests.is_some() { Action::Update } else { Action::Create };
     let change = Change::new(action, "fetched file", path.display().to_string());
-    if changes_host(ctx, scope)? {
+    if applies_all_changes(ctx, scope)? {
         if let Some(refusal) = ctx.review_controller_change(scope, &change).await {
             return Ok(refusal);
         }
@@ -136,7 +136,7 @@ pub(crate) async fn fetch(
             chunk = next_chunk;
         }
         // The download must match the initial checksum, even if the remote file has changed since.
-        let verified_digests = digests(file.path()).await.filter(|(sha1, _)| sha1 == checksum);
+        let verified_digests = sha1_and_md5(file.path()).await.filter(|(sha1, _)| sha1 == checksum);
         let Some((_, md5)) = verified_digests else {
             return Ok(ActionResult::failed(format!(
                 "{source} changed while it was being fetched, or the transfer was incomplete"
@@ -146,7 +146,7 @@ pub(crate) async fn fetch(
         returns.insert("md5sum".into(), md5.into());
     } else if size <= CHUNK_BYTES {
         returns.insert("md5sum".into(), digest::hex("md5", &chunk).into());
-        planned::file(&path, chunk, scope.hidden);
+        planned::record_file(&path, chunk, scope.hidden);
     } else {
         planned::mark_content_unknown(&path, &format!("the task `{}`", ctx.name.name));
     }
@@ -191,9 +191,9 @@ fn temp_file_next_to(path: &Path) -> io::Result<tempfile::NamedTempFile> {
 }
 
 /// Returns the SHA-1 and MD5 of a file on the controller, or `None` if it cannot be read.
-async fn digests(path: &Path) -> Option<(String, String)> {
+async fn sha1_and_md5(path: &Path) -> Option<(String, String)> {
     let path = path.to_owned();
-    let read = move || digest::side_by_side(File::open(path)?, &["sha1", "md5"]);
+    let read = move || digest::compute_in_parallel(File::open(path)?, &["sha1", "md5"]);
     let digests: [String; 2] =
         tokio::task::spawn_blocking(read).await.ok()?.ok()?.try_into().ok()?;
     Some(digests.into())
@@ -208,7 +208,7 @@ fn destination(
     dest: &str,
 ) -> std::result::Result<PathBuf, String> {
     let base = ctx.batch.instance.dir.join(dest);
-    if !flag(args, "flat", false) {
+    if !bool_argument(args, "flat", false) {
         let escape_error = || {
             format!(
                 "{source} would be written outside of {}: a host must not control which files are written on the controller",
@@ -303,7 +303,7 @@ mod tests {
 
     #[test]
     fn host_cannot_choose_the_destination() {
-        let directory = tempfile::tempdir().expect("a folder");
+        let directory = tempfile::tempdir().expect("a directory");
         let host_dir = directory.path().join("got/web");
         for (path, expected) in [
             ("/var/log/../lib/x", Some("var/lib/x")),

@@ -1,19 +1,19 @@
 //! `meta`: controls the run itself.
 
 use crate::apply::context::TaskContext;
-use crate::apply::module::target::target;
+use crate::apply::module::target::resolve_target;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::progress::Progress;
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Result};
-use playbook::controller_actions::META;
+use playbook::controller_actions::META_ACTIONS;
 use protocol::value::Map;
 
 /// Runs `meta` for one host.
 pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionResult> {
     let node = ctx.task.action.free_form.as_ref();
     let meta_action = node
-        .map(|n| ctx.run.templates.value(n, &scope.shared()).map(|v| v.to_string()))
+        .map(|n| ctx.run.templates.render_value(n, &scope.template_scope()).map(|v| v.to_string()))
         .transpose()?
         .unwrap_or_default();
     let progress: &Progress = &ctx.run.progress;
@@ -26,7 +26,7 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
             "inventory successfully refreshed".to_string()
         }
         "clear_facts" => {
-            ctx.batch.instance.batch.iter().for_each(|h| ctx.run.fleet.forget(h));
+            ctx.batch.instance.batch.iter().for_each(|h| ctx.run.fleet.clear_facts(h));
             "facts cleared".to_string()
         }
         "clear_host_errors" => {
@@ -61,7 +61,7 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
             format!("ending {}", meta_action.trim_start_matches("end_"))
         }
         "reset_connection" => {
-            let target = target(ctx, scope)?;
+            let target = resolve_target(ctx, scope)?;
             // A plan changes nothing that requires a new login, and its state is kept on the host.
             if ctx.run.live {
                 ctx.run.remotes.reset(&target.connection).await;
@@ -72,8 +72,8 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
             let place = node.map_or(&ctx.task.place, |n| n.place());
             let error = Diagnostic::input(format!("unknown `meta` action `{other}`"))
                 .at(place)
-                .nearest(other, META);
-            return Err(Box::new(error.hint(format!("it takes: {}", META.join(", ")))));
+                .suggest_similar(other, META_ACTIONS);
+            return Err(Box::new(error.hint(format!("it takes: {}", META_ACTIONS.join(", ")))));
         }
     };
     Ok(ActionResult { message: Some(result_message), ..ActionResult::ok(Map::default()) })
@@ -81,7 +81,7 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
 
 /// Returns the result of a `meta` task whose condition is false, or `None` if the action ignores
 /// conditions.
-pub(crate) fn skipped(ctx: &TaskContext<'_>) -> Option<Map> {
+pub(crate) fn skipped_result(ctx: &TaskContext<'_>) -> Option<Map> {
     let meta_action = ctx
         .task
         .action

@@ -8,7 +8,7 @@ use plan::event::Event;
 use protocol::arguments::FromValue;
 use protocol::value::{Map, Value};
 use std::io::IsTerminal;
-use terminal::{legible, prompt};
+use terminal::{escape, prompt};
 
 /// Waits for `minutes` or `seconds`, or for Enter. A plan does not wait.
 pub(crate) async fn pause(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResult> {
@@ -43,7 +43,7 @@ pub(crate) async fn pause(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionRes
         None if std::io::stdin().is_terminal() => {
             let text = format!(
                 "{}: ",
-                legible::lines(prompt.as_deref().unwrap_or("Press Enter to continue"))
+                escape::escape_multiline(prompt.as_deref().unwrap_or("Press Enter to continue"))
             );
             answer = tokio::task::spawn_blocking(move || {
                 prompt::read_line(&text, !echo).unwrap_or_default()

@@ -3,18 +3,20 @@
 
 use super::dispatch;
 use crate::apply::context::TaskContext;
-use crate::apply::module::check_mode::{NOT_IN_CHECK_MODE, changes_host, without_unknown};
-use crate::apply::module::target::target;
-use crate::apply::module::{external, on_host};
+use crate::apply::module::check_mode::{
+    NOT_IN_CHECK_MODE, applies_all_changes, without_unknown_values,
+};
+use crate::apply::module::target::resolve_target;
+use crate::apply::module::{external, run_module};
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::redaction::Redactor;
 use crate::vars::HostScope;
 use crate::vars::prediction::must_not_execute;
 use language::diagnostic::Result;
-use language::plugins::{Plugin, Question, Work};
+use language::plugins::{ActionOperation, Plugin, PluginRequest};
 use plan::event::{Changed, Status};
-use playbook::{known_module, library, short_name, unknown_module};
+use playbook::{is_builtin_module, library, short_name, unknown_module_error};
 use protocol::arguments::FromValue;
 use protocol::change::{Action, Change};
 use protocol::value::{Map, Value};
@@ -41,10 +43,10 @@ pub(crate) async fn run(
 ) -> Result<ActionResult> {
     let module = &ctx.task.action.module;
     if args.contains_key("_raw_params")
-        && !known_module(module)
-        && !library::takes_free_text(module, &ctx.inherited.collections())
+        && !is_builtin_module(module)
+        && !library::supports_raw_params(module, &ctx.inherited.collections())
     {
-        return Err(Box::new(crate::graph::check::stray_text(ctx.task)));
+        return Err(Box::new(crate::graph::check::stray_text_error(ctx.task)));
     }
     let _permit = ctx.run.limits.python_actions.acquire().await;
     run_plugin(ctx, scope, plugin, args).await
@@ -101,11 +103,12 @@ fn plugin_context(
     name: &str,
     args: Map,
 ) -> Result<Vec<(String, Value)>> {
-    let (target, check_mode) = (target(ctx, scope)?, !changes_host(ctx, scope)?);
-    let async_seconds = ctx.number(ctx.task.background.as_ref(), "async", scope)?.unwrap_or(0.0);
+    let (target, check_mode) = (resolve_target(ctx, scope)?, !applies_all_changes(ctx, scope)?);
+    let async_seconds =
+        ctx.numeric_keyword(ctx.task.background.as_ref(), "async", scope)?.unwrap_or(0.0);
     let task = [
         ("name", Value::str(&ctx.name.name)),
-        ("action", Value::str(library::plain_name(&ctx.task.action.module))),
+        ("action", Value::str(library::unprefixed_name(&ctx.task.action.module))),
         ("args", args.into()),
         ("check_mode", check_mode.into()),
         ("diff", true.into()),
@@ -148,13 +151,13 @@ impl PluginState {
         &mut self,
         ctx: &TaskContext<'_>,
         scope: &HostScope,
-        question: Question,
+        question: PluginRequest,
     ) -> Result<Option<Value>, String> {
-        let Question::Work(work, args) = question else {
+        let PluginRequest::Work(work, args) = question else {
             let answer = ctx
                 .run
                 .templates
-                .answer(question, &scope.shared())
+                .handle_plugin_request(question, &scope.template_scope())
                 .map_err(|error| error.ansible_message().to_owned())?;
             return self.require_known(answer);
         };
@@ -199,20 +202,22 @@ impl PluginState {
         &mut self,
         ctx: &TaskContext<'_>,
         scope: &HostScope,
-        work: Work,
+        work: ActionOperation,
         mut args: Map,
     ) -> Result<ActionResult> {
         match work {
-            Work::Action(name) => match library::action_among(&name, &ctx.inherited.collections())
-                .filter(|_| !known_module(&name))
-            {
-                Some(plugin) => Box::pin(run_plugin(ctx, scope, plugin, args)).await,
-                None => dispatch(ctx, scope, &name, args).await,
-            },
-            Work::Module(name) => {
-                if !known_module(&name) {
+            ActionOperation::Action(name) => {
+                match library::find_action_plugin_among(&name, &ctx.inherited.collections())
+                    .filter(|_| !is_builtin_module(&name))
+                {
+                    Some(plugin) => Box::pin(run_plugin(ctx, scope, plugin, args)).await,
+                    None => dispatch(ctx, scope, &name, args).await,
+                }
+            }
+            ActionOperation::Module(name) => {
+                if !is_builtin_module(&name) {
                     let unknown_module_error =
-                        || Box::new(unknown_module(&name, &ctx.task.action.place));
+                        || Box::new(unknown_module_error(&name, &ctx.task.action.place));
                     let path =
                         external::find(ctx, scope, &name).ok_or_else(unknown_module_error)?;
                     return external::run(ctx, scope, short_name(&name), &path, args).await;
@@ -224,12 +229,12 @@ impl PluginState {
                 }
                 dispatch(ctx, scope, &name, args).await
             }
-            Work::Line if !changes_host(ctx, scope)? => Ok(ActionResult::unknown(
-                "queries the host with commands that run only during apply",
-            )),
-            Work::Line => {
+            ActionOperation::Line if !applies_all_changes(ctx, scope)? => Ok(
+                ActionResult::unknown("queries the host with commands that run only during apply"),
+            ),
+            ActionOperation::Line => {
                 // The plugin decides whether this command counts as a change.
-                let result = on_host(ctx, scope, "shell", args).await?;
+                let result = run_module(ctx, scope, "shell", args).await?;
                 Ok(ActionResult { changed: Changed::No, changes: Vec::new(), ..result })
             }
         }
@@ -248,8 +253,8 @@ impl PluginState {
         if let Some(reason) = self.unknown_reason {
             let changes = if self.changes.is_empty() { generic_changes() } else { self.changes };
             let action_result = ActionResult { changes, ..ActionResult::unknown(reason) };
-            return Ok(if ctx.run.live && !changes_host(ctx, scope)? {
-                without_unknown(action_result)
+            return Ok(if ctx.run.live && !applies_all_changes(ctx, scope)? {
+                without_unknown_values(action_result)
             } else {
                 action_result
             });
@@ -281,7 +286,7 @@ impl PluginState {
             () => Status::Ok,
         };
         let runs_in_background = ctx
-            .number(ctx.task.background.as_ref(), "async", scope)?
+            .numeric_keyword(ctx.task.background.as_ref(), "async", scope)?
             .is_some_and(|seconds| seconds > 0.0);
         if runs_in_background
             && status == Status::Ok

@@ -1,9 +1,9 @@
 //! `raw` and `wait_for_connection`, which work without an agent on the host.
 
 use crate::apply::context::TaskContext;
-use crate::apply::module::check_mode::{changes_host, runs_in_check_mode};
+use crate::apply::module::check_mode::{applies_all_changes, runs_in_check_mode};
 use crate::apply::module::request::working_directory;
-use crate::apply::module::target::target;
+use crate::apply::module::target::resolve_target;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::redaction::Redactor;
 use crate::apply::task::duration::checked_duration;
@@ -22,27 +22,27 @@ pub(crate) async fn raw(
     scope: &HostScope,
     args: &Map,
 ) -> Result<ActionResult> {
-    let Some(line) = args.get("_raw_params") else {
+    let Some(command_line) = args.get("_raw_params") else {
         return Err(Box::new(
             Diagnostic::input("`raw` needs a command line").at(&ctx.task.action.place),
         ));
     };
-    if let Some(cause) = line.first_unknown() {
+    if let Some(cause) = command_line.first_unknown() {
         return Ok(ActionResult::unknown(format!("runs a command that depends on {cause}")));
     }
-    let redacted_line = line.redacted().to_string();
+    let redacted_line = command_line.redacted().to_string();
     let redactor = Redactor::for_task(args, &[], ctx.run.templates.vault());
-    let line = line.reveal().to_string();
+    let line = command_line.reveal().to_string();
     let change = Change::new(Action::Run, "command", redacted_line);
     let mut returns = Map::default();
     if runs_in_check_mode(ctx, scope)? {
         return Ok(ActionResult { status: Status::Skipped, ..ActionResult::ok(returns) });
     }
-    if !changes_host(ctx, scope)? {
+    if !applies_all_changes(ctx, scope)? {
         for name in ["rc", "stdout", "stderr"] {
             returns.insert(Value::str(name), Value::unknown(name));
         }
-        return Ok(ctx.without_unselected(ActionResult {
+        return Ok(ctx.without_untargeted_changes(ActionResult {
             changed: Changed::Yes,
             changes: vec![change],
             ..ActionResult::ok(returns)
@@ -51,7 +51,7 @@ pub(crate) async fn raw(
     if let Some(refusal) = ctx.review_controller_change(scope, &change).await {
         return Ok(refusal);
     }
-    let target = target(ctx, scope)?;
+    let target = resolve_target(ctx, scope)?;
     let line =
         match args.get("executable").map(|v| v.reveal().to_string()).filter(|e| !e.is_empty()) {
             Some(shell) => format!("{shell} -c {}", single_quoted(&line)),
@@ -64,17 +64,17 @@ pub(crate) async fn raw(
         None => line,
     };
     let _permit = ctx.run.limits.forks.acquire().await;
-    let result = ctx.run.remotes.raw(&target.connection, target.user.as_ref(), &line).await;
+    let result = ctx.run.remotes.run_raw(&target.connection, target.user.as_ref(), &line).await;
     let output = result.inspect_err(|error| {
         ctx.run.check_login_if_connection_lost(&target.connection.host, error)
     })?;
     if ctx.lockout_rollback_id(scope, &target.connection)?.is_some() {
-        ctx.run.note_raw(&target.connection, target.user.as_ref(), &line);
+        ctx.run.record_raw_command(&target.connection, target.user.as_ref(), &line);
     }
     returns.insert("rc".into(), output.code.into());
-    returns.insert("stdout".into(), protocol::byte_text::lossless(&output.stdout).into());
-    returns.insert("stderr".into(), output.errors().into());
-    redactor.map(&mut returns);
+    returns.insert("stdout".into(), protocol::byte_text::decode_lossless(&output.stdout).into());
+    returns.insert("stderr".into(), output.stderr_text().into());
+    redactor.mark_secrets_in_map(&mut returns);
     let result = ActionResult {
         changed: Changed::Yes,
         changes: vec![change],
@@ -122,7 +122,7 @@ pub(crate) async fn wait_for_connection(
     let (started, timeout) =
         (Instant::now(), checked_duration("timeout", number("timeout", 600.0))?);
     tokio::time::sleep(checked_duration("delay", number("delay", 0.0))?).await;
-    let target = target(ctx, scope)?;
+    let target = resolve_target(ctx, scope)?;
     let mut polling_connection = target.connection.clone();
     if let (Some(ssh), true) =
         (polling_connection.kind.ssh_mut(), args.contains_key("connect_timeout"))
@@ -131,7 +131,7 @@ pub(crate) async fn wait_for_connection(
     }
     loop {
         ctx.run.remotes.reset(&target.connection).await;
-        match ctx.run.remotes.raw(&polling_connection, None, "true").await {
+        match ctx.run.remotes.run_raw(&polling_connection, None, "true").await {
             Ok(_) => {
                 let mut returns = Map::default();
                 returns.insert("elapsed".into(), Value::Int(started.elapsed().as_secs() as i64));

@@ -1,9 +1,9 @@
 //! `reboot`: reboots the host and waits until it is back.
 
 use crate::apply::context::TaskContext;
-use crate::apply::module::check_mode::changes_host;
+use crate::apply::module::check_mode::applies_all_changes;
 use crate::apply::module::journal;
-use crate::apply::module::target::target;
+use crate::apply::module::target::resolve_target;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::connection_options::Target;
 use crate::vars::HostScope;
@@ -24,8 +24,8 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// The task's arguments.
 struct RebootArgs {
     boot_time_command: String,
-    test: String,
-    command: Option<String>,
+    test_command: String,
+    reboot_command: Option<String>,
     message: String,
     search_paths: Vec<String>,
     pre_reboot_delay: u64,
@@ -42,9 +42,9 @@ impl RebootArgs {
             args.get(name).filter(|v| !matches!(v, Value::Null)).map(|v| v.reveal().to_string())
         };
         let seconds = |names: [&str; 2]| {
-            let given =
+            let value =
                 names.iter().find_map(|name| args.get(*name).and_then(|v| i64::from_value(v).ok()));
-            given.map(|n| n.max(0).unsigned_abs())
+            value.map(|n| n.max(0).unsigned_abs())
         };
         let search_paths = args
             .get("search_paths")
@@ -53,8 +53,8 @@ impl RebootArgs {
         RebootArgs {
             boot_time_command: text("boot_time_command")
                 .unwrap_or_else(|| BOOT_ID_COMMAND.to_string()),
-            test: text("test_command").unwrap_or_else(|| "whoami".to_string()),
-            command: text("reboot_command"),
+            test_command: text("test_command").unwrap_or_else(|| "whoami".to_string()),
+            reboot_command: text("reboot_command"),
             message: text("msg").unwrap_or_else(|| "Reboot initiated by engine".to_string()),
             search_paths: search_paths
                 .unwrap_or_else(|| DEFAULT_SEARCH_PATHS.map(String::from).to_vec()),
@@ -82,7 +82,7 @@ impl RebootArgs {
     /// `shutdown` is not found.
     fn shell_command(&self) -> String {
         let quoted = host::command::quoted;
-        if let Some(command) = &self.command {
+        if let Some(command) = &self.reboot_command {
             return command.clone();
         }
         let directories: Vec<String> = self.search_paths.iter().map(|p| quoted(p)).collect();
@@ -104,22 +104,23 @@ pub(crate) async fn reboot(
 ) -> Result<ActionResult> {
     let options = RebootArgs::of(args);
     let change = Change::new(Action::Run, "host", "reboot");
-    let (target, step) = (target(ctx, scope)?, journal::step(ctx, scope, "reboot", args)?);
+    let (target, step) =
+        (resolve_target(ctx, scope)?, journal::build_step(ctx, scope, "reboot", args)?);
     if let Some(response) = journal::resumed_result(ctx, &target, step.as_deref()).await {
         let returns =
             Map::from_iter([("rebooted".into(), true.into()), ("elapsed".into(), 0.into())]);
         return Ok(ActionResult {
             changed: Changed::Yes,
-            earlier: response.earlier,
+            resumed_step: response.earlier,
             delegate: target.delegate,
             ..ActionResult::ok(returns)
         });
     }
-    if !changes_host(ctx, scope)? {
+    if !applies_all_changes(ctx, scope)? {
         let mut returns = Map::default();
         returns.insert("rebooted".into(), true.into());
         returns.insert("elapsed".into(), 0.into());
-        return Ok(ctx.without_unselected(ActionResult {
+        return Ok(ctx.without_untargeted_changes(ActionResult {
             changed: Changed::Yes,
             changes: vec![change],
             ..ActionResult::ok(returns)
@@ -139,10 +140,11 @@ pub(crate) async fn reboot(
     let boot_id_output = ctx
         .run
         .remotes
-        .raw(&target.connection, target.user.as_ref(), &options.boot_time_command)
+        .run_raw(&target.connection, target.user.as_ref(), &options.boot_time_command)
         .await?;
     if !boot_id_output.success() {
-        let combined_output = format!("{}{}", boot_id_output.text(), boot_id_output.errors());
+        let combined_output =
+            format!("{}{}", boot_id_output.stdout_text(), boot_id_output.stderr_text());
         return Ok(failed(
             &format!(
                 "reboot: failed to get host boot time info, rc: {}, {}",
@@ -157,21 +159,21 @@ pub(crate) async fn reboot(
     if let Ok(output) = ctx
         .run
         .remotes
-        .raw(&target.connection, target.user.as_ref(), &options.shell_command())
+        .run_raw(&target.connection, target.user.as_ref(), &options.shell_command())
         .await
     {
-        if output.code == 127 && options.command.is_none() {
+        if output.code == 127 && options.reboot_command.is_none() {
             let message = format!(
                 "Unable to find command \"shutdown\" in search paths: {:?}",
                 options.search_paths
             );
             return Ok(failed(&message, Some(started)));
         }
-        if !output.success() && !output.errors().is_empty() && output.code != 255 {
+        if !output.success() && !output.stderr_text().is_empty() && output.code != 255 {
             let message = format!(
                 "Reboot command failed. Error was: '{}, {}'",
-                output.text().trim(),
-                output.errors().trim()
+                output.stdout_text().trim(),
+                output.stderr_text().trim()
             );
             return Ok(failed(&message, Some(started)));
         }
@@ -179,7 +181,7 @@ pub(crate) async fn reboot(
     tokio::time::sleep(Duration::from_secs(options.post_reboot_delay)).await;
     ctx.run.remotes.reset(&target.connection).await;
     let poll_connection = options.polling_connection(&target.connection);
-    let old_boot_id = boot_id_output.text().trim().to_string();
+    let old_boot_id = boot_id_output.stdout_text().trim().to_string();
     let has_rebooted = |new_boot_id: &str| new_boot_id.trim() != old_boot_id;
     if !poll_until_success(
         ctx,
@@ -197,7 +199,10 @@ pub(crate) async fn reboot(
         );
         return Ok(failed(&message, Some(started)));
     }
-    if !poll_until_success(ctx, &target, &poll_connection, &options, &options.test, |_| true).await
+    if !poll_until_success(ctx, &target, &poll_connection, &options, &options.test_command, |_| {
+        true
+    })
+    .await
     {
         let message = format!(
             "Timed out waiting for post-reboot test command (timeout={})",
@@ -234,12 +239,12 @@ async fn poll_until_success(
     let started = Instant::now();
     while started.elapsed() < options.reboot_timeout {
         ctx.run.remotes.reset(poll_connection).await;
-        let attempt = ctx.run.remotes.raw(poll_connection, target.user.as_ref(), command);
+        let attempt = ctx.run.remotes.run_raw(poll_connection, target.user.as_ref(), command);
         if let Ok(Ok(output)) =
             tokio::time::timeout(options.reboot_timeout.saturating_sub(started.elapsed()), attempt)
                 .await
             && output.success()
-            && is_expected(&output.text())
+            && is_expected(&output.stdout_text())
         {
             return true;
         }
@@ -291,7 +296,7 @@ mod tests {
     fn defaults_are_as_documented() {
         let base = parse_args(serde_json::json!({}));
         assert_eq!(
-            (base.reboot_timeout, base.test.as_str(), base.boot_time_command.as_str()),
+            (base.reboot_timeout, base.test_command.as_str(), base.boot_time_command.as_str()),
             (Duration::from_secs(600), "whoami", BOOT_ID_COMMAND)
         );
     }

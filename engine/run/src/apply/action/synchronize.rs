@@ -2,8 +2,8 @@
 //! host.
 
 use crate::apply::context::TaskContext;
-use crate::apply::module::on_target;
-use crate::apply::module::target::{controller_target, delegate, target};
+use crate::apply::module::run_module_on;
+use crate::apply::module::target::{controller_target, delegate_host, resolve_target};
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::connection_options::{ConnectionOptions, Target};
 use crate::vars::HostScope;
@@ -14,7 +14,7 @@ use protocol::arguments::FromValue;
 use protocol::change::{Action, Change};
 use protocol::value::{Map, Value};
 use std::path::Path;
-use transport::{Become, ConnectionKind, remote_shell};
+use transport::{Become, ConnectionKind, remote_shell_command};
 
 /// Adds the connection details of the task's host to the arguments, and runs the module on the
 /// controller or delegate.
@@ -25,9 +25,10 @@ pub(crate) async fn synchronize(
 ) -> Result<ActionResult> {
     args.retain(|name, _| !name.to_string().starts_with('_'));
     let connection_options = ConnectionOptions::new(ctx.run, scope, scope, ctx.inherited);
-    let (remote_connection, user) = (connection_options.connection()?, connection_options.user()?);
-    let rsync_target = match delegate(ctx, scope)? {
-        Some(_) => target(ctx, scope)?,
+    let (remote_connection, user) =
+        (connection_options.connection()?, connection_options.become_user()?);
+    let rsync_target = match delegate_host(ctx, scope)? {
+        Some(_) => resolve_target(ctx, scope)?,
         None => controller_target(),
     };
     let text = |args: &Map, name: &str| {
@@ -68,7 +69,7 @@ pub(crate) async fn synchronize(
         }
         if is_local {
             // Open the run's SSH connection so that rsync can share it.
-            ctx.run.remotes.raw(&remote_connection, None, "true").await?;
+            ctx.run.remotes.run_raw(&remote_connection, None, "true").await?;
         }
         let address = if ssh.address.contains(':') {
             format!("[{}]", ssh.address)
@@ -79,7 +80,7 @@ pub(crate) async fn synchronize(
         args.insert("_remote".into(), Value::from(address));
         args.insert(
             "_shell".into(),
-            Value::from(remote_shell(
+            Value::from(remote_shell_command(
                 &remote_connection.host,
                 &ssh,
                 remote_connection.kind.ssh_program(),
@@ -87,21 +88,21 @@ pub(crate) async fn synchronize(
             )?),
         );
         // `_far` is the command that starts rsync on the remote side.
-        if let Some(line) = user.as_ref().and_then(become_rsync_command) {
-            args.insert("_far".into(), Value::from(line));
+        if let Some(rsync_command) = user.as_ref().and_then(become_rsync_command) {
+            args.insert("_far".into(), Value::from(rsync_command));
         }
     } else {
         rsync_target.user = user;
     }
     let dest = text(&args, "dest").filter(|dest| !dest.contains("://"));
-    let mut result = on_target(ctx, scope, &rsync_target, "synchronize", args).await?;
+    let mut result = run_module_on(ctx, scope, &rsync_target, "synchronize", args).await?;
     if let Some(dest) = dest.filter(|_| ctx.run.fleet.prediction.is_some()) {
         let receiver = if is_push {
             Target { connection: remote_connection, user: remote_user, delegate: None }
         } else {
             rsync_target
         };
-        handle_planned_destination(ctx, scope, &receiver, &dest, &mut result).await?;
+        adjust_for_planned_destination(ctx, scope, &receiver, &dest, &mut result).await?;
         mark_destination_unknown(ctx, &receiver, &dest, &result).await?;
     }
     Ok(result)
@@ -109,7 +110,7 @@ pub(crate) async fn synchronize(
 
 /// Turns the planned creation of `dest` into an update if an earlier task of the plan creates that
 /// directory, which rsync's dry run cannot see. The apply only sets its attributes.
-async fn handle_planned_destination(
+async fn adjust_for_planned_destination(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     receiver: &Target,
@@ -120,7 +121,7 @@ async fn handle_planned_destination(
         change.action == Action::Create && change.kind == "directory" && change.name == dest
     };
     let Some(change) = result.changes.iter_mut().find(creates_dest) else { return Ok(()) };
-    let stat_result = on_target(
+    let stat_result = run_module_on(
         ctx,
         scope,
         receiver,
@@ -193,7 +194,7 @@ fn controller_path(scope: &HostScope, path: &str, is_destination: bool) -> Strin
         .strip_prefix("~/")
         .and_then(|rest| Some(Path::new(&std::env::var_os("HOME")?).join(rest)));
     if let Some(home) = home {
-        return keep_slash(path, &home);
+        return keep_trailing_slash(path, &home);
     }
     if Path::new(path).is_absolute() || path.contains("::") {
         return path.to_string();
@@ -204,12 +205,12 @@ fn controller_path(scope: &HostScope, path: &str, is_destination: bool) -> Strin
         .map(|directory| directory.join(path))
         .find(|full| !is_destination && full.exists());
     let full = existing.or_else(|| std::path::absolute(path).ok());
-    full.map_or_else(|| path.to_string(), |full| keep_slash(path, &full))
+    full.map_or_else(|| path.to_string(), |full| keep_trailing_slash(path, &full))
 }
 
 /// Returns `full` with a trailing slash if `original` has one. To rsync, a trailing slash means the
 /// directory's contents.
-fn keep_slash(original: &str, full: &Path) -> String {
+fn keep_trailing_slash(original: &str, full: &Path) -> String {
     let full = full.display().to_string();
     if original.ends_with('/') && !full.ends_with('/') { full + "/" } else { full }
 }
@@ -220,8 +221,8 @@ mod tests {
 
     #[test]
     fn trailing_slashes_are_kept() {
-        assert_eq!(keep_slash("a/", Path::new("/x/a")), "/x/a/");
-        assert_eq!(keep_slash("a", Path::new("/x/a")), "/x/a");
+        assert_eq!(keep_trailing_slash("a/", Path::new("/x/a")), "/x/a/");
+        assert_eq!(keep_trailing_slash("a", Path::new("/x/a")), "/x/a");
     }
 
     #[test]

@@ -18,7 +18,7 @@ impl TaskContext<'_> {
         let mut names = Vec::new();
         // Like most keywords, a task's `notify` overrides that of the enclosing blocks.
         if let Some(node) = self.task.notify.as_ref().or(self.inherited.notify.last()) {
-            let value = self.run.templates.value(node, &scope.shared())?;
+            let value = self.run.templates.render_value(node, &scope.template_scope())?;
             match value.as_list() {
                 _ if value.first_unknown().is_some()
                     || value.as_str() == Some(language::template::OMIT) => {}

@@ -11,25 +11,30 @@ use std::time::Duration;
 
 impl TaskContext<'_> {
     /// Returns the value of a boolean keyword, or false if it is unset.
-    pub(crate) fn flag(&self, keyword: &str) -> Result<bool> {
-        self.flag_or(keyword, false)
+    pub(crate) fn bool_keyword(&self, keyword: &str) -> Result<bool> {
+        self.bool_keyword_or(keyword, false)
     }
 
     /// Returns the value of a boolean keyword in `scope`, such as a loop item's scope, or false if
     /// it is unset.
-    pub(crate) fn flag_in(&self, scope: &HostScope, keyword: &str) -> Result<bool> {
-        self.evaluate_flag(scope, keyword, false)
+    pub(crate) fn bool_keyword_in(&self, scope: &HostScope, keyword: &str) -> Result<bool> {
+        self.evaluate_bool_keyword(scope, keyword, false)
     }
 
     /// Returns the value of a boolean keyword, or `default` if it is unset.
-    pub(crate) fn flag_or(&self, keyword: &str, default: bool) -> Result<bool> {
-        self.evaluate_flag(&self.scope, keyword, default)
+    pub(crate) fn bool_keyword_or(&self, keyword: &str, default: bool) -> Result<bool> {
+        self.evaluate_bool_keyword(&self.scope, keyword, default)
     }
 
     /// Evaluates a boolean keyword in `scope`, or returns `default`. `ignore_errors` and
     /// `ignore_unreachable` count as true if they are known only after apply.
-    fn evaluate_flag(&self, scope: &HostScope, keyword: &str, default: bool) -> Result<bool> {
-        let rendered = match self.rendered_keyword(keyword, scope) {
+    fn evaluate_bool_keyword(
+        &self,
+        scope: &HostScope,
+        keyword: &str,
+        default: bool,
+    ) -> Result<bool> {
+        let rendered = match self.effective_keyword(keyword, scope) {
             // A value that is unknown at plan time must not cause a failure.
             Err(error)
                 if error.kind == Kind::Unknown
@@ -47,7 +52,7 @@ impl TaskContext<'_> {
 
     /// Evaluates `no_log` for one loop item. If it cannot be evaluated, the result is hidden.
     pub(crate) fn evaluate_no_log(&self, scope: &HostScope) -> bool {
-        match self.rendered_keyword("no_log", scope) {
+        match self.effective_keyword("no_log", scope) {
             Ok(None) => self.run.settings.no_log,
             Ok(Some((value, _))) => bool::from_value(&value).unwrap_or(true),
             Err(error) => {
@@ -55,7 +60,9 @@ impl TaskContext<'_> {
                 // value known only after apply.
                 let should_warn = error.kind != Kind::Unknown
                     && scope.pending.as_ref().is_none_or(|pending| pending.is_valid());
-                if let Some(node) = self.inherited.nearest("no_log").filter(|_| should_warn) {
+                if let Some(node) =
+                    self.inherited.innermost_keyword("no_log").filter(|_| should_warn)
+                {
                     // Omit the error, because it may quote the data that should be hidden.
                     let warning = Diagnostic::input(
                         "`no_log` cannot be evaluated here, so all output of the task is hidden",
@@ -69,7 +76,7 @@ impl TaskContext<'_> {
 
     /// Evaluates `no_log` for errors in the loop expression itself, before there is any item.
     pub(crate) fn loop_no_log(&self) -> bool {
-        self.rendered_keyword("no_log", &self.scope).is_ok_and(|rendered| match rendered {
+        self.effective_keyword("no_log", &self.scope).is_ok_and(|rendered| match rendered {
             Some((value, _)) => bool::from_value(&value).unwrap_or(true),
             None => self.run.settings.no_log,
         })
@@ -77,13 +84,13 @@ impl TaskContext<'_> {
 
     /// Returns the rendered innermost value of a keyword with its node, or `None` if it is unset or
     /// null. `omit` defers to the enclosing block.
-    pub(crate) fn rendered_keyword(
+    pub(crate) fn effective_keyword(
         &self,
         keyword: &str,
         scope: &HostScope,
     ) -> Result<Option<(Value, &Node)>> {
         for node in self.inherited.others.get(keyword).into_iter().flatten().rev() {
-            let value = self.keyword(node, keyword, scope)?;
+            let value = self.render_keyword(node, keyword, scope)?;
             if value.as_str() != Some(language::template::OMIT) {
                 return Ok(Some((value, node)).filter(|(value, _)| !matches!(value, Value::Null)));
             }
@@ -93,8 +100,13 @@ impl TaskContext<'_> {
 
     /// Renders a keyword. Returns an error of kind `Unknown` if the value is known only after
     /// apply.
-    pub(crate) fn keyword(&self, node: &Node, name: &str, scope: &HostScope) -> Result<Value> {
-        let value = self.run.templates.value(node, &scope.shared())?;
+    pub(crate) fn render_keyword(
+        &self,
+        node: &Node,
+        name: &str,
+        scope: &HostScope,
+    ) -> Result<Value> {
+        let value = self.run.templates.render_value(node, &scope.template_scope())?;
         match value.first_unknown() {
             Some(cause) => Err(Box::new(Diagnostic::unknown(name, cause).at(node.place()))),
             None => Ok(value),
@@ -102,14 +114,14 @@ impl TaskContext<'_> {
     }
 
     /// The value of a numeric keyword.
-    pub(crate) fn number(
+    pub(crate) fn numeric_keyword(
         &self,
         node: Option<&Node>,
         name: &str,
         scope: &HostScope,
     ) -> Result<Option<f64>> {
         let Some(node) = node else { return Ok(None) };
-        let value = self.keyword(node, name, scope)?;
+        let value = self.render_keyword(node, name, scope)?;
         f64::from_value(&value).map(Some).map_err(|reason| {
             Box::new(keyword_type_error(name, "float", &value, &reason).at(node.place()))
         })
@@ -122,10 +134,10 @@ impl TaskContext<'_> {
         conditions: &[Node],
         scope: &HostScope,
     ) -> Result<(Condition, Option<String>)> {
-        let shared = scope.shared();
+        let shared = scope.template_scope();
         let mut first_unknown = None;
         for node in conditions {
-            match self.run.templates.condition(node, &shared) {
+            match self.run.templates.evaluate_condition(node, &shared) {
                 Ok(Condition::True) => {}
                 Ok(Condition::False) => {
                     return Ok((Condition::False, Some(condition_source(node))));
@@ -142,8 +154,8 @@ impl TaskContext<'_> {
     }
 
     /// The task's `timeout`.
-    pub(crate) fn time_limit(&self, scope: &HostScope) -> Result<Option<Duration>> {
-        let Some((value, node)) = self.rendered_keyword("timeout", scope)? else {
+    pub(crate) fn timeout(&self, scope: &HostScope) -> Result<Option<Duration>> {
+        let Some((value, node)) = self.effective_keyword("timeout", scope)? else {
             return Ok(self.run.more_settings.task_timeout);
         };
         let seconds = i64::from_value(&value);
@@ -176,15 +188,15 @@ pub(crate) fn keyword_type_error(
     value: &Value,
     reason: &impl std::fmt::Display,
 ) -> Diagnostic {
-    let shown = match value {
+    let value_repr = match value {
         Value::Str(text) => python_quoted(text),
         other => other.to_string(),
     };
     let error = Diagnostic::input(format!("`{keyword}` {reason}"));
-    error.with_ansible_message(format!("Error processing keyword '{keyword}': The value {shown} could not be converted to '{kind}'."))
+    error.with_ansible_message(format!("Error processing keyword '{keyword}': The value {value_repr} could not be converted to '{kind}'."))
 }
 
 /// Returns a condition's source text, for messages.
 pub(crate) fn condition_source(node: &Node) -> String {
-    node.raw().to_string()
+    node.raw_value().to_string()
 }

@@ -8,14 +8,19 @@ use transport::Connection;
 
 impl TaskContext<'_> {
     /// Records that this run does not know the task's resources, so that they are not pruned.
-    pub(crate) fn note_unevaluated(&self) {
+    pub(crate) fn record_unevaluated(&self) {
         if self.run.tracks_skipped_tasks() && !self.name.handler {
-            self.run.progress.pass(self.host, self.task, &self.name.name, &self.name.place);
+            self.run.progress.record_skipped(
+                self.host,
+                self.task,
+                &self.name.name,
+                &self.name.place,
+            );
         }
     }
 
     /// Records a loop item that was skipped while other items ran.
-    pub(crate) fn note_skipped_item(&self, item: &Value) {
+    pub(crate) fn record_skipped_item(&self, item: &Value) {
         if self.run.tracks_skipped_tasks() && !self.name.handler {
             self.run.progress.record_skipped_item(
                 self.host,

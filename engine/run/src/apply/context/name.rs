@@ -4,7 +4,7 @@ use crate::apply::run::Run;
 use crate::graph::Step;
 use crate::vars::HostScope;
 use language::yaml::Node;
-use plan::event::TaskName;
+use plan::event::TaskInfo;
 use playbook::Task;
 use protocol::value::Value;
 use std::sync::Arc;
@@ -15,25 +15,28 @@ pub(crate) fn task_name(
     step: &Step,
     task: &Arc<Task>,
     scope: &HostScope,
-) -> Arc<TaskName> {
+) -> Arc<TaskInfo> {
     let is_literal =
         |name: &Node| name.as_str().is_some_and(|text| !text.is_empty() && !text.contains('{'));
     // The name, `check_mode` and the module may be templates, which can differ between hosts.
     let is_same_for_all = task.name.as_ref().is_some_and(is_literal)
-        && step.context.nearest("check_mode").is_none()
+        && step.context.innermost_keyword("check_mode").is_none()
         && step.task().is_some_and(|step_task| Arc::ptr_eq(step_task, task));
     match is_same_for_all {
-        true => step.name.of(|| build_task_name(run, step, task, scope)).clone(),
+        true => step.name.get_or_init(|| build_task_name(run, step, task, scope)).clone(),
         false => build_task_name(run, step, task, scope),
     }
 }
 
 /// Builds the task description for events: the rendered name (or the module name if there is none)
 /// prefixed with the role name, the source location and the check mode.
-fn build_task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) -> Arc<TaskName> {
+fn build_task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) -> Arc<TaskInfo> {
     let rendered_name = task.name.as_ref().map(|node| {
-        let rendered =
-            run.templates.value(node, &scope.shared()).ok().filter(|v| v.first_unknown().is_none());
+        let rendered = run
+            .templates
+            .render_value(node, &scope.template_scope())
+            .ok()
+            .filter(|v| v.first_unknown().is_none());
         let rendered = rendered
             .map(|v| if v.as_str() == Some(language::template::OMIT) { Value::str("") } else { v });
         rendered.map_or_else(
@@ -50,7 +53,7 @@ fn build_task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) 
                 .find(|(k, _)| matches!(k.as_str(), "name" | "role"))
                 .map(|(_, node)| node);
             let role = role
-                .and_then(|node| run.templates.value(node, &scope.shared()).ok())
+                .and_then(|node| run.templates.render_value(node, &scope.template_scope()).ok())
                 .filter(|v| v.first_unknown().is_none());
             role.map(|role| format!("{} : {}", task.action.module, role.redacted()))
         }
@@ -66,7 +69,7 @@ fn build_task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) 
             }
             (None, None) => explicit_name.unwrap_or_else(|| task.action.module.clone()),
         };
-    Arc::new(TaskName {
+    Arc::new(TaskInfo {
         id: step.id,
         name,
         module: task.action.module.clone(),
@@ -76,8 +79,8 @@ fn build_task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) 
         handler: step.context.handler,
         checks: step
             .context
-            .nearest("check_mode")
-            .map_or(!run.live, |node| run.is_known_true(node, &scope.shared())),
+            .innermost_keyword("check_mode")
+            .map_or(!run.live, |node| run.is_known_true(node, &scope.template_scope())),
         register: task.register.clone(),
         task: is_loggable(run, step).then(|| task.clone()),
     })
@@ -85,7 +88,7 @@ fn build_task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) 
 
 /// Returns true if `no_log` is definitely off for a step.
 fn is_loggable(run: &Run, step: &Step) -> bool {
-    match step.context.nearest("no_log") {
+    match step.context.innermost_keyword("no_log") {
         Some(node) => matches!(node.data(), language::yaml::Data::Bool(false)),
         None => !run.settings.no_log,
     }

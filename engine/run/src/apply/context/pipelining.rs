@@ -23,7 +23,7 @@ const BLOCKING_KEYWORDS: [&str; 5] =
 /// again.
 pub(crate) fn may_speculate(run: &Run, step: &Step) -> bool {
     run.more_settings.offline.collector.is_none()
-        && !has_observing_guard(run)
+        && !observer_may_enforce_plan(run)
         && allows_pipelining(run, step)
 }
 
@@ -65,7 +65,7 @@ fn is_independent_in_plan(task: &Task) -> bool {
         })
     };
     let sets_nothing = matches!(name, "assert" | "debug" | "fail" | "template")
-        || is_plain_module() && !controller_actions::has(name, Trait::GathersFacts);
+        || is_plain_module() && !controller_actions::has_trait(name, Trait::GathersFacts);
     sets_nothing
         && task.register.is_none()
         && task.projections.is_empty()
@@ -76,7 +76,7 @@ fn is_independent_in_plan(task: &Task) -> bool {
 /// Returns true if a caller of the library may be enforcing a saved plan from its own observer,
 /// which must see each task's result before the next task begins. Such a run has a fingerprint key
 /// (`sealer`) but no reviewed plan.
-fn has_observing_guard(run: &Run) -> bool {
+fn observer_may_enforce_plan(run: &Run) -> bool {
     run.live && run.settings.sealer.is_some() && run.rules.reviewed_plan.get().is_none()
 }
 
@@ -90,16 +90,23 @@ fn allows_pipelining(run: &Run, step: &Step) -> bool {
             .any(|role| role.once);
     // `--resume` and `--target` select individual tasks.
     let selects_tasks = run.resumed_run().is_some() || !run.settings.aims.is_empty();
-    let is_verbose = run.fleet.options.verbosity > 2 || run.more_settings.steps.is_some();
-    let has_blocking_keyword =
-        || BLOCKING_KEYWORDS.iter().any(|keyword| step.context.nearest(keyword).is_some());
-    let is_allowed =
-        !run.more_settings.lockstep && !may_repeat_role && !selects_tasks && !is_verbose;
-    is_allowed && *step.plain.of(|| !has_blocking_keyword() && is_repeatable(step, task, run.live))
+    let is_verbose_or_stepping =
+        run.fleet.options.verbosity > 2 || run.more_settings.steps.is_some();
+    let has_blocking_keyword = || {
+        BLOCKING_KEYWORDS.iter().any(|keyword| step.context.innermost_keyword(keyword).is_some())
+    };
+    let is_allowed = !run.more_settings.lockstep
+        && !may_repeat_role
+        && !selects_tasks
+        && !is_verbose_or_stepping;
+    is_allowed
+        && *step
+            .plain
+            .get_or_init(|| !has_blocking_keyword() && can_prepare_twice(step, task, run.live))
 }
 
 /// Returns true if it is safe to prepare the task twice.
-fn is_repeatable(step: &Step, task: &Task, live: bool) -> bool {
+fn can_prepare_twice(step: &Step, task: &Task, live: bool) -> bool {
     let name = short_name(&task.action.module);
     let is_pipelined_module = || {
         modules::registry::find(name)
@@ -112,22 +119,23 @@ fn is_repeatable(step: &Step, task: &Task, live: bool) -> bool {
             || task.action.args.iter().any(|(name, _)| name == "cacheable")
     };
     let sets_fact = || name == "set_fact" && task.looped.is_none() && !is_cached();
-    let is_repeatable_action =
-        controller_actions::has(name, Trait::Repeatable) || sets_fact() || is_pipelined_module();
+    let is_repeatable_action = controller_actions::has_trait(name, Trait::Repeatable)
+        || sets_fact()
+        || is_pipelined_module();
     // `changed_when` may cancel handlers that the host has recorded as pending. That must be
     // resolved before the host records anything else.
     let may_notify = task.notify.is_some() || !step.context.notify.is_empty();
     let may_withdraw_notifications = task.changed_when.is_some() && may_notify;
     // The next item would run before this one is retried. That is only safe in a plan, which
     // changes nothing.
-    let is_retried =
-        (task.until.is_some() || task.retries.is_some()) && (live || !repeats_only_failures(task));
+    let is_retried = (task.until.is_some() || task.retries.is_some())
+        && (live || !retries_only_on_failure(task));
     let runs_once = !task.action.local && task.background.is_none() && !is_retried;
     is_repeatable_action && !may_withdraw_notifications && runs_once && !task.reads_own_results
 }
 
 /// Returns true if the task is retried only after a failure, as with `until: result is success`.
-fn repeats_only_failures(task: &Task) -> bool {
+fn retries_only_on_failure(task: &Task) -> bool {
     let Some(until) = &task.until else { return true };
     let single = until
         .as_list()
@@ -165,7 +173,7 @@ impl TaskContext<'_> {
 
     /// Records that an item was sent or needs no request. After the last item, lets the next step
     /// start if `may_release` is true.
-    pub(crate) fn item_sent(&self, may_release: bool) {
+    pub(crate) fn record_item_sent(&self, may_release: bool) {
         if self.items_to_send.fetch_sub(1, Ordering::Relaxed) == 1 && may_release {
             let writes_controller_files = self.writes_controller_files();
             self.slot.release_next(ExpectedEffects {
@@ -191,7 +199,9 @@ impl TaskContext<'_> {
     /// Returns the facts that the task may report.
     fn expected_facts(&self) -> ExpectedFacts {
         match short_name(&self.task.action.module) {
-            name if controller_actions::has(name, Trait::GathersFacts) => ExpectedFacts::Gathered,
+            name if controller_actions::has_trait(name, Trait::GathersFacts) => {
+                ExpectedFacts::Gathered
+            }
             name if modules::registry::find(name).is_some_and(|module| module.tells_facts) => {
                 ExpectedFacts::Any
             }
@@ -212,9 +222,9 @@ impl TaskContext<'_> {
     /// finished, if the outcome is known and is not a failure.
     pub(crate) fn publish_effects(&self, outcome: &TaskOutcome) {
         if self.may_speculate
-            && !self.snapshot.is_next
+            && !self.snapshot.earlier_steps_finished
             && !outcome.is_failure()
-            && outcome.may_set.is_empty()
+            && outcome.possibly_set_variables.is_empty()
             && self.may_send(&self.scope)
             && self.handlers_exist()
         {
@@ -225,11 +235,9 @@ impl TaskContext<'_> {
     /// Returns the variables and facts that this task may set, for later steps that are prepared
     /// speculatively. With `outcome`, their values are included.
     fn expected_effects(&self, outcome: Option<&TaskOutcome>) -> ExpectedEffects {
-        let registered = self
-            .task
-            .register
-            .iter()
-            .map(|name| (name.clone(), outcome.map(|outcome| self.registered(outcome, name))));
+        let registered = self.task.register.iter().map(|name| {
+            (name.clone(), outcome.map(|outcome| self.value_to_register(outcome, name)))
+        });
         let facts_set = outcome.into_iter().flat_map(|outcome| {
             outcome.assignments.iter().map(|(name, value)| (name.clone(), Some(value.clone())))
         });
@@ -237,8 +245,8 @@ impl TaskContext<'_> {
             variables: registered.chain(facts_set).collect(),
             facts: if outcome.is_some() { ExpectedFacts::None } else { self.expected_facts() },
             writes_controller_files: false,
-            survives_failure: self.inherited.nearest("ignore_errors").is_some()
-                || self.inherited.nearest("ignore_unreachable").is_some()
+            survives_failure: self.inherited.innermost_keyword("ignore_errors").is_some()
+                || self.inherited.innermost_keyword("ignore_unreachable").is_some()
                 || self.inherited.sections.iter().any(|section| section.rescues || section.always),
         }
     }

@@ -15,7 +15,7 @@ pub(crate) struct Probes {
 /// A probe that awaits its response. It counts as refused unless `mark_accepted` is called.
 pub(crate) struct Probe<'a> {
     probes: &'a Probes,
-    has_passed: bool,
+    was_accepted: bool,
 }
 
 impl Probes {
@@ -23,7 +23,7 @@ impl Probes {
     pub(crate) fn begin(&self) -> Probe<'_> {
         self.any_sent.store(true, Ordering::Relaxed);
         self.unanswered.fetch_add(1, Ordering::Relaxed);
-        Probe { probes: self, has_passed: false }
+        Probe { probes: self, was_accepted: false }
     }
 
     pub(crate) fn any_sent(&self) -> bool {
@@ -32,7 +32,7 @@ impl Probes {
 
     /// Waits for the responses to all probes. Returns false if one was refused, so that the whole
     /// task has to run again.
-    pub(crate) async fn all_passed(&self) -> bool {
+    pub(crate) async fn all_accepted(&self) -> bool {
         while self.unanswered.load(Ordering::Relaxed) > 0 {
             self.answered.notified().await;
         }
@@ -42,14 +42,14 @@ impl Probes {
 
 impl Probe<'_> {
     /// Records that the agent did not refuse the request.
-    pub(crate) fn pass(mut self) {
-        self.has_passed = true;
+    pub(crate) fn mark_accepted(mut self) {
+        self.was_accepted = true;
     }
 }
 
 impl Drop for Probe<'_> {
     fn drop(&mut self) {
-        self.probes.any_refused.fetch_or(!self.has_passed, Ordering::Relaxed);
+        self.probes.any_refused.fetch_or(!self.was_accepted, Ordering::Relaxed);
         self.probes.unanswered.fetch_sub(1, Ordering::Relaxed);
         self.probes.answered.notify_one();
     }

@@ -12,7 +12,7 @@ use std::sync::Arc;
 impl TaskContext<'_> {
     /// Returns the value to register under `name`: secret if the result is hidden, and with its
     /// unknown entries labelled by that name.
-    pub(crate) fn registered(&self, outcome: &TaskOutcome, name: &str) -> Value {
+    pub(crate) fn value_to_register(&self, outcome: &TaskOutcome, name: &str) -> Value {
         // An apply has unknown values only if `--target` (`aims`) skips some tasks.
         let is_fully_known = self.run.live && self.run.settings.aims.is_empty();
         let value = if is_fully_known {
@@ -72,7 +72,7 @@ impl TaskContext<'_> {
     pub(crate) fn finish_item(&self, scope: &HostScope, outcome: &TaskOutcome) {
         if self.task.reads_own_results {
             lock(&self.finished_items).push(outcome.value.clone());
-            *lock(&self.last_item) = Some(scope.clone());
+            *lock(&self.last_item_scope) = Some(scope.clone());
         }
     }
 
@@ -83,23 +83,23 @@ impl TaskContext<'_> {
             .task
             .register
             .iter()
-            .map(|name| (name.clone(), self.registered(outcome, name)))
+            .map(|name| (name.clone(), self.value_to_register(outcome, name)))
             .collect();
         if self.task.projections.is_empty() {
             return registered;
         }
-        let value = self.registered(outcome, self.register_name());
+        let value = self.value_to_register(outcome, self.register_name());
         let is_loop = self.task.looped.is_some();
         let results = self
             .results_for_expressions((!is_loop).then(|| value.clone()), is_loop.then_some(value));
-        let scope = lock(&self.last_item)
+        let scope = lock(&self.last_item_scope)
             .clone()
             .unwrap_or_else(|| self.scope.clone())
             .with_results(results)
-            .shared();
+            .template_scope();
         let mut errors: Vec<(&str, Box<Diagnostic>)> = Vec::new();
         for (name, expression) in self.task.projections.iter() {
-            match self.run.templates.value(expression, &scope) {
+            match self.run.templates.render_value(expression, &scope) {
                 Ok(value) if matches!(value.reveal(), Value::Unknown(_)) => {
                     registered.push((name.clone(), Value::unknown(name)))
                 }
@@ -120,7 +120,7 @@ impl TaskContext<'_> {
             let message = format!(
                 "Task failed due to errors in {count} out of {total} register projections."
             );
-            outcome.fail_register(
+            outcome.fail_with_register_error(
                 &error
                     .note(format!("this is the `register` expression for `{name}`"))
                     .with_ansible_message(message),

@@ -3,7 +3,7 @@
 use super::TaskContext;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::redaction::Redactor;
-use crate::apply::run::review::{REFUSED, Reviewer};
+use crate::apply::run::review::{REFUSED_MESSAGE, Reviewer};
 use crate::vars::HostScope;
 use playbook::short_name;
 use protocol::change::Change;
@@ -57,7 +57,7 @@ impl TaskContext<'_> {
             reviewer.redactors.push(attempt.redactor);
         }
         reviewer.hidden = scope.hidden;
-        reviewer.may_not_report = self.task.changed_when.is_some()
+        reviewer.may_hide_changes = self.task.changed_when.is_some()
             || modules::registry::traits(short_name(&self.task.action.module))
                 .returns_temporary_path;
         Some(reviewer)
@@ -71,6 +71,6 @@ impl TaskContext<'_> {
         change: &Change,
     ) -> Option<ActionResult> {
         let is_approved = self.reviewer(scope)?.approve(vec![change.clone()]).await;
-        (!is_approved).then(|| ActionResult::failed(REFUSED))
+        (!is_approved).then(|| ActionResult::failed(REFUSED_MESSAGE))
     }
 }

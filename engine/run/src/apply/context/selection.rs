@@ -7,20 +7,20 @@ use crate::apply::run::connection_options::Target;
 use crate::apply::run::selection::targeted_resources;
 use language::locks::lock;
 use plan::event::{Changed, Status};
-use protocol::change::{Change, Named};
+use protocol::change::{Change, ResourcePattern};
 use protocol::messages::Response;
 
 impl TaskContext<'_> {
     /// Returns the resources of the task's host that `--target` limits the run to, or `None` if
     /// there is no limit, as for every handler.
-    pub(crate) fn targeted_resources(&self) -> Option<Vec<Named>> {
+    pub(crate) fn targeted_resources(&self) -> Option<Vec<ResourcePattern>> {
         // A handler reacts to a requested change, so it always runs.
         if self.name.handler { None } else { targeted_resources(self.run, self.host) }
     }
 
     /// Returns the resources that `--target` selects on the host that runs the task, which may be a
     /// delegate, or `None` if there is no limit.
-    pub(crate) fn selected_resources_on(&self, target: &Target) -> Option<Vec<Named>> {
+    pub(crate) fn targeted_resources_on(&self, target: &Target) -> Option<Vec<ResourcePattern>> {
         let host_resources = self.targeted_resources()?;
         Some(target.delegate.as_ref().map_or(host_resources, |delegate| {
             targeted_resources(self.run, delegate).unwrap_or_default()
@@ -29,7 +29,7 @@ impl TaskContext<'_> {
 
     /// Converts the response to a request limited by `--target`, and records which targets matched.
     /// If none did, the result has no changes.
-    pub(crate) fn selected_result(&self, response: Response, target: &Target) -> ActionResult {
+    pub(crate) fn targeted_result(&self, response: Response, target: &Target) -> ActionResult {
         let matched = response.met.clone();
         let result = result_from_response(response, target.delegate.clone());
         if matched.is_empty() {
@@ -41,7 +41,7 @@ impl TaskContext<'_> {
 
     /// Strips the changes from a controller action's result if `--target` limits the host to
     /// certain resources.
-    pub(crate) fn without_unselected(&self, result: ActionResult) -> ActionResult {
+    pub(crate) fn without_untargeted_changes(&self, result: ActionResult) -> ActionResult {
         if self.targeted_resources().is_some() {
             ActionResult { changed: Changed::No, changes: Vec::new(), ..result }
         } else {
@@ -51,9 +51,9 @@ impl TaskContext<'_> {
 
     /// Returns true if `--target` limits the host and none of these changes belongs to a selected
     /// resource, so that their being unknown does not matter. Records the targets that match.
-    pub(crate) fn is_unselected(&self, changes: &[Change]) -> bool {
+    pub(crate) fn matches_no_target(&self, changes: &[Change]) -> bool {
         let Some(targeted) = self.targeted_resources() else { return false };
-        let matched: Vec<Named> = targeted
+        let matched: Vec<ResourcePattern> = targeted
             .into_iter()
             .filter(|resource| changes.iter().any(|change| resource.matches_name(&change.name)))
             .collect();
@@ -68,7 +68,7 @@ impl TaskContext<'_> {
         let must_fail = self.run.live
             && outcome.status == Status::Unknown
             && self.targeted_resources().is_some()
-            && !self.is_unselected(&outcome.changes);
+            && !self.matches_no_target(&outcome.changes);
         if !must_fail {
             return outcome;
         }

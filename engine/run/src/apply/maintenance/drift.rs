@@ -11,7 +11,7 @@ use futures::future::BoxFuture;
 use host::ledger::{DriftReport, Query, TaskDrift};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use plan::event::{Changed, Event, Status, TaskResult};
-use protocol::change::{Action, Change, Named};
+use protocol::change::{Action, Change, ResourcePattern};
 use protocol::messages::PendingHandler;
 use serde::Serialize;
 use std::sync::Arc;
@@ -41,7 +41,7 @@ pub enum UnknownDriftReason {
 
 /// Something on a host that `drift` could not compare.
 #[derive(Debug, Clone, Serialize)]
-pub struct Unchecked {
+pub struct UncheckedTask {
     /// The host's name.
     pub host: String,
     /// The name of a task, or a description of several.
@@ -52,9 +52,9 @@ pub struct Unchecked {
 
 /// The tasks and hosts that a drift check could not cover.
 #[derive(Default)]
-pub struct DriftGaps {
+pub struct DriftCoverageGaps {
     /// The tasks that could not be compared.
-    pub unchecked: Vec<Unchecked>,
+    pub unchecked: Vec<UncheckedTask>,
     /// The hosts whose drift status is unknown.
     pub unknown_hosts: Vec<UnknownDrift>,
 }
@@ -65,7 +65,7 @@ struct HostDrift {
     reports: Vec<DriftReport>,
     /// The `become` users of recorded tasks for whom no record was found.
     unrecorded_users: Vec<String>,
-    lacks_root: bool,
+    is_root_ledger_unread: bool,
 }
 
 impl Run {
@@ -75,7 +75,7 @@ impl Run {
         &self,
         hosts: &[String],
         project: Option<&str>,
-        ignored: &[Named],
+        ignored: &[ResourcePattern],
     ) -> (usize, Vec<UnknownDrift>) {
         let gaps = self.check_drift(hosts, project, ignored).await;
         (gaps.unchecked.len(), gaps.unknown_hosts)
@@ -86,8 +86,8 @@ impl Run {
         &'a self,
         hosts: &'a [String],
         project: Option<&'a str>,
-        ignored: &'a [Named],
-    ) -> BoxFuture<'a, DriftGaps> {
+        ignored: &'a [ResourcePattern],
+    ) -> BoxFuture<'a, DriftCoverageGaps> {
         Box::pin(async move {
             let query_host = async |(host, ledgers): (String, Result<HostLedgers>)| match ledgers {
                 Ok(ledgers) => (host, self.read_host_drift(ledgers, project).await),
@@ -97,14 +97,14 @@ impl Run {
                 self.read_ledgers(hosts).await.into_iter().map(query_host),
             )
             .await;
-            let mut gaps = DriftGaps::default();
+            let mut gaps = DriftCoverageGaps::default();
             results.retain(|(host, result)| {
                 let is_known = result
                     .as_ref()
-                    .map_or(true, |drift| drift.reports.iter().any(|report| report.is_known));
+                    .map_or(true, |drift| drift.reports.iter().any(|report| report.has_records));
                 let reason = match result {
                     Err(_) => Some(UnknownDriftReason::Failed),
-                    Ok(drift) if drift.lacks_root => Some(UnknownDriftReason::Unread),
+                    Ok(drift) if drift.is_root_ledger_unread => Some(UnknownDriftReason::Unread),
                     Ok(_) => (!is_known).then_some(UnknownDriftReason::NothingApplied),
                 };
                 gaps.unknown_hosts
@@ -145,13 +145,16 @@ impl Run {
             .filter(|(recorded_project, _)| project.is_none_or(|name| name == *recorded_project))
             .flat_map(|(_, users)| users)
             .collect();
-        let mut drift = HostDrift { lacks_root: ledgers.lacks_root(), ..HostDrift::default() };
+        let mut drift = HostDrift {
+            is_root_ledger_unread: ledgers.is_root_ledger_unread(),
+            ..HostDrift::default()
+        };
         drift
             .unrecorded_users
             .extend(ledgers.unread_users.iter().filter(|user| users.contains(user)).cloned());
         for user in &ledgers.users {
-            let report: DriftReport = self.query(&user.login, &query).await?;
-            if !report.is_known && users.contains(&&user.content.user) {
+            let report: DriftReport = self.query_ledger(&user.login, &query).await?;
+            if !report.has_records && users.contains(&&user.content.user) {
                 drift.unrecorded_users.push(user.content.user.clone());
             }
             drift.reports.push(report);
@@ -164,25 +167,26 @@ impl Run {
         &self,
         host: &str,
         drift: HostDrift,
-        ignored: &[Named],
+        ignored: &[ResourcePattern],
         warnings: &GroupedWarnings,
-    ) -> Vec<Unchecked> {
-        let is_reported =
-            |change: &Change| !ignored.iter().any(|rule| rule.covers(&change.kind, &change.name));
+    ) -> Vec<UncheckedTask> {
+        let is_reported = |change: &Change| {
+            !ignored.iter().any(|rule| rule.matches_resource(&change.kind, &change.name))
+        };
         let unchecked =
-            |task: String, reason: String| Unchecked { host: host.to_owned(), task, reason };
+            |task: String, reason: String| UncheckedTask { host: host.to_owned(), task, reason };
         let unchecked_for_user = |user: &String| {
             unchecked(
                 format!("the tasks that ran as {user}"),
                 "that user's ledger is missing or unreadable".into(),
             )
         };
-        let mut unchecked_tasks: Vec<Unchecked> =
+        let mut unchecked_tasks: Vec<UncheckedTask> =
             drift.unrecorded_users.iter().map(unchecked_for_user).collect();
         for report in drift.reports {
             let redactor = Redactor::for_names(&report.secrets);
             for mut task in report.tasks {
-                task.changes.iter_mut().for_each(|change| redactor.change(change));
+                task.changes.iter_mut().for_each(|change| redactor.redact_change(change));
                 task.changes.retain(is_reported);
                 self.report_task_drift(host, task, &redactor);
             }
@@ -199,7 +203,7 @@ impl Run {
                     let result = TaskResult {
                         changes: vec![change],
                         changed: Changed::Yes,
-                        ..TaskResult::plain(Status::Ok, None)
+                        ..TaskResult::without_changes(Status::Ok, None)
                     };
                     report_result(self, name, host, result);
                 }
@@ -207,7 +211,7 @@ impl Run {
             report
                 .conflicts
                 .iter()
-                .for_each(|conflict| warnings.add(host, redactor.text(conflict)));
+                .for_each(|conflict| warnings.add(host, redactor.redact_text(conflict)));
             unchecked_tasks
                 .extend(report.unchecked.into_iter().map(|task| unchecked(task.name, task.reason)));
         }
@@ -216,7 +220,7 @@ impl Run {
 
     /// Reports the drift of one recorded task as a task result. A failed comparison fails the host.
     fn report_task_drift(&self, host: &str, drift: TaskDrift, redactor: &Redactor) {
-        let TaskDrift { task, project, applied, changes, failure, .. } = drift;
+        let TaskDrift { task, project, last_applied: applied, changes, failure, .. } = drift;
         let applied = applied
             .map(|(applied_at, applied_by)| format!("applied {applied_at} by {applied_by}, "))
             .unwrap_or_default();
@@ -233,10 +237,13 @@ impl Run {
                 self.progress.remove_from_play(host, HostExit::Failed);
                 TaskResult {
                     hint: failure.hint.map(Into::into),
-                    ..TaskResult::plain(Status::Failed, Some(redactor.text(&failure.message)))
+                    ..TaskResult::without_changes(
+                        Status::Failed,
+                        Some(redactor.redact_text(&failure.message)),
+                    )
                 }
             }
-            None => TaskResult::plain(Status::Ok, None),
+            None => TaskResult::without_changes(Status::Ok, None),
         };
         report_result(self, name, host, TaskResult { changes, changed, ..result });
     }
@@ -248,12 +255,15 @@ impl Run {
             _ => (HostExit::Unreachable, Status::Unreachable),
         };
         self.progress.remove_from_play(host, exit);
-        self.progress.count(host, |counts| {
+        self.progress.update_counts(host, |counts| {
             if exit == HostExit::Failed { counts.failed += 1 } else { counts.unreachable += 1 }
         });
         let (problem, hint) = (Some(Arc::new(error.clone())), error.hints.first().cloned());
-        let result =
-            TaskResult { problem, hint, ..TaskResult::plain(status, Some(error.summary.clone())) };
+        let result = TaskResult {
+            problem,
+            hint,
+            ..TaskResult::without_changes(status, Some(error.summary.clone()))
+        };
         report_result(
             self,
             recorded_task_name("read the ledger", "ledger", host, "", true),

@@ -7,12 +7,12 @@ use crate::apply::run::Run;
 use futures::future::BoxFuture;
 use plan::event::Status;
 use protocol::change::Change;
-use protocol::messages::{Request, Undo};
+use protocol::messages::{Request, UndoRequest};
 use protocol::value::{Map, Value};
 
 /// The deliberate changes made to one host.
 #[derive(Debug, Clone)]
-pub struct Disturbed {
+pub struct InjectedDrift {
     /// The host.
     pub host: String,
     /// The changes.
@@ -24,15 +24,15 @@ pub struct Disturbed {
 impl Run {
     /// Modifies, stops or removes a project's managed resources on hosts, limited to what its own
     /// tasks can repair.
-    pub fn inject_drift<'a>(&'a self, hosts: &'a [String]) -> BoxFuture<'a, Vec<Disturbed>> {
+    pub fn inject_drift<'a>(&'a self, hosts: &'a [String]) -> BoxFuture<'a, Vec<InjectedDrift>> {
         Box::pin(async move {
             let ledgers = self.read_ledgers(hosts).await;
             let mut results = Vec::new();
-            for (host, stored) in ledgers {
-                let mut disturbed =
-                    Disturbed { host: host.clone(), changes: Vec::new(), troubles: Vec::new() };
+            for (host, host_ledgers) in ledgers {
+                let mut injected =
+                    InjectedDrift { host: host.clone(), changes: Vec::new(), troubles: Vec::new() };
                 for UserLedger { content: stored, login: (connection, user), .. } in
-                    stored.into_iter().flat_map(|ledgers| ledgers.users)
+                    host_ledgers.into_iter().flat_map(|ledgers| ledgers.users)
                 {
                     let is_project_task = |task: &&protocol::ledger::Task| {
                         task.host == host
@@ -48,7 +48,7 @@ impl Run {
                             .and_then(|args| args.as_map().cloned())
                             .unwrap_or_default();
                         // With `disturbs`, the agent injects drift instead of pruning.
-                        let undo = Undo {
+                        let undo = UndoRequest {
                             task: task.clone(),
                             files: Vec::new(),
                             packages: false,
@@ -56,7 +56,7 @@ impl Run {
                             disturbs: true,
                         };
                         let request = Request {
-                            id: self.request_id(),
+                            id: self.new_request_id(),
                             module: task.module.clone(),
                             args,
                             live: true,
@@ -67,19 +67,19 @@ impl Run {
                         match self.remotes.run(&connection, user.as_ref(), request).await {
                             Ok(response) => {
                                 let result = result_from_response(response, None);
-                                disturbed.changes.extend(result.changes);
+                                injected.changes.extend(result.changes);
                                 let failure_message =
                                     result.message.filter(|_| result.status == Status::Failed);
-                                disturbed.troubles.extend(
+                                injected.troubles.extend(
                                     failure_message
                                         .map(|reason| format!("{}: {reason}", task.name)),
                                 );
                             }
-                            Err(error) => disturbed.troubles.push(error.summary.clone()),
+                            Err(error) => injected.troubles.push(error.summary.clone()),
                         }
                     }
                 }
-                results.push(disturbed);
+                results.push(injected);
             }
             results
         })

@@ -31,7 +31,7 @@ pub struct HostLedgers {
 
 impl HostLedgers {
     /// Returns true if root has a ledger on the host that could not be read.
-    pub(super) fn lacks_root(&self) -> bool {
+    pub(super) fn is_root_ledger_unread(&self) -> bool {
         // `roots` is set on another user's ledger if root has a ledger of its own.
         self.users.iter().all(|user| user.content.roots)
     }
@@ -83,9 +83,9 @@ impl Run {
                     ledgers.recorded_name = name;
                 }
             }
-            let hosts_without_root = host_ledgers
-                .iter()
-                .filter(|(_, ledgers)| ledgers.as_ref().is_ok_and(HostLedgers::lacks_root));
+            let hosts_without_root = host_ledgers.iter().filter(|(_, ledgers)| {
+                ledgers.as_ref().is_ok_and(HostLedgers::is_root_ledger_unread)
+            });
             let hosts_without_root: Vec<&str> =
                 hosts_without_root.map(|(host, _)| host.as_str()).collect();
             if !hosts_without_root.is_empty() {
@@ -113,7 +113,7 @@ impl Run {
         if become_user.is_some() {
             self.add_ledger(&mut ledgers, (connection.clone(), become_user)).await?;
         } else if let Some(user) =
-            self.configured_become_user(host).ok().filter(|_| ledgers.lacks_root())
+            self.configured_become_user(host).ok().filter(|_| ledgers.is_root_ledger_unread())
         {
             // `read_ledgers` warns if this fails.
             let _ = self.add_ledger(&mut ledgers, (connection.clone(), Some(user))).await;
@@ -123,7 +123,7 @@ impl Run {
         let mut users: BTreeSet<String> = recorded_users.cloned().collect();
         users.retain(|name| {
             ledgers.users.iter().all(|user| user.content.user != *name)
-                && !(name == "root" && ledgers.lacks_root())
+                && !(name == "root" && ledgers.is_root_ledger_unread())
         });
         for user in users {
             match self.add_ledger(&mut ledgers, self.login_as(&connection, &user)?).await {
@@ -140,7 +140,7 @@ impl Run {
         let content = self.remotes.ledger(&login.0, login.1.as_ref()).await?;
         drop(permit);
         if ledgers.users.iter().all(|existing| existing.content.user != content.user) {
-            let summary = self.query(&login, &Query::Summary(login.0.host.clone())).await?;
+            let summary = self.query_ledger(&login, &Query::Summary(login.0.host.clone())).await?;
             ledgers.users.push(UserLedger { content, summary, login });
         }
         Ok(())

@@ -13,7 +13,7 @@ use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::redaction::Redactor;
 use crate::apply::run::rules::missing_plan_error;
-use crate::apply::run::settings::Prune;
+use crate::apply::run::settings::PruneSettings;
 use crate::apply::task::statistics;
 use crate::rules::PROTECT;
 use futures::future::BoxFuture;
@@ -21,10 +21,10 @@ use handlers::Notifications;
 use host::ledger::{KeptResource, Orphan, Query, TaskSummary};
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::Result;
-use plan::event::{Changed, Event, Status, TaskName, TaskResult};
+use plan::event::{Changed, Event, Status, TaskInfo, TaskResult};
 use protocol::change::Change;
 use protocol::hash_map::HashMap;
-use protocol::ledger::Name;
+use protocol::ledger::TaskOwner;
 use protocol::messages::Response;
 use protocol::protection::Protection;
 use search::LedgerOrphans;
@@ -37,12 +37,12 @@ use std::time::{Duration, Instant};
 const MAX_REMOVALS: usize = 10;
 const ALWAYS_ALLOWED_REMOVALS: usize = 3;
 /// The number of resources that a warning lists, unless `-v` is given.
-const MAX_NAMED: usize = 10;
+const MAX_LISTED_RESOURCES: usize = 10;
 
 /// The state of pruning one host.
-struct HostPrune<'a> {
+struct HostPruner<'a> {
     run: &'a Run,
-    options: &'a Prune,
+    options: &'a PruneSettings,
     host: &'a str,
     notifications: &'a Notifications,
     warnings: &'a GroupedWarnings,
@@ -52,7 +52,7 @@ struct HostPrune<'a> {
 
 /// The removals of one task, which may take several requests and are reported together.
 struct TaskRemovals {
-    name: Arc<TaskName>,
+    name: Arc<TaskInfo>,
     requests_left: usize,
     changes: Vec<Change>,
     elapsed: Duration,
@@ -83,7 +83,7 @@ impl Run {
             }
             let notifications = Notifications::of(self);
             let prune = async |(host, ledgers): &(&String, Vec<LedgerOrphans>)| {
-                let mut prune = HostPrune {
+                let mut prune = HostPruner {
                     run: self,
                     options,
                     host,
@@ -101,7 +101,7 @@ impl Run {
     }
 }
 
-impl HostPrune<'_> {
+impl HostPruner<'_> {
     /// Removes the host's orphans (resources that are no longer declared), if its rules and the
     /// removal limit allow that.
     async fn remove_all(&mut self, ledgers: &[LedgerOrphans]) {
@@ -109,7 +109,7 @@ impl HostPrune<'_> {
             Ok(protection) => protection,
             Err(error) => return self.fail(error.summary.clone(), error.hints.first().cloned()),
         };
-        if !self.is_within_limit(ledgers, &protection) {
+        if !self.check_removal_limit(ledgers, &protection) {
             return;
         }
         for ledger in ledgers {
@@ -122,7 +122,7 @@ impl HostPrune<'_> {
     /// Returns the host's protected resources, or an error if this run must not change the host.
     fn check_rules(&self) -> Result<Protection> {
         if self.run.lacks_plan_for(self.host)? {
-            self.run.rules.note_refusal(self.host);
+            self.run.rules.record_refusal(self.host);
             return Err(Box::new(missing_plan_error(&[self.host])));
         }
         self.run.protection(self.host, None)
@@ -133,12 +133,15 @@ impl HostPrune<'_> {
         self.run.progress.remove_from_play(self.host, HostExit::Failed);
         let name =
             recorded_task_name("remove what is no longer declared", "prune", self.host, "", false);
-        self.report(name, TaskResult { hint, ..TaskResult::plain(Status::Failed, Some(summary)) });
+        self.report(
+            name,
+            TaskResult { hint, ..TaskResult::without_changes(Status::Failed, Some(summary)) },
+        );
     }
 
     /// Fails the host and returns false if there are so many removals that the wrong inventory or
     /// playbook may be in use.
-    fn is_within_limit(&self, ledgers: &[LedgerOrphans], protection: &Protection) -> bool {
+    fn check_removal_limit(&self, ledgers: &[LedgerOrphans], protection: &Protection) -> bool {
         let counts_toward_limit = |orphan: &&Orphan| {
             orphan.retention.is_none()
                 && !orphan.is_companion
@@ -152,7 +155,7 @@ impl HostPrune<'_> {
             .map(|orphan| &*orphan.label)
             .collect();
         let (count, managed) =
-            (removals.len(), ledgers.iter().map(|ledger| ledger.managed).sum::<usize>());
+            (removals.len(), ledgers.iter().map(|ledger| ledger.managed_count).sum::<usize>());
         let is_small =
             count <= MAX_REMOVALS && (count <= ALWAYS_ALLOWED_REMOVALS || count * 3 <= managed);
         if self.options.reviewed.is_some()
@@ -205,11 +208,11 @@ impl HostPrune<'_> {
                 continue;
             }
             match &orphan.retention {
-                Some(retention) if !retention.is_final => {
+                Some(retention) if !retention.is_permanent => {
                     self.record_kept(&ledger.redactor, orphan, &retention.reason)
                 }
                 None if reviewed.as_ref().is_some_and(|names| {
-                    !names.contains(&ledger.redactor.text(&orphan.change_name))
+                    !names.contains(&ledger.redactor.redact_text(&orphan.change_name))
                 }) => {}
                 _ => orphans_to_remove.push(orphan.clone()),
             }
@@ -239,14 +242,16 @@ impl HostPrune<'_> {
         let mut can_continue = true;
         for batch in batches {
             let Some(task) =
-                tasks.get_mut(&batch[0].task).filter(|_| can_continue && !self.run.stopped())
+                tasks.get_mut(&batch[0].task).filter(|_| can_continue && !self.run.is_stopped())
             else {
                 break;
             };
             let started_at = Instant::now();
-            let mut result = match self.send(ledger, &task.name, batch).await {
+            let mut result = match self.send_removal(ledger, &task.name, batch).await {
                 Ok(response) => self.build_task_result(ledger, batch, response),
-                Err(error) => TaskResult::plain(Status::Unreachable, Some(error.summary.clone())),
+                Err(error) => {
+                    TaskResult::without_changes(Status::Unreachable, Some(error.summary.clone()))
+                }
             };
             task.changes.append(&mut result.changes);
             (task.requests_left, task.elapsed) =
@@ -267,20 +272,20 @@ impl HostPrune<'_> {
             }
         }
         for task in tasks.values_mut() {
-            self.report_task(task, TaskResult::plain(Status::Ok, None));
+            self.report_task(task, TaskResult::without_changes(Status::Ok, None));
         }
         can_continue
     }
 
     /// Asks the agent to remove these undeclared resources, subject to the reviewed plan, if any.
-    async fn send(
+    async fn send_removal(
         &self,
         ledger: &LedgerOrphans,
-        name: &TaskName,
+        name: &TaskInfo,
         orphans: &[Orphan],
     ) -> Result<Response> {
         let (run, (connection, user)) = (self.run, &ledger.login);
-        let owner = Name {
+        let owner = TaskOwner {
             project: run.settings.project.clone().unwrap_or_default(),
             host: self.host.to_owned(),
         };
@@ -289,9 +294,9 @@ impl HostPrune<'_> {
             orphans: orphans.to_vec(),
             removes_packages: self.options.packages,
         };
-        let mut request = query.request(run.request_id(), run.live);
+        let mut request = query.request(run.new_request_id(), run.live);
         request.module.clone_from(&name.module);
-        request.owes = self.notifications.pending(run, self.host, orphans);
+        request.owes = self.notifications.handlers_to_record(run, self.host, orphans);
         request.access = run.lockout_rollback_id(connection);
         run.keep_undo_data(self.host, &mut request);
         if let Some(account) =
@@ -310,9 +315,11 @@ impl HostPrune<'_> {
         reviewer.redactors.push(ledger.redactor.clone());
         reviewer.restrict(&mut request, None);
         reviewer
-            .supervise(request.id, run.remotes.run(connection, user.as_ref(), request), || async {
-                true
-            })
+            .await_with_review(
+                request.id,
+                run.remotes.run(connection, user.as_ref(), request),
+                || async { true },
+            )
             .await
     }
 
@@ -331,7 +338,7 @@ impl HostPrune<'_> {
         });
         // The removal changed login access, which the lockout guard must verify.
         if response.access {
-            self.run.access_changes.note(&ledger.login.0, ledger.login.1.as_ref());
+            self.run.access_changes.record(&ledger.login.0, ledger.login.1.as_ref());
         }
         if !response.changes.is_empty() {
             let retained: HashSet<usize> = retained.iter().map(|retained| retained.index).collect();
@@ -355,14 +362,14 @@ impl HostPrune<'_> {
             changes: result.changes,
             changed: result.changed,
             hint: result.hint,
-            ..TaskResult::plain(result.status, result.message)
+            ..TaskResult::without_changes(result.status, result.message)
         }
     }
 
     /// Records why an undeclared resource is not removed. An empty reason is not reported.
     fn record_kept(&mut self, redactor: &Redactor, orphan: &Orphan, reason: &str) {
         if !reason.is_empty() {
-            self.kept.entry(redactor.text(reason)).or_default().push(orphan.label.clone());
+            self.kept.entry(redactor.redact_text(reason)).or_default().push(orphan.label.clone());
         }
     }
 
@@ -380,21 +387,21 @@ impl HostPrune<'_> {
 
     /// Counts a result and emits its events, including change fingerprints if the run computes
     /// them.
-    fn report(&self, name: Arc<TaskName>, mut result: TaskResult) {
+    fn report(&self, name: Arc<TaskInfo>, mut result: TaskResult) {
         result.seals = self
             .run
             .settings
             .sealer
             .as_ref()
-            .map(|sealer| sealer.seals(&result.changes, false))
+            .map(|sealer| sealer.fingerprint_changes(&result.changes, false))
             .unwrap_or_default();
-        statistics::count(self.run, self.host, &name.module, &result);
+        statistics::count_result(self.run, self.host, &name.module, &result);
         super::report_result(self.run, name, self.host, result);
     }
 
     fn warn_about_kept_resources(&self) {
         for (reason, labels) in &self.kept {
-            let warning = match self.list_labels(labels) {
+            let warning = match self.format_labels(labels) {
                 (labels, 1) => format!("{labels} is no longer declared but is kept: {reason}"),
                 (labels, _) => format!("{labels} are no longer declared but are kept: {reason}"),
             };
@@ -403,8 +410,9 @@ impl HostPrune<'_> {
     }
 
     /// Returns the distinct labels as a list for a message, and their number.
-    fn list_labels(&self, labels: &[String]) -> (String, usize) {
-        let limit = if self.run.fleet.options.verbosity > 0 { usize::MAX } else { MAX_NAMED };
+    fn format_labels(&self, labels: &[String]) -> (String, usize) {
+        let limit =
+            if self.run.fleet.options.verbosity > 0 { usize::MAX } else { MAX_LISTED_RESOURCES };
         let labels: IndexSet<&str> = labels.iter().map(String::as_str).collect();
         let listed = labels.iter().copied().take(limit).collect::<Vec<_>>().join(", ");
         match labels.len().saturating_sub(limit) {

@@ -9,7 +9,7 @@ use crate::apply::outcome::action_result::result_from_response;
 use crate::apply::run::Run;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::records::queries::Login;
-use crate::apply::run::records::undo::{Undo, UndoTarget};
+use crate::apply::run::records::undo::{UndoScope, UndoTarget};
 use crate::apply::task::statistics;
 use crate::vars::HostScope;
 use futures::future::{BoxFuture, join_all};
@@ -19,8 +19,8 @@ use host::ledger::undo::{StepAnswer, StepRequest, UndoStep};
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::{lock, read};
-use plan::event::{Changed, Event, Status, TaskName, TaskResult};
-use protocol::ledger::Name;
+use plan::event::{Changed, Event, Status, TaskInfo, TaskResult};
+use protocol::ledger::TaskOwner;
 use protocol::messages::Response;
 use protocol::protection::Protection;
 use std::path::{Path, PathBuf};
@@ -28,20 +28,20 @@ use std::sync::Arc;
 use std::time::Instant;
 
 /// The number of resources that are named for each reason, unless `-v` is given.
-const MAX_NAMED: usize = 20;
+const MAX_LISTED_RESOURCES: usize = 20;
 const IMPLICIT_HOST: &str = "localhost";
 
 /// The state of undoing runs on one host.
 struct HostUndo<'a> {
     run: &'a Run,
-    undo: &'a Undo,
+    undo: &'a UndoScope,
     history: &'a HostHistory,
-    runs: &'a [String],
+    run_ids: &'a [String],
     protection: Protection,
     /// The users who have changes to revert, with root last.
     logins: Vec<(&'a str, &'a Login)>,
     /// What is not undone, grouped by reason.
-    remains: IndexMap<String, IndexSet<String>>,
+    not_undone: IndexMap<String, IndexSet<String>>,
     /// The users to remove, each with the login that has created it.
     new_users: Vec<(&'a Login, String)>,
     has_changed: bool,
@@ -73,7 +73,7 @@ impl Run {
             self.fleet.enter_playbook_dir(directory, self.templates.vault())?;
         }
         for host in &undo.hosts {
-            self.fleet.require_variables(host)?;
+            self.fleet.check_variable_files(host)?;
             if self.allows_lockout(&HostScope::of_host(&self.fleet, host))? {
                 self.access_changes.allow_lockout(host);
             }
@@ -84,7 +84,7 @@ impl Run {
             && undo.hosts.iter().all(|host| host != IMPLICIT_HOST);
         let implicit_host = has_implicit_host.then_some(IMPLICIT_HOST);
         let hosts: Vec<&str> = undo.hosts.iter().map(String::as_str).chain(implicit_host).collect();
-        let results = join_all(hosts.iter().map(|host| self.undo_history(host))).await;
+        let results = join_all(hosts.iter().map(|host| self.read_undo_history(host))).await;
         let (mut histories, mut read_errors) = (Vec::new(), Vec::new());
         for (host, history) in hosts.iter().zip(results) {
             match history {
@@ -93,7 +93,7 @@ impl Run {
             }
         }
         let target = lock(&undo.target).clone();
-        let runs = timeline::select(self, &target, &histories, implicit_host, &read_errors)?;
+        let runs = timeline::select_runs(self, &target, &histories, implicit_host, &read_errors)?;
         *lock(&undo.target) = UndoTarget::Runs(runs.clone());
 
         histories.retain(|history| history.is_affected_by(&runs));
@@ -114,7 +114,7 @@ impl Run {
         });
         for (host, error) in &read_errors {
             self.report_unread_ledger(host, error);
-            undo.remains.add(host, "everything: its undo data could not be read".to_owned());
+            undo.not_undone.add(host, "everything: its undo data could not be read".to_owned());
         }
         let mut host_undos = Vec::new();
         for history in &histories {
@@ -123,10 +123,10 @@ impl Run {
                 run: self,
                 undo,
                 history,
-                runs: &runs,
+                run_ids: &runs,
                 protection: self.protection(&history.host, None)?,
                 logins: history.logins_with_changes(&runs),
-                remains: IndexMap::new(),
+                not_undone: IndexMap::new(),
                 new_users: Vec::new(),
                 has_changed: false,
                 exit_reason: None,
@@ -135,7 +135,7 @@ impl Run {
         }
         let mut steps = Vec::new();
         for host in &mut host_undos {
-            steps.push(host.perform_steps());
+            steps.push(host.run_steps());
         }
         join_all(steps).await;
         host_undos.into_iter().for_each(HostUndo::finish);
@@ -145,9 +145,9 @@ impl Run {
 
 impl<'a> HostUndo<'a> {
     /// Runs the undo steps on the host, in dependency order.
-    async fn perform_steps(&mut self) {
-        for (label, reason) in self.history.irreversible_changes(self.runs) {
-            self.remains.entry(reason).or_default().insert(label);
+    async fn run_steps(&mut self) {
+        for (label, reason) in self.history.irreversible_changes(self.run_ids) {
+            self.not_undone.entry(reason).or_default().insert(label);
         }
         for (name, step) in [
             ("stop services", UndoStep::StopServices),
@@ -157,25 +157,28 @@ impl<'a> HostUndo<'a> {
             ("restore settings", UndoStep::RestoreSettings),
             ("restore packages", UndoStep::RestorePackages),
         ] {
-            self.perform_for_all(name, step).await;
+            self.run_step_as_all_users(name, step).await;
         }
         // An unfinished undo may have restored files without restarting their services.
         let should_restart = self.has_changed || self.history.ends_with_unfinished_undo();
-        self.perform_for_all("start services", UndoStep::StartServices(should_restart)).await;
-        self.perform_for_all("restore the firewall", UndoStep::RestoreFirewall(should_restart))
-            .await;
+        self.run_step_as_all_users("start services", UndoStep::StartServices(should_restart)).await;
+        self.run_step_as_all_users(
+            "restore the firewall",
+            UndoStep::RestoreFirewall(should_restart),
+        )
+        .await;
         let users = std::mem::take(&mut self.new_users);
         self.logins.retain(|(user, _)| users.iter().all(|(_, new)| new != user));
         let removals = users.into_iter().map(|(login, user)| (login, UndoStep::RemoveUser(user)));
         let removals: Vec<(&Login, UndoStep)> = removals.collect();
-        self.perform("remove new users", removals).await;
-        self.perform_for_all("remove new groups", UndoStep::RemoveGroups).await;
+        self.run_step("remove new users", removals).await;
+        self.run_step_as_all_users("remove new groups", UndoStep::RemoveGroups).await;
         let packages = UndoStep::RemovePackages(self.undo.removes_packages);
-        self.perform_for_all("remove new packages", packages).await;
+        self.run_step_as_all_users("remove new packages", packages).await;
     }
 
     /// Runs one undo step as each user who has changes to revert.
-    async fn perform_for_all(&mut self, name: &str, step: UndoStep) {
+    async fn run_step_as_all_users(&mut self, name: &str, step: UndoStep) {
         let mut requests: Vec<(&Login, UndoStep)> = Vec::new();
         for (_, login) in &self.logins {
             requests.push((*login, step.clone()));
@@ -184,23 +187,24 @@ impl<'a> HostUndo<'a> {
         if !matches!(step, UndoStep::StopServices | UndoStep::RemovePaths) {
             requests.reverse();
         }
-        self.perform(name, requests).await;
+        self.run_step(name, requests).await;
     }
 
     /// Sends the requests of one step, and reports them as one task.
-    async fn perform(&mut self, name: &str, requests: Vec<(&'a Login, UndoStep)>) {
+    async fn run_step(&mut self, name: &str, requests: Vec<(&'a Login, UndoStep)>) {
         let (run, history) = (self.run, self.history);
         let task = recorded_task_name(name, "undo", "undo", name, false);
-        let (started_at, mut result) = (Instant::now(), TaskResult::plain(Status::Ok, None));
+        let (started_at, mut result) =
+            (Instant::now(), TaskResult::without_changes(Status::Ok, None));
         for (login, step) in requests {
-            if self.exit_reason.is_some() || run.stopped() {
+            if self.exit_reason.is_some() || run.is_stopped() {
                 break;
             }
             let mut step_result = match self.send(&task, login, step).await {
                 Ok(response) => self.build_task_result(&task, login, response),
                 Err(error) => {
                     self.exit_reason = Some(HostExit::Unreachable);
-                    TaskResult::plain(Status::Unreachable, Some(error.summary.clone()))
+                    TaskResult::without_changes(Status::Unreachable, Some(error.summary.clone()))
                 }
             };
             if run.has_deviated(&history.host) {
@@ -224,20 +228,20 @@ impl<'a> HostUndo<'a> {
         }
         result.elapsed = started_at.elapsed();
         if let Some(sealer) = &run.settings.sealer {
-            result.seals = sealer.seals(&result.changes, false);
+            result.seals = sealer.fingerprint_changes(&result.changes, false);
         }
-        statistics::count(run, &history.host, &task.module, &result);
+        statistics::count_result(run, &history.host, &task.module, &result);
         report_result(run, task, &history.host, result);
     }
 
     /// Sends one undo step to a user's agent, subject to the reviewed plan, if any.
-    async fn send(&self, task: &TaskName, login: &Login, step: UndoStep) -> Result<Response> {
+    async fn send(&self, task: &TaskInfo, login: &Login, step: UndoStep) -> Result<Response> {
         let (run, host, (connection, user)) = (self.run, &self.history.host, login);
         let project = run.settings.project.clone().unwrap_or_default();
-        let owner = Name { project, host: host.clone() };
+        let owner = TaskOwner { project, host: host.clone() };
         let query =
-            StepRequest::new(owner, self.runs.to_vec(), step.clone(), self.protection.clone());
-        let mut request = Query::Undo(query).request(run.request_id(), run.live);
+            StepRequest::new(owner, self.run_ids.to_vec(), step.clone(), self.protection.clone());
+        let mut request = Query::Undo(query).request(run.new_request_id(), run.live);
         request.access = run.lockout_rollback_id(connection);
         if let UndoStep::RemoveUser(name) = step {
             // These arguments identify the agents that must be stopped first.
@@ -252,27 +256,27 @@ impl<'a> HostUndo<'a> {
         reviewer.restrict(&mut request, None);
         let id = request.id;
         let response = run.remotes.run(connection, user.as_ref(), request);
-        reviewer.supervise(id, response, || async { true }).await
+        reviewer.await_with_review(id, response, || async { true }).await
     }
 
     /// Converts the response to an undo step into a result. Also records what was not undone, and
     /// which users are still to be removed.
     fn build_task_result(
         &mut self,
-        task: &TaskName,
+        task: &TaskInfo,
         login: &'a Login,
         mut response: Response,
     ) -> TaskResult {
         let (run, host) = (self.run, &self.history.host);
         // If there is no answer, the request has failed and its status says why.
         let answer: StepAnswer = Query::partial_answer(&response).unwrap_or_default();
-        for (label, reason) in answer.remains {
-            self.remains.entry(reason).or_default().insert(label);
+        for (label, reason) in answer.unrestored {
+            self.not_undone.entry(reason).or_default().insert(label);
         }
         self.new_users.extend(answer.new_users.into_iter().map(|user| (login, user)));
         // The step changed login access, which the lockout guard must verify.
         if response.access {
-            run.access_changes.note(&login.0, login.1.as_ref());
+            run.access_changes.record(&login.0, login.1.as_ref());
         }
         run.check_undo_data(host, &task.name, &mut response);
         response.returns.clear();
@@ -284,25 +288,25 @@ impl<'a> HostUndo<'a> {
             changes: result.changes,
             changed: result.changed,
             hint: result.hint,
-            ..TaskResult::plain(result.status, result.message)
+            ..TaskResult::without_changes(result.status, result.message)
         }
     }
 
     /// Lists what was not undone, and records how the host has ended.
     fn finish(self) {
         let (run, host) = (self.run, &self.history.host);
-        let limit = if run.fleet.options.verbosity > 0 { usize::MAX } else { MAX_NAMED };
-        for (reason, labels) in &self.remains {
+        let limit = if run.fleet.options.verbosity > 0 { usize::MAX } else { MAX_LISTED_RESOURCES };
+        for (reason, labels) in &self.not_undone {
             let listed: Vec<&str> = labels.iter().take(limit).map(String::as_str).collect();
             let omitted = match labels.len() - listed.len() {
                 0 => String::new(),
                 omitted => format!(" and {omitted} more (listed with `-v`)"),
             };
-            self.undo.remains.add(host, format!("{}{omitted}: {reason}", listed.join(", ")));
+            self.undo.not_undone.add(host, format!("{}{omitted}: {reason}", listed.join(", ")));
         }
-        if self.exit_reason.is_some() || run.stopped() {
+        if self.exit_reason.is_some() || run.is_stopped() {
             let text = "the remaining steps: the undo was interrupted; run it again to continue";
-            self.undo.remains.add(host, text.to_owned());
+            self.undo.not_undone.add(host, text.to_owned());
         }
         // A host that has deviated from the plan has its exit reason already.
         let exit = self.exit_reason.or(self.has_failed.then_some(HostExit::Failed));

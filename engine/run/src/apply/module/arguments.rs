@@ -3,15 +3,15 @@
 pub(crate) mod before_2_19;
 pub(crate) mod content;
 pub(crate) mod defaults;
-mod folder;
+mod directory;
 pub(crate) mod invocation;
 pub(crate) mod packages;
 
 use crate::apply::context::TaskContext;
 use crate::vars::HostScope;
-use defaults::defaults;
+use defaults::module_defaults;
 use language::diagnostic::{Diagnostic, Result};
-use language::source::Place;
+use language::source::SourceLocation;
 use language::template::OMIT;
 use language::yaml::Node;
 use playbook::{library, short_name};
@@ -28,18 +28,18 @@ pub(crate) fn render_module_name(ctx: &TaskContext<'_>, scope: &HostScope) -> Re
         ctx.task.action.place.clone(),
         language::yaml::Data::Str(raw_name.as_str().into()),
     );
-    let value = ctx.run.templates.value(&node, &scope.shared())?;
+    let value = ctx.run.templates.render_value(&node, &scope.template_scope())?;
     Ok(value.to_string())
 }
 
 /// The rendered arguments of the task.
-pub(crate) fn arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Map> {
-    let (run, action, shared) = (ctx.run, &ctx.task.action, scope.shared());
+pub(crate) fn render_arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Map> {
+    let (run, action, shared) = (ctx.run, &ctx.task.action, scope.template_scope());
     let module_name = render_module_name(ctx, scope)?;
     let module = short_name(&module_name);
-    let mut args = defaults(ctx, scope, &module_name)?;
+    let mut args = module_defaults(ctx, scope, &module_name)?;
     for template in &action.templates {
-        let value = run.templates.value(template, &shared)?;
+        let value = run.templates.render_value(template, &shared)?;
         match (value.as_map(), value.first_unknown()) {
             (Some(map), _) => args.extend(map.clone()),
             (None, Some(cause)) => {
@@ -47,7 +47,7 @@ pub(crate) fn arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Map>
             }
             (None, None) if value.as_str() == Some(language::template::OMIT) => {}
             (None, None)
-                if library::takes_free_text(&module_name, &ctx.inherited.collections()) =>
+                if library::supports_raw_params(&module_name, &ctx.inherited.collections()) =>
             {
                 args.insert("_raw_params".into(), value);
             }
@@ -56,18 +56,18 @@ pub(crate) fn arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Map>
     }
     let render = |name: &str, node: &Node| {
         let with_context = |error| {
-            Box::new(argument_error(
+            Box::new(with_argument_context(
                 before_2_19::add_migration_hints(ctx, scope, node, error),
                 &action.module,
                 name,
             ))
         };
-        run.templates.value(node, &shared).map_err(|error| with_context(*error))
+        run.templates.render_value(node, &shared).map_err(|error| with_context(*error))
     };
     for (name, node) in &action.args {
         let value = render(name, node)?;
         let name = match name.contains("{{") {
-            true => run.templates.value(
+            true => run.templates.render_value(
                 &Node::new(node.place().clone(), language::yaml::Data::Str(name.as_str().into())),
                 &shared,
             )?,
@@ -89,28 +89,32 @@ pub(crate) fn arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Map>
 }
 
 /// Builds the error for an arguments template that does not yield a dictionary.
-pub(crate) fn not_a_dictionary(value: &Value, place: &Place, module: &str) -> Box<Diagnostic> {
+pub(crate) fn not_a_dictionary(
+    value: &Value,
+    place: &SourceLocation,
+    module: &str,
+) -> Box<Diagnostic> {
     let summary = format!(
         "the arguments must be a dictionary, not {}",
         language::diagnostic::with_article(value.type_name())
     );
     let message = format!("Task args must resolve to a 'dict' not '{}'.", value.python_type());
-    Box::new(task_args_error(
+    Box::new(with_task_args_context(
         Diagnostic::input(summary).at(place).with_ansible_message(message),
         module,
     ))
 }
 
 /// Adds Ansible's wording to an error in a task's arguments.
-fn task_args_error(error: Diagnostic, module: &str) -> Diagnostic {
+fn with_task_args_context(error: Diagnostic, module: &str) -> Diagnostic {
     let module =
         if module.contains('.') { module.to_owned() } else { format!("ansible.builtin.{module}") };
     error.with_ansible_context(&format!("Finalization of task args for '{module}' failed"))
 }
 
 /// Adds Ansible's wording to an error in one argument.
-fn argument_error(error: Diagnostic, module: &str, argument: &str) -> Diagnostic {
-    task_args_error(
+fn with_argument_context(error: Diagnostic, module: &str, argument: &str) -> Diagnostic {
+    with_task_args_context(
         error.with_ansible_context(&format!("Error while resolving value for '{argument}'")),
         module,
     )
@@ -118,7 +122,7 @@ fn argument_error(error: Diagnostic, module: &str, argument: &str) -> Diagnostic
 
 /// Converts an argument error to a diagnostic that points at that argument in the playbook, or else
 /// at the action. Ansible's wording of the error (`familiar`, `said`) is carried over.
-pub(crate) fn at_argument(ctx: &TaskContext<'_>, error: ArgumentError) -> Box<Diagnostic> {
+pub(crate) fn argument_diagnostic(ctx: &TaskContext<'_>, error: ArgumentError) -> Box<Diagnostic> {
     let node = error
         .argument
         .as_ref()

@@ -1,21 +1,21 @@
 //! `async`: runs tasks in the background on the host. They are either polled until they finish or
 //! left for `async_status`.
 
-use super::arguments::at_argument;
-use super::environment::environment;
+use super::arguments::argument_diagnostic;
+use super::environment::render_environment;
 use super::journal;
-use super::request::{send, send_with_journal_step};
-use super::target::target;
+use super::request::{send_request, send_with_journal_step};
+use super::target::resolve_target;
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::{ActionResult, result_from_response};
-use crate::apply::run::connection_options::{Target, variable};
+use crate::apply::run::connection_options::{Target, connection_variable};
 use crate::apply::run::redaction::Redactor;
 use crate::vars::HostScope;
-use host::processes::background::{FOLDER, STARTER};
+use host::processes::background::{ASYNC_WRAPPER_MODULE, DEFAULT_ASYNC_DIR};
 use language::diagnostic::{Kind, Result};
 use plan::event::{Changed, Notice, Status};
 use protocol::change::{Action, Change};
-use protocol::messages::{Response, Step};
+use protocol::messages::{JournalStep, Response};
 use protocol::value::{Map, Value};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -29,12 +29,12 @@ pub(crate) fn async_settings(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
 ) -> Result<Option<(u64, f64)>> {
-    let seconds = ctx.number(ctx.task.background.as_ref(), "async", scope)?.unwrap_or(0.0);
+    let seconds = ctx.numeric_keyword(ctx.task.background.as_ref(), "async", scope)?.unwrap_or(0.0);
     if seconds <= 0.0 {
         return Ok(None);
     }
     let poll = ctx
-        .number(ctx.task.poll.as_ref(), "poll", scope)?
+        .numeric_keyword(ctx.task.poll.as_ref(), "poll", scope)?
         .unwrap_or(ctx.run.settings.poll.unwrap_or(DEFAULT_POLL_SECONDS));
     Ok(Some((seconds.ceil() as u64, poll.max(0.0))))
 }
@@ -49,15 +49,18 @@ pub(crate) async fn run(
     (seconds, poll): (u64, f64),
 ) -> Result<ActionResult> {
     let result_step =
-        if poll > 0.0 { journal::step(ctx, scope, "async result", &args)? } else { None };
+        if poll > 0.0 { journal::build_step(ctx, scope, "async result", &args)? } else { None };
     if let Some(response) =
         journal::resumed_result(ctx, target, result_step.as_deref()).await.filter(is_finished)
     {
         return Ok(result_from_response(response, target.delegate.clone()));
     }
-    let redactor =
-        Arc::new(Redactor::for_task(&args, &environment(ctx, scope)?.1, ctx.run.templates.vault()));
-    let id = ctx.run.job_name();
+    let redactor = Arc::new(Redactor::for_task(
+        &args,
+        &render_environment(ctx, scope)?.1,
+        ctx.run.templates.vault(),
+    ));
+    let id = ctx.run.new_job_id();
     let mut job_args = Map::default();
     job_args.insert("jid".into(), id.as_str().into());
     job_args.insert("folder".into(), async_dir(ctx, scope)?.into());
@@ -65,10 +68,10 @@ pub(crate) async fn run(
     job_args.insert("module".into(), module.into());
     job_args.insert(
         "args".into(),
-        args.into_iter().map(|(k, v)| (k, v.revealed())).collect::<Map>().into(),
+        args.into_iter().map(|(k, v)| (k, v.reveal_deep())).collect::<Map>().into(),
     );
     let started = result_from_response(
-        send(ctx, scope, target, STARTER, job_args).await?,
+        send_request(ctx, scope, target, ASYNC_WRAPPER_MODULE, job_args).await?,
         target.delegate.clone(),
     );
     // A resumed run continues with the job that the interrupted run started.
@@ -77,10 +80,10 @@ pub(crate) async fn run(
     ctx.run.host_secrets.remember_job_secrets(id.clone(), redactor);
     if poll == 0.0 || started.status != Status::Ok {
         let change = Change::new(Action::Run, module, format!("in the background, as {id}"));
-        let changes = if started.earlier.is_none() { vec![change] } else { Vec::new() };
+        let changes = if started.resumed_step.is_none() { vec![change] } else { Vec::new() };
         return Ok(ActionResult { changed: Changed::Yes, changes, ..started });
     }
-    let mut result = wait(ctx, scope, target, (&id, result_step), (seconds, poll)).await?;
+    let mut result = wait_for_job(ctx, scope, target, (&id, result_step), (seconds, poll)).await?;
     if result.returns.get("finished").is_some_and(Value::truthy) {
         // A failed cleanup is harmless: it only leaves one file behind.
         let _ = query_job(ctx, scope, target, (&id, None), "cleanup").await;
@@ -105,11 +108,11 @@ pub(crate) fn predict_result(planned: &mut ActionResult, poll: f64) {
 }
 
 /// Polls a job until it finishes or times out, reconnecting if the connection drops.
-async fn wait(
+async fn wait_for_job(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     target: &Target,
-    (id, result_step): (&str, Option<Box<Step>>),
+    (id, result_step): (&str, Option<Box<JournalStep>>),
     (seconds, poll): (u64, f64),
 ) -> Result<ActionResult> {
     let (started_at, timeout) = (Instant::now(), Duration::from_secs(seconds));
@@ -152,7 +155,7 @@ async fn query_job(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     target: &Target,
-    (id, result_step): (&str, Option<Box<Step>>),
+    (id, result_step): (&str, Option<Box<JournalStep>>),
     mode: &str,
 ) -> Result<Response> {
     let args = [
@@ -162,7 +165,7 @@ async fn query_job(
     ];
     let args =
         args.into_iter().map(|(name, value)| (Value::from(name), Value::from(value))).collect();
-    let result_step = result_step.map(|step| Box::new(Step { resumes: false, ..*step }));
+    let result_step = result_step.map(|step| Box::new(JournalStep { resumes: false, ..*step }));
     let mut response =
         send_with_journal_step(ctx, scope, target, "async_status", args, result_step).await?;
     let redactor = ctx.run.host_secrets.job_redactor(id);
@@ -181,11 +184,11 @@ pub(crate) async fn status(
     }
     let validation =
         modules::registry::find("async_status").map(|module| (module.check)(&args)).transpose();
-    validation.map_err(|e| at_argument(ctx, e))?;
+    validation.map_err(|e| argument_diagnostic(ctx, e))?;
     let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
     let (id, mode) =
         (text("jid").unwrap_or_default(), text("mode").unwrap_or_else(|| "status".into()));
-    let target = target(ctx, scope)?;
+    let target = resolve_target(ctx, scope)?;
     Ok(result_from_response(
         query_job(ctx, scope, &target, (&id, None), &mode).await?,
         target.delegate,
@@ -194,8 +197,8 @@ pub(crate) async fn status(
 
 /// Returns the directory on the host that holds job results.
 fn async_dir(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<String> {
-    let configured = variable(ctx.run, scope, "ansible_async_dir")?;
-    Ok(configured.map_or_else(|| FOLDER.to_string(), |v| v.reveal().to_string()))
+    let configured = connection_variable(ctx.run, scope, "ansible_async_dir")?;
+    Ok(configured.map_or_else(|| DEFAULT_ASYNC_DIR.to_string(), |v| v.reveal().to_string()))
 }
 
 /// Notifies callbacks and the `ansible-playbook` output of a job's final `status`. `None` means

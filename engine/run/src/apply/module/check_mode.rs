@@ -17,12 +17,12 @@ pub(crate) const NOT_IN_CHECK_MODE: &str =
 /// values: it does not change its host, and the run is an apply, or a plan that does not simulate
 /// the effects of earlier tasks (`forgetful`).
 pub(crate) fn runs_in_check_mode(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<bool> {
-    Ok((ctx.run.live || ctx.run.settings.forgetful) && !changes_host(ctx, scope)?)
+    Ok((ctx.run.live || ctx.run.settings.forgetful) && !applies_all_changes(ctx, scope)?)
 }
 
 /// Fills the unknown return values of a command that was not run, as if it had exited with 0 and
 /// printed nothing.
-pub(crate) fn without_output(returns: Map) -> Map {
+pub(crate) fn with_empty_output(returns: Map) -> Map {
     let empty_value = |name: &Value| match name.as_str().unwrap_or_default() {
         "rc" => Value::Int(0),
         "stdout" | "stderr" => Value::str(""),
@@ -38,7 +38,7 @@ pub(crate) fn without_output(returns: Map) -> Map {
 
 /// Adjusts the result of a `check_mode: true` task during apply. Removes unknown values, because
 /// they would prevent later tasks from running.
-pub(crate) fn without_unknown(mut result: ActionResult) -> ActionResult {
+pub(crate) fn without_unknown_values(mut result: ActionResult) -> ActionResult {
     result.returns.retain(|_, value| value.first_unknown().is_none());
     if result.changed == Changed::Unknown {
         result.changed = Changed::Yes;
@@ -51,13 +51,13 @@ pub(crate) fn without_unknown(mut result: ActionResult) -> ActionResult {
 
 /// Returns true if this task really makes its changes (it is not planned or in check mode), and
 /// `--target` does not limit them.
-pub(crate) fn changes_host(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<bool> {
-    Ok(ctx.targeted_resources().is_none() && may_change(ctx, scope)?)
+pub(crate) fn applies_all_changes(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<bool> {
+    Ok(ctx.targeted_resources().is_none() && may_change_host(ctx, scope)?)
 }
 
 /// Returns true if this task may change its host: `check_mode` overrides the mode of the run.
-pub(crate) fn may_change(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<bool> {
-    let Some((value, node)) = ctx.rendered_keyword("check_mode", scope)? else {
+pub(crate) fn may_change_host(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<bool> {
+    let Some((value, node)) = ctx.effective_keyword("check_mode", scope)? else {
         return Ok(ctx.run.live);
     };
     let type_error =

@@ -5,7 +5,7 @@ use crate::apply::context::TaskContext;
 use crate::apply::run::connection_options::Target;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use host::files::content::wanted::parse_shown_digest;
+use host::files::content::desired::parse_displayed_digest;
 use language::files::planned;
 use protocol::change::{Action, Change};
 use protocol::messages::{Request, Response, Status};
@@ -36,19 +36,19 @@ pub(crate) fn mark_path_unknown(target: &Target, path: Option<&str>, origin: &st
 }
 
 /// The arguments of a task that may write files. They often contain the names of those files.
-pub(crate) struct CommandWords(String);
+pub(crate) struct ArgumentsText(String);
 
-impl CommandWords {
+impl ArgumentsText {
     /// Returns a module's arguments, or `None` if the task does not run on the controller or is a
     /// command that writes no files.
-    pub(crate) fn of(target: &Target, module: &str, args: &Map) -> Option<CommandWords> {
+    pub(crate) fn of(target: &Target, module: &str, args: &Map) -> Option<ArgumentsText> {
         if !is_controller(target) {
             return None;
         }
         let is_command = playbook::controller_actions::traits(module).runs_command;
         let may_write_files = !is_command
             || !host::processes::effects::predict_for_task(module, args).creates_nothing();
-        may_write_files.then(|| CommandWords(Value::from(args.clone()).to_json().to_string()))
+        may_write_files.then(|| ArgumentsText(Value::from(args.clone()).to_json().to_string()))
     }
 }
 
@@ -57,7 +57,7 @@ impl CommandWords {
 pub(crate) async fn record_planned_changes(
     ctx: &TaskContext<'_>,
     target: &Target,
-    command_words: Option<CommandWords>,
+    arguments_text: Option<ArgumentsText>,
     secret: bool,
     response: &Response,
 ) {
@@ -71,7 +71,7 @@ pub(crate) async fn record_planned_changes(
         let path = Path::new(&change.name);
         match (change.kind.as_str(), change.action) {
             ("file" | "directory" | "link", Action::Delete) => planned::mark_removed(path),
-            ("directory", _) => planned::folder(path),
+            ("directory", _) => planned::record_directory(path),
             // Only the file's attributes change.
             ("file", Action::Update)
                 if !change.fields.iter().any(|field| field.name == "content") => {}
@@ -79,36 +79,36 @@ pub(crate) async fn record_planned_changes(
                 planned::mark_content_unknown(path, &origin)
             }
             ("file", _)
-                if let Some(hash) = local_content_hash(ctx, change, command_words.as_ref()) =>
+                if let Some(hash) = local_content_hash(ctx, change, arguments_text.as_ref()) =>
             {
                 let contents = ctx.run.remotes.contents().clone();
-                planned::file_from(
+                planned::record_lazy_file(
                     path,
                     move || contents.bytes(&hash).map_err(|error| io::Error::other(error.summary)),
                     secret,
                 );
             }
             ("file" | "link", _) => match read_planned_content(ctx, target, path).await {
-                Some(content) => planned::file(path, content, secret),
+                Some(content) => planned::record_file(path, content, secret),
                 None => planned::mark_content_unknown(path, &origin),
             },
-            _ if may_create_files(change) => command_words.iter().for_each(|command_words| {
-                planned::record_possible_writer(&origin, &command_words.0)
+            _ if may_create_files(change) => arguments_text.iter().for_each(|arguments_text| {
+                planned::record_possible_writer(&origin, &arguments_text.0)
             }),
             _ => {}
         }
     }
     if matches!(response.status, Status::Unknown(_)) {
-        command_words
+        arguments_text
             .iter()
-            .for_each(|command_words| planned::record_possible_writer(&origin, &command_words.0));
+            .for_each(|arguments_text| planned::record_possible_writer(&origin, &arguments_text.0));
     }
 }
 
 /// Returns true if a change to some other kind of resource may also create files.
 fn may_create_files(change: &Change) -> bool {
     change.action == Action::Run
-        || change.starts()
+        || change.starts_service()
         || matches!(change.kind.as_str(), "package" | "archive")
 }
 
@@ -117,15 +117,17 @@ fn may_create_files(change: &Change) -> bool {
 fn local_content_hash(
     ctx: &TaskContext<'_>,
     change: &Change,
-    command_words: Option<&CommandWords>,
+    arguments_text: Option<&ArgumentsText>,
 ) -> Option<String> {
     let after = &change.fields.iter().find(|field| field.name == "content")?.after;
-    let (hash, size) = parse_shown_digest(after.as_str().filter(|_| !after.has_secret())?)?;
+    let (hash, size) = parse_displayed_digest(after.as_str().filter(|_| !after.has_secret())?)?;
     // For an existing file, a change may show only the part that differs.
     let is_whole = change.action == Action::Create
-        || command_words.is_some_and(|command_words| command_words.0.contains(hash));
-    (is_whole && size <= MAX_CONTENT_BYTES.unsigned_abs() && ctx.run.remotes.contents().has(hash))
-        .then(|| hash.to_owned())
+        || arguments_text.is_some_and(|arguments_text| arguments_text.0.contains(hash));
+    (is_whole
+        && size <= MAX_CONTENT_BYTES.unsigned_abs()
+        && ctx.run.remotes.contents().contains(hash))
+    .then(|| hash.to_owned())
 }
 
 /// Reads a file's planned content from the agent's overlay. Returns `None` if it is unknown,
@@ -139,8 +141,12 @@ async fn read_planned_content(
         ("src".into(), Value::str(path.to_str()?)),
         ("_most".into(), Value::Int(MAX_CONTENT_BYTES + 1)),
     ]);
-    let request =
-        Request { id: ctx.run.request_id(), module: "slurp".into(), args, ..Request::default() };
+    let request = Request {
+        id: ctx.run.new_request_id(),
+        module: "slurp".into(),
+        args,
+        ..Request::default()
+    };
     let response =
         ctx.run.remotes.run(&target.connection, target.user.as_ref(), request).await.ok()?;
     let content = STANDARD.decode(response.returns.get("content")?.as_str()?).ok()?;

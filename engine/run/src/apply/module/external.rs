@@ -1,17 +1,17 @@
 //! External modules, written in any language. They are read on the controller, sent to the host and
 //! run there.
 
-use super::check_mode::changes_host;
-use super::on_host;
+use super::check_mode::applies_all_changes;
+use super::run_module;
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::UNKNOWN_RESULT;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::python_libraries::{CoreLibrary, PythonModule, package_of};
 use crate::apply::run::redaction::Redactor;
 use crate::vars::HostScope;
-use crate::vars::prediction::{mark_dependent, must_not_execute};
+use crate::vars::prediction::{mark_depends_on_check_mode, must_not_execute};
 use language::diagnostic::{Diagnostic, Kind, Result};
-use language::files::unreadable;
+use language::files::file_read_error;
 use language::template::{Binding, Scope};
 use plan::compare::ARGUMENTS_FIELD;
 use plan::event::{Changed, Status};
@@ -65,31 +65,34 @@ pub(crate) async fn run(
     path: &Path,
     args: Map,
 ) -> Result<ActionResult> {
-    let source = language::files::inputs::read(path).map_err(|e| unreadable(path, &e))?;
-    let kind = argument_style(&source);
-    let name = library::plain_name(name);
-    let supports_check_mode = (kind == "packed"
+    let source = language::files::inputs::read(path).map_err(|e| file_read_error(path, &e))?;
+    let style = argument_style(&source);
+    let name = library::unprefixed_name(name);
+    let supports_check_mode = (style == "packed"
         || String::from_utf8_lossy(&source).contains("check_mode"))
         && !must_not_execute();
     let mut arguments = args;
-    if kind != "pairs" {
+    if style != "pairs" {
         arguments.extend(internal_arguments(ctx, scope, name)?);
     }
     let contents = ctx.run.remotes.contents();
     let mut call = Map::default();
     call.insert("module".into(), name.into());
     call.insert("arguments".into(), arguments.into());
-    call.insert("_kind".into(), kind.into());
+    call.insert("_kind".into(), style.into());
     call.insert("_aware".into(), Value::Bool(supports_check_mode));
     // With `ansible-playbook` options, a module without check mode support is reported as skipped.
     call.insert("_plans".into(), Value::Bool(!ctx.run.live && !ctx.run.settings.lockstep));
     let playbook = ctx.batch.instance.dir.join("site.yml");
-    let core = (kind == "packed").then(|| CoreLibrary::of_playbook(&playbook));
+    let core = (style == "packed").then(|| CoreLibrary::of_playbook(&playbook));
     if let Some(core) = &core {
         let source = String::from_utf8_lossy(&source);
         let module = PythonModule { path, source: &source, playbook: &playbook, core };
-        let support =
-            ctx.run.python_libraries.offer(&module, contents, !ctx.run.more_settings.lockstep);
+        let support = ctx.run.python_libraries.pack_for_upload(
+            &module,
+            contents,
+            !ctx.run.more_settings.lockstep,
+        );
         let support = support.map_err(|e| {
             Diagnostic::new(Kind::System, "cannot pack Ansible's Python library")
                 .note(e.to_string())
@@ -99,14 +102,14 @@ pub(crate) async fn run(
             call.insert("_package".into(), package.into());
         }
     }
-    call.insert("_blob".into(), contents.keep(source).into());
+    call.insert("_blob".into(), contents.store(source).into());
     let python = string_variable(ctx, scope, "ansible_python_interpreter")?
         .or_else(|| ctx.run.more_settings.python.clone());
     if let Some(python) = python.filter(|python| !python.starts_with("auto")) {
         call.insert("_interpreter".into(), python.into());
     }
     let planned_call = ctx.run.fleet.prediction.is_some().then(|| self::call_as_change(&call));
-    let mut result = on_host(ctx, scope, "foreign", call).await?;
+    let mut result = run_module(ctx, scope, "foreign", call).await?;
     register_secrets(ctx, &mut result);
     if let Some(planned_call) = planned_call {
         // The module did not run, so even the keys of its result are unknown.
@@ -121,10 +124,10 @@ pub(crate) async fn run(
         if let Some(check_mode @ Value::Bool(true)) = result
             .returns
             .get_mut("check_mode")
-            .filter(|_| ctx.inherited.nearest("check_mode").is_none())
+            .filter(|_| ctx.inherited.innermost_keyword("check_mode").is_none())
         {
             *check_mode = Value::Bool(false);
-            mark_dependent();
+            mark_depends_on_check_mode();
         }
         result
             .changes
@@ -160,7 +163,7 @@ pub(crate) fn call_as_change(args: &Map) -> Change {
     let module = args.get("module").map(ToString::to_string).unwrap_or_default();
     let mut arguments = args.get("arguments").and_then(Value::as_map).cloned().unwrap_or_default();
     arguments.retain(|name, _| !name.as_str().is_some_and(|name| name.starts_with("_ansible_")));
-    let text = Value::from(Value::from(arguments).revealed().to_json().to_string());
+    let text = Value::from(Value::from(arguments).reveal_deep().to_json().to_string());
     Change::new(Action::Run, "module", module).field(
         ARGUMENTS_FIELD,
         Value::Null,
@@ -172,7 +175,9 @@ pub(crate) fn call_as_change(args: &Map) -> Change {
 fn string_variable(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Result<Option<String>> {
     Ok(match scope.lookup(name) {
         Some(Binding::Value(value)) => Some(value),
-        Some(Binding::Source(node)) => Some(ctx.run.templates.value(&node, &scope.shared())?),
+        Some(Binding::Source(node)) => {
+            Some(ctx.run.templates.render_value(&node, &scope.template_scope())?)
+        }
         _ => None,
     }
     .filter(|value| value.first_unknown().is_none() && !matches!(value, Value::Null))
@@ -187,7 +192,7 @@ fn internal_arguments(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> R
         string_variable(ctx, scope, "ansible_remote_tmp")?.unwrap_or_else(|| "/var/tmp".into());
     let arguments: [(&str, Value); 10] = [
         ("_ansible_remote_tmp", remote_tmp.into()),
-        ("_ansible_check_mode", Value::Bool(!changes_host(ctx, scope)?)),
+        ("_ansible_check_mode", Value::Bool(!applies_all_changes(ctx, scope)?)),
         ("_ansible_no_log", Value::Bool(scope.hidden)),
         ("_ansible_debug", Value::Bool(false)),
         ("_ansible_diff", Value::Bool(true)),

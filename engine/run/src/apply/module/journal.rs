@@ -1,14 +1,14 @@
 //! What the host records about a task: its step in the run's journal, and its entry in the ledger.
 
-use super::environment::environment;
+use super::environment::render_environment;
 use crate::apply::context::TaskContext;
 use crate::apply::run::connection_options::Target;
 use crate::vars::HostScope;
 use hmac::{Hmac, Mac};
-use host::processes::background::STARTER;
+use host::processes::background::ASYNC_WRAPPER_MODULE;
 use language::diagnostic::Result;
-use protocol::ledger::Record;
-use protocol::messages::{Request, Response, Step};
+use protocol::ledger::TaskMetadata;
+use protocol::messages::{JournalStep, Request, Response};
 use protocol::value::{Map, Value};
 use serde::{Serialize, Serializer};
 use sha2::{Digest, Sha256};
@@ -16,13 +16,13 @@ use std::borrow::Cow;
 
 /// Builds the journal entry that identifies a module call for `--resume`, by a digest of the call
 /// and how often it has occurred. Returns `None` for calls that are not journalled.
-pub(crate) fn step(
+pub(crate) fn build_step(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     module: &str,
     args: &Map,
-) -> Result<Option<Box<Step>>> {
-    let (steps, resumed) = (&ctx.run.records.journal, ctx.run.records.journal.resumed.get());
+) -> Result<Option<Box<JournalStep>>> {
+    let (steps, resumed) = (&ctx.run.records.journal, ctx.run.records.journal.resumed_run_id.get());
     let Some(project) =
         ctx.run.settings.project.clone().filter(|_| ctx.run.live || resumed.is_some())
     else {
@@ -30,26 +30,26 @@ pub(crate) fn step(
     };
     // Read-only calls are not journalled.
     if modules::registry::traits(module).not_journalled
-        || ctx.flag("check_mode")?
+        || ctx.bool_keyword("check_mode")?
         || ctx.targeted_resources().is_some()
     {
         return Ok(None);
     }
-    let (environment, environment_secrets) = environment(ctx, scope)?;
+    let (environment, environment_secrets) = render_environment(ctx, scope)?;
     let is_secret =
         scope.hidden || !environment_secrets.is_empty() || args.values().any(Value::has_secret);
     let mut args = args.clone();
-    if module == STARTER {
+    if module == ASYNC_WRAPPER_MODULE {
         // The job ID differs on every run.
         args.shift_remove("jid");
     }
     let digest_input = format!(
         "{}\n{module}\n{}\n{environment:?}",
         ctx.name.name,
-        Value::from(args).revealed().to_json()
+        Value::from(args).reveal_deep().to_json()
     );
     // A plain digest could be used to guess a secret, so use an HMAC with the user's key.
-    let user_key = if is_secret { host::own_key() } else { None };
+    let user_key = if is_secret { host::load_or_create_key() } else { None };
     if is_secret && user_key.is_none() {
         return Ok(None);
     }
@@ -58,15 +58,15 @@ pub(crate) fn step(
         |user_key| hmac_sha256(user_key, &digest_input),
     );
     let hex_digest: String = digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect();
-    let (count, is_past_resume) = steps.with(ctx.host, |journal| {
+    let (count, is_past_resume) = steps.with_host(ctx.host, |journal| {
         let count = journal.occurrences.entry(hex_digest.clone()).or_default();
         *count += 1;
-        (*count, journal.is_past_resume)
+        (*count, journal.is_past_resume_point)
     });
     let id = format!("{hex_digest}-{count}");
     let key = user_key.map(|user_key| hmac_sha256(&user_key, &id)).unwrap_or_default();
     let run = ctx.run.journal_run_id().to_owned();
-    Ok(Some(Box::new(Step {
+    Ok(Some(Box::new(JournalStep {
         run,
         project,
         host: ctx.host.to_owned(),
@@ -82,12 +82,13 @@ pub(crate) fn step(
 pub(crate) async fn resumed_result(
     ctx: &TaskContext<'_>,
     target: &Target,
-    step: Option<&Step>,
+    step: Option<&JournalStep>,
 ) -> Option<Response> {
     // With `asks`, the agent only looks the step up in its journal.
-    let step = Some(Box::new(Step { asks: true, ..step.filter(|step| step.resumes)?.clone() }));
+    let step =
+        Some(Box::new(JournalStep { asks: true, ..step.filter(|step| step.resumes)?.clone() }));
     let request =
-        Request { id: ctx.run.request_id(), module: "ping".into(), step, ..Request::default() };
+        Request { id: ctx.run.new_request_id(), module: "ping".into(), step, ..Request::default() };
     // If the host is unreachable, the step itself reports that.
     let response =
         ctx.run.remotes.run(&target.connection, target.user.as_ref(), request).await.ok()?;
@@ -98,12 +99,12 @@ pub(crate) async fn resumed_result(
 pub(crate) async fn record_controller_step(
     ctx: &TaskContext<'_>,
     target: &Target,
-    step: Option<Box<Step>>,
+    step: Option<Box<JournalStep>>,
 ) {
     let Some(step) = step else { return };
-    let step = Box::new(Step { resumes: false, ..*step });
+    let step = Box::new(JournalStep { resumes: false, ..*step });
     let request = Request {
-        id: ctx.run.request_id(),
+        id: ctx.run.new_request_id(),
         module: "ping".into(),
         live: true,
         step: Some(step.clone()),
@@ -127,16 +128,16 @@ fn hmac_sha256(key: &[u8], text: &str) -> Vec<u8> {
 
 /// Builds a task's ledger entry. Handlers have none, because they react to changes and declare
 /// nothing.
-pub(crate) fn record(
+pub(crate) fn ledger_record(
     ctx: &TaskContext<'_>,
     module: &str,
     args: &Map,
     is_secret: bool,
-) -> Option<Record> {
+) -> Option<TaskMetadata> {
     let project = ctx.run.settings.project.clone().filter(|_| !ctx.name.handler)?;
     let secret = is_secret || args.values().any(Value::has_secret);
-    let identity = identity(module, args);
-    Some(Record {
+    let identity = task_identity(module, args);
+    Some(TaskMetadata {
         project,
         host: ctx.host.to_string(),
         name: ctx.name.name.clone(),
@@ -148,7 +149,7 @@ pub(crate) fn record(
 
 /// Returns the digest that identifies a task in ledgers. It covers the module and its arguments as
 /// JSON, with secrets redacted.
-fn identity(module: &str, args: &Map) -> String {
+fn task_identity(module: &str, args: &Map) -> String {
     let mut digest_input = Vec::with_capacity(512);
     digest_input.extend(module.as_bytes());
     digest_input.push(b' ');
@@ -191,7 +192,7 @@ mod tests {
             ("dest".into(), Value::str("/a")),
             ("content".into(), Value::str("x").into_secret()),
         ]);
-        assert_eq!(identity("copy", &args), "7ea96873c16419b7dac97b8e688449ca");
+        assert_eq!(task_identity("copy", &args), "7ea96873c16419b7dac97b8e688449ca");
     }
 
     /// The expected digest is that of `apt
@@ -204,6 +205,6 @@ mod tests {
             ("line".into(), Value::str("\"é\n")),
             ("force".into(), Value::Bool(true)),
         ]);
-        assert_eq!(identity("apt", &args), "a3e001c78dfc830724d2fa8bbf17ec58");
+        assert_eq!(task_identity("apt", &args), "a3e001c78dfc830724d2fa8bbf17ec58");
     }
 }

@@ -1,7 +1,7 @@
 //! Builds a request to a host, sends it when allowed, and processes the response.
 
-use super::check_mode::may_change;
-use super::environment::environment;
+use super::check_mode::may_change_host;
+use super::environment::render_environment;
 use super::{
     PLACEHOLDERS_ARGUMENT, REDACTED_CONTENT_ARGUMENT, controller_files, external, journal,
     revert_after, rules,
@@ -15,16 +15,16 @@ use crate::apply::run::records::ledger::stable_task_id;
 use crate::apply::run::redaction::Redactor;
 use crate::apply::run::review::Reviewer;
 use crate::vars::HostScope;
-use crate::vars::prediction::mark_dependent;
+use crate::vars::prediction::mark_depends_on_check_mode;
 use contract::module::{Effects, Module};
 use host::ledger::TaskSecrets;
-use host::processes::background::STARTER;
+use host::processes::background::ASYNC_WRAPPER_MODULE;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::yaml::Data;
 use plan::event::Event;
 use protocol::arguments::FromValue;
 use protocol::change::{Action, Change};
-use protocol::messages::{Request, Response, Status, Step};
+use protocol::messages::{JournalStep, Request, Response, Status};
 use protocol::review::{OUTDATED_PROBES_ARGUMENT, Review};
 use protocol::value::{Map, Value};
 use std::path::{Path, PathBuf};
@@ -42,7 +42,7 @@ pub(crate) fn working_directory(ctx: &TaskContext<'_>, target: &Target) -> Optio
 }
 
 /// Sends a module call to the host and waits for the response.
-pub(crate) async fn send(
+pub(crate) async fn send_request(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     target: &Target,
@@ -50,16 +50,16 @@ pub(crate) async fn send(
     mut args: Map,
 ) -> Result<Response> {
     let redacted_content = args.shift_remove(REDACTED_CONTENT_ARGUMENT);
-    let step = journal::step(ctx, scope, module, &args)?;
+    let step = journal::build_step(ctx, scope, module, &args)?;
     args.extend(redacted_content.map(|text| (REDACTED_CONTENT_ARGUMENT.into(), text)));
     let executes_in_plan =
-        ctx.run.fleet.prediction.is_some() && target.user.is_some() && may_change(ctx, scope)?;
+        ctx.run.fleet.prediction.is_some() && target.user.is_some() && may_change_host(ctx, scope)?;
     let args_to_simulate = executes_in_plan.then(|| args.clone());
     match (send_with_journal_step(ctx, scope, target, module, args, step).await, args_to_simulate) {
         // An earlier task may create the user. Check mode would fail here, so the task is only
         // simulated.
         (Err(error), Some(args)) if error.kind == Kind::NoUser => {
-            mark_dependent();
+            mark_depends_on_check_mode();
             Box::pin(send_with_journal_step(ctx, scope, target, module, args, None)).await
         }
         (response, _) => response,
@@ -74,7 +74,7 @@ pub(crate) async fn send_with_journal_step(
     target: &Target,
     module: &str,
     mut args: Map,
-    step: Option<Box<Step>>,
+    step: Option<Box<JournalStep>>,
 ) -> Result<Response> {
     let redacted_content =
         args.shift_remove(REDACTED_CONTENT_ARGUMENT).map(|text| text.to_string());
@@ -83,20 +83,20 @@ pub(crate) async fn send_with_journal_step(
     let placeholder_cause = placeholder_cause.map(|cause| cause.reveal().to_string());
     let mut step = ctx.run.records.journal.reserve(step);
     report_escalation(ctx, target)?;
-    let timeout = ctx.time_limit(scope)?.map_or(0, |limit| limit.as_secs());
+    let timeout = ctx.timeout(scope)?.map_or(0, |limit| limit.as_secs());
     let traits = playbook::controller_actions::traits(module);
     // An external module's arguments determine whether it may change anything.
-    let selected_resources = ctx.selected_resources_on(target).map(|selected_resources| {
+    let selected_resources = ctx.targeted_resources_on(target).map(|selected_resources| {
         if traits.runs_external_module { Vec::new() } else { selected_resources }
     });
     // Rendered first, because a plan does not execute a task whose environment depends on
     // `ansible_check_mode`.
-    let (mut environment, environment_secrets) = environment(ctx, scope)?;
+    let (mut environment, environment_secrets) = render_environment(ctx, scope)?;
     // Even with `check_mode: false`, a plan gains nothing from running these for real, and they
     // would miss the changes of earlier tasks.
     let is_simulated = ctx.run.fleet.prediction.is_some()
-        && (traits.returns_temporary_path || reads_own_host(module));
-    let live = may_change(ctx, scope)?
+        && (traits.returns_temporary_path || only_reads_own_host(module));
+    let live = may_change_host(ctx, scope)?
         && !(traits.runs_external_module && selected_resources.is_some())
         && !is_simulated;
     if traits.ignores_home_variable {
@@ -107,10 +107,11 @@ pub(crate) async fn send_with_journal_step(
     let should_record = if ctx.run.live {
         live
     } else {
-        !ctx.run.settings.forgetful && ctx.flag("check_mode").is_ok_and(|check_mode| !check_mode)
+        !ctx.run.settings.forgetful
+            && ctx.bool_keyword("check_mode").is_ok_and(|check_mode| !check_mode)
     };
     let record = if should_record {
-        journal::record(ctx, module, &args, scope.hidden || !environment_secrets.is_empty())
+        journal::ledger_record(ctx, module, &args, scope.hidden || !environment_secrets.is_empty())
     } else {
         None
     };
@@ -126,10 +127,10 @@ pub(crate) async fn send_with_journal_step(
         );
     }
     let may_declare =
-        !ctx.name.handler && !modules::registry::only_reads(module) && !traits.declares_nothing;
-    let is_recorded = record.is_some() && module != STARTER;
+        !ctx.name.handler && !modules::registry::is_read_only(module) && !traits.declares_nothing;
+    let is_recorded = record.is_some() && module != ASYNC_WRAPPER_MODULE;
     if may_declare && is_recorded {
-        ctx.run.records.ledger_use.note_task(ctx.host, &ctx.name.name, target);
+        ctx.run.records.ledger_use.record_task(ctx.host, &ctx.name.name, target);
     }
     let secret = scope.hidden || has_secret_placeholders || args.values().any(Value::has_secret);
     let guard = revert_after::rollback_timer(ctx, scope)?;
@@ -139,22 +140,22 @@ pub(crate) async fn send_with_journal_step(
             .changed_when
             .as_ref()
             .is_some_and(|node| matches!(node.data(), Data::Bool(false)));
-    let command_words = if ctx.run.live || live || is_read_only {
+    let arguments_text = if ctx.run.live || live || is_read_only {
         None
     } else {
-        controller_files::CommandWords::of(target, module, &args)
+        controller_files::ArgumentsText::of(target, module, &args)
     };
-    let reviewer = if live { reviewer(ctx, scope, module, &args, &redactor) } else { None };
+    let reviewer = if live { request_reviewer(ctx, scope, module, &args, &redactor) } else { None };
     let mut request = Box::new(Request {
-        id: ctx.run.request_id(),
+        id: ctx.run.new_request_id(),
         module: module.to_string(),
-        args: args.into_iter().map(|(k, v)| (k, v.revealed())).collect(),
+        args: args.into_iter().map(|(k, v)| (k, v.reveal_deep())).collect(),
         live,
         // Check mode sees the real host, not the changes that earlier tasks have planned.
         fresh: !live && (ctx.run.live || ctx.run.settings.forgetful),
         declarer: stable_task_id(ctx.host, &ctx.name.name, module, &ctx.name.place),
         // Nothing has changed yet, so a failure would also occur in the apply.
-        first: !ctx.run.live && ctx.run.progress.is_at_start(),
+        first: !ctx.run.live && ctx.run.progress.has_no_possible_effects(),
         // A `check_mode: false` task really runs during a plan.
         aside: live && !ctx.run.live,
         looks: is_read_only,
@@ -183,13 +184,13 @@ pub(crate) async fn send_with_journal_step(
         ..Request::default()
     });
     if request.record.as_ref().is_some_and(|record| record.secret) {
-        TaskSecrets::attach(&mut request, redactor.texts(), scope.hidden);
+        TaskSecrets::attach(&mut request, redactor.secret_strings(), scope.hidden);
     }
     let is_delegated = target.connection.host != ctx.host;
-    if live && !is_delegated && !modules::registry::only_reads(module) {
+    if live && !is_delegated && !modules::registry::is_read_only(module) {
         ctx.run.keep_undo_data(ctx.host, &mut request);
     }
-    let throttle = throttle(ctx, scope)?;
+    let throttle = throttle_semaphore(ctx, scope)?;
     let _throttle_permit = match &throttle {
         Some(semaphore) => semaphore.acquire().await.ok(),
         None => None,
@@ -200,7 +201,7 @@ pub(crate) async fn send_with_journal_step(
         && can_batch_packages(module, ctx.inherited))
     .then(|| {
         let (run, host, module) = (ctx.run.clone(), ctx.host.to_owned(), module.to_owned());
-        ctx.run.remotes.later_packages().offer(request.id, move || {
+        ctx.run.remotes.later_packages().register(request.id, move || {
             run.package_tasks.predict_packages(&run.fleet, &run.templates, &host, &module)
         })
     });
@@ -213,16 +214,17 @@ pub(crate) async fn send_with_journal_step(
             .map(|attempt| attempt.subject);
         reviewer.restrict(&mut request, subject.as_deref());
     }
-    rules::protect(ctx, target, &mut request)?;
+    rules::attach_protection(ctx, target, &mut request)?;
     let result = match reviewer {
         Some(reviewer) => {
-            Box::pin(
-                reviewer
-                    .supervise(request.id, exchange(ctx, scope, target, request), || ctx.start()),
-            )
+            Box::pin(reviewer.await_with_review(
+                request.id,
+                send_in_order(ctx, scope, target, request),
+                || ctx.start(),
+            ))
             .await
         }
-        None => exchange(ctx, scope, target, request).await,
+        None => send_in_order(ctx, scope, target, request).await,
     };
     match &result {
         Ok(response) if !matches!(response.status, Status::Refused) => {
@@ -246,21 +248,21 @@ pub(crate) async fn send_with_journal_step(
     // The delegate may be the same machine. Its ledger then contains the task although the host's
     // own agent did not run it.
     if may_declare && (has_failed || !is_recorded || is_delegated) {
-        ctx.note_unevaluated();
+        ctx.record_unevaluated();
     }
     let mut response = result?;
-    rules::note_refusal(ctx, &response);
+    rules::record_protection_refusal(ctx, &response);
     ctx.run.check_undo_data(ctx.host, &ctx.name.name, &mut response);
     if live && response.changes.iter().any(|change| change.action == Action::Run) {
-        ctx.run.note_command(ctx.host, &ctx.name.name);
+        ctx.run.record_command(ctx.host, &ctx.name.name);
     }
-    if live && module == STARTER {
-        ctx.run.note_irreversible(ctx.host, &ctx.name.name, "background tasks are not undone");
-    } else if live && is_delegated && response.changes.iter().any(|change| !change.may_be_none()) {
-        ctx.run.note_irreversible(ctx.host, &ctx.name.name, "delegated tasks are not undone");
+    if live && module == ASYNC_WRAPPER_MODULE {
+        ctx.run.record_irreversible(ctx.host, &ctx.name.name, "background tasks are not undone");
+    } else if live && is_delegated && response.changes.iter().any(|change| !change.may_be_no_op()) {
+        ctx.run.record_irreversible(ctx.host, &ctx.name.name, "delegated tasks are not undone");
     }
     if !ctx.run.live && !live {
-        controller_files::record_planned_changes(ctx, target, command_words, secret, &response)
+        controller_files::record_planned_changes(ctx, target, arguments_text, secret, &response)
             .await;
     }
     if live && ctx.run.fleet.prediction.is_some() {
@@ -271,7 +273,7 @@ pub(crate) async fn send_with_journal_step(
             .for_each(mark_as_made_by_plan);
     }
     if response.access {
-        ctx.run.access_changes.note(&target.connection, target.user.as_ref());
+        ctx.run.access_changes.record(&target.connection, target.user.as_ref());
     }
     redactor.redact_response(&mut response);
     // The values of a `no_log` task may legitimately appear elsewhere.
@@ -284,26 +286,26 @@ pub(crate) async fn send_with_journal_step(
 /// Marks a change that a `check_mode: false` task actually made during the plan. The apply may find
 /// nothing left to do.
 fn mark_as_made_by_plan(change: &mut Change) {
-    const BY: &str = "the plan itself (`check_mode: false`)";
-    change.fields.iter_mut().for_each(|field| field.before = Value::unknown(BY));
-    change.brought_by = Some(BY.into());
+    const ORIGIN: &str = "the plan itself (`check_mode: false`)";
+    change.fields.iter_mut().for_each(|field| field.before = Value::unknown(ORIGIN));
+    change.brought_by = Some(ORIGIN.into());
 }
 
 /// Returns true if a module only reads the state of its host.
-fn reads_own_host(module: &str) -> bool {
+fn only_reads_own_host(module: &str) -> bool {
     let is_local = |module: &Module| module.effects == Effects::Local || module.tells_facts;
-    modules::registry::only_reads(module) && modules::registry::find(module).is_some_and(is_local)
+    modules::registry::is_read_only(module) && modules::registry::find(module).is_some_and(is_local)
 }
 
 /// Returns the reviewer that restricts a live request, or `None` if the request needs no approval.
-fn reviewer<'a>(
+fn request_reviewer<'a>(
     ctx: &'a TaskContext<'_>,
     scope: &HostScope,
     module: &str,
     args: &Map,
     redactor: &Arc<Redactor>,
 ) -> Option<Reviewer<'a>> {
-    if modules::registry::only_reads(module) || modules::registry::traits(module).not_reviewed {
+    if modules::registry::is_read_only(module) || modules::registry::traits(module).not_reviewed {
         return None;
     }
     let mut reviewer = ctx.reviewer(scope)?;
@@ -313,14 +315,14 @@ fn reviewer<'a>(
         .and_then(Value::as_str)
         .zip(args.get("args").and_then(Value::as_map))
     {
-        Some(job) if module == STARTER => job,
+        Some(job) if module == ASYNC_WRAPPER_MODULE => job,
         _ => (module, args),
     };
     // An external module is approved as a whole. If the plan does not list it, the agent first runs
     // it in check mode.
     let is_listed = |call| {
         reviewer
-            .as_planned(vec![call])
+            .to_plan_row(vec![call])
             .changes
             .iter()
             .any(|call| reviewer.review().lists_external_module(call))
@@ -335,7 +337,7 @@ fn reviewer<'a>(
 
 /// Sends the request as soon as allowed, and accepts the response once all earlier steps have
 /// finished.
-async fn exchange(
+async fn send_in_order(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     target: &Target,
@@ -347,7 +349,7 @@ async fn exchange(
         if !ctx.start().await {
             return Err(too_early_error());
         }
-        let _permit = ctx.slot.permit(&ctx.run.limits.forks).await;
+        let _permit = ctx.slot.acquire_fork_permit(&ctx.run.limits.forks).await;
         return Box::pin(revert_after::run(ctx, target, *request, &guard)).await;
     }
     let may_release_next = ctx.may_release_next();
@@ -356,7 +358,7 @@ async fn exchange(
     }
     let send_guard = ctx.send_lock.lock().await;
     ctx.slot.wait_for_route(&target.connection, target.user.as_ref(), &request).await;
-    let permit = ctx.slot.permit(&ctx.run.limits.forks).await;
+    let permit = ctx.slot.acquire_fork_permit(&ctx.run.limits.forks).await;
     // Decide this before calling `may_send`, which accounts for every earlier change once the turn
     // is open.
     let is_probe = request.live && ctx.may_only_probe();
@@ -370,7 +372,7 @@ async fn exchange(
     let is_live = request.live;
     if is_live
         && request.step.as_ref().is_some_and(|step| step.resumes)
-        && ctx.slot.earlier_changes() > 0
+        && ctx.slot.earlier_change_count() > 0
     {
         request.args.insert(OUTDATED_PROBES_ARGUMENT.into(), Value::Bool(true));
     }
@@ -379,16 +381,17 @@ async fn exchange(
     request.turn = (target.delegate.is_none() && !ctx.run.more_settings.lockstep)
         .then(|| ctx.queue_position());
     tracing::debug!(host = ctx.host, task = %ctx.task.place, read_only_probe = is_probe, "releasing a task to its host");
-    let sent_request = ctx.run.remotes.ask(&target.connection, target.user.as_ref(), request).await;
+    let sent_request =
+        ctx.run.remotes.send_request(&target.connection, target.user.as_ref(), request).await;
     if let Ok(sent_request) = &sent_request {
         scope.pending.iter().for_each(|pending| pending.set_sent());
         ctx.slot.set_remote(target.delegate.is_none() && !sent_request.here);
-        ctx.item_sent(may_release_next);
+        ctx.record_item_sent(may_release_next);
     }
     drop(send_guard);
     let await_response = async {
         let response = match sent_request {
-            Ok(sent_request) => sent_request.answer().await,
+            Ok(sent_request) => sent_request.wait().await,
             Err(error) => Err(error),
         };
         // Release the permit before the step commits. Otherwise hosts waiting for their turn would
@@ -397,7 +400,7 @@ async fn exchange(
         probe
             .into_iter()
             .filter(|_| !matches!(response, Ok(Response { status: Status::Refused, .. })))
-            .for_each(Probe::pass);
+            .for_each(Probe::mark_accepted);
         response
     };
     let (has_started, response) = futures::join!(ctx.start(), await_response);
@@ -408,13 +411,13 @@ async fn exchange(
         Ok(Response { status: Status::Refused, .. }) => ctx.set_refused(),
         Ok(Response { status: Status::Failed(_), .. }) | Err(_) => {
             tracing::debug!(host = ctx.host, task = %ctx.task.place, "the request failed; rolling back later speculative tasks");
-            ctx.slot.roll_back_later();
+            ctx.slot.roll_back_later_steps();
         }
         Ok(_) => {}
     }
     let is_unchanged = matches!(&response, Ok(response) if response.changes.is_empty() && !matches!(response.status, Status::Failed(_)));
     if ctx.run.live && is_live && !is_probe && !is_unchanged {
-        ctx.slot.note_change();
+        ctx.slot.record_change();
     }
     response
 }
@@ -422,7 +425,7 @@ async fn exchange(
 /// With `-vvv`, prints the privilege escalation command.
 fn report_escalation(ctx: &TaskContext<'_>, target: &Target) -> Result<()> {
     if let Some(user) = target.user.as_ref().filter(|_| ctx.run.fleet.options.verbosity > 2) {
-        let line = remote::escalation::Escalation::new(ctx.host, user)?.line();
+        let line = remote::escalation::Escalation::new(ctx.host, user)?.command_line();
         let text = format!("<{}> EXEC {line}", ctx.host);
         ctx.run.observer.observe(&Event::Message { host: ctx.host.to_string(), text });
     }
@@ -430,12 +433,12 @@ fn report_escalation(ctx: &TaskContext<'_>, target: &Target) -> Result<()> {
 }
 
 /// Returns the semaphore for `throttle`, which limits how many hosts run the task at once.
-pub(crate) fn throttle(
+pub(crate) fn throttle_semaphore(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
 ) -> Result<Option<Arc<tokio::sync::Semaphore>>> {
-    let Some(node) = ctx.inherited.nearest("throttle") else { return Ok(None) };
-    let value = ctx.keyword(node, "throttle", scope).map_err(|e| {
+    let Some(node) = ctx.inherited.innermost_keyword("throttle") else { return Ok(None) };
+    let value = ctx.render_keyword(node, "throttle", scope).map_err(|e| {
         let message =
             format!("Failed to convert the throttle value to an integer: {}", e.ansible_message());
         Box::new(e.with_ansible_message(message))

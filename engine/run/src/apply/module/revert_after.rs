@@ -24,8 +24,10 @@ pub(crate) fn rollback_timer(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
 ) -> Result<Option<RollbackTimer>> {
-    let Some((value, node)) = ctx.rendered_keyword("revert_after", scope)? else {
-        let timer = ctx.handler.and_then(|number| ctx.run.progress.guard_of(ctx.host, number));
+    let Some((value, node)) = ctx.effective_keyword("revert_after", scope)? else {
+        let timer = ctx
+            .handler_index
+            .and_then(|number| ctx.run.progress.rollback_timer_of(ctx.host, number));
         return Ok(timer.map(|timer| RollbackTimer { again: true, ..timer }));
     };
     // A task that changes nothing needs no guard.

@@ -1,8 +1,8 @@
 //! Applies a run's restrictions to one task.
 
-use super::check_mode::may_change;
-use super::subject::may_change_host;
-use super::target::delegate;
+use super::check_mode::may_change_host;
+use super::subject::module_may_change_host;
+use super::target::delegate_host;
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::connection_options::Target;
@@ -18,7 +18,8 @@ use protocol::review::Review;
 pub(crate) fn needs_plan(module: &str) -> bool {
     // Plans treat `uri` as a query, but its request may change anything.
     module == "uri"
-        || may_change_host(module) && !controller_actions::has(module, Trait::GathersFacts)
+        || module_may_change_host(module)
+            && !controller_actions::has_trait(module, Trait::GathersFacts)
 }
 
 /// Returns the failure of a task that would change a host that requires a plan, in a run without
@@ -31,13 +32,13 @@ pub(crate) async fn refuse_without_plan(
     if !ctx.run.live || !needs_plan(module) {
         return Ok(None);
     }
-    let delegate = delegate(ctx, scope)?;
+    let delegate = delegate_host(ctx, scope)?;
     for host in [Some(ctx.host), delegate.as_deref()].into_iter().flatten() {
-        if ctx.run.lacks_plan_for(host)? && may_change(ctx, scope)? {
+        if ctx.run.lacks_plan_for(host)? && may_change_host(ctx, scope)? {
             let error = missing_plan_error(&[host]);
             // A speculative task may turn out not to run at all.
             if ctx.start().await {
-                ctx.run.rules.note_refusal(ctx.host);
+                ctx.run.rules.record_refusal(ctx.host);
             }
             let hint = error.hints.first().cloned();
             return Ok(Some(ActionResult { hint, ..ActionResult::failed(error.summary) }));
@@ -48,17 +49,21 @@ pub(crate) async fn refuse_without_plan(
 
 /// Adds the protected resources to a request that may change its host. Call it after the request
 /// has been restricted to a reviewed plan.
-pub(super) fn protect(ctx: &TaskContext<'_>, target: &Target, request: &mut Request) -> Result<()> {
+pub(super) fn attach_protection(
+    ctx: &TaskContext<'_>,
+    target: &Target,
+    request: &mut Request,
+) -> Result<()> {
     // An external module does not announce its changes, so there is nothing to check.
     if !request.live
-        || modules::registry::only_reads(&request.module)
+        || modules::registry::is_read_only(&request.module)
         || matches!(request.module.as_str(), "foreign" | "async_status")
     {
         return Ok(());
     }
     let protection = ctx.run.protection(ctx.host, target.delegate.as_deref())?;
     if !protection.is_empty() {
-        let mut review = Review::take_from(request).unwrap_or_else(Review::open);
+        let mut review = Review::take_from(request).unwrap_or_else(Review::allow_all);
         review.protection = protection;
         review.attach_to(request);
     }
@@ -66,9 +71,9 @@ pub(super) fn protect(ctx: &TaskContext<'_>, target: &Target, request: &mut Requ
 }
 
 /// Records a rule violation if the host has refused to destroy a protected resource.
-pub(super) fn note_refusal(ctx: &TaskContext<'_>, response: &Response) {
+pub(super) fn record_protection_refusal(ctx: &TaskContext<'_>, response: &Response) {
     if matches!(&response.status, Status::Failed(failure) if failure.returns.contains_key(REFUSED_BY_RULE))
     {
-        ctx.run.rules.note_refusal(ctx.host);
+        ctx.run.rules.record_refusal(ctx.host);
     }
 }

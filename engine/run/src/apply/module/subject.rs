@@ -8,14 +8,14 @@ use language::yaml::Node;
 use plan::event::Status;
 use playbook::controller_actions::{self, Trait};
 use protocol::change::{Action, Change};
-use protocol::value::{GAP, Map, Value};
+use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
 
 /// The arguments that may name the subject, in order of preference.
 const SUBJECT_ARGUMENTS: [&str; 9] =
     ["path", "dest", "name", "pkg", "url", "src", "_raw_params", "cmd", "argv"];
 
 /// Returns only the argument that names the subject.
-pub(crate) fn arguments(args: &Map) -> Map {
+pub(crate) fn only_subject_argument(args: &Map) -> Map {
     SUBJECT_ARGUMENTS
         .iter()
         .find_map(|name| args.get_key_value(*name))
@@ -36,21 +36,24 @@ pub(crate) fn of(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> String
         return value.redacted().to_string();
     }
     let partly_known = unrendered_argument(ctx, name)
-        .and_then(|node| ctx.run.templates.render_partial(node, &scope.shared()));
-    partly_known.unwrap_or_else(|| GAP.to_owned())
+        .and_then(|node| ctx.run.templates.render_partial(node, &scope.template_scope()));
+    partly_known.unwrap_or_else(|| UNKNOWN_PLACEHOLDER.to_owned())
 }
 
 /// Renders only the argument that names the subject, for a task whose other arguments cannot be
 /// rendered.
-pub(crate) fn render_arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Map {
+pub(crate) fn render_subject_argument(ctx: &TaskContext<'_>, scope: &HostScope) -> Map {
     let Some((name, node)) =
         SUBJECT_ARGUMENTS.iter().find_map(|name| Some((*name, unrendered_argument(ctx, name)?)))
     else {
         return Map::default();
     };
     // Whatever is undefined now may be defined if the task runs.
-    let value =
-        ctx.run.templates.value(node, &scope.shared()).unwrap_or_else(|_| Value::unknown(name));
+    let value = ctx
+        .run
+        .templates
+        .render_value(node, &scope.template_scope())
+        .unwrap_or_else(|_| Value::unknown(name));
     Map::from_iter([(name.into(), value)])
 }
 
@@ -62,14 +65,19 @@ pub(super) fn unrendered_argument<'a>(ctx: &'a TaskContext<'_>, name: &str) -> O
 }
 
 /// Returns the change that a plan shows for a task that it cannot examine.
-pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args: &Map) -> Change {
+pub(crate) fn placeholder_change(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    module: &str,
+    args: &Map,
+) -> Change {
     let change = Change::new(Action::Run, module, of(ctx, scope, args));
     // With a path, only `file` removes its subject. Other modules remove a part of that file.
     let removes_subject =
         module == "file" || ["name", "pkg"].iter().any(|name| args.contains_key(*name));
     let state = unrendered_argument(ctx, "state")
         .filter(|_| removes_subject)
-        .and_then(|node| ctx.run.templates.value(node, &scope.shared()).ok());
+        .and_then(|node| ctx.run.templates.render_value(node, &scope.template_scope()).ok());
     if state.is_some_and(|state| state.as_str() == Some("absent")) {
         change.field("state", Value::Null, "absent")
     } else {
@@ -78,20 +86,21 @@ pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, arg
 }
 
 /// Returns true if tasks that use this module may change a host.
-pub(crate) fn may_change_host(module: &str) -> bool {
-    !modules::registry::only_reads(module) && !controller_actions::has(module, Trait::ChangesNoHost)
+pub(crate) fn module_may_change_host(module: &str) -> bool {
+    !modules::registry::is_read_only(module)
+        && !controller_actions::has_trait(module, Trait::ChangesNoHost)
 }
 
 /// Adds the subject to the changes of a result that is known only after apply.
-pub(crate) fn name_if_unknown(
+pub(crate) fn add_if_unknown(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     module: &str,
     args: &Map,
     mut result: ActionResult,
 ) -> ActionResult {
-    if result.status == Status::Unknown && may_change_host(module) {
-        let subject = change(ctx, scope, module, args);
+    if result.status == Status::Unknown && module_may_change_host(module) {
+        let subject = placeholder_change(ctx, scope, module, args);
         // The subject replaces an action plugin's name, and a command line that differs only in
         // quoting.
         result.changes.retain(|change| {

@@ -11,8 +11,8 @@ use transport::{Connection, ConnectionKind};
 
 /// Resolves where a task runs: the connection to its host or its `delegate_to` host, and the
 /// `become` user.
-pub(crate) fn target(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Target> {
-    let delegate = delegate(ctx, scope)?;
+pub(crate) fn resolve_target(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Target> {
+    let delegate = delegate_host(ctx, scope)?;
     let delegate_scope = delegate.as_ref().map(|name| scope.for_other_host(name));
     let options = ConnectionOptions::new(
         ctx.run,
@@ -21,12 +21,12 @@ pub(crate) fn target(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Target>
         ctx.inherited,
     );
     let connection =
-        options.connection().map_err(|e| match ctx.inherited.nearest("delegate_to") {
+        options.connection().map_err(|e| match ctx.inherited.innermost_keyword("delegate_to") {
             Some(node) => Box::new(e.at(node.place())),
             None => e,
         })?;
     let delegate = delegate.filter(|name| name != ctx.host);
-    Ok(Target { connection, user: options.user()?, delegate })
+    Ok(Target { connection, user: options.become_user()?, delegate })
 }
 
 /// The controller, as the user who runs `engine`.
@@ -51,12 +51,14 @@ const DELEGATE_VARIABLES: [&str; 7] = [
 
 /// Adds `ansible_delegated_vars`, which describes the connection to the delegate.
 pub(crate) fn with_delegated_vars(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<HostScope> {
-    let Some(name) = delegate(ctx, scope)? else { return Ok(scope.clone()) };
+    let Some(name) = delegate_host(ctx, scope)? else { return Ok(scope.clone()) };
     let delegate_scope = scope.for_other_host(&name);
     let mut vars = Map::default();
     for variable in DELEGATE_VARIABLES {
         // An error in one of these variables only matters if it is used.
-        if let Ok(Some(value)) = connection_options::variable(ctx.run, &delegate_scope, variable) {
+        if let Ok(Some(value)) =
+            connection_options::connection_variable(ctx.run, &delegate_scope, variable)
+        {
             vars.insert(variable.into(), value);
         }
     }
@@ -69,11 +71,11 @@ pub(crate) fn with_delegated_vars(ctx: &TaskContext<'_>, scope: &HostScope) -> R
 }
 
 /// Returns the host that the task is delegated to, if any.
-pub(crate) fn delegate(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<String>> {
-    match ctx.inherited.nearest("delegate_to") {
+pub(crate) fn delegate_host(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<String>> {
+    match ctx.inherited.innermost_keyword("delegate_to") {
         _ if ctx.task.action.local => Ok(Some("localhost".to_string())),
         Some(node) => {
-            let value = ctx.keyword(node, "delegate_to", &scope.for_connection())?;
+            let value = ctx.render_keyword(node, "delegate_to", &scope.for_connection())?;
             Ok(Some(value.reveal().to_string())
                 .filter(|v| v != language::template::OMIT && !v.is_empty()))
         }
@@ -82,20 +84,20 @@ pub(crate) fn delegate(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Optio
 }
 
 /// Returns the delegate if `delegate_facts` assigns the task's facts to it.
-pub(crate) fn facts_owner(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<String>> {
-    if ctx.flag("delegate_facts")? { delegate(ctx, scope) } else { Ok(None) }
+pub(crate) fn facts_delegate(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<String>> {
+    if ctx.bool_keyword("delegate_facts")? { delegate_host(ctx, scope) } else { Ok(None) }
 }
 
 /// Returns an error if the `delegate_to` template renders as empty. This is checked before the
 /// task's condition is evaluated.
 pub(crate) fn empty_delegate_error(ctx: &TaskContext<'_>, scope: &HostScope) -> Option<Diagnostic> {
-    let node = ctx.inherited.nearest("delegate_to").filter(|node| has_template(node))?;
-    let value = ctx.run.templates.value(node, &scope.shared()).ok()?;
+    let node = ctx.inherited.innermost_keyword("delegate_to").filter(|node| has_template(node))?;
+    let value = ctx.run.templates.render_value(node, &scope.template_scope()).ok()?;
     let error = || {
         Diagnostic::input("the `delegate_to` template rendered an empty host name").at(node.place())
     };
     let ansible_message =
-        || format!("Empty hostname produced from delegate_to: \"{}\"", node.raw());
+        || format!("Empty hostname produced from delegate_to: \"{}\"", node.raw_value());
     (value.as_str() == Some("")).then(|| {
         error()
             .with_ansible_message(ansible_message())

@@ -3,7 +3,7 @@
 use language::diagnostic::{Diagnostic, Kind};
 use plan::event::{Changed, Status};
 use protocol::change::Change;
-use protocol::messages::{Earlier, Response, Status as WireStatus};
+use protocol::messages::{InterruptedStepState, Response, Status as WireStatus};
 use protocol::value::{Map, Value};
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use std::sync::Arc;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum FactOwner {
     /// The task's host.
-    Own,
+    TaskHost,
     /// The host that the task is delegated to (`delegate_facts`).
     Delegate(String),
     /// No host, because the values are already set as variables.
@@ -36,7 +36,7 @@ pub(crate) struct ActionResult {
     /// The error that caused a failure, if it has more detail than the message.
     pub(crate) problem: Option<Arc<Diagnostic>>,
     /// Set if the interrupted run that is being resumed had already completed the step.
-    pub(crate) earlier: Option<Earlier>,
+    pub(crate) resumed_step: Option<InterruptedStepState>,
 }
 
 impl ActionResult {
@@ -50,12 +50,12 @@ impl ActionResult {
             warnings: Vec::new(),
             message: None,
             hint: None,
-            fact_owner: FactOwner::Own,
+            fact_owner: FactOwner::TaskHost,
             assignments: Vec::new(),
             delegate: None,
             is_task_error: false,
             problem: None,
-            earlier: None,
+            resumed_step: None,
         }
     }
 
@@ -141,8 +141,14 @@ pub(crate) fn result_from_response(response: Response, delegate: Option<String>)
         _ => Changed::Yes,
     };
     let Response { changes, warnings, returns, .. } = response;
-    let result =
-        ActionResult { changed, changes, warnings, delegate, earlier, ..ActionResult::ok(returns) };
+    let result = ActionResult {
+        changed,
+        changes,
+        warnings,
+        delegate,
+        resumed_step: earlier,
+        ..ActionResult::ok(returns)
+    };
     match response.status {
         WireStatus::Done | WireStatus::Skipped => result,
         WireStatus::Failed(failure) => {

@@ -17,7 +17,7 @@ pub(crate) fn limit_output_lines(mut result: ActionResult, is_result_read: bool)
             .and_then(|value| value.reveal().as_str())
             .filter(|text| text.len() > MAX_LINES);
         let lines = text.map_or(0, |text| {
-            text.chars().filter(|c| ends_line(*c)).count() - text.matches("\r\n").count()
+            text.chars().filter(|c| is_line_separator(*c)).count() - text.matches("\r\n").count()
         });
         if lines <= MAX_LINES {
             continue;
@@ -37,7 +37,7 @@ pub(crate) fn limit_output_lines(mut result: ActionResult, is_result_read: bool)
 }
 
 /// The separators of Python's `str.splitlines`.
-fn ends_line(character: char) -> bool {
+fn is_line_separator(character: char) -> bool {
     matches!(
         character,
         '\n' | '\r' | '\x0b' | '\x0c' | '\x1c'..='\x1e' | '\u{85}' | '\u{2028}' | '\u{2029}'

@@ -15,7 +15,7 @@ use std::sync::Arc;
 impl Batch {
     /// Returns the extension of the graph that runs the handlers on the hosts with notifications,
     /// or `None` if no host has any.
-    pub(crate) async fn flush(
+    pub(crate) async fn flush_handlers(
         self: &Arc<Batch>,
         run: &Arc<Run>,
         step: &Arc<Step>,
@@ -32,8 +32,9 @@ impl Batch {
             });
         }
         let mut notified_hosts = Vec::new();
-        for host in
-            all_hosts.iter().filter(|h| self.is_forced(run, h) || should_run_step(run, step, h))
+        for host in all_hosts
+            .iter()
+            .filter(|h| self.runs_forced_handlers(run, h) || should_run_step(run, step, h))
         {
             if !matches!(step.kind, StepKind::Flush(Some(_)))
                 || task::should_flush_handlers(run, self, step, host).await

@@ -1,6 +1,6 @@
 //! Selects the hosts of a play, orders them, and splits them into batches.
 
-use super::keyword;
+use super::render_play_keyword;
 use crate::apply::run::Run;
 use inventory::Unmatched;
 use language::diagnostic::{Diagnostic, Result};
@@ -11,8 +11,12 @@ use protocol::value::Value;
 use std::sync::Arc;
 
 /// Renders a play's `hosts` to one host pattern; a list is joined with commas.
-pub(crate) fn pattern_text(run: &Run, hosts: &Node, scope: &Arc<dyn Scope>) -> Result<String> {
-    let value = run.templates.value(hosts, scope)?;
+pub(crate) fn render_host_pattern(
+    run: &Run,
+    hosts: &Node,
+    scope: &Arc<dyn Scope>,
+) -> Result<String> {
+    let value = run.templates.render_value(hosts, scope)?;
     Ok(match value.as_list() {
         Some(list) => list.iter().map(|v| v.reveal().to_string()).collect::<Vec<_>>().join(","),
         None => value.reveal().to_string(),
@@ -21,12 +25,12 @@ pub(crate) fn pattern_text(run: &Run, hosts: &Node, scope: &Arc<dyn Scope>) -> R
 
 /// Returns the inventory hosts that match the pattern and `--limit`. `node` locates errors and
 /// warnings.
-pub(crate) fn select(run: &Run, pattern: &str, node: &Node) -> Result<Vec<String>> {
+pub(crate) fn select_hosts(run: &Run, pattern: &str, node: &Node) -> Result<Vec<String>> {
     let inventory = read(&run.fleet.inventory);
     let mut hosts = inventory.select(pattern).map_err(|e| e.at(node.place()))?;
     if inventory.reading.unmatched == Unmatched::Warned && !hosts.is_empty() {
         inventory
-            .warnings_for(pattern)
+            .unmatched_pattern_warnings(pattern)
             .into_iter()
             .for_each(|warning| run.warn(warning.at(node.place())));
     }
@@ -39,10 +43,10 @@ pub(crate) fn select(run: &Run, pattern: &str, node: &Node) -> Result<Vec<String
 
 /// Fails on a pattern that matches nothing, if so configured. Call this only when the play starts,
 /// because an earlier play may create its groups.
-pub(crate) fn refuse_unmatched(run: &Run, pattern: &str, node: &Node) -> Result<()> {
+pub(crate) fn check_pattern_matches(run: &Run, pattern: &str, node: &Node) -> Result<()> {
     let inventory = read(&run.fleet.inventory);
     match inventory
-        .warnings_for(pattern)
+        .unmatched_pattern_warnings(pattern)
         .into_iter()
         .next()
         .filter(|_| inventory.reading.unmatched == Unmatched::Refused)
@@ -61,7 +65,7 @@ pub(crate) fn no_hosts_warning(run: &Run, name: &str, pattern: &str, node: &Node
             .label("the inventory is empty")
             .hint("name an inventory: `-i inventory.yaml`, or `-i host1,host2`");
     }
-    let reasons = inventory.warnings_for(pattern);
+    let reasons = inventory.unmatched_pattern_warnings(pattern);
     let label = match (&reasons[..], &run.settings.limit) {
         ([], Some(limit)) if inventory.select(pattern).is_ok_and(|hosts| !hosts.is_empty()) => {
             format!("`--limit {limit}` excludes all of its hosts")
@@ -73,14 +77,14 @@ pub(crate) fn no_hosts_warning(run: &Run, name: &str, pattern: &str, node: &Node
 }
 
 /// Sorts or shuffles the hosts in place according to `node`, the play's `order` keyword.
-pub(crate) fn order(
+pub(crate) fn sort_hosts(
     hosts: &mut [String],
     node: Option<&Node>,
     run: &Run,
     scope: &Arc<dyn Scope>,
 ) -> Result<()> {
     let Some(node) = node else { return Ok(()) };
-    match run.templates.value(node, scope)?.to_string().as_str() {
+    match run.templates.render_value(node, scope)?.to_string().as_str() {
         "inventory" | "None" => {}
         "sorted" => hosts.sort(),
         "reverse_sorted" => {
@@ -107,7 +111,7 @@ pub(crate) fn order(
                 Diagnostic::input(format!("unknown `order` value `{other}`")).at(node.place());
             return Err(Box::new(
                 error
-                    .nearest(other, valid_orders)
+                    .suggest_similar(other, valid_orders)
                     .hint(format!("it takes: {}", valid_orders.join(", "))),
             ));
         }
@@ -117,13 +121,13 @@ pub(crate) fn order(
 
 /// Splits hosts into batches by `serial`, which holds numbers or percentages. The last value is
 /// repeated.
-pub(crate) fn batches(
+pub(crate) fn split_into_batches(
     run: &Run,
     serial: Option<&Node>,
     hosts: &[String],
     scope: &Arc<dyn Scope>,
 ) -> Result<Vec<Vec<String>>> {
-    let (Some(node), Some(value)) = (serial, keyword(run, serial, scope)?) else {
+    let (Some(node), Some(value)) = (serial, render_play_keyword(run, serial, scope)?) else {
         return Ok(vec![hosts.to_vec()]);
     };
     let sizes: Vec<Value> = value.as_list().map_or_else(|| vec![value.clone()], <[Value]>::to_vec);
@@ -144,12 +148,14 @@ pub(crate) fn batches(
 
 /// Parses one `serial` value: a number, or a percentage of `host_count` (at least 1 host). A result
 /// of 0 means all remaining hosts.
-pub(crate) fn batch_size(value: &Value, hosts: usize, node: &Node) -> Result<usize> {
+pub(crate) fn batch_size(value: &Value, host_count: usize, node: &Node) -> Result<usize> {
     let text = value.reveal().to_string();
     let size = match text.trim().strip_suffix('%') {
-        Some(percent) => {
-            percent.trim().parse::<f64>().ok().map(|p| ((p / 100.0 * hosts as f64) as usize).max(1))
-        }
+        Some(percent) => percent
+            .trim()
+            .parse::<f64>()
+            .ok()
+            .map(|p| ((p / 100.0 * host_count as f64) as usize).max(1)),
         None => text.trim().parse::<i64>().ok().map(|n| usize::try_from(n).unwrap_or(0)),
     };
     size.ok_or_else(|| {

@@ -3,7 +3,7 @@
 use super::order::insert_steps;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
-use crate::apply::run::batch::includes::{IncludeRequest, expand};
+use crate::apply::run::batch::includes::{IncludeRequest, expand_include};
 use crate::graph::Step;
 use crate::graph::dag::{Edge, Fragment, Hosts, Vertex};
 use crate::graph::scheduler::GraphEdit;
@@ -16,20 +16,20 @@ pub(crate) fn expand_includes(
     step: &Arc<Step>,
     hosts: &Hosts,
 ) -> GraphEdit<Vertex, Edge> {
-    let mut requests = batch.take_requests(step.id, hosts);
+    let mut requests = batch.take_include_requests(step.id, hosts);
     requests.retain(|host, _| {
-        run.progress.active(host, &step.context.sections)
-            || step.context.handler && batch.is_forced(run, host)
+        run.progress.is_active_in(host, &step.context.sections)
+            || step.context.handler && batch.runs_forced_handlers(run, host)
     });
     let mut groups: Vec<(IncludeRequest, Vec<Arc<str>>)> = Vec::new();
     let item_count =
-        requests.values().flatten().map(|request| request.number + 1).max().unwrap_or(0);
+        requests.values().flatten().map(|request| request.item_index + 1).max().unwrap_or(0);
     // Item by item, so that each host keeps its order, and hosts with the same item stay together.
     for number in 0..item_count {
         let first_group = groups.len();
         for host in hosts.iter() {
             let Some(request) = requests.get(host).and_then(|host_requests| {
-                host_requests.iter().find(|request| request.number == number)
+                host_requests.iter().find(|request| request.item_index == number)
             }) else {
                 continue;
             };
@@ -44,22 +44,22 @@ pub(crate) fn expand_includes(
     }
     let mut fragments: Vec<Fragment> = Vec::new();
     for (request, members) in groups {
-        match expand(run, batch, step, &request) {
+        match expand_include(run, batch, step, &request) {
             Ok(expansion) if expansion.problems.is_empty() => {
                 fragments.push((expansion.steps, members.into()))
             }
             Ok(expansion) => {
-                expansion.problems.into_iter().for_each(|p| run.reject(p));
+                expansion.problems.into_iter().for_each(|p| run.stop_with_error(p));
                 return None;
             }
             Err(error) => {
-                run.reject(*error);
+                run.stop_with_error(*error);
                 return None;
             }
         }
     }
     if !run.live {
-        run.package_tasks.include(
+        run.package_tasks.add_included(
             &batch.instance,
             fragments.iter().map(|(steps, hosts)| (&steps[..], &hosts[..])),
         );

@@ -4,8 +4,8 @@ use crate::apply::context::pipelining::turn_rule;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
 use crate::apply::run::host_order::Ticket;
-use crate::graph::dag::{Dag, Edge, Fragment, Hosts, Order, Strategy, Vertex};
-use crate::graph::dependencies::Needs;
+use crate::graph::dag::{Dag, Edge, Fragment, Hosts, OrderingRules, Strategy, Vertex};
+use crate::graph::dependencies::ExternalReads;
 use crate::graph::scheduler::GraphEdit;
 use crate::graph::{Step, StepKind, dag};
 use crate::vars::HostScope;
@@ -24,23 +24,23 @@ pub(crate) fn insert_steps(
     fragments.iter().for_each(|(steps, _)| lock(&batch.dependency_index).index_variables(steps));
     let (run, batch) = (run.clone(), batch.clone());
     Some(Box::new(move |dag, current_node| {
-        let order = synchronization_rules(&run, &batch);
+        let rules = synchronization_rules(&run, &batch);
         let successors = dag::successors(dag, current_node);
         // If only some hosts get new steps, the others wait for them, unless those steps affect no
         // other host.
         let needs_barrier = |step: &Arc<Step>| {
             step.is_include()
-                || dag::observes_other_hosts(step, &order)
-                || (order.once)(step)
-                || (order.meets)(step)
+                || dag::observes_other_hosts(step, &rules)
+                || (rules.once)(step)
+                || (rules.meets)(step)
         };
         let has_fewer_hosts = |(_, hosts): &Fragment| hosts.len() < all_hosts.len();
         let needs_gate = batch.strategy == Strategy::Linear
             && fragments.iter().any(|f| has_fewer_hosts(f) && f.0.iter().any(needs_barrier));
         let entry =
-            if needs_gate { dag::barrier(dag, current_node, &all_hosts) } else { current_node };
-        let tails = dag::append(dag, &fragments, Some(entry), &order);
-        dag::insert(dag, &successors, tails, needs_gate);
+            if needs_gate { dag::add_barrier(dag, current_node, &all_hosts) } else { current_node };
+        let tails = dag::append(dag, &fragments, Some(entry), &rules);
+        dag::insert_before(dag, &successors, tails, needs_gate);
     }))
 }
 
@@ -80,16 +80,19 @@ pub(crate) fn may_run_on_controller(run: &Run, batch: &Batch) -> bool {
 }
 
 /// Returns the rules that decide where the hosts of a batch wait for each other.
-pub(crate) fn synchronization_rules<'a>(run: &'a Arc<Run>, batch: &'a Arc<Batch>) -> Order<'a> {
+pub(crate) fn synchronization_rules<'a>(
+    run: &'a Arc<Run>,
+    batch: &'a Arc<Batch>,
+) -> OrderingRules<'a> {
     let runs_once = |step: &Step| {
         if step.applies_to_whole_play() {
             return true;
         }
-        let Some(node) = step.context.nearest("run_once") else { return false };
+        let Some(node) = step.context.innermost_keyword("run_once") else { return false };
         let scope = HostScope::of_run(&run.fleet)
             .in_play(batch.instance.clone())
             .in_context(step.context.clone());
-        let is_enabled = run.is_known_true(node, &scope.shared());
+        let is_enabled = run.is_known_true(node, &scope.template_scope());
         if is_enabled && batch.strategy == Strategy::Free {
             run.warn(
                 Diagnostic::input(
@@ -102,15 +105,16 @@ pub(crate) fn synchronization_rules<'a>(run: &'a Arc<Run>, batch: &'a Arc<Batch>
         is_enabled
     };
     let needs = |step: &Step| match run.settings.lockstep || run.more_settings.lockstep {
-        true => Needs { others: !matches!(step.kind, StepKind::BlockEnd(_)), files: false },
-        false => lock(&batch.dependency_index).needs(step, &batch.instance),
+        true => ExternalReads { others: !matches!(step.kind, StepKind::BlockEnd(_)), files: false },
+        false => lock(&batch.dependency_index).external_reads(step, &batch.instance),
     };
     let on_controller = may_run_on_controller(run, batch);
     let is_fatal = |step: &Step| {
-        run.settings.any_errors_fatal || step.context.nearest("any_errors_fatal").is_some()
+        run.settings.any_errors_fatal
+            || step.context.innermost_keyword("any_errors_fatal").is_some()
     };
     let needs_barrier = move |step: &Step| batch.max_fail_percentage.is_some() || is_fatal(step);
-    Order {
+    OrderingRules {
         strategy: batch.strategy,
         needs: Box::new(needs),
         here: on_controller,

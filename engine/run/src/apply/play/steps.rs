@@ -5,13 +5,13 @@ use super::order::with_turns;
 use crate::apply::context::pipelining;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
-use crate::apply::run::host_queue::{QueueSlot, Snapshot};
+use crate::apply::run::host_queue::{QueueSlot, QueueSnapshot};
 use crate::apply::run::progress::HostExit;
 use crate::apply::task;
 use crate::apply::task::unknown;
 use crate::graph::dag::{Edge, Vertex};
-use crate::graph::scheduler::{Continuation, GraphEdit};
-use crate::graph::{Part, Step, StepKind};
+use crate::graph::scheduler::{GraphEdit, ReleaseHandle};
+use crate::graph::{SectionKind, Step, StepKind};
 use crate::vars::ExpectedEffects;
 use language::locks::read;
 use std::sync::Arc;
@@ -22,7 +22,7 @@ pub(crate) async fn visit(
     run: Arc<Run>,
     batch: Arc<Batch>,
     vertex: Vertex,
-    continuation: Continuation,
+    continuation: ReleaseHandle,
 ) -> GraphEdit<Vertex, Edge> {
     let is_barrier = matches!(vertex, Vertex::Gate | Vertex::Barrier { .. });
     let ticket = batch
@@ -33,7 +33,7 @@ pub(crate) async fn visit(
     if let Some(ticket) = ticket.as_ref().filter(|_| !matches!(vertex, Vertex::Run { .. })) {
         ticket.wait_until_open().await;
     }
-    if run.stopped() {
+    if run.is_stopped() {
         match &vertex {
             Vertex::Run { step, host, .. } => {
                 record_unreached_task(&run, step, std::slice::from_ref(host))
@@ -59,31 +59,31 @@ pub(crate) async fn visit(
         Vertex::Run { step, host, .. } => {
             let slot =
                 run.queues.push(&host, Some(continuation), ticket, batch.instance.batch.len());
-            batch.step(&run, &step, &host, std::slice::from_ref(&host), &slot).await;
+            batch.run_step(&run, &step, &host, std::slice::from_ref(&host), &slot).await;
             None
         }
         Vertex::Once { step, hosts } => {
             run.queues.drain(&hosts).await;
             let mut active: Vec<Arc<str>> = hosts
                 .iter()
-                .filter(|host| batch.may_run_once(&run, &step, host))
+                .filter(|host| batch.is_run_once_candidate(&run, &step, host))
                 .cloned()
                 .collect();
             hosts
                 .iter()
                 .filter(|host| active.first() != Some(host))
-                .for_each(|host| run.note_unreached(host, &step));
+                .for_each(|host| run.record_unreached_as_skipped(host, &step));
             batch.plan_possible_handler_hosts(&run, &step, &mut active).await;
             if let Some(first) = active.first().cloned() {
                 let slot = run.queues.push(&first, None, ticket, batch.instance.batch.len());
-                batch.step(&run, &step, &first, &active, &slot).await;
+                batch.run_step(&run, &step, &first, &active, &slot).await;
             }
             None
         }
         Vertex::Unfold { step, hosts } => {
             let edit = if matches!(step.kind, StepKind::Flush(_)) {
                 run.queues.drain(&hosts).await;
-                batch.flush(&run, &step, &hosts).await
+                batch.flush_handlers(&run, &step, &hosts).await
             } else {
                 include::expand_includes(&run, &batch, &step, &hosts)
             };
@@ -95,7 +95,7 @@ pub(crate) async fn visit(
 impl Batch {
     /// Returns true if a `run_once` step applies to this host. For a handler, that means the host
     /// notified it.
-    fn may_run_once(&self, run: &Run, step: &Step, host: &str) -> bool {
+    fn is_run_once_candidate(&self, run: &Run, step: &Step, host: &str) -> bool {
         let is_notified = if let StepKind::Handler(_, number) = step.kind {
             run.progress.is_notified(host, number)
         } else {
@@ -103,7 +103,7 @@ impl Batch {
         };
         is_notified
             && (should_run_step(run, step, host)
-                || step.context.handler && self.is_forced(run, host))
+                || step.context.handler && self.runs_forced_handlers(run, host))
     }
 
     /// A `run_once` handler runs on the first host that notified it. If a plan cannot determine
@@ -124,12 +124,12 @@ impl Batch {
         }
         for host in notified.drain(..count) {
             let slot = run.queues.push(&host, None, None, self.instance.batch.len());
-            self.step(run, step, &host, std::slice::from_ref(&host), &slot).await;
+            self.run_step(run, step, &host, std::slice::from_ref(&host), &slot).await;
         }
     }
 
     /// Runs a step on a host. A handler with `run_once` runs for all of `for_hosts`.
-    async fn step(
+    async fn run_step(
         self: &Arc<Batch>,
         run: &Arc<Run>,
         step: &Arc<Step>,
@@ -143,14 +143,14 @@ impl Batch {
                 // The next step must not start early. The block may propagate a failure here, and
                 // the agent would not refuse later requests, because it has either run `always`
                 // since that failure or never saw it (`assert`, `failed_when`).
-                slot.wait_for_earlier().await;
+                slot.wait_for_earlier_steps().await;
                 run.progress.end_block(host, block, &step.context.sections);
                 self.record_if_departed(run, host);
             }
             StepKind::Handler(_, number) => {
-                slot.wait_for_earlier().await;
-                let is_active =
-                    self.is_forced(run, host) || run.progress.active(host, &step.context.sections);
+                slot.wait_for_earlier_steps().await;
+                let is_active = self.runs_forced_handlers(run, host)
+                    || run.progress.is_active_in(host, &step.context.sections);
                 let notified_count = for_hosts
                     .iter()
                     .filter(|h| is_active && run.progress.take_notified(h, *number))
@@ -158,7 +158,7 @@ impl Batch {
                 if notified_count > 0 && self.is_confirmed(run, step).await {
                     slot.wait_for_turn().await;
                     let snapshot = slot.snapshot(false, false).await;
-                    if task::perform(run, self, step, host, slot, &snapshot).await.is_err() {
+                    if task::run_task(run, self, step, host, slot, &snapshot).await.is_err() {
                         // The run was stopped before the handler began, so it remains pending.
                         return;
                     }
@@ -175,21 +175,21 @@ impl Batch {
                 loop {
                     let snapshot = slot.snapshot(may_start_early, step.is_include()).await;
                     let should_run = should_run_step(run, step, host)
-                        || step.context.handler && self.is_forced(run, host);
+                        || step.context.handler && self.runs_forced_handlers(run, host);
                     let should_run = should_run && self.is_confirmed(run, step).await;
                     if should_run && !can_skip_gathering(run, task, host) {
-                        match task::perform(run, self, step, host, slot, &snapshot).await {
+                        match task::run_task(run, self, step, host, slot, &snapshot).await {
                             Ok(_) => return,
                             Err(rollback) if rollback.depends_on_pending_hosts => {
                                 slot.wait_for_turn().await
                             }
-                            Err(_) if snapshot.is_next || run.stopped() => {
+                            Err(_) if snapshot.earlier_steps_finished || run.is_stopped() => {
                                 record_unreached_task(run, step, std::slice::from_ref(host));
                                 return;
                             }
                             Err(_) => {}
                         }
-                    } else if snapshot.is_next {
+                    } else if snapshot.earlier_steps_finished {
                         self.skip_step(run, step, host, slot, &snapshot, should_run).await;
                         return;
                     } else if run.live || !unknown::is_in_rescue(step) {
@@ -205,7 +205,7 @@ impl Batch {
     /// Returns true unless the user was prompted for the step and declined it.
     async fn is_confirmed(self: &Arc<Batch>, run: &Run, step: &Arc<Step>) -> bool {
         match &run.more_settings.steps {
-            Some(steps) => steps.allows(self, step).await,
+            Some(confirmation) => confirmation.confirm(self, step).await,
             None => true,
         }
     }
@@ -219,21 +219,21 @@ impl Batch {
         step: &Arc<Step>,
         host: &Arc<str>,
         slot: &QueueSlot,
-        snapshot: &Snapshot,
-        should_run: bool,
+        snapshot: &QueueSnapshot,
+        is_reached: bool,
     ) {
         if matches!(
             run.progress.exit_reason(host),
             Some(HostExit::Failed | HostExit::Unreachable | HostExit::Stale)
         ) {
             record_unreached_task(run, step, std::slice::from_ref(host));
-        } else if !should_run && !run.progress.has_run(host, step.context.role.as_ref()) {
-            run.note_unreached(host, step);
+        } else if !is_reached && !run.progress.is_duplicate_role(host, step.context.role.as_ref()) {
+            run.record_unreached_as_skipped(host, step);
         }
         if !run.live
-            && !should_run
+            && !is_reached
             && unknown::is_in_rescue(step)
-            && run.progress.rescues_failed_change(host, &step.context.sections)
+            && run.progress.would_rescue_if_change_fails(host, &step.context.sections)
         {
             unknown::plan_possible_rescue(run, self, step, host, slot, snapshot).await;
         }
@@ -247,7 +247,7 @@ pub(crate) fn can_skip_gathering(run: &Run, task: &playbook::Task, host: &str) -
     let is_smart = run.fleet.options.gathering == crate::vars::Gathering::Smart;
     is_implicit_gathering
         && is_smart
-        && read(&run.fleet.memory(host).facts).contains_key("module_setup")
+        && read(&run.fleet.host_variables(host).facts).contains_key("module_setup")
 }
 
 /// Returns true if a host should run a step now: it is still in the play, no enclosing block has
@@ -255,20 +255,22 @@ pub(crate) fn can_skip_gathering(run: &Run, task: &playbook::Task, host: &str) -
 pub(crate) fn should_run_step(run: &Run, step: &Step, host: &str) -> bool {
     let role = step.context.role.as_ref();
     let is_role_finished = matches!(step.kind, StepKind::Task(_) | StepKind::Flush(Some(_)))
-        && (run.progress.has_ended(host, role) || run.progress.has_run(host, role));
-    !is_role_finished && run.progress.active(host, &step.context.sections)
+        && (run.progress.has_role_ended(host, role) || run.progress.is_duplicate_role(host, role));
+    !is_role_finished && run.progress.is_active_in(host, &step.context.sections)
 }
 
 /// Records a task that hosts did not reach, so that the remaining work can be reported.
 fn record_unreached_task(run: &Run, step: &Step, hosts: &[Arc<str>]) {
     let StepKind::Task(task) = &step.kind else { return };
     if step.module() == "meta"
-        || step.context.sections.iter().any(|section| section.part == Part::Rescue)
+        || step.context.sections.iter().any(|section| section.part == SectionKind::Rescue)
     {
         return;
     }
     let name = || {
-        task.name.as_ref().map_or_else(|| task.action.module.clone(), |name| name.raw().to_string())
+        task.name
+            .as_ref()
+            .map_or_else(|| task.action.module.clone(), |name| name.raw_value().to_string())
     };
     hosts.iter().for_each(|host| run.progress.mark_task_unreached(host, name));
 }

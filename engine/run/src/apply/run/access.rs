@@ -42,9 +42,9 @@ type EarlyCheck = JoinHandle<Option<Diagnostic>>;
 #[derive(Default)]
 pub(crate) struct AccessChanges {
     unchecked: Mutex<Vec<Login>>,
-    early: Mutex<Vec<EarlyCheck>>,
+    early_checks: Mutex<Vec<EarlyCheck>>,
     /// The hosts on which a task had `ALLOW_LOCKOUT` set.
-    allowed: Mutex<HashSet<String>>,
+    lockout_allowed_hosts: Mutex<HashSet<String>>,
     /// The lockouts found so far. Held locked during a check, because a signal can start a second
     /// check.
     lockouts: tokio::sync::Mutex<Vec<Diagnostic>>,
@@ -53,7 +53,7 @@ pub(crate) struct AccessChanges {
 impl AccessChanges {
     /// Records that a change which may lock out logins was made over this connection and `become`
     /// user, to be checked later.
-    pub(crate) fn note(&self, connection: &Connection, user: Option<&Become>) {
+    pub(crate) fn record(&self, connection: &Connection, user: Option<&Become>) {
         let mut unchecked = lock(&self.unchecked);
         if !unchecked.iter().any(|(other_connection, other_user)| {
             other_connection == connection && other_user.as_ref() == user
@@ -63,11 +63,11 @@ impl AccessChanges {
     }
 
     pub(crate) fn allow_lockout(&self, host: &str) {
-        lock(&self.allowed).insert(host.to_owned());
+        lock(&self.lockout_allowed_hosts).insert(host.to_owned());
     }
 
     /// Removes and returns all unchecked logins, grouped by host.
-    fn take(&self) -> Vec<(String, Vec<Login>)> {
+    fn take_all(&self) -> Vec<(String, Vec<Login>)> {
         let mut hosts: Vec<(String, Vec<Login>)> = Vec::new();
         for login in std::mem::take(&mut *lock(&self.unchecked)) {
             match hosts.iter_mut().find(|(host, _)| *host == login.0.host) {
@@ -88,14 +88,16 @@ impl Run {
     /// Returns the ID under which a host keeps rollback data for changes that may lock out logins,
     /// or `None` unless the connection needs a login.
     pub(crate) fn lockout_rollback_id(&self, connection: &Connection) -> Option<String> {
-        needs_login(connection).then(|| self.run_rollback_id())
+        needs_login(connection).then(|| self.access_rollback_id())
     }
 
     /// Returns true if `ALLOW_LOCKOUT` is set in a scope.
     pub(crate) fn allows_lockout(&self, scope: &HostScope) -> Result<bool, Box<Diagnostic>> {
         let value = match scope.lookup(ALLOW_LOCKOUT) {
             Some(Binding::Value(value)) => value,
-            Some(Binding::Source(node)) => self.templates.value(&node, &scope.shared())?,
+            Some(Binding::Source(node)) => {
+                self.templates.render_value(&node, &scope.template_scope())?
+            }
             _ => return Ok(false),
         };
         bool::from_value(&value)
@@ -104,11 +106,11 @@ impl Run {
 
     /// Schedules a login check if a `raw` command, for which the host keeps no rollback data, may
     /// affect SSH access. Devices without a shell, where no agent works, are not checked.
-    pub(in crate::apply) fn note_raw(
+    pub(in crate::apply) fn record_raw_command(
         &self,
         connection: &Connection,
         user: Option<&Become>,
-        line: &str,
+        command_line: &str,
     ) {
         let has_shell = || {
             user.is_some()
@@ -116,18 +118,18 @@ impl Run {
                     .remotes
                     .agent_targets(&connection.host)
                     .iter()
-                    .any(|(known, _)| known == connection)
+                    .any(|(agent_connection, _)| agent_connection == connection)
         };
         if self.lockout_rollback_id(connection).is_some()
-            && host::may_decide_access(line)
+            && host::may_decide_access(command_line)
             && has_shell()
         {
-            self.access_changes.note(connection, user);
+            self.access_changes.record(connection, user);
         }
     }
 
     /// Returns this run's ID for the rollback of changes that may lock out logins.
-    fn run_rollback_id(&self) -> String {
+    fn access_rollback_id(&self) -> String {
         format!("{} access", self.records.started.id())
     }
 
@@ -157,9 +159,9 @@ impl Run {
     fn check_access(&self, may_open_port: bool) -> BoxFuture<'_, Result<(), Vec<Diagnostic>>> {
         Box::pin(async move {
             let mut lockouts = self.access_changes.lockouts.lock().await;
-            let early_checks = std::mem::take(&mut *lock(&self.access_changes.early));
+            let early_checks = std::mem::take(&mut *lock(&self.access_changes.early_checks));
             let early_checks = futures::future::join_all(early_checks).await;
-            let hosts = self.access_changes.take();
+            let hosts = self.access_changes.take_all();
             let login_checks = futures::future::join_all(
                 hosts.iter().map(|(host, logins)| self.check_logins(host, logins, may_open_port)),
             )
@@ -190,19 +192,19 @@ impl Run {
                 Err(_) => {
                     // The host may be rebooting. Check again at the end of the run.
                     logins.iter().for_each(|(connection, user)| {
-                        run.access_changes.note(connection, user.as_ref())
+                        run.access_changes.record(connection, user.as_ref())
                     });
                     None
                 }
             }
         };
-        lock(&self.access_changes.early).push(tokio::spawn(check));
+        lock(&self.access_changes.early_checks).push(tokio::spawn(check));
     }
 
     /// At the end of a plan, warns about hosts whose firewall would refuse new logins.
     pub fn warn_about_lockouts(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            let hosts = self.access_changes.take();
+            let hosts = self.access_changes.take_all();
             let predict_lockout = async |logins: &[Login]| {
                 // The agent that planned last has seen all planned changes.
                 let (connection, user) = logins.last()?;
@@ -237,7 +239,7 @@ impl Run {
         logins: &[Login],
         may_open_port: bool,
     ) -> Option<Diagnostic> {
-        if lock(&self.access_changes.allowed).contains(host) {
+        if lock(&self.access_changes.lockout_allowed_hosts).contains(host) {
             let restored = self.cancel_rollback(logins).await;
             return (!restored.is_empty())
                 .then(|| self.fail_locked_out_host(host, &restored, None));
@@ -279,7 +281,7 @@ impl Run {
         }
         // sshd listens on these ports but rejects this user, or the user cannot become root.
         let mut refusing_ports: Vec<Option<u16>> =
-            (uses_ssh && is_refusal(&login_error)).then_some(None).into_iter().collect();
+            (uses_ssh && is_refused_by_sshd(&login_error)).then_some(None).into_iter().collect();
         for port in self.other_ssh_ports(logins).await {
             match self.try_new_login(logins, Some(port)).await {
                 Ok(rolled_back) if !rolled_back.is_empty() => {
@@ -293,11 +295,11 @@ impl Run {
                     return None;
                 }
                 Err(login_error) => {
-                    refusing_ports.extend(is_refusal(&login_error).then_some(Some(port)))
+                    refusing_ports.extend(is_refused_by_sshd(&login_error).then_some(Some(port)))
                 }
             }
         }
-        if let Some((user, port)) = self.other_account(logins, &refusing_ports).await {
+        if let Some((user, port)) = self.find_other_admin_account(logins, &refusing_ports).await {
             let restored = self.cancel_rollback(logins).await;
             if !restored.is_empty() {
                 return Some(self.fail_locked_out_host(host, &restored, None));
@@ -309,7 +311,7 @@ impl Run {
             self.warn(warning.hint(format!("set `ansible_user: {user}`{port} for later runs")));
             return None;
         }
-        let rollback_id = self.run_rollback_id();
+        let rollback_id = self.access_rollback_id();
         let mut rolled_back = Vec::new();
         for (connection, user) in logins {
             if let Ok(Ok(RollbackState::PutBack(resources))) = tokio::time::timeout(
@@ -355,7 +357,7 @@ impl Run {
         loop {
             let mut first_error = None;
             for connection in &connections {
-                let login_result = self.log_in_over(connection, logins).await;
+                let login_result = self.log_in_and_cancel_rollback(connection, logins).await;
                 // Each attempt needs a new connection.
                 self.remotes.reset(connection).await;
                 match login_result {
@@ -364,7 +366,7 @@ impl Run {
                 }
             }
             // A denied login will be denied again, and sshd blocks clients that retry too often.
-            let is_final = first_error.as_ref().is_none_or(|error| is_denied(error));
+            let is_final = first_error.as_ref().is_none_or(|error| is_permission_denied(error));
             if is_final || started_at.elapsed() >= LOGIN_RETRY_TIMEOUT {
                 return Err(first_error.unwrap_or_else(|| {
                     Box::new(Diagnostic::new(
@@ -379,12 +381,12 @@ impl Run {
 
     /// Logs in over this connection as each user of `logins` and cancels the pending rollback.
     /// Returns what the host has rolled back already.
-    async fn log_in_over(
+    async fn log_in_and_cancel_rollback(
         &self,
         connection: &Connection,
         logins: &[Login],
     ) -> Result<Vec<String>, Box<Diagnostic>> {
-        let (rollback_id, mut rolled_back) = (self.run_rollback_id(), Vec::new());
+        let (rollback_id, mut rolled_back) = (self.access_rollback_id(), Vec::new());
         for (_, user) in logins {
             let cancellation =
                 self.remotes.rollback_timer_state(connection, user.as_ref(), &rollback_id, true);
@@ -415,7 +417,7 @@ impl Run {
                 .iter()
                 .any(|(connection, _)| *connection == login.0)
         }) {
-            match self.log_in_over(&login.0, std::slice::from_ref(login)).await {
+            match self.log_in_and_cancel_rollback(&login.0, std::slice::from_ref(login)).await {
                 Ok(resources) => restored.extend(resources),
                 Err(error) => tracing::debug!(
                     host = login.0.host,
@@ -429,7 +431,7 @@ impl Run {
 
     /// Opens the firewall for SSH. Returns a description of the port and firewall.
     async fn open_firewall_for_ssh(&self, logins: &[Login]) -> Option<String> {
-        let rollback_id = self.run_rollback_id();
+        let rollback_id = self.access_rollback_id();
         for (connection, user) in logins {
             let request = self.remotes.open_ssh_port(connection, user.as_ref(), &rollback_id);
             if let Ok(Ok(Some(opened_port))) = tokio::time::timeout(ATTEMPT_TIMEOUT, request).await
@@ -447,13 +449,13 @@ impl Run {
             let Some(ssh) = connection.kind.ssh() else { continue };
             let Ok(Ok(output)) = tokio::time::timeout(
                 ATTEMPT_TIMEOUT,
-                self.remotes.raw(connection, user.as_ref(), LIST_SSH_PORTS),
+                self.remotes.run_raw(connection, user.as_ref(), LIST_SSH_PORTS),
             )
             .await
             else {
                 continue;
             };
-            let text = output.text();
+            let text = output.stdout_text();
             ports.extend(
                 text.lines()
                     .filter_map(|line| line.trim().parse::<u16>().ok())
@@ -474,7 +476,7 @@ impl Run {
         rolled_back: &[String],
         remaining_error: Option<&str>,
     ) -> Diagnostic {
-        self.progress.count(host, |counts| counts.failed += 1);
+        self.progress.update_counts(host, |counts| counts.failed += 1);
         self.progress.remove_from_play(host, HostExit::Failed);
         let rollback_outcome = match (rolled_back, remaining_error) {
             ([], _) => "and they could not be rolled back",
@@ -511,15 +513,15 @@ fn needs_login(connection: &Connection) -> bool {
 }
 
 /// Returns true if ssh reported that the server denied the login.
-fn is_denied(error: &Diagnostic) -> bool {
+fn is_permission_denied(error: &Diagnostic) -> bool {
     error.notes.iter().any(|line| line.contains("Permission denied"))
 }
 
 /// Returns true if sshd responded, in which case another account may be able to log in. For an
 /// account that is expired or has no shell, sshd closes the session.
-fn is_refusal(error: &Diagnostic) -> bool {
+fn is_refused_by_sshd(error: &Diagnostic) -> bool {
     let is_network_error = |line: &String| {
         ["timed out", "Connection refused", "No route"].iter().any(|phrase| line.contains(phrase))
     };
-    is_denied(error) || !error.notes.iter().any(is_network_error)
+    is_permission_denied(error) || !error.notes.iter().any(is_network_error)
 }

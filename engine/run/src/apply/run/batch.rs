@@ -33,7 +33,7 @@ pub(crate) struct Batch {
     pub(crate) handlers: Mutex<HandlerTable>,
     /// The files and roles that hosts have requested, by step. Kept until all hosts have reached
     /// the include.
-    pub(crate) requests: Mutex<HashMap<u32, IncludeRequests>>,
+    pub(crate) include_requests: Mutex<HashMap<u32, IncludeRequests>>,
     /// The steps whose failure ends the play for all hosts (`any_errors_fatal`).
     pub(crate) fatal_steps: Mutex<BTreeSet<u32>>,
     /// Tracks which steps read other hosts' variables.
@@ -79,7 +79,7 @@ impl Batch {
         is_handler: bool,
         failure: Map,
     ) -> bool {
-        let is_rescued = run.progress.fail(host, sections, failure);
+        let is_rescued = run.progress.record_failure(host, sections, failure);
         if !is_rescued {
             self.forced_handlers
                 .iter()
@@ -123,7 +123,7 @@ impl Batch {
             if !run.termination.exceeded_max_failures.swap(true, Ordering::Relaxed) {
                 run.observer.notice(&Notice::TooManyFailed);
             }
-            self.end_all(run);
+            self.fail_remaining_hosts(run);
         }
     }
 
@@ -133,7 +133,7 @@ impl Batch {
     }
 
     /// Removes all hosts from the play.
-    fn end_all(&self, run: &Run) {
+    fn fail_remaining_hosts(&self, run: &Run) {
         for host in &self.instance.batch {
             if run.progress.exit_reason(host).is_none() {
                 self.remove_host(run, host, HostExit::Failed);
@@ -162,8 +162,8 @@ impl Batch {
 
     /// Removes and returns these hosts' include requests for a step. Other hosts may not have
     /// reached the step yet.
-    pub(crate) fn take_requests(&self, step: u32, hosts: &[Arc<str>]) -> IncludeRequests {
-        let mut requests = lock(&self.requests);
+    pub(crate) fn take_include_requests(&self, step: u32, hosts: &[Arc<str>]) -> IncludeRequests {
+        let mut requests = lock(&self.include_requests);
         let Some(step_requests) = requests.get_mut(&step) else { return HashMap::new() };
         hosts.iter().filter_map(|host| step_requests.remove_entry(host)).collect()
     }

@@ -4,7 +4,7 @@ use super::batch::Batch;
 use crate::graph::{Step, StepKind};
 use language::locks::lock;
 use std::sync::{Arc, Mutex};
-use terminal::legible::line;
+use terminal::escape::escape_single_line;
 use terminal::output::print;
 
 /// A batch, one of its steps, and whether to run that step.
@@ -12,7 +12,7 @@ type Answer = (Arc<Batch>, Arc<Step>, bool);
 
 /// Caches the answers, so that one answer applies to all hosts of a batch.
 #[derive(Default)]
-pub struct Confirmation {
+pub struct StepConfirmation {
     /// Held while prompting, so that only one prompt is shown at a time.
     prompt_lock: tokio::sync::Mutex<()>,
     answers: Mutex<Vec<Answer>>,
@@ -20,15 +20,15 @@ pub struct Confirmation {
     skips_prompts: Mutex<bool>,
 }
 
-impl std::fmt::Debug for Confirmation {
+impl std::fmt::Debug for StepConfirmation {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "Confirmation({} answers)", lock(&self.answers).len())
     }
 }
 
-impl Confirmation {
+impl StepConfirmation {
     /// Returns true if the user confirms this step's task. `meta` tasks run without a prompt.
-    pub(crate) async fn allows(&self, batch: &Arc<Batch>, step: &Arc<Step>) -> bool {
+    pub(crate) async fn confirm(&self, batch: &Arc<Batch>, step: &Arc<Step>) -> bool {
         let Some(task) = step.task().filter(|_| step.module() != "meta") else { return true };
         let _prompt_guard = self.prompt_lock.lock().await;
         if *lock(&self.skips_prompts) {
@@ -42,13 +42,13 @@ impl Confirmation {
         let task_name = task
             .name
             .as_ref()
-            .map_or_else(|| task.action.module.clone(), |name| name.raw().to_string());
+            .map_or_else(|| task.action.module.clone(), |name| name.raw_value().to_string());
         let role =
             step.context.role.as_ref().map(|role| format!("{} : ", role.name)).unwrap_or_default();
         let kind = if matches!(step.kind, StepKind::Handler(..)) { "HANDLER" } else { "TASK" };
         let question = format!(
             "Perform task: {kind}: {} (N)o/(y)es/(c)ontinue: ",
-            line(&format!("{role}{task_name}"))
+            escape_single_line(&format!("{role}{task_name}"))
         );
         let answer = tokio::task::spawn_blocking(move || ask(&question)).await.unwrap_or_default();
         let (is_confirmed, stop_prompting) = parse_step_answer(&answer);

@@ -12,8 +12,8 @@ use protocol::value::Value;
 use std::time::Duration;
 use transport::container::{ContainerConnection, ContainerVariables};
 use transport::{
-    AgentSocket, Become, BusHost, Connection, ConnectionKind, Ssh, container, refuse_option_like,
-    refuse_user,
+    AgentSocket, Become, BusHost, Connection, ConnectionKind, Ssh, container,
+    validate_host_or_user_name, validate_user_name,
 };
 
 /// The variables and keywords that determine a task's connection.
@@ -29,11 +29,17 @@ pub(crate) struct ConnectionOptions<'a> {
 
 /// Returns a connection variable, or `None` if it is null or `omit`. Facts are ignored, because a
 /// host must not control how it is connected to.
-pub(crate) fn variable(run: &Run, scope: &HostScope, name: &str) -> Result<Option<Value>> {
+pub(crate) fn connection_variable(
+    run: &Run,
+    scope: &HostScope,
+    name: &str,
+) -> Result<Option<Value>> {
     let scope = &scope.for_connection();
     let value = match scope.lookup(name) {
         Some(Binding::Value(value)) => value,
-        Some(Binding::Source(node)) => run.templates.value(&node, &scope.shared())?,
+        Some(Binding::Source(node)) => {
+            run.templates.render_value(&node, &scope.template_scope())?
+        }
         _ => return Ok(None),
     };
     if let Some(cause) = value.first_unknown() {
@@ -61,9 +67,9 @@ impl<'a> ConnectionOptions<'a> {
     }
 
     /// Returns the value of the first of these connection variables that is set.
-    fn variable(&self, names: &[&str]) -> Result<Option<Value>> {
+    fn first_variable(&self, names: &[&str]) -> Result<Option<Value>> {
         for name in names {
-            if let Some(value) = variable(self.run, &self.scope, name)? {
+            if let Some(value) = connection_variable(self.run, &self.scope, name)? {
                 return Ok(Some(value));
             }
         }
@@ -74,7 +80,7 @@ impl<'a> ConnectionOptions<'a> {
     /// unset or null, and fails if it is known only after apply.
     fn keyword(&self, name: &str) -> Result<Option<Value>> {
         for node in self.context.others.get(name).into_iter().flatten().rev() {
-            let value = self.run.templates.value(node, &self.task_scope.shared())?;
+            let value = self.run.templates.render_value(node, &self.task_scope.template_scope())?;
             if let Some(cause) = value.first_unknown() {
                 return Err(Box::new(Diagnostic::unknown(name, cause)));
             }
@@ -88,8 +94,8 @@ impl<'a> ConnectionOptions<'a> {
 
     /// Returns as text the first of `variables` that is set, or else the task's `keyword`; an empty
     /// `keyword` means there is none.
-    fn text(&self, variables: &[&str], keyword: &str) -> Result<Option<String>> {
-        let value = match self.variable(variables)? {
+    fn string_option(&self, variables: &[&str], keyword: &str) -> Result<Option<String>> {
+        let value = match self.first_variable(variables)? {
             Some(value) => Some(value),
             None if keyword.is_empty() => None,
             None => self.keyword(keyword)?,
@@ -99,8 +105,8 @@ impl<'a> ConnectionOptions<'a> {
 
     /// Returns as a boolean the first of `variables` that is set, or else the task's `keyword`; an
     /// empty `keyword` means there is none.
-    fn flag(&self, variables: &[&str], keyword: &str) -> Result<Option<bool>> {
-        let value = match self.variable(variables)? {
+    fn bool_option(&self, variables: &[&str], keyword: &str) -> Result<Option<bool>> {
+        let value = match self.first_variable(variables)? {
             Some(value) => Some(value),
             None if keyword.is_empty() => None,
             None => self.keyword(keyword)?,
@@ -117,7 +123,7 @@ impl<'a> ConnectionOptions<'a> {
     /// The connection to the host.
     pub(crate) fn connection(&self) -> Result<Connection> {
         let host = self.scope.host_name().unwrap_or_default().to_owned();
-        self.run.fleet.require_variables(&host)?;
+        self.run.fleet.check_variable_files(&host)?;
         let settings = &self.run.settings;
         let is_local = || {
             let has_local_name = matches!(host.as_str(), "localhost" | "127.0.0.1" | "::1");
@@ -125,7 +131,7 @@ impl<'a> ConnectionOptions<'a> {
                 && !language::locks::read(&self.run.fleet.inventory).hosts.contains_key(&host)
         };
         let configured = self
-            .text(&["ansible_connection"], "connection")?
+            .string_option(&["ansible_connection"], "connection")?
             .or_else(|| settings.connection.clone());
         let kind =
             configured.unwrap_or_else(|| if is_local() { "local" } else { "ssh" }.to_string());
@@ -139,7 +145,7 @@ impl<'a> ConnectionOptions<'a> {
             "ssh" | "smart" | "paramiko" | "paramiko_ssh" | "openssh" => {}
             "socket" => {
                 let path = self
-                    .text(&["ansible_host"], "")?
+                    .string_option(&["ansible_host"], "")?
                     .filter(|path| path.starts_with('/'))
                     .ok_or_else(|| {
                     let error = Diagnostic::input(format!(
@@ -147,15 +153,17 @@ impl<'a> ConnectionOptions<'a> {
                     ));
                     Box::new(error.hint("set `ansible_host` to it"))
                 })?;
-                let user =
-                    self.text(&["ansible_user"], "remote_user")?.unwrap_or_else(|| "root".into());
+                let user = self
+                    .string_option(&["ansible_user"], "remote_user")?
+                    .unwrap_or_else(|| "root".into());
                 return Ok(Connection {
                     host,
                     kind: ConnectionKind::Socket(AgentSocket { path: path.into(), user }),
                 });
             }
             "bus" => {
-                let name = self.text(&["ansible_host"], "")?.unwrap_or_else(|| host.clone());
+                let name =
+                    self.string_option(&["ansible_host"], "")?.unwrap_or_else(|| host.clone());
                 let user = self.login_user()?.unwrap_or_else(|| "root".into());
                 return Ok(Connection { host, kind: ConnectionKind::Bus(BusHost { name, user }) });
             }
@@ -168,8 +176,10 @@ impl<'a> ConnectionOptions<'a> {
                 let error = Diagnostic::input(format!(
                     "host `{host}` asks for the connection `{other}`, which is not supported"
                 ));
-                let keyword_node =
-                    self.context.nearest("connection").filter(|node| node.as_str() == Some(&kind));
+                let keyword_node = self
+                    .context
+                    .innermost_keyword("connection")
+                    .filter(|node| node.as_str() == Some(&kind));
                 let error = keyword_node.into_iter().fold(error, |e, node| e.at(node.place()));
                 return Err(Box::new(error.hint(format!(
                     "supported connections: ssh, local, socket, bus, {}",
@@ -177,20 +187,21 @@ impl<'a> ConnectionOptions<'a> {
                 ))));
             }
         }
-        let address =
-            self.text(&["ansible_ssh_host", "ansible_host"], "")?.unwrap_or_else(|| host.clone());
-        refuse_option_like(&address)?;
-        let ssh = self.ssh(address, settings)?;
-        if let Some(directory) = self.text(&["ansible_remote_tmp"], "")? {
-            self.run.remotes.keep_agent_in(&host, &directory);
+        let address = self
+            .string_option(&["ansible_ssh_host", "ansible_host"], "")?
+            .unwrap_or_else(|| host.clone());
+        validate_host_or_user_name(&address)?;
+        let ssh = self.ssh_options(address, settings)?;
+        if let Some(directory) = self.string_option(&["ansible_remote_tmp"], "")? {
+            self.run.remotes.set_agent_fallback_dir(&host, &directory);
         }
         if let Some(bus) = self.run.remotes.bus()
-            && let Some(site) = self.text(&["engine_site"], "")?
+            && let Some(site) = self.string_option(&["engine_site"], "")?
         {
-            bus.place(&host, site);
+            bus.set_site(&host, site);
         }
         let client = self
-            .text(&["ansible_ssh_executable"], "")?
+            .string_option(&["ansible_ssh_executable"], "")?
             .or_else(|| self.run.more_settings.ssh_program.clone());
         let kind = match client {
             Some(client) => ConnectionKind::SshClient(client, ssh),
@@ -201,12 +212,16 @@ impl<'a> ConnectionOptions<'a> {
 
     /// Resolves the connection to a container or similar environment.
     fn container_connection(&self, kind: &str, host: &str) -> Result<ContainerConnection> {
-        let name = self.text(&["ansible_host"], "")?.unwrap_or_else(|| host.to_owned());
-        let user = self.text(&[&format!("ansible_{kind}_user"), "ansible_user"], "remote_user")?;
+        let name = self.string_option(&["ansible_host"], "")?.unwrap_or_else(|| host.to_owned());
+        let user =
+            self.string_option(&[&format!("ansible_{kind}_user"), "ansible_user"], "remote_user")?;
         let mut option = |suffix: &str| {
-            let (variable_names, environment_names) = container::names(kind, suffix);
-            let value =
-                self.text(&variable_names.iter().map(String::as_str).collect::<Vec<_>>(), "")?;
+            let (variable_names, environment_names) =
+                container::option_variable_names(kind, suffix);
+            let value = self.string_option(
+                &variable_names.iter().map(String::as_str).collect::<Vec<_>>(),
+                "",
+            )?;
             Ok(value
                 .or_else(|| environment_names.iter().find_map(|name| std::env::var(name).ok()))
                 .filter(|text| !text.is_empty()))
@@ -224,19 +239,19 @@ impl<'a> ConnectionOptions<'a> {
     /// Resolves the user to log in as, over SSH or the bus.
     fn login_user(&self) -> Result<Option<String>> {
         let user = self
-            .text(&["ansible_ssh_user", "ansible_user"], "remote_user")?
+            .string_option(&["ansible_ssh_user", "ansible_user"], "remote_user")?
             .or_else(|| self.run.settings.user.clone());
         if let Some(user) = &user {
-            refuse_user(user)?;
+            validate_user_name(user)?;
         }
         Ok(user)
     }
 
     /// Resolves the SSH options for an address from the host's variables, the task's keywords and
     /// the settings, in that order of precedence.
-    fn ssh(&self, address: String, settings: &Settings) -> Result<Ssh> {
+    fn ssh_options(&self, address: String, settings: &Settings) -> Result<Ssh> {
         let port = self
-            .variable(&["ansible_ssh_port", "ansible_port"])?
+            .first_variable(&["ansible_ssh_port", "ansible_port"])?
             .map_or_else(|| self.keyword("port"), |v| Ok(Some(v)))?;
         let port = port.map(|v| {
             u16::from_value(&v)
@@ -245,35 +260,39 @@ impl<'a> ConnectionOptions<'a> {
         let user = self.login_user()?;
         let mut args = settings.ssh_args.clone();
         for name in ["ansible_ssh_common_args", "ansible_ssh_extra_args"] {
-            if let Some(text) = self.text(&[name], "")? {
+            if let Some(text) = self.string_option(&[name], "")? {
                 args.extend(transport::split_args(&text)?);
             }
         }
         let seconds = self
-            .variable(&["ansible_ssh_timeout", "ansible_timeout"])?
+            .first_variable(&["ansible_ssh_timeout", "ansible_timeout"])?
             .and_then(|v| u64::from_value(&v).ok());
         Ok(Ssh {
             address,
             port: port.transpose()?.or(settings.port),
             user,
             key_file: self
-                .text(&["ansible_ssh_private_key_file", "ansible_private_key_file"], "")?
+                .string_option(&["ansible_ssh_private_key_file", "ansible_private_key_file"], "")?
                 .or_else(|| settings.key_file.clone()),
             password: self
-                .text(&["ansible_password", "ansible_ssh_password", "ansible_ssh_pass"], "")?
+                .string_option(
+                    &["ansible_password", "ansible_ssh_password", "ansible_ssh_pass"],
+                    "",
+                )?
                 .or_else(|| settings.password.clone()),
             args,
             host_key_checking: self
-                .flag(&["ansible_ssh_host_key_checking", "ansible_host_key_checking"], "")?
+                .bool_option(&["ansible_ssh_host_key_checking", "ansible_host_key_checking"], "")?
                 .unwrap_or(settings.host_key_checking),
             timeout: Duration::from_secs(seconds.unwrap_or(settings.timeout)),
         })
     }
 
     /// Returns the task's `become` user, or `None` if `become` is off.
-    pub(crate) fn user(&self) -> Result<Option<Become>> {
+    pub(crate) fn become_user(&self) -> Result<Option<Become>> {
         let settings = &self.run.settings;
-        let should_become = self.flag(&["ansible_become"], "become")?.unwrap_or(settings.becomes);
+        let should_become =
+            self.bool_option(&["ansible_become"], "become")?.unwrap_or(settings.becomes);
         if should_become { self.configured_become_user().map(Some) } else { Ok(None) }
     }
 
@@ -281,32 +300,33 @@ impl<'a> ConnectionOptions<'a> {
     fn configured_become_user(&self) -> Result<Become> {
         let settings = &self.run.settings;
         let method = self
-            .text(&["ansible_become_method"], "become_method")?
+            .string_option(&["ansible_become_method"], "become_method")?
             .or_else(|| settings.become_method.clone());
         let method = method.map_or_else(
             || "sudo".to_string(),
             |m| m.rsplit('.').next().unwrap_or_default().to_string(),
         );
         let user = self
-            .text(&["ansible_become_user"], "become_user")?
+            .string_option(&["ansible_become_user"], "become_user")?
             .or_else(|| settings.become_user.clone());
         let user = user.unwrap_or_else(|| "root".into());
-        refuse_user(&user)?;
+        validate_user_name(&user)?;
         let passwords = [
             "ansible_become_password",
             "ansible_become_pass",
             "ansible_sudo_pass",
             "ansible_sudo_password",
         ];
-        let password = self.text(&passwords, "")?.or_else(|| settings.become_password.clone());
+        let password =
+            self.string_option(&passwords, "")?.or_else(|| settings.become_password.clone());
         Ok(Become {
             method,
             user,
             exe: self
-                .text(&["ansible_become_exe"], "become_exe")?
+                .string_option(&["ansible_become_exe"], "become_exe")?
                 .or_else(|| self.run.more_settings.become_exe.clone()),
             flags: self
-                .text(&["ansible_become_flags"], "become_flags")?
+                .string_option(&["ansible_become_flags"], "become_flags")?
                 .or_else(|| self.run.more_settings.become_flags.clone()),
             password,
         })
@@ -327,7 +347,7 @@ impl Run {
         let scope = HostScope::of_host(&self.fleet, host);
         let context = Context::default();
         let options = ConnectionOptions::new(self, &scope, &scope, &context);
-        Ok((options.connection()?, options.user()?))
+        Ok((options.connection()?, options.become_user()?))
     }
 
     /// Returns the user that a host's tasks would become if a play enabled `become`.

@@ -4,19 +4,19 @@ use super::grouped_warnings::GroupedWarnings;
 
 /// What a destroy removes. The runs that plan and apply it share one value.
 #[derive(Debug)]
-pub struct Destroy {
+pub struct DestroyScope {
     /// The inventory hosts to remove resources from.
     pub(crate) hosts: Vec<String>,
     /// The only role whose resources are removed.
     pub(crate) role: Option<String>,
     /// Descriptions of what the destroy leaves on each host.
-    pub(crate) remains: GroupedWarnings,
+    pub(crate) leftovers: GroupedWarnings,
 }
 
-impl Destroy {
+impl DestroyScope {
     /// Creates the scope for a project's resources on these hosts, or for those of one role.
-    pub fn new(hosts: Vec<String>, role: Option<String>) -> Destroy {
-        Destroy { hosts, role, remains: GroupedWarnings::default() }
+    pub fn new(hosts: Vec<String>, role: Option<String>) -> DestroyScope {
+        DestroyScope { hosts, role, leftovers: GroupedWarnings::default() }
     }
 
     /// Returns true unless only one role is removed.
@@ -26,7 +26,7 @@ impl Destroy {
 
     /// Returns and clears the descriptions of what the last run did not undo. Each starts with its
     /// hosts.
-    pub fn take_remains(&self) -> Vec<String> {
-        self.remains.take().into_iter().map(|remainder| remainder.summary).collect()
+    pub fn take_leftovers(&self) -> Vec<String> {
+        self.leftovers.take().into_iter().map(|remainder| remainder.summary).collect()
     }
 }

@@ -42,7 +42,7 @@ pub(crate) enum TurnRule {
 pub(crate) struct Turns {
     state: Mutex<State>,
     /// How many times a step may have changed something outside the controller's memory.
-    changes: AtomicU64,
+    change_count: AtomicU64,
 }
 
 #[derive(Default)]
@@ -124,7 +124,7 @@ impl Turns {
     /// Lets the earliest unfinished step take effect, and wakes the hosts that wait for it.
     fn open_first(&self, state: &State) {
         if let Some((_, turn)) = state.unfinished.first_key_value()
-            && turn.changes_when_opened.set(self.changes.load(Ordering::SeqCst)).is_ok()
+            && turn.changes_when_opened.set(self.change_count.load(Ordering::SeqCst)).is_ok()
         {
             turn.opened.notify_waiters();
         }
@@ -152,16 +152,16 @@ impl Ticket {
 
     /// Returns a counter that increases whenever an earlier step changes something. It is final
     /// once the turn is open.
-    pub(crate) fn earlier_changes(&self) -> u64 {
+    pub(crate) fn earlier_change_count(&self) -> u64 {
         // Read first: if the turn is still closed afterwards, the value includes no change of this
         // step or a later one.
-        let current = self.turns.changes.load(Ordering::SeqCst);
+        let current = self.turns.change_count.load(Ordering::SeqCst);
         self.turn.changes_when_opened.get().copied().unwrap_or(current)
     }
 
     /// Invalidates what later steps have already read. Call it after the change has been made.
-    pub(crate) fn note_change(&self) {
-        self.turns.changes.fetch_add(1, Ordering::SeqCst);
+    pub(crate) fn record_change(&self) {
+        self.turns.change_count.fetch_add(1, Ordering::SeqCst);
     }
 }
 
@@ -178,7 +178,7 @@ impl Drop for Ticket {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::graph::{Found, StepKind};
+    use crate::graph::{Cached, StepKind};
 
     /// Adds one step for two hosts to the graph, and returns its nodes.
     fn add_step(dag: &mut Dag) -> [NodeIndex; 2] {
@@ -188,8 +188,8 @@ mod tests {
             kind: StepKind::Flush(None),
             context: Arc::default(),
             outer: Arc::default(),
-            name: Found::default(),
-            plain: Found::default(),
+            name: Cached::default(),
+            plain: Cached::default(),
         });
         ["a", "b"].map(|host| {
             dag.add_node(Vertex::Run { step: step.clone(), host: host.into(), level: false })
@@ -232,10 +232,10 @@ mod tests {
         let nodes = [add_step(&mut dag), add_step(&mut dag)];
         turns.add(&dag, 0, None, |_, _| TurnRule::CommitInTurn);
         let [first, [a, b]] = nodes.map(|nodes| nodes.map(|node| turns.ticket(node).unwrap()));
-        first[0].note_change();
-        assert_eq!(a.earlier_changes(), 1);
+        first[0].record_change();
+        assert_eq!(a.earlier_change_count(), 1);
         drop(first);
-        b.note_change();
-        assert_eq!(a.earlier_changes(), 1);
+        b.record_change();
+        assert_eq!(a.earlier_change_count(), 1);
     }
 }

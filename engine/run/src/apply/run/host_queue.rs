@@ -5,7 +5,7 @@
 //! overall design.
 
 use super::host_order::{Ticket, TurnRule};
-use crate::graph::scheduler::Continuation;
+use crate::graph::scheduler::ReleaseHandle;
 use crate::vars::{ExpectedEffects, PendingView};
 use language::locks::lock;
 use protocol::hash_map::HashMap;
@@ -43,7 +43,7 @@ struct HostQueue {
 #[derive(Default)]
 struct QueueState {
     /// The number of the newest step.
-    last: u64,
+    newest_step: u64,
     /// The unfinished steps, oldest first.
     in_flight: VecDeque<InFlight>,
     /// The number of requests that have failed on the host. A step prepared before the latest
@@ -73,27 +73,27 @@ pub(crate) struct QueueSlot {
     queue: Arc<HostQueue>,
     number: u64,
     /// Lets the host's next step start.
-    continuation: Option<Continuation>,
+    continuation: Option<ReleaseHandle>,
     /// `None` if the host need not wait for others.
     ticket: Option<Ticket>,
 }
 
 /// The state that was visible when a step was prepared.
-pub(crate) struct Snapshot {
+pub(crate) struct QueueSnapshot {
     /// The pending effects of earlier steps, or `None` if there are none.
     pub(crate) pending: Option<Arc<PendingView>>,
     /// The host's failure count at that time.
     pub(crate) failures: u64,
     /// The number of changes made by earlier steps on any host at that time.
-    earlier_changes: u64,
+    earlier_change_count: u64,
     /// True if all earlier steps that this one must wait for had finished.
-    pub(crate) is_next: bool,
+    pub(crate) earlier_steps_finished: bool,
 }
 
-impl Snapshot {
+impl QueueSnapshot {
     /// Marks all earlier steps as finished, so that variables read from now on are final.
     pub(crate) fn mark_earlier_steps_finished(&self) {
-        self.pending.iter().for_each(|pending| pending.settle());
+        self.pending.iter().for_each(|pending| pending.mark_earlier_steps_finished());
     }
 
     /// Returns true if the step has read state from other hosts that may not have reached this
@@ -109,7 +109,7 @@ impl HostQueues {
     pub(crate) fn push(
         &self,
         host: &Arc<str>,
-        continuation: Option<Continuation>,
+        continuation: Option<ReleaseHandle>,
         ticket: Option<Ticket>,
         batch_size: usize,
     ) -> QueueSlot {
@@ -122,8 +122,8 @@ impl HostQueues {
         };
         let queue = lock(&self.0).entry(host.clone()).or_default().clone();
         let mut state = lock(&queue.state);
-        state.last += 1;
-        let number = state.last;
+        state.newest_step += 1;
+        let number = state.newest_step;
         state.in_flight.push_back(InFlight {
             number,
             window,
@@ -157,7 +157,7 @@ impl HostQueues {
 impl QueueSlot {
     /// Waits until the step may commit: all earlier steps have finished on every host that could
     /// observe it.
-    pub(crate) async fn wait_for_earlier(&self) {
+    pub(crate) async fn wait_for_earlier_steps(&self) {
         self.wait_for_earlier_on_host().await;
         if self.is_before_turn() {
             self.wait_for_turn().await;
@@ -182,14 +182,14 @@ impl QueueSlot {
 
     /// Records that the step may have changed something, which invalidates what later steps on any
     /// host have read.
-    pub(crate) fn note_change(&self) {
-        self.ticket.iter().for_each(Ticket::note_change);
+    pub(crate) fn record_change(&self) {
+        self.ticket.iter().for_each(Ticket::record_change);
     }
 
     /// Returns a counter that increases whenever an earlier step, on any host, may have changed
     /// something. Compare two readings to detect a change between them.
-    pub(crate) fn earlier_changes(&self) -> u64 {
-        self.ticket.as_ref().map_or(0, Ticket::earlier_changes)
+    pub(crate) fn earlier_change_count(&self) -> u64 {
+        self.ticket.as_ref().map_or(0, Ticket::earlier_change_count)
     }
 
     async fn wait_for_earlier_on_host(&self) {
@@ -213,40 +213,49 @@ impl QueueSlot {
     /// those steps unless `may_speculate` is true and each has published its effects. If
     /// `is_irreversible` is true, the step's next action cannot be repeated, so it also waits for
     /// steps whose failure the host would survive.
-    pub(crate) async fn snapshot(&self, may_speculate: bool, is_final: bool) -> Snapshot {
+    pub(crate) async fn snapshot(
+        &self,
+        may_speculate: bool,
+        is_irreversible: bool,
+    ) -> QueueSnapshot {
         let rule = self.ticket.as_ref().map(Ticket::rule);
         if !may_speculate
             || rule == Some(TurnRule::StartInTurn)
-            || lock(&self.queue.state).must_wait(self.number, is_final)
+            || lock(&self.queue.state).must_wait(self.number, is_irreversible)
         {
-            self.wait_for_earlier().await;
+            self.wait_for_earlier_steps().await;
         }
-        let earlier_changes = self.earlier_changes();
+        let earlier_change_count = self.earlier_change_count();
         let is_early = self.ticket.as_ref().is_some_and(|ticket| !ticket.is_open());
         let runs_ahead = is_early && rule == Some(TurnRule::Unobservable);
         let state = lock(&self.queue.state);
         let mut effects: Vec<Arc<ExpectedEffects>> =
-            state.before(self.number).filter_map(|step| step.effects.clone()).collect();
+            state.steps_before(self.number).filter_map(|step| step.effects.clone()).collect();
         if is_early && !runs_ahead && effects.is_empty() {
             // Represents the unfinished steps of other hosts. They set nothing on this host, but
             // anything that needs a settled state must wait.
             effects.push(Arc::default());
         }
-        let is_next = effects.is_empty();
-        let pending =
-            (!is_next || runs_ahead).then(|| Arc::new(PendingView::new(effects, runs_ahead)));
-        Snapshot { pending, failures: state.failures, earlier_changes, is_next }
+        let earlier_steps_finished = effects.is_empty();
+        let pending = (!earlier_steps_finished || runs_ahead)
+            .then(|| Arc::new(PendingView::new(effects, runs_ahead)));
+        QueueSnapshot {
+            pending,
+            failures: state.failures,
+            earlier_change_count,
+            earlier_steps_finished,
+        }
     }
 
     /// Returns true if nothing that this step read has changed since, so that what was prepared may
     /// be used.
-    pub(crate) fn is_valid(&self, snapshot: &Snapshot) -> bool {
+    pub(crate) fn is_valid(&self, snapshot: &QueueSnapshot) -> bool {
         let is_view_valid = snapshot.pending.as_ref().is_none_or(|pending| pending.is_valid());
         let is_current = || {
-            snapshot.earlier_changes == self.earlier_changes()
+            snapshot.earlier_change_count == self.earlier_change_count()
                 && snapshot.failures == lock(&self.queue.state).failures
         };
-        is_view_valid && (snapshot.is_next || is_current())
+        is_view_valid && (snapshot.earlier_steps_finished || is_current())
     }
 
     /// Returns true if later steps of the host may already rely on this one.
@@ -269,16 +278,16 @@ impl QueueSlot {
             .find(|step| step.number == self.number && step.effects.is_none())
         {
             this_step.effects = Some(Arc::new(effects));
-            self.continuation.iter().for_each(Continuation::make);
+            self.continuation.iter().for_each(ReleaseHandle::release_successors);
         }
     }
 
     /// Invalidates what later steps have prepared, because this step failed on the host or is
     /// itself invalid. The agent refuses the requests that they have sent.
-    pub(crate) fn roll_back_later(&self) {
+    pub(crate) fn roll_back_later_steps(&self) {
         let mut state = lock(&self.queue.state);
         state.failures += 1;
-        state.rollback_to = state.last;
+        state.rollback_to = state.newest_step;
     }
 
     /// Returns the step's sequence number in its host's queue.
@@ -297,10 +306,10 @@ impl QueueSlot {
     ) {
         let is_same = |route: &Arc<Route>| route.0 == *connection && route.1.as_ref() == user;
         let uses_same_agent = lock(&self.queue.state)
-            .before(self.number)
+            .steps_before(self.number)
             .all(|step| step.route.as_ref().is_none_or(is_same));
-        if !uses_same_agent || remote::ends_agents(request) {
-            self.wait_for_earlier().await;
+        if !uses_same_agent || remote::removes_user(request) {
+            self.wait_for_earlier_steps().await;
         }
         let mut state = lock(&self.queue.state);
         let existing_route =
@@ -325,7 +334,10 @@ impl QueueSlot {
 
     /// Acquires the host's permit from `forks`, which all of its steps in flight share. Returns
     /// `None` if the semaphore is closed.
-    pub(crate) async fn permit(&self, forks: &Arc<Semaphore>) -> Option<Arc<OwnedSemaphorePermit>> {
+    pub(crate) async fn acquire_fork_permit(
+        &self,
+        forks: &Arc<Semaphore>,
+    ) -> Option<Arc<OwnedSemaphorePermit>> {
         let mut shared = self.queue.permit.lock().await;
         if let Some(permit) = shared.upgrade() {
             return Some(permit);
@@ -355,15 +367,16 @@ impl Drop for QueueSlot {
 
 impl QueueState {
     /// Returns the steps in flight that precede step `number`.
-    fn before(&self, number: u64) -> impl Iterator<Item = &InFlight> {
+    fn steps_before(&self, number: u64) -> impl Iterator<Item = &InFlight> {
         self.in_flight.iter().take_while(move |step| step.number < number)
     }
 
     /// Returns true if an earlier step has not published its effects, or is being repeated after a
     /// failure.
-    fn must_wait(&self, number: u64, is_final: bool) -> bool {
-        let is_certain = |effects: &Arc<ExpectedEffects>| !(is_final && effects.survives_failure);
-        self.before(number).any(|step| {
+    fn must_wait(&self, number: u64, is_irreversible: bool) -> bool {
+        let is_certain =
+            |effects: &Arc<ExpectedEffects>| !(is_irreversible && effects.survives_failure);
+        self.steps_before(number).any(|step| {
             !step.effects.as_ref().is_some_and(is_certain) || step.number <= self.rollback_to
         })
     }
@@ -388,11 +401,11 @@ mod tests {
         let (queues, host) = (HostQueues::default(), Arc::from("h"));
         let (first, second) =
             (queues.push(&host, None, None, 1), queues.push(&host, None, None, 1));
-        assert!(first.wait_for_earlier().now_or_never().is_some());
-        assert!(second.wait_for_earlier().now_or_never().is_none());
+        assert!(first.wait_for_earlier_steps().now_or_never().is_some());
+        assert!(second.wait_for_earlier_steps().now_or_never().is_none());
         assert!(queues.drain(std::slice::from_ref(&host)).now_or_never().is_none());
         drop(first);
-        assert!(second.wait_for_earlier().now_or_never().is_some());
+        assert!(second.wait_for_earlier_steps().now_or_never().is_some());
         drop(second);
         assert!(queues.drain(&[host]).now_or_never().is_some());
     }
@@ -403,7 +416,7 @@ mod tests {
         let [first, second, third] = [(); 3].map(|()| queues.push(&host, None, None, 1));
         // Items of a loop wait for the same step.
         let waiter = tokio::spawn(async move {
-            _ = tokio::join!(third.wait_for_earlier(), third.wait_for_earlier())
+            _ = tokio::join!(third.wait_for_earlier_steps(), third.wait_for_earlier_steps())
         });
         let draining = tokio::spawn(async move { queues.drain(&[host]).await });
         tokio::task::yield_now().await;
@@ -428,8 +441,8 @@ mod tests {
         );
         release(&first, &[("known", Some(1)), ("later", None)]);
         let snapshot = second.snapshot(true, false).now_or_never().unwrap();
-        assert!(second.is_valid(&snapshot) && !snapshot.is_next);
-        first.roll_back_later();
+        assert!(second.is_valid(&snapshot) && !snapshot.earlier_steps_finished);
+        first.roll_back_later_steps();
         assert!(!second.is_valid(&snapshot));
         assert!(
             second.snapshot(true, false).now_or_never().is_none(),
@@ -437,10 +450,9 @@ mod tests {
         );
         drop(first);
         assert!(
-            second
-                .snapshot(true, false)
-                .now_or_never()
-                .is_some_and(|snapshot| snapshot.is_next && second.is_valid(&snapshot))
+            second.snapshot(true, false).now_or_never().is_some_and(|snapshot| snapshot
+                .earlier_steps_finished
+                && second.is_valid(&snapshot))
         );
     }
 }

@@ -62,7 +62,8 @@ impl InventoryState {
     pub(crate) fn refresh(&self, fleet: &Fleet) -> Result<()> {
         let read_options =
             inventory::ReadOptions { fresh: true, ..read(&fleet.inventory).reading.clone() };
-        let reloaded = inventory::Inventory::read_deferring(&self.sources, &read_options);
+        let reloaded =
+            inventory::Inventory::read_deferring_var_errors(&self.sources, &read_options);
         let mut inventory = reloaded.map_err(|mut errors| Box::new(errors.swap_remove(0)))?;
         let additions = lock(&self.additions);
         for addition in additions.iter() {

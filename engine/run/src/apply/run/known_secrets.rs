@@ -24,13 +24,13 @@ pub(crate) struct HostSecrets {
 struct KnownSecrets {
     /// Used for results. Also includes the other lines of any content with a secret that tasks have
     /// written.
-    results: Arc<Redactor>,
+    for_results: Arc<Redactor>,
     /// Used for arguments. Includes only the secret values themselves.
-    values: Arc<Redactor>,
+    for_arguments: Arc<Redactor>,
 }
 
 fn extend(redactor: &mut Arc<Redactor>, additional: &Redactor) {
-    if let Some(extended) = redactor.extended(additional) {
+    if let Some(extended) = redactor.with_long_secrets_of(additional) {
         *redactor = Arc::new(extended);
     }
 }
@@ -38,18 +38,18 @@ fn extend(redactor: &mut Arc<Redactor>, additional: &Redactor) {
 impl HostSecrets {
     /// Remembers the secret arguments of a task that has changed a host.
     pub(crate) fn remember_arguments(&self, host: &str, arguments: &Redactor) {
-        extend(&mut lock(&self.hosts).entry(host.to_owned()).or_default().results, arguments);
+        extend(&mut lock(&self.hosts).entry(host.to_owned()).or_default().for_results, arguments);
     }
 
     /// Remembers the secret values that a task uses. They are on the host even if the task changes
     /// nothing.
     pub(crate) fn remember_values(&self, host: &str, values: &Redactor) {
-        if values.texts().next().is_some() {
+        if values.secret_strings().next().is_some() {
             let mut hosts = lock(&self.hosts);
             let host_secrets = hosts.entry(host.to_owned()).or_default();
-            if host_secrets.values.texts().count() < MAX_SECRETS {
-                extend(&mut host_secrets.results, values);
-                extend(&mut host_secrets.values, values);
+            if host_secrets.for_arguments.secret_strings().count() < MAX_SECRETS {
+                extend(&mut host_secrets.for_results, values);
+                extend(&mut host_secrets.for_arguments, values);
             }
         }
     }
@@ -59,8 +59,8 @@ impl HostSecrets {
     pub(crate) fn register(&self, host: &str, values: &Redactor) {
         let mut hosts = lock(&self.hosts);
         let host_secrets = hosts.entry(host.to_owned()).or_default();
-        for redactor in [&mut host_secrets.results, &mut host_secrets.values] {
-            if let Some(extended) = redactor.extended_by_all(values) {
+        for redactor in [&mut host_secrets.for_results, &mut host_secrets.for_arguments] {
+            if let Some(extended) = redactor.with_all_secrets_of(values) {
                 *redactor = Arc::new(extended);
             }
         }
@@ -77,31 +77,34 @@ impl HostSecrets {
     }
 
     /// Shares a host's secret values with all hosts.
-    pub(crate) fn share(&self, host: &str) {
+    pub(crate) fn share_with_all_hosts(&self, host: &str) {
         let Some(values) =
-            lock(&self.hosts).get(host).map(|host_secrets| host_secrets.values.clone())
+            lock(&self.hosts).get(host).map(|host_secrets| host_secrets.for_arguments.clone())
         else {
             return;
         };
         let mut shared = lock(&self.shared);
-        if shared.texts().count() < MAX_SECRETS {
+        if shared.secret_strings().count() < MAX_SECRETS {
             extend(&mut shared, &values);
         }
     }
 
     /// Returns the redactor for the results of a host's later tasks.
     pub(crate) fn result_redactor(&self, host: &str) -> Option<Arc<Redactor>> {
-        lock(&self.hosts).get(host).map(|host_secrets| host_secrets.results.clone())
+        lock(&self.hosts).get(host).map(|host_secrets| host_secrets.for_results.clone())
     }
 
     /// Marks the arguments in which a known secret reappears.
-    pub(crate) fn mark(&self, host: &str, args: &mut Map) {
+    pub(crate) fn mark_known_secrets(&self, host: &str, args: &mut Map) {
         let (host_values, shared) = (
-            lock(&self.hosts).get(host).map(|host_secrets| host_secrets.values.clone()),
+            lock(&self.hosts).get(host).map(|host_secrets| host_secrets.for_arguments.clone()),
             lock(&self.shared).clone(),
         );
-        let secrets: Vec<&str> =
-            host_values.iter().chain([&shared]).flat_map(|redactor| redactor.texts()).collect();
+        let secrets: Vec<&str> = host_values
+            .iter()
+            .chain([&shared])
+            .flat_map(|redactor| redactor.secret_strings())
+            .collect();
         if !secrets.is_empty() {
             args.values_mut().for_each(|value| *value = mark_secrets(value, &secrets));
         }

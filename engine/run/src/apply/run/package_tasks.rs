@@ -24,7 +24,7 @@ const MAX_NAME_BYTES: usize = 200;
 const EXCLUDING_KEYWORDS: [&str; 3] = ["connection", "delegate_to", "throttle"];
 
 /// The package installation tasks of a play or of one of its includes.
-struct Group {
+struct TaskGroup {
     play: Arc<PlayInstance>,
     steps: Vec<Arc<Step>>,
     /// The hosts that run these tasks. Empty for a play whose hosts will only be added by earlier
@@ -36,25 +36,25 @@ struct Group {
 #[derive(Default)]
 pub(crate) struct PackageTasks {
     /// The tasks of the running batch, with the most recent include first.
-    running: Mutex<VecDeque<Arc<Group>>>,
+    running: Mutex<VecDeque<Arc<TaskGroup>>>,
     /// The tasks of each play that has not started.
-    upcoming: Mutex<VecDeque<Option<Arc<Group>>>>,
+    upcoming: Mutex<VecDeque<Option<Arc<TaskGroup>>>>,
 }
 
 /// Returns true if a task installs system packages that can be resolved together with those of
 /// other tasks.
 pub(crate) fn can_batch_packages(module: &str, context: &Context) -> bool {
     modules::registry::traits(module).resolves_packages_ahead
-        && EXCLUDING_KEYWORDS.iter().all(|keyword| context.nearest(keyword).is_none())
+        && EXCLUDING_KEYWORDS.iter().all(|keyword| context.innermost_keyword(keyword).is_none())
 }
 
-impl Group {
+impl TaskGroup {
     /// Selects the steps that install packages. Returns `None` if there are none.
     fn of(
         play: &Arc<PlayInstance>,
         steps: &[Arc<Step>],
         hosts: &[impl AsRef<str>],
-    ) -> Option<Arc<Group>> {
+    ) -> Option<Arc<TaskGroup>> {
         let steps: Vec<Arc<Step>> = steps
             .iter()
             .filter(|step| can_batch_packages(step.module(), &step.context))
@@ -62,14 +62,14 @@ impl Group {
             .collect();
         let hosts = hosts.iter().map(|host| host.as_ref().to_owned());
         (!steps.is_empty())
-            .then(|| Arc::new(Group { play: play.clone(), steps, hosts: hosts.collect() }))
+            .then(|| Arc::new(TaskGroup { play: play.clone(), steps, hosts: hosts.collect() }))
     }
 }
 
 impl PackageTasks {
     /// Adds the run's next play. Called before any play has started.
-    pub(crate) fn expect_play(&self, play: &Arc<PlayInstance>, steps: &[Arc<Step>]) {
-        lock(&self.upcoming).push_back(Group::of(play, steps, &play.all_hosts));
+    pub(crate) fn add_upcoming_play(&self, play: &Arc<PlayInstance>, steps: &[Arc<Step>]) {
+        lock(&self.upcoming).push_back(TaskGroup::of(play, steps, &play.all_hosts));
     }
 
     /// Records that the next play is starting.
@@ -79,11 +79,11 @@ impl PackageTasks {
 
     /// Records that a batch of the current play is starting with these steps.
     pub(crate) fn begin_batch(&self, play: &Arc<PlayInstance>, steps: &[Arc<Step>]) {
-        *lock(&self.running) = Group::of(play, steps, &play.batch).into_iter().collect();
+        *lock(&self.running) = TaskGroup::of(play, steps, &play.batch).into_iter().collect();
     }
 
     /// Adds the steps included by hosts of the running batch. Each part lists its hosts.
-    pub(crate) fn include<'a>(
+    pub(crate) fn add_included<'a>(
         &self,
         play: &Arc<PlayInstance>,
         parts: impl DoubleEndedIterator<Item = (&'a [Arc<Step>], &'a [Arc<str>])>,
@@ -91,7 +91,7 @@ impl PackageTasks {
         let mut running = lock(&self.running);
         parts
             .rev()
-            .filter_map(|(steps, hosts)| Group::of(play, steps, hosts))
+            .filter_map(|(steps, hosts)| TaskGroup::of(play, steps, hosts))
             .for_each(|group| running.push_front(group));
     }
 
@@ -106,8 +106,8 @@ impl PackageTasks {
         manager: &str,
     ) -> Vec<String> {
         let applies_to_host =
-            |group: &&Arc<Group>| group.hosts.is_empty() || group.hosts.contains(host);
-        let mut groups: Vec<Arc<Group>> =
+            |group: &&Arc<TaskGroup>| group.hosts.is_empty() || group.hosts.contains(host);
+        let mut groups: Vec<Arc<TaskGroup>> =
             lock(&self.running).iter().filter(applies_to_host).cloned().collect();
         groups.extend(lock(&self.upcoming).iter().flatten().filter(applies_to_host).cloned());
         let uses_same_manager = |step: &&Arc<Step>| {
@@ -142,13 +142,14 @@ impl PackagePredictor<'_> {
     /// Returns the packages of all the task's items, or `None` if they cannot be determined or are
     /// hidden.
     fn packages(&self, scope: &HostScope) -> Option<Vec<String>> {
-        let task = self.step.task().filter(|_| self.step.context.nearest("no_log").is_none())?;
+        let task =
+            self.step.task().filter(|_| self.step.context.innermost_keyword("no_log").is_none())?;
         let Some(task_loop) = &task.looped else { return self.item_packages(task, scope) };
         let items = match &task_loop.lookup {
             None => self.value(&task_loop.items, scope)?,
             Some(name) => self
                 .templates
-                .lookup(name, &task_loop.items, &task.action.module, &scope.shared())
+                .lookup(name, &task_loop.items, &task.action.module, &scope.template_scope())
                 .ok()
                 .filter(is_safe_to_send)?,
         };
@@ -168,7 +169,10 @@ impl PackagePredictor<'_> {
     /// evaluated yet is treated as true.
     fn item_packages(&self, task: &Task, scope: &HostScope) -> Option<Vec<String>> {
         let is_false = |condition: &Node| {
-            matches!(self.templates.condition(condition, &scope.shared()), Ok(Condition::False))
+            matches!(
+                self.templates.evaluate_condition(condition, &scope.template_scope()),
+                Ok(Condition::False)
+            )
         };
         if self.step.context.when.iter().any(is_false) {
             return None;
@@ -196,7 +200,7 @@ impl PackagePredictor<'_> {
     }
 
     fn value(&self, node: &Node, scope: &HostScope) -> Option<Value> {
-        self.templates.value(node, &scope.shared()).ok().filter(is_safe_to_send)
+        self.templates.render_value(node, &scope.template_scope()).ok().filter(is_safe_to_send)
     }
 }
 

@@ -1,10 +1,10 @@
 //! The state of each host in a run: failures, blocks, notified handlers, counts.
 
 use super::records::skipped::DeclaredTasks;
-use crate::graph::{Part, Section};
+use crate::graph::{Section, SectionKind};
 use crate::vars::RoleInstance;
 use language::locks::lock;
-use plan::event::{Counts, TaskName, UnfinishedHost};
+use plan::event::{Counts, TaskInfo, UnfinishedHost};
 use playbook::Task;
 use protocol::hash_map::{HashMap, IndexMap};
 use protocol::messages::RollbackTimer;
@@ -52,7 +52,7 @@ struct HostProgress {
     pending: HashMap<String, BTreeSet<usize>>,
     /// The inverse of `pending`.
     names_by_handler: HashMap<usize, BTreeSet<String>>,
-    failure: Map,
+    failure_variables: Map,
     ended_roles: Vec<Arc<RoleInstance>>,
     /// Roles that have run a task. The key is the first use of the role with the same parameters.
     roles_run: HashMap<usize, Arc<RoleInstance>>,
@@ -63,7 +63,7 @@ struct HostProgress {
     /// The first task that was not reached.
     first_unreached: Option<String>,
     /// The task that is running.
-    current: Option<Arc<TaskName>>,
+    current: Option<Arc<TaskInfo>>,
     /// When the last task finished.
     last_task_end: Option<Instant>,
 }
@@ -77,7 +77,7 @@ impl HostProgress {
         // blocks are cleared.
         self.blocks.retain(|_, block| block.failed && !block.rescue_failed && !block.always_failed);
         if self.blocks.is_empty() {
-            self.failure.clear();
+            self.failure_variables.clear();
         }
     }
 }
@@ -91,7 +91,7 @@ pub struct Progress {
 }
 
 impl Progress {
-    fn with<T>(&self, host: &str, update: impl FnOnce(&mut HostProgress) -> T) -> T {
+    fn with_host<T>(&self, host: &str, update: impl FnOnce(&mut HostProgress) -> T) -> T {
         let mut hosts = lock(&self.hosts);
         match hosts.get_mut(host) {
             Some(progress) => update(progress),
@@ -104,7 +104,7 @@ impl Progress {
     /// end.
     pub(crate) fn record_task_duration(&self, host: &str, started: Instant) -> Duration {
         let now = Instant::now();
-        let last = self.with(host, |h| h.last_task_end.replace(now));
+        let last = self.with_host(host, |h| h.last_task_end.replace(now));
         now.saturating_duration_since(last.map_or(started, |last| last.max(started)))
     }
 
@@ -115,19 +115,19 @@ impl Progress {
 
     /// Removes the host from the play.
     pub fn remove_from_play(&self, host: &str, exit: HostExit) {
-        self.with(host, |h| h.host_exit = Some(exit));
+        self.with_host(host, |h| h.host_exit = Some(exit));
     }
 
     /// Returns true if the host should currently run a step in these block sections.
-    pub fn active(&self, host: &str, sections: &[Section]) -> bool {
-        self.with(host, |h| {
+    pub fn is_active_in(&self, host: &str, sections: &[Section]) -> bool {
+        self.with_host(host, |h| {
             h.host_exit.is_none()
                 && sections.iter().all(|s| {
                     let block = h.blocks.entry(s.block).or_default();
                     match s.part {
-                        Part::Body => !block.failed,
-                        Part::Rescue => block.failed && !block.rescue_failed,
-                        Part::Always => !block.always_failed,
+                        SectionKind::Body => !block.failed,
+                        SectionKind::Rescue => block.failed && !block.rescue_failed,
+                        SectionKind::Always => !block.always_failed,
                     }
                 })
         })
@@ -135,17 +135,17 @@ impl Progress {
 
     /// Records that it is unknown at plan time whether a step in these sections fails.
     pub fn mark_failure_uncertain(&self, host: &str, sections: &[Section]) {
-        self.with(host, |h| {
-            for section in sections.iter().filter(|s| s.part == Part::Body && s.rescues) {
+        self.with_host(host, |h| {
+            for section in sections.iter().filter(|s| s.part == SectionKind::Body && s.rescues) {
                 h.blocks.entry(section.block).or_default().may_fail = true;
             }
         });
     }
 
     /// Records that the plan has a change in these sections, which is expected to succeed.
-    pub(crate) fn note_change_in_blocks(&self, host: &str, sections: &[Section]) {
-        self.with(host, |h| {
-            for section in sections.iter().filter(|s| s.part == Part::Body && s.rescues) {
+    pub(crate) fn record_change_in_blocks(&self, host: &str, sections: &[Section]) {
+        self.with_host(host, |h| {
+            for section in sections.iter().filter(|s| s.part == SectionKind::Body && s.rescues) {
                 h.blocks.entry(section.block).or_default().has_changes = true;
             }
         });
@@ -158,7 +158,7 @@ impl Progress {
 
     /// Returns true if the host would reach a step in a `rescue` if one of the planned changes
     /// failed.
-    pub(crate) fn rescues_failed_change(&self, host: &str, sections: &[Section]) -> bool {
+    pub(crate) fn would_rescue_if_change_fails(&self, host: &str, sections: &[Section]) -> bool {
         self.reaches_rescue_if(host, sections, |block| block.may_fail || block.has_changes)
     }
 
@@ -170,18 +170,18 @@ impl Progress {
         sections: &[Section],
         fails: impl Fn(&BlockState) -> bool,
     ) -> bool {
-        self.with(host, |h| {
+        self.with_host(host, |h| {
             let block = |s: &Section| h.blocks.get(&s.block);
             let may_fail =
                 |s: &Section| block(s).is_some_and(|block| fails(block) && !block.failed);
             h.host_exit.is_none()
                 && sections.iter().all(|s| match s.part {
-                    Part::Body => block(s).is_none_or(|block| !block.failed),
-                    Part::Rescue => {
+                    SectionKind::Body => block(s).is_none_or(|block| !block.failed),
+                    SectionKind::Rescue => {
                         may_fail(s)
                             || block(s).is_some_and(|block| block.failed && !block.rescue_failed)
                     }
-                    Part::Always => block(s).is_none_or(|block| !block.always_failed),
+                    SectionKind::Always => block(s).is_none_or(|block| !block.always_failed),
                 })
         })
     }
@@ -190,12 +190,12 @@ impl Progress {
     /// steps in these sections. Returns false for a host that only skips a `rescue` because its
     /// block succeeded.
     pub(crate) fn has_failed_in(&self, host: &str, sections: &[Section]) -> bool {
-        self.with(host, |h| {
+        self.with_host(host, |h| {
             let has_failed = |section: &Section| {
                 h.blocks.get(&section.block).is_some_and(|block| match section.part {
-                    Part::Body => block.failed,
-                    Part::Rescue => block.rescue_failed,
-                    Part::Always => block.always_failed,
+                    SectionKind::Body => block.failed,
+                    SectionKind::Rescue => block.rescue_failed,
+                    SectionKind::Always => block.always_failed,
                 })
             };
             h.host_exit.is_some() || sections.iter().any(has_failed)
@@ -205,15 +205,15 @@ impl Progress {
     /// Handles a failed step: execution continues in the innermost block with a `rescue` or
     /// `always`, or the host leaves the play. Returns true if a `rescue` follows, either
     /// immediately or after an inner block's `always`.
-    pub fn fail(&self, host: &str, sections: &[Section], failure: Map) -> bool {
+    pub fn record_failure(&self, host: &str, sections: &[Section], failure: Map) -> bool {
         let is_rescued =
-            sections.iter().any(|section| section.part == Part::Body && section.rescues);
-        self.with(host, |h| {
+            sections.iter().any(|section| section.part == SectionKind::Body && section.rescues);
+        self.with_host(host, |h| {
             if is_rescued && !failure.is_empty() {
-                h.failure = failure;
+                h.failure_variables = failure;
             }
             h.has_unrescued_failure |= !is_rescued;
-            Self::propagate(h, sections);
+            Self::propagate_failure(h, sections);
         });
         is_rescued
     }
@@ -221,7 +221,7 @@ impl Progress {
     /// Returns how the host leaves the play if `meta` ends it now. Skipping the rest of an `always`
     /// section must not turn a failure into a success.
     pub(crate) fn exit_if_ended(&self, host: &str) -> HostExit {
-        if self.with(host, |h| h.has_unrescued_failure) {
+        if self.with_host(host, |h| h.has_unrescued_failure) {
             HostExit::Failed
         } else {
             HostExit::Ended
@@ -230,19 +230,19 @@ impl Progress {
 
     /// Marks the enclosing blocks as failed, innermost first, until one has a `rescue` or an
     /// `always`. Without either, the host leaves the play.
-    fn propagate(host: &mut HostProgress, sections: &[Section]) {
+    fn propagate_failure(host: &mut HostProgress, sections: &[Section]) {
         for section in sections.iter().rev() {
             let block = host.blocks.entry(section.block).or_default();
             match section.part {
-                Part::Body => {
+                SectionKind::Body => {
                     block.failed = true;
                     if section.rescues {
                         return;
                     }
                     block.rescue_failed = true;
                 }
-                Part::Rescue => (block.failed, block.rescue_failed) = (true, true),
-                Part::Always => {
+                SectionKind::Rescue => (block.failed, block.rescue_failed) = (true, true),
+                SectionKind::Always => {
                     block.always_failed = true;
                     continue;
                 }
@@ -257,25 +257,25 @@ impl Progress {
 
     /// Ends a block. An unrescued failure is propagated to the enclosing blocks.
     pub fn end_block(&self, host: &str, block: &Section, outer: &[Section]) {
-        self.with(host, |h| {
+        self.with_host(host, |h| {
             let state = h.blocks.remove(&block.block).unwrap_or_default();
             if h.host_exit.is_some() {
                 return;
             }
             if state.failed && state.rescue_failed || state.always_failed {
-                Self::propagate(h, outer);
+                Self::propagate_failure(h, outer);
             }
         });
     }
 
     /// `ansible_failed_task` and `ansible_failed_result` of the last failure.
-    pub fn failure(&self, host: &str) -> Map {
-        self.with(host, |h| h.failure.clone())
+    pub fn failure_variables(&self, host: &str) -> Map {
+        self.with_host(host, |h| h.failure_variables.clone())
     }
 
     /// Marks handlers as notified. `is_certain` is false if the notification is uncertain at plan time.
     pub fn notify(&self, host: &str, name: &str, handlers: &[usize], is_certain: bool) {
-        self.with(host, |h| {
+        self.with_host(host, |h| {
             for handler in handlers {
                 match is_certain {
                     true => drop(h.may_not_be_notified.remove(handler)),
@@ -294,33 +294,33 @@ impl Progress {
     }
 
     pub(crate) fn is_notification_uncertain(&self, host: &str, handler: usize) -> bool {
-        self.with(host, |h| h.may_not_be_notified.contains(&handler))
+        self.with_host(host, |h| h.may_not_be_notified.contains(&handler))
     }
 
     pub(crate) fn mark_notification_uncertain(&self, host: &str, handler: usize) {
-        self.with(host, |h| h.may_not_be_notified.insert(handler));
+        self.with_host(host, |h| h.may_not_be_notified.insert(handler));
     }
 
     /// Returns true if this handler's notification is uncertain at plan time, and clears that flag.
     pub fn take_uncertain_notification(&self, host: &str, handler: usize) -> bool {
-        self.with(host, |h| h.may_not_be_notified.remove(&handler))
+        self.with_host(host, |h| h.may_not_be_notified.remove(&handler))
     }
 
     /// Attaches to handlers the `revert_after` rollback timer of the change that notified them.
-    pub fn guard(&self, host: &str, handlers: &[usize], guard: &RollbackTimer) {
-        self.with(host, |h| {
+    pub fn attach_rollback_timer(&self, host: &str, handlers: &[usize], guard: &RollbackTimer) {
+        self.with_host(host, |h| {
             h.rollback_timers.extend(handlers.iter().map(|handler| (*handler, guard.clone())))
         });
     }
 
     /// Returns the `revert_after` rollback timer attached to a handler, if any.
-    pub fn guard_of(&self, host: &str, handler: usize) -> Option<RollbackTimer> {
-        self.with(host, |h| h.rollback_timers.get(&handler).cloned())
+    pub fn rollback_timer_of(&self, host: &str, handler: usize) -> Option<RollbackTimer> {
+        self.with_host(host, |h| h.rollback_timers.get(&handler).cloned())
     }
 
     /// Records that a handler has run. Returns the notified names whose handlers have now all run.
-    pub fn settle(&self, host: &str, handler: usize) -> Vec<String> {
-        self.with(host, |h| {
+    pub fn record_handler_finished(&self, host: &str, handler: usize) -> Vec<String> {
+        self.with_host(host, |h| {
             let mut finished_names = Vec::new();
             for name in h.names_by_handler.remove(&handler).unwrap_or_default() {
                 if h.pending
@@ -337,38 +337,38 @@ impl Progress {
 
     /// Returns true if this name was notified, and one of its handlers has not run yet.
     pub(crate) fn is_pending(&self, host: &str, name: &str) -> bool {
-        self.with(host, |h| h.pending.contains_key(name))
+        self.with_host(host, |h| h.pending.contains_key(name))
     }
 
     /// The notified names with handlers that have not run yet.
     pub fn pending_notifications(&self, host: &str) -> Vec<String> {
-        self.with(host, |h| h.pending.keys().cloned().collect())
+        self.with_host(host, |h| h.pending.keys().cloned().collect())
     }
 
     /// Returns true if a handler was notified, and marks it as running.
     pub fn take_notified(&self, host: &str, handler: usize) -> bool {
-        self.with(host, |h| h.notified.remove(&handler))
+        self.with_host(host, |h| h.notified.remove(&handler))
     }
 
     /// Returns true if a handler was notified and has not started.
     pub(crate) fn is_notified(&self, host: &str, handler: usize) -> bool {
-        self.with(host, |h| h.notified.contains(&handler))
+        self.with_host(host, |h| h.notified.contains(&handler))
     }
 
     /// Marks a handler as notified again, because it was rolled back.
     pub fn renotify(&self, host: &str, handler: usize) {
-        self.with(host, |h| h.notified.insert(handler));
+        self.with_host(host, |h| h.notified.insert(handler));
     }
 
     /// Returns true if any handler was notified.
     pub fn any_notified(&self, host: &str) -> bool {
-        self.with(host, |h| !h.notified.is_empty())
+        self.with_host(host, |h| !h.notified.is_empty())
     }
 
     /// Resets the host's block and handler state for a new play. A host that left the previous play
     /// without failing takes part again.
     pub fn enter_play(&self, host: &str) {
-        self.with(host, |h| {
+        self.with_host(host, |h| {
             h.blocks.clear();
             h.has_unrescued_failure = false;
             h.ended_roles.clear();
@@ -391,31 +391,31 @@ impl Progress {
 
     /// `meta: clear_host_errors`: a failed host takes part again from the next play on.
     pub(crate) fn clear_errors_of(&self, host: &str) {
-        self.with(host, HostProgress::clear_errors);
+        self.with_host(host, HostProgress::clear_errors);
     }
 
     /// `meta: end_role`: ends this use of a role on the host.
     pub fn end_role(&self, host: &str, role: &Arc<RoleInstance>) {
-        self.with(host, |h| h.ended_roles.push(role.clone()));
+        self.with_host(host, |h| h.ended_roles.push(role.clone()));
     }
 
     /// Records that a task of this role ran on the host.
-    pub fn ran_role(&self, host: &str, role: &Arc<RoleInstance>) {
-        self.with(host, |h| {
-            h.roles_run.entry(Self::key(role)).or_insert_with(|| role.clone());
+    pub fn record_role_run(&self, host: &str, role: &Arc<RoleInstance>) {
+        self.with_host(host, |h| {
+            h.roles_run.entry(Self::role_key(role)).or_insert_with(|| role.clone());
         });
     }
 
     /// Returns true if this use of a role should be skipped as a duplicate: it or one of its parent
     /// roles runs only once, and another use of that role has already run on the host.
-    pub fn has_run(&self, host: &str, role: Option<&Arc<RoleInstance>>) -> bool {
+    pub fn is_duplicate_role(&self, host: &str, role: Option<&Arc<RoleInstance>>) -> bool {
         let mut run_once_roles =
             std::iter::successors(role, |r| r.parent.as_ref()).filter(|r| r.once).peekable();
         run_once_roles.peek().is_some()
-            && self.with(host, |h| {
+            && self.with_host(host, |h| {
                 run_once_roles.any(|role| {
                     h.roles_run
-                        .get(&Self::key(role))
+                        .get(&Self::role_key(role))
                         .is_some_and(|earlier_use| !Arc::ptr_eq(earlier_use, role))
                 })
             })
@@ -423,15 +423,15 @@ impl Progress {
 
     /// Returns the address of a role's first use, which identifies all its uses with the same
     /// parameters.
-    fn key(role: &Arc<RoleInstance>) -> usize {
+    fn role_key(role: &Arc<RoleInstance>) -> usize {
         Arc::as_ptr(role.first.as_ref().unwrap_or(role)) as usize
     }
 
     /// Returns true if a role or one of its parent roles has ended on the host.
-    pub fn has_ended(&self, host: &str, role: Option<&Arc<RoleInstance>>) -> bool {
+    pub fn has_role_ended(&self, host: &str, role: Option<&Arc<RoleInstance>>) -> bool {
         let mut chain = std::iter::successors(role, |r| r.parent.as_ref());
         role.is_some()
-            && self.with(host, |h| {
+            && self.with_host(host, |h| {
                 chain.any(|role| {
                     h.ended_roles.iter().any(|ended_role| Arc::ptr_eq(ended_role, role))
                 })
@@ -440,23 +440,23 @@ impl Progress {
 
     /// Records that the host did not reach a task.
     pub fn mark_task_unreached(&self, host: &str, name: impl FnOnce() -> String) {
-        self.with(host, |h| {
+        self.with_host(host, |h| {
             h.unreached_count += 1;
             h.first_unreached.get_or_insert_with(name);
         });
     }
 
     /// Records that a task has started.
-    pub fn begin(&self, host: &str, task: &Arc<TaskName>) {
-        self.with(host, |h| {
+    pub fn begin_task(&self, host: &str, task: &Arc<TaskInfo>) {
+        self.with_host(host, |h| {
             h.current = Some(task.clone());
-            h.declared.visit(&task.place);
+            h.declared.record_started(&task.place);
         });
     }
 
     /// Records that the running task has finished.
-    pub fn end(&self, host: &str) {
-        self.with(host, |h| h.current = None);
+    pub fn end_task(&self, host: &str) {
+        self.with_host(host, |h| h.current = None);
     }
 
     /// Returns the hosts with tasks or handlers left to run. The count of tasks is `usize::MAX`
@@ -492,23 +492,23 @@ impl Progress {
     }
 
     /// Records a skipped task.
-    pub fn pass(&self, host: &str, task: &Task, name: &str, place: &str) {
-        self.with(host, |h| h.declared.pass(task, name, place));
+    pub fn record_skipped(&self, host: &str, task: &Task, name: &str, place: &str) {
+        self.with_host(host, |h| h.declared.record_skipped(task, name, place));
     }
 
     /// Records a loop item that was skipped while other items ran.
-    pub(crate) fn record_skipped_item(&self, host: &str, task: &Task, name: &TaskName, item: &str) {
-        self.with(host, |h| h.declared.record_skipped_item(task, name, item));
+    pub(crate) fn record_skipped_item(&self, host: &str, task: &Task, name: &TaskInfo, item: &str) {
+        self.with_host(host, |h| h.declared.record_skipped_item(task, name, item));
     }
 
     /// The tasks that were seen but not run.
-    pub fn declared(&self, host: &str) -> DeclaredTasks {
-        self.with(host, |h| h.declared.clone())
+    pub fn declared_tasks(&self, host: &str) -> DeclaredTasks {
+        self.with_host(host, |h| h.declared.clone())
     }
 
     /// Updates a host's counts.
-    pub fn count(&self, host: &str, change: impl FnOnce(&mut Counts)) {
-        self.with(host, |h| {
+    pub fn update_counts(&self, host: &str, change: impl FnOnce(&mut Counts)) {
+        self.with_host(host, |h| {
             let before = h.counts;
             change(&mut h.counts);
             let total = &mut *lock(&self.total);
@@ -523,13 +523,13 @@ impl Progress {
     }
 
     /// Returns true if nothing is known to have changed on any host.
-    pub fn is_untouched(&self) -> bool {
+    pub fn has_no_known_changes(&self) -> bool {
         let total = lock(&self.total);
         total.changed + total.undecided == 0
     }
 
     /// Returns true if nothing that was done or planned so far can affect a later task.
-    pub fn is_at_start(&self) -> bool {
+    pub fn has_no_possible_effects(&self) -> bool {
         let total = lock(&self.total);
         total.changed + total.unknown == 0
     }
@@ -550,18 +550,18 @@ impl Progress {
 mod tests {
     use super::*;
 
-    fn section(block: u32, part: Part, rescues: bool, always: bool) -> Section {
+    fn section(block: u32, part: SectionKind, rescues: bool, always: bool) -> Section {
         Section { block, part, rescues, always }
     }
 
     #[test]
     fn rescue_handles_a_failure() {
         let p = Progress::default();
-        let body = [section(1, Part::Body, true, true)];
-        assert!(p.fail("h", &body, Map::default()));
-        assert!(!p.active("h", &body));
-        assert!(p.active("h", &[section(1, Part::Rescue, true, true)]));
-        assert!(p.active("h", &[section(1, Part::Always, true, true)]));
+        let body = [section(1, SectionKind::Body, true, true)];
+        assert!(p.record_failure("h", &body, Map::default()));
+        assert!(!p.is_active_in("h", &body));
+        assert!(p.is_active_in("h", &[section(1, SectionKind::Rescue, true, true)]));
+        assert!(p.is_active_in("h", &[section(1, SectionKind::Always, true, true)]));
         p.end_block("h", &body[0], &[]);
         assert_eq!(p.exit_reason("h"), None);
     }
@@ -569,9 +569,9 @@ mod tests {
     #[test]
     fn always_runs_and_the_failure_propagates() {
         let p = Progress::default();
-        let body = [section(1, Part::Body, false, true)];
-        assert!(!p.fail("h", &body, Map::default()));
-        assert!(p.active("h", &[section(1, Part::Always, false, true)]));
+        let body = [section(1, SectionKind::Body, false, true)];
+        assert!(!p.record_failure("h", &body, Map::default()));
+        assert!(p.is_active_in("h", &[section(1, SectionKind::Always, false, true)]));
         p.end_block("h", &body[0], &[]);
         assert_eq!(p.exit_reason("h"), Some(HostExit::Failed));
     }
@@ -579,17 +579,25 @@ mod tests {
     #[test]
     fn failing_rescue_fails_the_outer_block() {
         let p = Progress::default();
-        let outer = section(1, Part::Body, true, false);
-        p.fail("h", &[outer.clone(), section(2, Part::Body, true, false)], Map::default());
-        p.fail("h", &[outer.clone(), section(2, Part::Rescue, true, false)], Map::default());
-        assert!(p.active("h", &[section(1, Part::Rescue, true, false)]));
+        let outer = section(1, SectionKind::Body, true, false);
+        p.record_failure(
+            "h",
+            &[outer.clone(), section(2, SectionKind::Body, true, false)],
+            Map::default(),
+        );
+        p.record_failure(
+            "h",
+            &[outer.clone(), section(2, SectionKind::Rescue, true, false)],
+            Map::default(),
+        );
+        assert!(p.is_active_in("h", &[section(1, SectionKind::Rescue, true, false)]));
         assert_eq!(p.exit_reason("h"), None);
     }
 
     #[test]
     fn failure_outside_a_block_removes_the_host() {
         let p = Progress::default();
-        assert!(!p.fail("h", &[], Map::default()));
+        assert!(!p.record_failure("h", &[], Map::default()));
         assert_eq!(p.exit_reason("h"), Some(HostExit::Failed));
     }
 }

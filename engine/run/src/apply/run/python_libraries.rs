@@ -3,10 +3,10 @@
 //! Ansible's module library and the `module_utils` of each collection are separate archives, so
 //! that a host receives each only once, whichever modules use it.
 
-use host::processes::python::cached_support;
+use host::processes::python::encode_cached_libraries;
 use language::plugins::stand_ins;
 use playbook::library;
-use remote::Contents;
+use remote::ContentStore;
 use std::collections::{BTreeMap, HashMap};
 use std::io::{self, Cursor, Write};
 use std::path::{Path, PathBuf};
@@ -44,10 +44,10 @@ pub(crate) enum CoreLibrary {
 impl CoreLibrary {
     /// Returns the library for a playbook's modules.
     pub(crate) fn of_playbook(playbook: &Path) -> CoreLibrary {
-        if let Some(ansible) = library::installed() {
+        if let Some(ansible) = library::ansible_installation() {
             return CoreLibrary::Installed(ansible.package.clone());
         }
-        language::collections::installed::core_package(playbook)
+        language::collections::installed::ansible_core_dir(playbook)
             .map_or(CoreLibrary::BuiltInShims, CoreLibrary::Fetched)
     }
 }
@@ -70,10 +70,10 @@ impl PythonLibraries {
     /// Packs a module's libraries and makes them available to hosts. Returns the `_support`
     /// argument that names them. Unless `may_cache` is true, hosts get a single archive, which they
     /// do not keep.
-    pub(crate) fn offer(
+    pub(crate) fn pack_for_upload(
         &self,
         module: &PythonModule<'_>,
-        contents: &Contents,
+        contents: &ContentStore,
         may_cache: bool,
     ) -> io::Result<String> {
         let key = (module.path.to_path_buf(), module.source.to_owned(), module.core.clone());
@@ -87,12 +87,12 @@ impl PythonLibraries {
         let support = if may_cache {
             let mut digests = Vec::new();
             for files in &libraries {
-                digests.push(contents.keep(archive(files)?));
+                digests.push(contents.store(zip_archive(files)?));
             }
-            cached_support(&digests)
+            encode_cached_libraries(&digests)
         } else {
             let files: Files = libraries.into_iter().flatten().collect();
-            contents.keep(archive(&files)?)
+            contents.store(zip_archive(&files)?)
         };
         cache.insert(key, support.clone());
         Ok(support)
@@ -168,7 +168,11 @@ fn collection_files(module: &PythonModule<'_>) -> io::Result<Vec<Files>> {
     let own_root = split_at_collections_root(module.path).map(|(root, _)| root.to_path_buf());
     let own_collection = library::collection_of(module.path)
         .map(|(namespace, name)| Path::new(&namespace).join(name));
-    let roots = [library::collections(module.playbook), library::collections(module.path)].concat();
+    let roots = [
+        library::all_collection_roots(module.playbook),
+        library::all_collection_roots(module.path),
+    ]
+    .concat();
     let mut pending = imported_collections(module.source);
     pending.extend(own_collection.clone());
     let mut libraries: BTreeMap<PathBuf, Files> = BTreeMap::new();
@@ -217,7 +221,7 @@ fn add_python_files(directory: &Path, archive_path: &Path, files: &mut Files) ->
 }
 
 /// Returns a ZIP archive of the files, with an `__init__.py` in every directory that lacks one.
-fn archive(files: &Files) -> io::Result<Vec<u8>> {
+fn zip_archive(files: &Files) -> io::Result<Vec<u8>> {
     // The same files must produce the same bytes, because hosts cache archives by digest. The
     // transfer compresses them if that is faster.
     let options = zip::write::SimpleFileOptions::default()

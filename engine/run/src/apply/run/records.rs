@@ -13,9 +13,9 @@ pub(crate) mod undo;
 use former_names::FormerNames;
 use journal::Journal;
 use ledger::RunStart;
-use queries::LedgerUse;
+use queries::LedgerUsage;
 use std::sync::OnceLock;
-use transport::bus::{KeptRun, RunInputs};
+use transport::bus::{RunHeartbeat, RunInputs};
 
 /// The controller's side of the records that hosts and the bus keep about a run.
 pub(crate) struct RunRecords {
@@ -24,13 +24,13 @@ pub(crate) struct RunRecords {
     /// The steps that hosts record so that the run can be resumed.
     pub(crate) journal: Journal,
     /// Announces on the bus that the run is still active.
-    pub(crate) heartbeat: tokio::sync::Mutex<Option<KeptRun>>,
+    pub(crate) heartbeat: tokio::sync::Mutex<Option<RunHeartbeat>>,
     /// The inputs of the run that this one has taken over.
     original_inputs: OnceLock<RunInputs>,
     /// Former host and project names found in the hosts' ledgers.
     pub(crate) former_names: FormerNames,
     /// Where tasks have declared resources.
-    pub(crate) ledger_use: LedgerUse,
+    pub(crate) ledger_use: LedgerUsage,
 }
 
 impl RunRecords {
@@ -42,7 +42,7 @@ impl RunRecords {
             heartbeat: tokio::sync::Mutex::default(),
             original_inputs: OnceLock::new(),
             former_names: FormerNames::default(),
-            ledger_use: LedgerUse::default(),
+            ledger_use: LedgerUsage::default(),
         }
     }
 }

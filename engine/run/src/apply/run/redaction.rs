@@ -21,7 +21,8 @@ const OUTPUT_KEYS: [&str; 6] = ["cmd", "stdout", "stderr", "stdout_lines", "stde
 
 /// An argument whose name contains one of these is secret, regardless of where its value comes
 /// from.
-pub(crate) const PASSWORDS: [&str; 5] = ["password", "passphrase", "secret", "token", "api_key"];
+pub(crate) const SECRET_NAME_PARTS: [&str; 5] =
+    ["password", "passphrase", "secret", "token", "api_key"];
 
 /// Arguments that identify a task's resource. A plan shows them even with `no_log`.
 const IDENTIFYING_ARGUMENTS: [&str; 3] = ["path", "dest", "name"];
@@ -32,7 +33,7 @@ const MIN_SECRET_BYTES: usize = 8;
 pub(crate) fn with_secrets_marked(module: &str, mut args: Map, is_hidden: bool) -> Map {
     let secret_arguments = modules::registry::traits(module).secret_arguments;
     let has_secret_name = |name: &str| {
-        PASSWORDS.iter().any(|part| name.contains(part)) || secret_arguments.contains(&name)
+        SECRET_NAME_PARTS.iter().any(|part| name.contains(part)) || secret_arguments.contains(&name)
     };
     let definition = modules::registry::find(module);
     // The other controller actions handle variables, which are left unchanged.
@@ -69,14 +70,14 @@ pub(crate) fn with_secrets_marked(module: &str, mut args: Map, is_hidden: bool) 
             *value = std::mem::take(value).into_secret();
         }
     }
-    with_content_marked(module, args)
+    with_kubernetes_secrets_marked(module, args)
 }
 
 /// Marks secrets in Kubernetes object definitions.
-pub(crate) fn with_content_marked(module: &str, args: Map) -> Map {
+pub(crate) fn with_kubernetes_secrets_marked(module: &str, args: Map) -> Map {
     let is_kubernetes =
         module.starts_with("k8s") || module.starts_with("helm") || module == "kubernetes";
-    if is_kubernetes { modules::containers::kubernetes::secrets::marked(args) } else { args }
+    if is_kubernetes { modules::containers::kubernetes::secrets::mark_secrets(args) } else { args }
 }
 
 /// Holds the secrets that a task was given, and redacts them in its result.
@@ -100,8 +101,9 @@ impl Redactor {
         vault: &Vault,
     ) -> Redactor {
         let secret_values = values.into_iter().filter(|value| value.has_secret());
-        let parts: Vec<Arc<str>> =
-            secret_values.flat_map(|value| vault.within(&value.revealed().to_string())).collect();
+        let parts: Vec<Arc<str>> = secret_values
+            .flat_map(|value| vault.secrets_in(&value.reveal_deep().to_string()))
+            .collect();
         // A variable may itself be a whole file with a secret in it.
         let is_document = |part: &&Arc<str>| {
             part.contains('\n')
@@ -124,21 +126,21 @@ impl Redactor {
 
     /// Returns this redactor extended with the long secrets of `other`, or `None` if it already has
     /// them.
-    pub(super) fn extended(&self, other: &Redactor) -> Option<Redactor> {
+    pub(super) fn with_long_secrets_of(&self, other: &Redactor) -> Option<Redactor> {
         self.secrets
             .with_long_secrets(&other.secrets)
             .map(|secrets| Redactor { secrets, has_secret_command: false })
     }
 
     /// Like [`Redactor::with_long_secrets_of`], with secrets of any length.
-    pub(super) fn extended_by_all(&self, other: &Redactor) -> Option<Redactor> {
+    pub(super) fn with_all_secrets_of(&self, other: &Redactor) -> Option<Redactor> {
         self.secrets
             .with_all(&other.secrets)
             .map(|secrets| Redactor { secrets, has_secret_command: false })
     }
 
-    pub(crate) fn texts(&self) -> impl Iterator<Item = &str> {
-        self.secrets.texts()
+    pub(crate) fn secret_strings(&self) -> impl Iterator<Item = &str> {
+        self.secrets.secrets()
     }
 
     /// A redactor for the secrets in the arguments of a task, and in `other_values`.
@@ -155,20 +157,20 @@ impl Redactor {
         if self.secrets.is_empty() {
             return;
         }
-        self.map(&mut response.returns);
-        response.changes.iter_mut().for_each(|c| self.change(c));
-        response.warnings.iter_mut().for_each(|w| *w = self.text(w));
+        self.mark_secrets_in_map(&mut response.returns);
+        response.changes.iter_mut().for_each(|c| self.redact_change(c));
+        response.warnings.iter_mut().for_each(|w| *w = self.redact_text(w));
         match &mut response.status {
             Status::Failed(failure) => {
                 failure.message = if self.has_secret_command {
                     REDACTED.into()
                 } else {
-                    self.text(&failure.message)
+                    self.redact_text(&failure.message)
                 };
-                failure.hint = failure.hint.as_deref().map(|h| self.text(h).into());
-                self.map(&mut failure.returns);
+                failure.hint = failure.hint.as_deref().map(|h| self.redact_text(h).into());
+                self.mark_secrets_in_map(&mut failure.returns);
             }
-            Status::Unknown(cause) => *cause = self.text(cause),
+            Status::Unknown(cause) => *cause = self.redact_text(cause),
             Status::Done | Status::Skipped | Status::Refused => {}
         }
     }
@@ -178,38 +180,40 @@ impl Redactor {
         if self.secrets.is_empty() {
             return result;
         }
-        let mut result = result.map_err(|error| Box::new(self.secrets.diagnostic(*error)))?;
-        self.map(&mut result.returns);
-        result.changes.iter_mut().for_each(|c| self.change(c));
-        result.warnings.iter_mut().for_each(|w| *w = self.text(w));
-        result.message = result.message.map(|message| self.text(&message));
-        result.hint = result.hint.map(|hint| self.text(&hint));
+        let mut result =
+            result.map_err(|error| Box::new(self.secrets.redact_diagnostic(*error)))?;
+        self.mark_secrets_in_map(&mut result.returns);
+        result.changes.iter_mut().for_each(|c| self.redact_change(c));
+        result.warnings.iter_mut().for_each(|w| *w = self.redact_text(w));
+        result.message = result.message.map(|message| self.redact_text(&message));
+        result.hint = result.hint.map(|hint| self.redact_text(&hint));
         result.problem = result
             .problem
-            .map(|problem| Arc::new(self.secrets.diagnostic(problem.as_ref().clone())));
+            .map(|problem| Arc::new(self.secrets.redact_diagnostic(problem.as_ref().clone())));
         Ok(result)
     }
 
     /// Returns the text with the secrets redacted.
-    pub(crate) fn text(&self, text: &str) -> String {
-        self.secrets.text(text)
+    pub(crate) fn redact_text(&self, text: &str) -> String {
+        self.secrets.redact(text)
     }
 
     /// Redacts the secrets in a change's name and fields. If one side of a field is secret, both
     /// become so.
-    pub(crate) fn change(&self, change: &mut Change) {
+    pub(crate) fn redact_change(&self, change: &mut Change) {
         let name = if self.has_secret_command && change.kind == "command" {
             REDACTED.into()
         } else {
-            self.text(&change.name)
+            self.redact_text(&change.name)
         };
         if name != change.name {
             hidden_names::redact_in_later_messages(change);
         }
         change.name = name;
         for field in &mut change.fields {
-            field.name = self.text(&field.name);
-            (field.before, field.after) = (self.value(&field.before), self.value(&field.after));
+            field.name = self.redact_text(&field.name);
+            (field.before, field.after) =
+                (self.mark_secrets(&field.before), self.mark_secrets(&field.after));
             // A value that is replaced by a secret is probably the previous secret.
             if field.before.has_secret() || field.after.has_secret() {
                 let hide = |value: &Value| {
@@ -226,13 +230,13 @@ impl Redactor {
 
     /// Marks the keys and values that contain a secret as secret, and all of a program's output if
     /// its command line or input is secret.
-    pub(crate) fn map(&self, map: &mut Map) {
+    pub(crate) fn mark_secrets_in_map(&self, map: &mut Map) {
         let redact_entry = |(name, value): (Value, Value)| {
             let is_program_output =
                 self.has_secret_command && name.as_str().is_some_and(|n| OUTPUT_KEYS.contains(&n));
             (
-                self.value(&name),
-                if is_program_output { value.into_secret() } else { self.value(&value) },
+                self.mark_secrets(&name),
+                if is_program_output { value.into_secret() } else { self.mark_secrets(&value) },
             )
         };
         *map = std::mem::take(map).into_iter().map(redact_entry).collect();
@@ -240,24 +244,28 @@ impl Redactor {
 
     /// Returns true if a string is Base64, as returned by `slurp`, and its decoded form contains a
     /// secret.
-    fn is_in_base64(&self, text: &str) -> bool {
+    fn has_base64_secret(&self, text: &str) -> bool {
         // Shorter words are often valid Base64 by chance.
         text.len() >= MIN_SECRET_BYTES
             && STANDARD
                 .decode(text.trim_end())
-                .is_ok_and(|bytes| self.secrets.repeats(&String::from_utf8_lossy(&bytes)))
+                .is_ok_and(|bytes| self.secrets.contains_secret(&String::from_utf8_lossy(&bytes)))
     }
 
     /// Returns the value with every string that contains a secret marked as secret, at any depth.
-    fn value(&self, value: &Value) -> Value {
+    fn mark_secrets(&self, value: &Value) -> Value {
         match value {
-            Value::Str(text) if self.secrets.repeats(text) || self.is_in_base64(text) => {
+            Value::Str(text)
+                if self.secrets.contains_secret(text) || self.has_base64_secret(text) =>
+            {
                 value.clone().into_secret()
             }
-            Value::List(items) => Value::list(items.iter().map(|v| self.value(v))),
-            Value::Map(map) => {
-                map.iter().map(|(k, v)| (self.value(k), self.value(v))).collect::<Map>().into()
-            }
+            Value::List(items) => Value::list(items.iter().map(|v| self.mark_secrets(v))),
+            Value::Map(map) => map
+                .iter()
+                .map(|(k, v)| (self.mark_secrets(k), self.mark_secrets(v)))
+                .collect::<Map>()
+                .into(),
             other => other.clone(),
         }
     }
@@ -272,7 +280,7 @@ mod tests {
     #[test]
     fn task_secrets_are_redacted_in_its_result() {
         let vault = Vault::default();
-        vault.remember("S3cret!".into());
+        vault.record_secret("S3cret!".into());
         let line = Value::str("mysql -pS3cret! db").into_secret();
         let mut returns = Map::default();
         returns.insert(
@@ -327,7 +335,7 @@ mod tests {
         let mut returns: Map = [("stdout".into(), Value::str("ABC")), ("rc".into(), Value::Int(0))]
             .into_iter()
             .collect();
-        Redactor::for_task(&args, &[], &Vault::default()).map(&mut returns);
+        Redactor::for_task(&args, &[], &Vault::default()).mark_secrets_in_map(&mut returns);
         assert_eq!(
             Value::from(returns).redacted().to_string(),
             "{'stdout': '(sensitive)', 'rc': 0}"

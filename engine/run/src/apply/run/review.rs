@@ -5,9 +5,9 @@ use super::Run;
 use super::redaction::Redactor;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
-use plan::Row;
+use plan::PlannedResult;
 use plan::compare::{Guard, TaskReview};
-use plan::event::{Changed, TaskName};
+use plan::event::{Changed, TaskInfo};
 use protocol::change::Change;
 use protocol::messages::Request;
 use protocol::review::Review;
@@ -15,27 +15,27 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The message of a task whose change was refused.
-pub(crate) const REFUSED: &str = "refused: the change is not in the reviewed plan";
+pub(crate) const REFUSED_MESSAGE: &str = "refused: the change is not in the reviewed plan";
 
 /// Checks the changes of one task on one host against the reviewed plan.
 pub(crate) struct Reviewer<'a> {
     run: &'a Run,
     guard: &'a Guard,
-    task: &'a TaskName,
+    task: &'a TaskInfo,
     host: &'a str,
     /// True if `no_log` hides the task's changes.
     pub(crate) hidden: bool,
     /// Redact changes in the same way as the plan did.
     pub(crate) redactors: Vec<Arc<Redactor>>,
     /// True if the task's result may hide what it does, as `changed_when` can.
-    pub(crate) may_not_report: bool,
+    pub(crate) may_hide_changes: bool,
 }
 
 impl Run {
     /// Returns the reviewer for a task on a host, or `None` if the run does not enforce a plan.
     pub(crate) fn reviewer<'a>(
         &'a self,
-        task: &'a TaskName,
+        task: &'a TaskInfo,
         host: &'a str,
     ) -> Option<Reviewer<'a>> {
         let guard = self.rules.reviewed_plan.get()?;
@@ -46,7 +46,7 @@ impl Run {
             host,
             hidden: false,
             redactors: Vec::new(),
-            may_not_report: false,
+            may_hide_changes: false,
         })
     }
 
@@ -61,27 +61,27 @@ impl Run {
 impl Reviewer<'_> {
     /// Returns what the plan permits the task to do.
     pub(crate) fn review(&self) -> Arc<TaskReview> {
-        self.guard.review(self.task, self.host)
+        self.guard.task_review(self.task, self.host)
     }
 
     /// Returns true if the task may make these changes. Otherwise the host is stopped.
     pub(crate) async fn approve(&self, mut changes: Vec<Change>) -> bool {
-        if self.may_not_report && self.review().is_legacy() {
+        if self.may_hide_changes && self.review().is_legacy() {
             // Earlier releases left these out of their plans.
             let is_temporary_file =
                 modules::registry::traits(playbook::short_name(&self.task.module))
                     .returns_temporary_path;
-            changes.retain(|change| !change.may_be_none() && !is_temporary_file);
+            changes.retain(|change| !change.may_be_no_op() && !is_temporary_file);
         }
-        self.guard.approve(self.task, self.host, self.as_planned(changes)).await
+        self.guard.approve(self.task, self.host, self.to_plan_row(changes)).await
     }
 
     /// Converts changes to the form in which a plan holds them: redacted, and with fingerprints.
-    pub(crate) fn as_planned(&self, mut changes: Vec<Change>) -> Row {
+    pub(crate) fn to_plan_row(&self, mut changes: Vec<Change>) -> PlannedResult {
         for redactor in
             self.redactors.iter().chain(&self.run.host_secrets.result_redactor(self.host))
         {
-            changes.iter_mut().for_each(|change| redactor.change(change));
+            changes.iter_mut().for_each(|change| redactor.redact_change(change));
         }
         let result = ActionResult {
             changed: Changed::Yes,
@@ -89,15 +89,15 @@ impl Reviewer<'_> {
             ..ActionResult::ok(protocol::value::Map::default())
         };
         let outcome = TaskOutcome { hidden: self.hidden, ..TaskOutcome::of(result, "") };
-        let mut result = outcome.report(Duration::ZERO, None);
+        let mut result = outcome.to_task_result(Duration::ZERO, None);
         result.seals = self
             .run
             .settings
             .sealer
             .as_ref()
-            .map(|sealer| sealer.seals(&outcome.changes, self.hidden))
+            .map(|sealer| sealer.fingerprint_changes(&outcome.changes, self.hidden))
             .unwrap_or_default();
-        Row::of(&result)
+        PlannedResult::of(&result)
     }
 
     /// Restricts a request to the reviewed changes. `loop_subject` is what the request acts on, if
@@ -105,14 +105,14 @@ impl Reviewer<'_> {
     pub(crate) fn restrict(&self, request: &mut Request, loop_subject: Option<&str>) {
         let review = self.review();
         let key = self.run.settings.sealer.as_ref().map_or("", |sealer| sealer.key());
-        Review::new(key.to_owned(), review.for_agent(loop_subject)).attach_to(request);
+        Review::new(key.to_owned(), review.changes_for_agent(loop_subject)).attach_to(request);
         request.packages = Some(review.packages());
     }
 
     /// Awaits the `response` to request `id`, and meanwhile approves or refuses the changes that
     /// its agent submits. `wait_for_start` must wait until the host's earlier tasks have finished,
     /// and return false if the task was rolled back.
-    pub(crate) async fn supervise<T, F>(
+    pub(crate) async fn await_with_review<T, F>(
         &self,
         id: u64,
         response: impl Future<Output = T>,
@@ -121,7 +121,7 @@ impl Reviewer<'_> {
     where
         F: Future<Output = bool>,
     {
-        let mut approver = self.run.remotes.approver(id);
+        let mut approver = self.run.remotes.register_approver(id);
         let decide = async {
             while let Some(request) = approver.requests.recv().await {
                 let is_approved = wait_for_start().await && self.approve(request.changes).await;

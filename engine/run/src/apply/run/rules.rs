@@ -31,7 +31,7 @@ pub(crate) struct RunRules {
 
 impl RunRules {
     /// Records that a rule has refused a task on this host.
-    pub(crate) fn note_refusal(&self, host: &str) {
+    pub(crate) fn record_refusal(&self, host: &str) {
         tracing::debug!(host, "a rule has refused a task");
         lock(&self.refused_hosts).insert(host.to_owned());
     }
@@ -51,13 +51,13 @@ impl Run {
     }
 
     /// Makes hosts refuse removals and replacements if `classes` lists them.
-    pub fn forbid(&self, classes: &[ChangeClass]) {
+    pub fn forbid_change_classes(&self, classes: &[ChangeClass]) {
         // A run has one command line, so this is set once.
         let _ = self.rules.forbidden.set(classes.to_vec());
     }
 
     /// Returns true if a rule has refused the run, or a task on any host.
-    pub fn is_rejected(&self) -> bool {
+    pub fn is_rejected_by_rule(&self) -> bool {
         !lock(&self.rules.refused_hosts).is_empty()
     }
 
@@ -71,7 +71,7 @@ impl Run {
         {
             return Ok(rules);
         }
-        self.fleet.require_variables(host)?;
+        self.fleet.check_variable_files(host)?;
         let playbook_vars = read(&self.fleet.playbook_vars).clone();
         let current = read(&self.fleet.inventory);
         let original = self.inventory.original();
@@ -114,7 +114,7 @@ impl Run {
         let mut refused = Vec::new();
         for host in hosts {
             if self.lacks_plan_for(host)? {
-                self.rules.note_refusal(host);
+                self.rules.record_refusal(host);
                 refused.push(host.as_str());
             }
         }

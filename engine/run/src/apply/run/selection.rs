@@ -5,7 +5,7 @@ use super::Run;
 use inventory::Inventory;
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::lock;
-use protocol::change::Named;
+use protocol::change::ResourcePattern;
 use std::collections::HashSet;
 use std::sync::Mutex;
 
@@ -17,7 +17,7 @@ pub struct TargetFilter {
     /// The selected hosts.
     pub hosts: Vec<String>,
     /// The selected resource, or `None` for all.
-    pub resource: Option<Named>,
+    pub resource: Option<ResourcePattern>,
 }
 
 impl TargetFilter {
@@ -37,7 +37,7 @@ impl TargetFilter {
         let hosts = inventory.select(pattern)?;
         if hosts.is_empty() {
             let error = Diagnostic::input(format!("`--target {text}` matches no host"));
-            let error = error.nearest(pattern, inventory.hosts.keys().map(String::as_str));
+            let error = error.suggest_similar(pattern, inventory.hosts.keys().map(String::as_str));
             return Err(Box::new(
                 error.hint("use HOST or HOST:RESOURCE, such as `web-1:/etc/motd`"),
             ));
@@ -45,9 +45,9 @@ impl TargetFilter {
         let resource = rest.strip_prefix(':').map(str::trim).filter(|name| !name.is_empty());
         let resource = resource.map(|name| match name.split_once(' ') {
             Some((kind, name)) if !kind.contains('/') => {
-                Named { kind: kind.into(), name: name.trim().into() }
+                ResourcePattern { kind: kind.into(), name: name.trim().into() }
             }
-            _ => Named { kind: "*".into(), name: name.into() },
+            _ => ResourcePattern { kind: "*".into(), name: name.into() },
         });
         Ok(TargetFilter { text: text.to_owned(), hosts, resource })
     }
@@ -57,7 +57,7 @@ impl TargetFilter {
 /// nothing can be reported at the end.
 pub(crate) struct SelectionState {
     /// The `--target` resources that matched a task.
-    pub(crate) matched_targets: Mutex<HashSet<Named>>,
+    pub(crate) matched_targets: Mutex<HashSet<ResourcePattern>>,
     /// The name given to `--start-at-task`. Cleared once that task is found.
     pub(crate) start_at: Mutex<Option<String>>,
 }
@@ -70,7 +70,7 @@ impl SelectionState {
 
 /// Returns the resources that `--target` (`settings.aims`) limits the run to on a host, or `None`
 /// if there is no limit.
-pub(crate) fn targeted_resources(run: &Run, host: &str) -> Option<Vec<Named>> {
+pub(crate) fn targeted_resources(run: &Run, host: &str) -> Option<Vec<ResourcePattern>> {
     if run.settings.aims.is_empty() {
         return None;
     }

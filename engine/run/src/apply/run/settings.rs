@@ -1,9 +1,9 @@
 //! The options of a run.
 
 use super::batch::prompts::Prompts;
-use super::confirmation::Confirmation;
-use super::destroy::Destroy;
-use super::records::undo::Undo;
+use super::confirmation::StepConfirmation;
+use super::destroy::DestroyScope;
+use super::records::undo::UndoScope;
 use super::selection::TargetFilter;
 use crate::declarations::{Collector, SnapshotRecorder};
 use crate::explain::Inspector;
@@ -71,7 +71,7 @@ pub struct Settings {
     /// `--target`: the hosts and resources that the run is limited to. Empty means no limit.
     pub aims: Vec<TargetFilter>,
     /// `--prune`: whether and how undeclared resources are removed.
-    pub prune: Option<Prune>,
+    pub prune: Option<PruneSettings>,
     /// `--resume`: if true, resume the project's last interrupted run.
     pub resumes: bool,
     /// How long the run waits for a host that another run has locked.
@@ -104,7 +104,7 @@ pub struct MoreSettings {
     /// `task_timeout`: the default `timeout` for tasks.
     pub task_timeout: Option<std::time::Duration>,
     /// `--step`: prompts for confirmation before each task.
-    pub steps: Option<Arc<Confirmation>>,
+    pub steps: Option<Arc<StepConfirmation>>,
     /// Names under which earlier versions may have recorded the project.
     pub formerly: Vec<String>,
     /// Distinguishes this clone from others if the project is identified only by its directory
@@ -122,7 +122,7 @@ pub struct MoreSettings {
     /// The ID of a run to take over from a controller that has died.
     pub takes_over: Option<String>,
     /// The scope of `engine destroy`. [`Settings::prune`] must also be set.
-    pub destroy: Option<Arc<Destroy>>,
+    pub destroy: Option<Arc<DestroyScope>>,
     /// What to undo, and how much undo data to keep.
     pub undo: UndoSettings,
     /// Evaluation without contacting hosts.
@@ -136,7 +136,7 @@ pub struct MoreSettings {
 #[non_exhaustive]
 pub struct UndoSettings {
     /// The scope of `engine undo`, or `None` if this run is not an undo.
-    pub scope: Option<Arc<Undo>>,
+    pub scope: Option<Arc<UndoScope>>,
     /// How much undo data hosts keep.
     pub limits: UndoLimits,
 }
@@ -174,7 +174,7 @@ pub struct ReviewedPlan {
 
 /// `--prune`: limits on removing resources that are no longer declared.
 #[derive(Debug, Clone, Default)]
-pub struct Prune {
+pub struct PruneSettings {
     /// `--prune-max`: the maximum number of resources to remove from a host, regardless of their
     /// share of the total.
     pub most: Option<usize>,
@@ -185,9 +185,9 @@ pub struct Prune {
     pub reviewed: Option<Arc<HashSet<(String, String, String)>>>,
 }
 
-impl Prune {
+impl PruneSettings {
     /// The resources that a plan removes.
-    pub fn reviewed(plan: &Plan) -> HashSet<(String, String, String)> {
+    pub fn planned_removals(plan: &Plan) -> HashSet<(String, String, String)> {
         let tasks = plan.plays.iter().filter(|play| play.undeclared).flat_map(|play| &play.tasks);
         let rows = tasks.flat_map(|task| &task.hosts);
         rows.flat_map(|(host, row)| {

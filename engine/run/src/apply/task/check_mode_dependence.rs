@@ -14,23 +14,23 @@ pub(super) fn propagate(ctx: &TaskContext<'_>, step: &Step) {
     let Some(prediction) = ctx.run.fleet.prediction.as_ref().filter(|_| must_not_execute()) else {
         return;
     };
-    ctx.task.registered_names().for_each(|name| prediction.add_variable(name));
-    for names in without_executing(|| ctx.variables_set(&ctx.scope, step.module())) {
+    ctx.task.registered_names().for_each(|name| prediction.mark_variable_dependent(name));
+    for names in without_executing(|| ctx.assigned_variables(&ctx.scope, step.module())) {
         match names {
             UncertainNames::Set(name)
             | UncertainNames::Included(name)
-            | UncertainNames::Default(name) => prediction.add_variable(&name),
-            UncertainNames::Any => prediction.add_all_later_tasks(),
+            | UncertainNames::Default(name) => prediction.mark_variable_dependent(&name),
+            UncertainNames::Any => prediction.mark_later_tasks_dependent(),
             UncertainNames::Facts => {}
         }
     }
     if step.is_include() {
-        prediction.add_include(&step.path);
+        prediction.mark_include_dependent(&step.path);
     }
     if ctx.may_notify() {
-        prediction.add_handlers();
+        prediction.mark_handlers_dependent();
     }
     if CONTROL_FLOW_ACTIONS.contains(&step.module()) {
-        prediction.add_all_later_tasks();
+        prediction.mark_later_tasks_dependent();
     }
 }

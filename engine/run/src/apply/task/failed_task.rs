@@ -36,16 +36,21 @@ pub(super) fn failed_task(ctx: &TaskContext<'_>) -> Value {
     // The task may have failed because a template cannot be rendered, and its `rescue` must still
     // work.
     let rendered = |node: &Node| {
-        ctx.run.templates.value(node, &ctx.scope.shared()).unwrap_or_else(|_| node.raw())
+        ctx.run
+            .templates
+            .render_value(node, &ctx.scope.template_scope())
+            .unwrap_or_else(|_| node.raw_value())
     };
-    let keyword = |name: &str, default: Value| inherited.nearest(name).map_or(default, rendered);
+    let keyword =
+        |name: &str, default: Value| inherited.innermost_keyword(name).map_or(default, rendered);
     let task_keyword =
         |node: &Option<Node>, default: Value| node.as_ref().map_or(default, rendered);
     let conditions = |node: &Option<Node>| {
-        Value::list(node.iter().flat_map(condition_list).map(|condition| condition.raw()))
+        Value::list(node.iter().flat_map(condition_list).map(|condition| condition.raw_value()))
     };
-    let all_levels =
-        |name: &str| Value::list(inherited.others.get(name).into_iter().flatten().map(Node::raw));
+    let all_levels = |name: &str| {
+        Value::list(inherited.others.get(name).into_iter().flatten().map(Node::raw_value))
+    };
 
     let role_prefix =
         inherited.role.as_ref().map(|role| format!("{} : ", role.name)).unwrap_or_default();
@@ -56,11 +61,11 @@ pub(super) fn failed_task(ctx: &TaskContext<'_>) -> Value {
     };
     let raw_arguments = || {
         let free_form =
-            task.action.free_form.iter().map(|node| (Value::str("_raw_params"), node.raw()));
+            task.action.free_form.iter().map(|node| (Value::str("_raw_params"), node.raw_value()));
         task.action
             .args
             .iter()
-            .map(|(name, node)| (Value::str(name), node.raw()))
+            .map(|(name, node)| (Value::str(name), node.raw_value()))
             .chain(free_form)
             .collect::<Map>()
     };
@@ -88,12 +93,12 @@ pub(super) fn failed_task(ctx: &TaskContext<'_>) -> Value {
         ("delay", task_keyword(&task.delay, Value::Int(5))),
         ("environment", all_levels("environment")),
         ("failed_when", conditions(&task.failed_when)),
-        ("loop", task.looped.as_ref().map_or(Value::Null, |task_loop| task_loop.items.raw())),
+        ("loop", task.looped.as_ref().map_or(Value::Null, |task_loop| task_loop.items.raw_value())),
         (
             "loop_control",
             task.loop_control
                 .as_ref()
-                .map_or_else(|| Value::map([("loop_var", Value::str("item"))]), Node::raw),
+                .map_or_else(|| Value::map([("loop_var", Value::str("item"))]), Node::raw_value),
         ),
         (
             "loop_with",
@@ -111,8 +116,11 @@ pub(super) fn failed_task(ctx: &TaskContext<'_>) -> Value {
         ("throttle", keyword("throttle", Value::Int(0))),
         ("timeout", keyword("timeout", Value::Int(0))),
         ("until", conditions(&task.until)),
-        ("vars", Value::map(task.keywords.vars.iter().map(|(name, node)| (name, node.raw())))),
-        ("when", Value::list(inherited.when.iter().map(Node::raw))),
+        (
+            "vars",
+            Value::map(task.keywords.vars.iter().map(|(name, node)| (name, node.raw_value()))),
+        ),
+        ("when", Value::list(inherited.when.iter().map(Node::raw_value))),
     ];
     let optional = NULL_DEFAULT_KEYWORDS.map(|name| (name, keyword(name, Value::Null)));
     let flags = FALSE_DEFAULT_KEYWORDS.map(|name| (name, keyword(name, Value::Bool(false))));

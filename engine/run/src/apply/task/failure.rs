@@ -11,7 +11,7 @@ use std::sync::atomic::Ordering;
 
 /// Passes a failure to the host's `rescue`, or removes the host from the play. If `fails_all_hosts`
 /// is true, does the same for all other hosts. Returns true if a `rescue` follows.
-pub(crate) fn fail(
+pub(crate) fn apply_failure(
     ctx: &TaskContext<'_>,
     step: &Step,
     outcome: &TaskOutcome,
@@ -31,7 +31,7 @@ pub(crate) fn fail(
     // Ansible, it still keeps that failure from stopping the other hosts.
     let affects_only_this_host = (outcome.status == Status::Unreachable
         || outcome.cannot_be_ignored)
-        && ctx.flag("ignore_errors").unwrap_or(false);
+        && ctx.bool_keyword("ignore_errors").unwrap_or(false);
     let fails_others = fails_all_hosts && !has_deviated && !affects_only_this_host;
     if fails_others {
         let other_hosts = ctx
@@ -59,7 +59,7 @@ pub(crate) fn fail(
         _ => ctx.batch.fail_host(run, ctx.host, sections, step.context.handler, failure),
     };
     let is_fatal = !affects_only_this_host
-        && ctx.flag_or("any_errors_fatal", run.settings.any_errors_fatal).unwrap_or(false);
+        && ctx.bool_keyword_or("any_errors_fatal", run.settings.any_errors_fatal).unwrap_or(false);
     if is_fatal {
         ctx.batch.fail_all(ctx.run, step);
     }

@@ -29,7 +29,7 @@ pub(crate) fn notify(
             let error = error.with_ansible_message(format!(
                 "The requested handler '{name}' was not found in {lists}"
             ));
-            let error = error.nearest(&name, handler_names.iter().map(String::as_str));
+            let error = error.suggest_similar(&name, handler_names.iter().map(String::as_str));
             if ctx.run.settings.error_on_missing_handler {
                 return Err(Box::new(error));
             }
@@ -41,7 +41,9 @@ pub(crate) fn notify(
                 .observer
                 .notice(&Notice::Notified { handler: name.clone(), host: ctx.host.to_string() })
         });
-        timer.iter().for_each(|timer| ctx.run.progress.guard(ctx.host, &handler_numbers, timer));
+        timer.iter().for_each(|timer| {
+            ctx.run.progress.attach_rollback_timer(ctx.host, &handler_numbers, timer)
+        });
     }
     Ok(())
 }

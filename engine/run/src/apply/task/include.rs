@@ -3,18 +3,18 @@
 
 mod unknown;
 
-use super::loops::{Items, combine_items};
+use super::loops::{LoopItems, combine_items};
 use crate::apply::context::TaskContext;
-use crate::apply::module::arguments::arguments;
+use crate::apply::module::arguments::render_arguments;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::batch::includes::{IncludeRequest, IncludeTarget};
-use crate::graph::compile::{RoleCall, missing_file, role_name_location, task_file};
+use crate::graph::compile::{RoleCall, find_task_file, missing_file_error, role_name_location};
 use crate::graph::{Context, Step};
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
-use language::source::Place;
+use language::source::SourceLocation;
 use language::template::Condition;
 use language::yaml::Node;
 use playbook::{Item, Vars, short_name};
@@ -26,7 +26,11 @@ use std::sync::Arc;
 pub(crate) use unknown::plan_uncertain_include;
 
 /// Evaluates an include on a host, and stores the request until all hosts have reached the include.
-pub(crate) async fn request(ctx: &TaskContext<'_>, step: &Step, host: &Arc<str>) -> TaskOutcome {
+pub(crate) async fn request_include(
+    ctx: &TaskContext<'_>,
+    step: &Step,
+    host: &Arc<str>,
+) -> TaskOutcome {
     match evaluate_include(ctx, step) {
         // The include was evaluated too early and will be evaluated again.
         Ok(
@@ -43,7 +47,7 @@ pub(crate) async fn request(ctx: &TaskContext<'_>, step: &Step, host: &Arc<str>)
             let mut included = Map::default();
             included.insert(
                 "include".into(),
-                Value::list(include_requests.iter().map(IncludeRequest::shown)),
+                Value::list(include_requests.iter().map(IncludeRequest::to_result_value)),
             );
             let result = ActionResult::ok(included);
             TaskOutcome::of(result, &ctx.name.name)
@@ -54,7 +58,7 @@ pub(crate) async fn request(ctx: &TaskContext<'_>, step: &Step, host: &Arc<str>)
         }
         Ok(IncludeDecision::Unloadable(LoadError { error, ends_run })) => {
             if ends_run && is_rescuable(ctx) {
-                ctx.run.reject((*error).clone());
+                ctx.run.stop_with_error((*error).clone());
             }
             TaskOutcome { cannot_be_ignored: true, ..failed_outcome(ctx, &error) }
         }
@@ -65,7 +69,10 @@ pub(crate) async fn request(ctx: &TaskContext<'_>, step: &Step, host: &Arc<str>)
             } else {
                 Vec::new()
             };
-            TaskOutcome { may_set, ..TaskOutcome::unknown(&ctx.name.name, reason) }
+            TaskOutcome {
+                possibly_set_variables: may_set,
+                ..TaskOutcome::unknown(&ctx.name.name, reason)
+            }
         }
         Err(error) => failed_outcome(ctx, &error),
     }
@@ -77,13 +84,16 @@ fn store_requests(
     host: &Arc<str>,
     include_requests: Vec<IncludeRequest>,
 ) {
-    lock(&ctx.batch.requests).entry(step.id).or_default().insert(host.clone(), include_requests);
+    lock(&ctx.batch.include_requests)
+        .entry(step.id)
+        .or_default()
+        .insert(host.clone(), include_requests);
 }
 
 /// Returns the outcome of a failed include, and ends the run if the include is not rescuable.
 fn failed_outcome(ctx: &TaskContext<'_>, error: &Diagnostic) -> TaskOutcome {
     if !is_rescuable(ctx) {
-        ctx.run.reject(error.clone());
+        ctx.run.stop_with_error(error.clone());
     }
     TaskOutcome { hidden: ctx.loop_no_log(), ..TaskOutcome::include_failed(error) }
 }
@@ -93,7 +103,8 @@ fn failed_outcome(ctx: &TaskContext<'_>, error: &Diagnostic) -> TaskOutcome {
 fn is_rescuable(ctx: &TaskContext<'_>) -> bool {
     let argument =
         ctx.task.action.args.iter().find(|(name, _)| name == "rescuable").map(|(_, node)| node);
-    let value = argument.and_then(|node| ctx.run.templates.value(node, &ctx.scope.shared()).ok());
+    let value = argument
+        .and_then(|node| ctx.run.templates.render_value(node, &ctx.scope.template_scope()).ok());
     value.is_none_or(|value| bool::from_value(&value).unwrap_or(true))
 }
 
@@ -140,9 +151,9 @@ fn evaluate_include(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecisio
     let Some(task_loop) = &ctx.task.looped else {
         return evaluate_item(ctx, step, &ctx.scope, Map::default());
     };
-    let items = match ctx.items(task_loop) {
-        Ok(Items::Known(items)) => items,
-        Ok(Items::Unknown(cause)) => {
+    let items = match ctx.loop_items(task_loop) {
+        Ok(LoopItems::Known(items)) => items,
+        Ok(LoopItems::Unknown(cause)) => {
             return Ok(IncludeDecision::Unknown(format!(
                 "includes for items that depend on {cause}"
             )));
@@ -155,12 +166,12 @@ fn evaluate_include(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecisio
     let control = ctx.read_loop_control()?;
     let (mut include_requests, mut skipped, mut ignored_error) = (Vec::new(), None, None);
     for number in 0..items.len() {
-        let locals = control.locals(&items, number);
+        let locals = control.loop_variables(&items, number);
         let scope = ctx.scope.with_locals(locals.clone());
         let decision = match evaluate_item(ctx, step, &scope, locals) {
             Err(error)
                 if error.kind != Kind::Unknown
-                    && ctx.flag_in(&scope, "ignore_errors").unwrap_or(false) =>
+                    && ctx.bool_keyword_in(&scope, "ignore_errors").unwrap_or(false) =>
             {
                 ignored_error.get_or_insert(error);
                 continue;
@@ -170,12 +181,12 @@ fn evaluate_include(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecisio
         match decision {
             IncludeDecision::Requested(item_requests) => {
                 let label = if control.is_labelled() {
-                    Some(ctx.label(&control, &items[number], &scope)?)
+                    Some(ctx.item_label(&control, &items[number], &scope)?)
                 } else {
                     None
                 };
                 include_requests.extend(item_requests.into_iter().map(|request| IncludeRequest {
-                    number,
+                    item_index: number,
                     label: label.clone(),
                     ..request
                 }));
@@ -185,7 +196,7 @@ fn evaluate_include(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecisio
         }
     }
     if skipped.is_some() || ignored_error.is_some() {
-        ctx.note_unevaluated();
+        ctx.record_unevaluated();
     }
     if let Some(error) = ignored_error {
         return Ok(IncludeDecision::PartlyRequested(include_requests, error));
@@ -213,7 +224,7 @@ fn evaluate_item(
             )));
         }
     }
-    let args = arguments(ctx, scope)?;
+    let args = render_arguments(ctx, scope)?;
     if let Some(cause) = args.values().find_map(Value::first_unknown) {
         return Ok(IncludeDecision::Unknown(format!("includes tasks that depend on {cause}")));
     }
@@ -247,7 +258,7 @@ pub(crate) fn resolve_include(
                 .run
                 .compiler
                 .loader
-                .role_among(
+                .load_role_among(
                     &call.name,
                     &ctx.batch.instance.dir,
                     sibling_roles_dir,
@@ -277,9 +288,9 @@ pub(crate) fn resolve_include(
             let name = text("file").or_else(|| text("_raw_params")).unwrap_or_default();
             let place =
                 ctx.task.action.free_form.as_ref().map_or(&ctx.task.action.place, Node::place);
-            let path = task_file(&name, &context, &ctx.batch.instance);
-            let path =
-                path.ok_or_else(|| missing_file(&name, &context, &ctx.batch.instance, place))?;
+            let path = find_task_file(&name, &context, &ctx.batch.instance);
+            let path = path
+                .ok_or_else(|| missing_file_error(&name, &context, &ctx.batch.instance, place))?;
             let items = load_tasks(ctx, &path, place)?;
             let key =
                 std::path::absolute(&path).unwrap_or_else(|_| path.clone()).display().to_string();
@@ -299,16 +310,20 @@ pub(crate) fn resolve_include(
         context,
         key,
         place,
-        number: 0,
+        item_index: 0,
         label: None,
         hidden: ctx.evaluate_no_log(scope),
     })
 }
 
 /// Parses the task file that the include at `place` names.
-fn load_tasks(ctx: &TaskContext<'_>, path: &Path, place: &Place) -> Result<Vec<Item>, LoadError> {
+fn load_tasks(
+    ctx: &TaskContext<'_>,
+    path: &Path,
+    place: &SourceLocation,
+) -> Result<Vec<Item>, LoadError> {
     let loader = &ctx.run.compiler.loader;
-    loader.tasks(path).map_err(|error| {
+    loader.load_tasks(path).map_err(|error| {
         let LoadError { error, ends_run } = LoadError::from_parser(error);
         // Ansible does not count valid YAML other than a list as a syntax error.
         let is_not_list =
@@ -331,7 +346,7 @@ fn has_imports(items: &[Item]) -> bool {
 
 /// Returns true if another host has already requested the same include.
 fn is_requested(ctx: &TaskContext<'_>, step: &Step, key: &str) -> bool {
-    let requests = lock(&ctx.batch.requests);
+    let requests = lock(&ctx.batch.include_requests);
     requests
         .get(&step.id)
         .is_some_and(|hosts| hosts.values().flatten().any(|request| request.key == key))
@@ -343,13 +358,13 @@ fn role_call(
     text: &dyn Fn(&str) -> Option<String>,
     args: &Map,
 ) -> Result<RoleCall> {
-    let supported = playbook::controller_actions::ROLE;
+    let supported = playbook::controller_actions::ROLE_ARGUMENTS;
     if let Some(unsupported) =
         args.keys().map(Value::to_string).find(|k| !supported.contains(&k.as_str()))
     {
         let error = Diagnostic::input(format!("`include_role` has no argument `{unsupported}`"))
             .at(&ctx.task.action.place);
-        return Err(Box::new(error.nearest(&unsupported, supported.iter().copied())));
+        return Err(Box::new(error.suggest_similar(&unsupported, supported.iter().copied())));
     }
     let name = text("name").or_else(|| text("role"));
     Ok(RoleCall {

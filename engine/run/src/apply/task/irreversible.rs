@@ -2,7 +2,7 @@
 //! them.
 
 use crate::apply::context::TaskContext;
-use crate::apply::module::subject::may_change_host;
+use crate::apply::module::subject::module_may_change_host;
 use crate::apply::outcome::TaskOutcome;
 use plan::event::{Changed, Status};
 use playbook::{controller_actions, short_name};
@@ -10,14 +10,14 @@ use protocol::change::Action;
 
 /// Records a finished task as irreversible if it reports a command, or a change that it does not
 /// describe.
-pub(super) fn note(ctx: &TaskContext<'_>, outcome: &TaskOutcome) {
+pub(super) fn record_if_irreversible(ctx: &TaskContext<'_>, outcome: &TaskOutcome) {
     let has_changed = outcome.changed == Changed::Yes;
     let may_have_changed = outcome.status == Status::Failed && ctx.task.changed_when.is_none();
     if !ctx.run.live || outcome.is_replayed || !(has_changed || may_have_changed) {
         return;
     }
     let module = short_name(&ctx.task.action.module);
-    let is_opaque = outcome.changes.is_empty() && may_change_host(module)
+    let is_opaque = outcome.changes.is_empty() && module_may_change_host(module)
         || controller_actions::traits(module).writes_controller_files;
     let reason = if outcome.changes.iter().any(|change| change.action == Action::Run) {
         if ctx.name.handler {
@@ -30,5 +30,5 @@ pub(super) fn note(ctx: &TaskContext<'_>, outcome: &TaskOutcome) {
     } else {
         return;
     };
-    ctx.run.note_irreversible(ctx.host, &ctx.name.name, reason);
+    ctx.run.record_irreversible(ctx.host, &ctx.name.name, reason);
 }

@@ -29,7 +29,7 @@ const MAX_ITEMS_IN_FLIGHT: usize = 32;
 const MAX_ITEMS: usize = 500_000;
 
 /// The items of a loop.
-pub(crate) enum Items {
+pub(crate) enum LoopItems {
     /// The items in order.
     Known(Vec<Value>),
     /// The items are known only after apply. Holds a description of what they depend on.
@@ -40,7 +40,7 @@ pub(crate) enum Items {
 pub(crate) struct LoopControl {
     /// The variable that holds the item.
     pub(crate) variable: String,
-    index: Option<String>,
+    index_variable: Option<String>,
     label: Option<Node>,
     pause: Duration,
     extended: bool,
@@ -51,10 +51,10 @@ pub(crate) struct LoopControl {
 impl TaskContext<'_> {
     /// Evaluates `loop` or `with_*` into a task's items, which may be unknown at plan time. The
     /// items of a secret list stay secret.
-    pub(crate) fn items(&self, task_loop: &Loop) -> Result<Items> {
-        let shared = self.scope.shared();
+    pub(crate) fn loop_items(&self, task_loop: &Loop) -> Result<LoopItems> {
+        let shared = self.scope.template_scope();
         let value = match &task_loop.lookup {
-            None => self.run.templates.value(&task_loop.items, &shared),
+            None => self.run.templates.render_value(&task_loop.items, &shared),
             Some(name) => {
                 self.run.templates.lookup(name, &task_loop.items, &self.task.action.module, &shared)
             }
@@ -62,10 +62,15 @@ impl TaskContext<'_> {
         let value = value.map_err(|error| {
             Box::new(before_2_19::add_migration_hints(self, &self.scope, &task_loop.items, *error))
         })?;
-        let value = before_2_19::convert_string(self, "loop", &value, task_loop.items.place())
-            .unwrap_or(value);
+        let value = before_2_19::convert_string_to_collection(
+            self,
+            "loop",
+            &value,
+            task_loop.items.place(),
+        )
+        .unwrap_or(value);
         if let Value::Unknown(cause) = value.reveal() {
-            return Ok(Items::Unknown(cause.to_string()));
+            return Ok(LoopItems::Unknown(cause.to_string()));
         }
         match value.as_list() {
             Some(items) if items.len() > MAX_ITEMS => {
@@ -76,9 +81,9 @@ impl TaskContext<'_> {
                 Err(Box::new(Diagnostic::input(summary).at(task_loop.items.place())))
             }
             Some(items) if matches!(value, Value::Secret(_)) => {
-                Ok(Items::Known(items.iter().cloned().map(Value::into_secret).collect()))
+                Ok(LoopItems::Known(items.iter().cloned().map(Value::into_secret).collect()))
             }
-            Some(items) => Ok(Items::Known(items.to_vec())),
+            Some(items) => Ok(LoopItems::Known(items.to_vec())),
             None => Err(Box::new(
                 Diagnostic::input(format!(
                     "`loop` needs a list, not {}",
@@ -101,7 +106,7 @@ impl TaskContext<'_> {
     pub(crate) fn read_loop_control(&self) -> Result<LoopControl> {
         let mut control = LoopControl {
             variable: "item".into(),
-            index: None,
+            index_variable: None,
             label: None,
             pause: Duration::ZERO,
             extended: false,
@@ -109,9 +114,10 @@ impl TaskContext<'_> {
             break_when: Vec::new(),
         };
         let Some(node) = &self.task.loop_control else { return Ok(control) };
-        let shared = self.scope.shared();
-        let text =
-            |node: &Node| self.run.templates.value(node, &shared).map(|v| v.reveal().to_string());
+        let shared = self.scope.template_scope();
+        let text = |node: &Node| {
+            self.run.templates.render_value(node, &shared).map(|v| v.reveal().to_string())
+        };
         let name =
             |key: &str, node: &Node| -> Result<String> {
                 let name = text(node)?;
@@ -127,7 +133,7 @@ impl TaskContext<'_> {
                 ))))
             };
         let flag = |key: &str, node: &Node| -> Result<bool> {
-            let value = self.run.templates.value(node, &shared)?;
+            let value = self.run.templates.render_value(node, &shared)?;
             bool::from_value(&value).map_err(|reason| {
                 Box::new(keyword_type_error(key, "bool", &value, &reason).at(node.place()))
             })
@@ -135,10 +141,11 @@ impl TaskContext<'_> {
         for (key, value) in node.as_map().unwrap_or_default() {
             match key.as_str().unwrap_or_default() {
                 "loop_var" => control.variable = name("loop_var", value)?,
-                "index_var" => control.index = Some(name("index_var", value)?),
+                "index_var" => control.index_variable = Some(name("index_var", value)?),
                 "label" => control.label = Some(value.clone()),
                 "pause" => {
-                    let seconds = self.number(Some(value), "pause", &self.scope)?.unwrap_or(0.0);
+                    let seconds =
+                        self.numeric_keyword(Some(value), "pause", &self.scope)?.unwrap_or(0.0);
                     control.pause = checked_duration("pause", seconds)?;
                 }
                 "extended" => control.extended = flag("extended", value)?,
@@ -157,7 +164,7 @@ impl TaskContext<'_> {
                     return Err(Box::new(
                         Diagnostic::input(format!("`loop_control` has no `{other}`"))
                             .at(key.place())
-                            .nearest(other, supported),
+                            .suggest_similar(other, supported),
                     ));
                 }
             }
@@ -166,10 +173,10 @@ impl TaskContext<'_> {
     }
 
     /// Returns the scope for an item that depends on `cause`, which is known only after apply.
-    pub(crate) fn with_unknown_item(&self, cause: &str) -> HostScope {
+    pub(crate) fn scope_with_unknown_item(&self, cause: &str) -> HostScope {
         let mut locals = self
             .read_loop_control()
-            .map(|control| control.locals(&[Value::Null], 0))
+            .map(|control| control.loop_variables(&[Value::Null], 0))
             .unwrap_or_default();
         locals.retain(|name, _| {
             !matches!(name.as_str(), Some("ansible_loop_var" | "ansible_index_var"))
@@ -201,10 +208,10 @@ impl TaskContext<'_> {
     /// Runs the task for each item of its loop, pipelined where that is safe, reports each item,
     /// and returns the combined outcome.
     async fn run_items(&self, task_loop: &Loop) -> Result<TaskOutcome> {
-        let items = match self.items(task_loop)? {
-            Items::Known(items) => items,
-            Items::Unknown(cause) => {
-                let scope = self.with_unknown_item(&cause);
+        let items = match self.loop_items(task_loop)? {
+            LoopItems::Known(items) => items,
+            LoopItems::Unknown(cause) => {
+                let scope = self.scope_with_unknown_item(&cause);
                 if let Ok((Condition::False, condition)) =
                     self.evaluate_conditions(&self.inherited.when, &scope)
                 {
@@ -215,7 +222,7 @@ impl TaskContext<'_> {
                     .await;
                 return Ok(TaskOutcome {
                     hidden: scope.hidden,
-                    ..self.without_unreported(outcome)
+                    ..self.suppress_uncertain_changes(outcome)
                 });
             }
         };
@@ -225,7 +232,7 @@ impl TaskContext<'_> {
                 // The task has not started, so Ansible reports the error without a prefix.
                 let mut outcome =
                     TaskOutcome { hidden: self.loop_no_log(), ..TaskOutcome::task_error(&error) };
-                outcome.set_value("msg", error.ansible_message().into());
+                outcome.set_result_entry("msg", error.ansible_message().into());
                 return Ok(outcome);
             }
         };
@@ -259,10 +266,10 @@ impl TaskContext<'_> {
                 outcome = self.run_single(&scope).await;
             }
             step_count = self.run.records.journal.finished_step_count(self.host);
-            outcome.set_value("item", item.clone());
-            outcome.set_value("ansible_loop_var", Value::str(&control.variable));
+            outcome.set_result_entry("item", item.clone());
+            outcome.set_result_entry("ansible_loop_var", Value::str(&control.variable));
             if control.variable != "item" {
-                outcome.set_value(&control.variable, item.clone());
+                outcome.set_result_entry(&control.variable, item.clone());
             }
             // The next item may need this item's facts.
             super::store_facts(self.run, self.host, &outcome);
@@ -270,39 +277,45 @@ impl TaskContext<'_> {
             match outcome.status {
                 Status::Skipped => {}
                 Status::Unreachable => {
-                    outcome.ignored = self.flag_in(&scope, "ignore_unreachable").unwrap_or(false)
+                    outcome.ignored =
+                        self.bool_keyword_in(&scope, "ignore_unreachable").unwrap_or(false)
                 }
                 Status::Failed => {
-                    outcome.ignored = self.flag_in(&scope, "ignore_errors").unwrap_or(false)
+                    outcome.ignored = self.bool_keyword_in(&scope, "ignore_errors").unwrap_or(false)
                 }
-                _ => failure_ignored |= self.flag_in(&scope, "ignore_errors").unwrap_or(false),
+                _ => {
+                    failure_ignored |=
+                        self.bool_keyword_in(&scope, "ignore_errors").unwrap_or(false)
+                }
             }
             if self.may_notify() && matches!(outcome.status, Status::Ok | Status::Unknown) {
                 match self.notified_handlers(&self.scope_with_result(&scope, &outcome)) {
-                    Ok(names) => outcome.notifies = Some(names),
-                    Err(error) => outcome.fail_evaluation("notify", &error),
+                    Ok(names) => outcome.notified_handlers = Some(names),
+                    Err(error) => outcome.fail_with_evaluation_error("notify", &error),
                 }
             }
-            let label = match self.label(&control, item, &self.scope_with_result(&scope, &outcome))
-            {
-                Ok(label) => Some(label),
-                // The label may refer to results that a skipped item does not have.
-                Err(error) if outcome.status == Status::Skipped => {
-                    outcome.warn(format!(
-                        "Failed to template loop_control label: {}",
-                        error.ansible_message()
-                    ));
-                    None
-                }
-                Err(error) => {
-                    outcome.fail_label(&error);
-                    outcome.ignored = self.flag_in(&scope, "ignore_errors").unwrap_or(false);
-                    None
-                }
-            };
+            let label =
+                match self.item_label(&control, item, &self.scope_with_result(&scope, &outcome)) {
+                    Ok(label) => Some(label),
+                    // The label may refer to results that a skipped item does not have.
+                    Err(error) if outcome.status == Status::Skipped => {
+                        outcome.warn(format!(
+                            "Failed to template loop_control label: {}",
+                            error.ansible_message()
+                        ));
+                        None
+                    }
+                    Err(error) => {
+                        outcome.fail_with_label_error(&error);
+                        outcome.ignored =
+                            self.bool_keyword_in(&scope, "ignore_errors").unwrap_or(false);
+                        None
+                    }
+                };
             failure_ignored |= outcome.ignored && outcome.status == Status::Failed;
-            let result =
-                Arc::new(outcome.report(elapsed, Some(label.unwrap_or_else(|| "None".into()))));
+            let result = Arc::new(
+                outcome.to_task_result(elapsed, Some(label.unwrap_or_else(|| "None".into()))),
+            );
             self.run.observer.observe(&Event::ItemDone {
                 task: self.name.clone(),
                 host: self.host.to_string(),
@@ -310,8 +323,8 @@ impl TaskContext<'_> {
             });
             // With `ignore_unreachable`, a later item may still cause it to be ignored.
             let unreachable = outcome.status == Status::Unreachable
-                && self.inherited.nearest("ignore_unreachable").is_none();
-            outcome.hide();
+                && self.inherited.innermost_keyword("ignore_unreachable").is_none();
+            outcome.redact_if_hidden();
             self.finish_item(&scope, &outcome);
             *lock(&previous_result) =
                 Some(outcome.value.clone()).filter(|_| self.task.register.is_some());
@@ -329,9 +342,9 @@ impl TaskContext<'_> {
         if outcomes.len() < items.len() && self.start().await
             || !items.is_empty() && skipped.len() == items.len()
         {
-            self.note_unevaluated();
+            self.record_unevaluated();
         } else {
-            skipped.into_iter().for_each(|item| self.note_skipped_item(item));
+            skipped.into_iter().for_each(|item| self.record_skipped_item(item));
         }
         Ok(combine_items(outcomes, failure_ignored))
     }
@@ -350,14 +363,14 @@ impl TaskContext<'_> {
         match self.evaluate_conditions(&control.break_when, &self.scope_with_result(scope, outcome))
         {
             Ok((condition_result, _)) => {
-                outcome.set_value(
+                outcome.set_result_entry(
                     "break_when_result",
                     Value::Bool(condition_result == Condition::True),
                 );
                 condition_result == Condition::True
             }
             Err(error) => {
-                outcome.fail_condition("break_when", &error);
+                outcome.fail_with_condition_error("break_when", &error);
                 true
             }
         }
@@ -376,19 +389,19 @@ impl TaskContext<'_> {
             tokio::time::sleep(control.pause).await;
         }
         let started = Instant::now();
-        let mut scope = self.scope.with_locals(control.locals(items, number));
+        let mut scope = self.scope.with_locals(control.loop_variables(items, number));
         scope = match number > 0 && self.may_speculate {
             true => scope.with_pending_step(earlier_effects.clone()),
             false => self.with_previous_result(scope, previous_result),
         };
-        if self.items_run_singly.load(Ordering::Relaxed) {
+        if self.items_run_sequentially.load(Ordering::Relaxed) {
             scope.pending.iter().for_each(|pending| pending.invalidate());
             return (scope, TaskOutcome::skipped(None), Duration::ZERO);
         }
         let outcome = self.run_single(&scope).await;
         let was_sent = scope.pending.as_ref().is_some_and(|pending| pending.was_sent());
         if outcome.status == Status::Skipped && !was_sent && self.may_send(&scope) {
-            self.item_sent(self.may_release_next());
+            self.record_item_sent(self.may_release_next());
         }
         let elapsed = started.elapsed();
         // Await here, where later items still make progress, because the task starts only after
@@ -419,7 +432,7 @@ impl TaskContext<'_> {
     }
 
     /// The label of an item in reports.
-    pub(crate) fn label(
+    pub(crate) fn item_label(
         &self,
         control: &LoopControl,
         item: &Value,
@@ -427,7 +440,7 @@ impl TaskContext<'_> {
     ) -> Result<String> {
         let label = match &control.label {
             None => item.clone(),
-            Some(node) => match self.run.templates.value(node, &scope.shared()) {
+            Some(node) => match self.run.templates.render_value(node, &scope.template_scope()) {
                 // If the label is unknown at plan time, show the item itself.
                 Ok(label) if label.first_unknown().is_some() => item.clone(),
                 label => label?,
@@ -444,12 +457,12 @@ impl LoopControl {
     }
 
     /// Returns the loop variables for one item.
-    pub(crate) fn locals(&self, items: &[Value], number: usize) -> Map {
+    pub(crate) fn loop_variables(&self, items: &[Value], number: usize) -> Map {
         let mut locals = Map::default();
         let mut set = |name: &str, value: Value| locals.insert(Value::str(name), value);
         set(&self.variable, items[number].clone());
         set("ansible_loop_var", Value::str(&self.variable));
-        if let Some(index) = &self.index {
+        if let Some(index) = &self.index_variable {
             set(index, number.into());
             set("ansible_index_var", Value::str(index));
         }
@@ -551,7 +564,7 @@ pub(super) fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -
         facts.get_or_insert_default().extend(item_facts.clone());
     }
     let mut notifies: Option<Vec<(String, Node)>> = None;
-    for (name, node) in outcomes.iter().filter_map(|o| o.notifies.as_ref()).flatten() {
+    for (name, node) in outcomes.iter().filter_map(|o| o.notified_handlers.as_ref()).flatten() {
         let names = notifies.get_or_insert_default();
         if !names.iter().any(|(existing, _)| existing == name) {
             names.push((name.clone(), node.clone()));
@@ -562,8 +575,8 @@ pub(super) fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -
         changed,
         ignored,
         cannot_be_ignored: false,
-        looped: true,
-        notifies,
+        is_loop_result: true,
+        notified_handlers: notifies,
         quiet: false,
         hidden: !outcomes.is_empty() && outcomes.iter().all(|o| o.hidden),
         is_task_error: outcomes.iter().any(|o| o.is_task_error),
@@ -577,9 +590,12 @@ pub(super) fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -
             && outcomes.iter().all(|o| o.is_replayed || o.status == Status::Skipped)
             && !all_skipped,
         facts,
-        fact_owner: outcomes.last().map_or(FactOwner::Own, |o| o.fact_owner.clone()),
+        fact_owner: outcomes.last().map_or(FactOwner::TaskHost, |o| o.fact_owner.clone()),
         assignments: outcomes.iter().flat_map(|o| o.assignments.clone()).collect(),
-        may_set: outcomes.iter().flat_map(|o| o.may_set.clone()).collect(),
+        possibly_set_variables: outcomes
+            .iter()
+            .flat_map(|o| o.possibly_set_variables.clone())
+            .collect(),
         warnings: outcomes.iter().flat_map(|o| o.warnings.clone()).collect(),
         is_certain_to_run: outcomes.iter().any(|o| o.is_certain_to_run && !o.changes.is_empty()),
         unreported: outcomes.iter().flat_map(|o| o.unreported.clone()).collect(),

@@ -12,22 +12,22 @@ pub(crate) mod inspect;
 mod resources;
 mod variables;
 
-use crate::apply::action::recording::{reports_facts, snapshot_query};
+use crate::apply::action::recording::{reports_facts, snapshot_key};
 use crate::apply::context::TaskContext;
-use crate::apply::module::arguments::arguments;
-use crate::apply::module::target::{facts_owner, with_delegated_vars};
+use crate::apply::module::arguments::render_arguments;
+use crate::apply::module::target::{facts_delegate, with_delegated_vars};
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::{ActionResult, FactOwner};
 use crate::apply::run::Run;
 use crate::apply::run::redaction::with_secrets_marked;
-use crate::declarations::{Category, Collector, Declaration, Observation, Origin};
+use crate::declarations::{Category, Collector, Declaration, Origin, RecordedResult};
 use crate::vars::HostScope;
-use conditions::Conditions;
+use conditions::UnknownConditions;
 pub(super) use conditions::possible_include_conditions;
-use language::confinement::{Identity, IdentityBuilder, without_identities};
+use language::confinement::{Identity, IdentityBuilder, describe_identities};
 use language::diagnostic::{Diagnostic, Kind};
 use language::locks::lock;
-use language::source::Place;
+use language::source::SourceLocation;
 use language::template::Condition;
 use language::vault::{REDACTED, Redaction};
 use plan::event::{Changed, Status};
@@ -60,27 +60,29 @@ pub(super) fn evaluate(
         return Some(unknown_outcome(ctx, Changed::No, 0));
     }
     let conditions =
-        Conditions::of(ctx, scope, matches!(condition_result, Ok((Condition::True, _))));
-    if controller_actions::has(module, Trait::ChangesNoHost)
+        UnknownConditions::of(ctx, scope, matches!(condition_result, Ok((Condition::True, _))));
+    if controller_actions::has_trait(module, Trait::ChangesNoHost)
         || OTHER_CONTROLLER_ACTIONS.contains(&module)
     {
         let is_certain = is_reached
             && !ctx.inherited.handler
             && (conditions.is_empty() || condition_result.is_err());
-        handlers::note_recurring(ctx, scope, collector, &[]);
+        handlers::record_recurring(ctx, scope, collector, &[]);
         return variables::evaluate(ctx, scope, collector, &conditions, is_certain);
     }
     let scope = &with_delegated_vars(ctx, scope).unwrap_or_else(|_| scope.clone());
-    let (args, error) = render_arguments(ctx, scope);
+    let (args, error) = render_arguments_leniently(ctx, scope);
     let error = condition_result.err().or(error);
     let args = with_secrets_marked(module, args, scope.hidden);
-    let observation = snapshot_query(ctx, scope, module, &args)
+    let observation = snapshot_key(ctx, scope, module, &args)
         .filter(|_| error.is_none() && conditions.is_empty() && is_reached)
-        .and_then(|(_, query)| collector.answer(ctx.host, &query));
+        .and_then(|(_, query)| collector.recorded_result(ctx.host, &query));
     let first_declaration = lock(&ctx.declarations).len();
     let declared = resources::declare(ctx, scope, args, error, observation.is_some());
-    handlers::note_recurring(ctx, scope, collector, &declared);
-    declared.into_iter().for_each(|declaration| add(ctx, scope, &conditions, declaration));
+    handlers::record_recurring(ctx, scope, collector, &declared);
+    declared
+        .into_iter()
+        .for_each(|declaration| add_declaration(ctx, scope, &conditions, declaration));
     let outcome = match observation {
         Some(observation) => recorded_outcome(ctx, scope, observation),
         None if ctx.changes_nothing() => unknown_outcome(ctx, Changed::No, first_declaration),
@@ -94,8 +96,11 @@ pub(super) fn evaluate(
 
 /// Renders a task's arguments. If that fails, also returns the error, and the arguments that cannot
 /// be rendered are unknown.
-fn render_arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> (Map, Option<Box<Diagnostic>>) {
-    let error = match arguments(ctx, scope) {
+fn render_arguments_leniently(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+) -> (Map, Option<Box<Diagnostic>>) {
+    let error = match render_arguments(ctx, scope) {
         Ok(args) => return (args, None),
         Err(error) => error,
     };
@@ -104,9 +109,10 @@ fn render_arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> (Map, Option<Bo
     let free_form_args =
         action.free_form.iter().chain(&action.templates).map(|node| ("_raw_params", node));
     let args = named_args.chain(free_form_args).map(|(name, node)| {
-        let value = ctx.run.templates.value(node, &scope.shared()).unwrap_or_else(|_| {
-            unknown_input(&format!("the argument `{name}`"), &node.raw().to_string())
-        });
+        let value =
+            ctx.run.templates.render_value(node, &scope.template_scope()).unwrap_or_else(|_| {
+                unknown_input(&format!("the argument `{name}`"), &node.raw_value().to_string())
+            });
         (Value::str(name), value)
     });
     (args.collect(), Some(error).filter(|error| error.kind != Kind::Unknown))
@@ -119,17 +125,17 @@ fn unknown_input(description: &str, content: &str) -> Value {
 }
 
 /// Completes a declaration with its conditions and origin, and keeps it until the task is committed.
-fn add(
+fn add_declaration(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
-    conditions: &Conditions,
+    conditions: &UnknownConditions,
     mut declaration: Declaration,
 ) {
     conditions.apply_to(&mut declaration);
     if declaration.error.is_some() && tolerates_failure(ctx, scope) {
         declaration.unknown_reason.get_or_insert_with(|| "may fail".into());
     }
-    declaration.origin = Origin { notifies: handlers::notified(ctx, scope), ..origin(ctx) };
+    declaration.origin = Origin { notifies: handlers::notified_numbers(ctx, scope), ..origin(ctx) };
     lock(&ctx.declarations).push(declaration);
 }
 
@@ -139,17 +145,17 @@ fn origin(ctx: &TaskContext<'_>) -> Origin {
 }
 
 fn tolerates_failure(ctx: &TaskContext<'_>, scope: &HostScope) -> bool {
-    ctx.flag_in(scope, "ignore_errors").unwrap_or(false)
+    ctx.bool_keyword_in(scope, "ignore_errors").unwrap_or(false)
         || ctx.inherited.sections.iter().any(|section| section.rescues)
 }
 
 /// Returns a message with its secrets redacted.
-fn public_message(ctx: &TaskContext<'_>, scope: &HostScope, message: &str) -> String {
+fn redacted_message(ctx: &TaskContext<'_>, scope: &HostScope, message: &str) -> String {
     if scope.hidden {
         return REDACTED.to_owned();
     }
     let secrets = lock(&ctx.scope.secrets);
-    without_identities(&Redaction::of(secrets.iter(), ctx.run.templates.vault()).text(message))
+    describe_identities(&Redaction::of(secrets.iter(), ctx.run.templates.vault()).redact(message))
 }
 
 /// Returns the label for the task's unknown result: a description, and a digest of the task's
@@ -160,7 +166,7 @@ pub(super) fn result_label(ctx: &TaskContext<'_>, first: usize) -> String {
     declarations
         .iter()
         .skip(first)
-        .for_each(|declaration| builder.identity(&declaration.identity()));
+        .for_each(|declaration| builder.add_identity(&declaration.identity()));
     builder.finish().described_as(&format!("the result of `{}`", ctx.name.name)).label()
 }
 
@@ -176,16 +182,16 @@ fn unknown_outcome(ctx: &TaskContext<'_>, changed: Changed, first: usize) -> Tas
 fn recorded_outcome(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
-    recorded: &Observation,
+    recorded: &RecordedResult,
 ) -> TaskOutcome {
     let is_command = modules::registry::traits(short_name(&ctx.task.action.module)).runs_command;
     let result = ActionResult {
         status: if recorded.failed { Status::Failed } else { Status::Ok },
         changed: if is_command { Changed::Yes } else { Changed::No },
-        fact_owner: facts_owner(ctx, scope)
+        fact_owner: facts_delegate(ctx, scope)
             .ok()
             .flatten()
-            .map_or(FactOwner::Own, FactOwner::Delegate),
+            .map_or(FactOwner::TaskHost, FactOwner::Delegate),
         ..ActionResult::ok(recorded.returns())
     };
     let outcome = ctx.apply_result_conditions(scope, result);
@@ -201,7 +207,7 @@ pub(super) fn finish_task(ctx: &TaskContext<'_>, mut outcome: TaskOutcome) -> Ta
         if !tolerates_failure(ctx, &ctx.scope) {
             let summary = outcome.problem.as_ref().map(|problem| problem.summary.as_str());
             let message = summary.or(outcome.message.as_deref()).unwrap_or("the task fails");
-            let message = public_message(ctx, &ctx.scope.with_no_log(outcome.hidden), message);
+            let message = redacted_message(ctx, &ctx.scope.with_no_log(outcome.hidden), message);
             inspect::note_failure(ctx, &message);
             let mut failure = Declaration::new(Category::Failure, &message, String::new());
             (failure.error, failure.origin) = (Some(message), origin(ctx));
@@ -211,15 +217,15 @@ pub(super) fn finish_task(ctx: &TaskContext<'_>, mut outcome: TaskOutcome) -> Ta
     }
     // Any task may fail on the host, so every `rescue` is evaluated.
     ctx.run.progress.mark_failure_uncertain(ctx.host, &ctx.inherited.sections);
-    commit(ctx);
+    commit_declarations(ctx);
     outcome
 }
 
 /// In an offline run, passes the task's declarations to the collector.
-pub(super) fn commit(ctx: &TaskContext<'_>) {
+pub(super) fn commit_declarations(ctx: &TaskContext<'_>) {
     let Some(collector) = ctx.run.more_settings.offline.collector.as_deref() else { return };
     declare_unreadable_sources(ctx, collector);
-    let handler = handlers::running(ctx, collector);
+    let handler = handlers::running_handler(ctx, collector);
     let is_recurring =
         handler.is_some_and(|number| collector.is_recurring_handler(ctx.host, number));
     for mut declaration in std::mem::take(&mut *lock(&ctx.declarations)) {
@@ -232,7 +238,7 @@ pub(super) fn commit(ctx: &TaskContext<'_>) {
 /// Declares the sources of the task's variables that cannot be read, because a change to one of them
 /// may override any variable.
 fn declare_unreadable_sources(ctx: &TaskContext<'_>, collector: &Collector) {
-    for source in language::template::unreadable_sources(&ctx.scope.shared()) {
+    for source in language::template::unreadable_sources(&ctx.scope.template_scope()) {
         if collector.is_new_source(ctx.host, &source) {
             let name = source.causes().values().cloned().collect();
             let reason = "it may set or override any variable";
@@ -245,17 +251,23 @@ fn declare_unreadable_sources(ctx: &TaskContext<'_>, collector: &Collector) {
 
 /// In an offline run, starts a play. If it has no hosts although a task may have added some, any
 /// change in its directory may affect them.
-pub(crate) fn begin_play(run: &Run, name: &str, hosts: &[String], directory: &Path, place: &Place) {
+pub(crate) fn begin_play(
+    run: &Run,
+    name: &str,
+    hosts: &[String],
+    directory: &Path,
+    place: &SourceLocation,
+) {
     let Some(collector) = run.more_settings.offline.collector.as_deref() else { return };
     collector.begin_play(name, hosts);
     if let Some(inspector) = &run.more_settings.offline.inspector {
         inspector.enter_playbook_dir(directory);
     }
-    let candidates = collector.inventory_changers();
+    let candidates = collector.hosts_changing_inventory();
     if !hosts.is_empty() || candidates.is_empty() {
         return;
     }
-    let scope = HostScope::of_run(&run.fleet).shared();
+    let scope = HostScope::of_run(&run.fleet).template_scope();
     let identity = run.templates.identify_paths(&[Path::new(".").join(directory)], &scope);
     let reason =
         "its hosts depend on `group_by` or `add_host`, and files that it may use have changed";

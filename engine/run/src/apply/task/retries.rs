@@ -24,12 +24,13 @@ impl TaskContext<'_> {
     /// If `until` is set, it defines success. A plan retries only briefly, and only tasks that
     /// change nothing.
     pub(crate) async fn run_with_retries(&self, scope: &HostScope) -> Result<TaskOutcome> {
-        let retries = self.number(self.task.retries.as_ref(), "retries", scope)?;
+        let retries = self.numeric_keyword(self.task.retries.as_ref(), "retries", scope)?;
         let max_attempts = match (&self.task.until, retries) {
             (None, None) => 1,
             (_, retries) => retries.unwrap_or(3.0).max(0.0) as i64 + 1,
         };
-        let delay = self.number(self.task.delay.as_ref(), "delay", scope)?.unwrap_or(5.0).max(0.0);
+        let delay =
+            self.numeric_keyword(self.task.delay.as_ref(), "delay", scope)?.unwrap_or(5.0).max(0.0);
         let (mut attempt, step_count, started_at) =
             (1, self.run.records.journal.finished_step_count(self.host), Instant::now());
         loop {
@@ -37,7 +38,7 @@ impl TaskContext<'_> {
             if attempt == 1 || scope.pending.is_none() {
                 self.run.records.journal.discard_attempt(self.host, step_count);
             }
-            let mut result = self.attempt(scope).await;
+            let mut result = self.run_attempt(scope).await;
             if self.is_speculation_invalid(scope) {
                 return self.apply_result_conditions(scope, result);
             }
@@ -45,7 +46,7 @@ impl TaskContext<'_> {
                 // Neither `failed_when` nor a retry can override a refusal.
                 return Ok(TaskOutcome::of(result, self.register_name()));
             }
-            let (replayed, was_read_only) = (result.earlier, result.changes.is_empty());
+            let (replayed, was_read_only) = (result.resumed_step, result.changes.is_empty());
             // The conditions below may use the number of attempts.
             if max_attempts > 1 && result.status != Status::Unknown {
                 result.returns.insert("attempts".into(), Value::Int(attempt));
@@ -83,15 +84,15 @@ impl TaskContext<'_> {
                 was_read_only
                     && attempt < max_attempts
                     && started_at.elapsed() < PLAN_RETRY_TIMEOUT
-                    && self.run.progress.is_untouched()
+                    && self.run.progress.has_no_known_changes()
             };
             if !self.run.live && !may_retry_help() {
                 return Ok(outcome);
             }
             if attempt >= max_attempts {
                 // As in Ansible, the first attempt does not count as a retry.
-                outcome.set_value("attempts", Value::Int(max_attempts - 1));
-                outcome.set_value("failed", Value::Bool(true));
+                outcome.set_result_entry("attempts", Value::Int(max_attempts - 1));
+                outcome.set_result_entry("failed", Value::Bool(true));
                 // `failed_when` takes precedence.
                 if outcome.status != Status::Failed && self.task.failed_when.is_none() {
                     outcome.status = Status::Failed;
@@ -119,8 +120,8 @@ impl TaskContext<'_> {
     }
 
     /// Runs the task's action once under its `timeout`. Errors become results.
-    async fn attempt(&self, scope: &HostScope) -> ActionResult {
-        let limit = match self.time_limit(scope) {
+    async fn run_attempt(&self, scope: &HostScope) -> ActionResult {
+        let limit = match self.timeout(scope) {
             Ok(limit) => limit,
             Err(error) => return ActionResult::task_error(&error),
         };
@@ -131,11 +132,11 @@ impl TaskContext<'_> {
             Some(limit) => {
                 Box::pin(tokio::time::timeout(
                     limit + Duration::from_secs(15),
-                    action::perform(self, scope),
+                    action::run_action(self, scope),
                 ))
                 .await
             }
-            None => Ok(action::perform(self, scope).await),
+            None => Ok(action::run_action(self, scope).await),
         };
         match (result, limit) {
             (Ok(Ok(result)), Some(limit))
@@ -160,8 +161,8 @@ impl TaskContext<'_> {
 
     /// Adds `diff` to the result if `--diff` or the `diff` keyword is set.
     fn with_diff(&self, mut result: ActionResult) -> ActionResult {
-        let wants_diff = match self.inherited.nearest("diff") {
-            Some(_) => self.flag("diff").unwrap_or(false),
+        let wants_diff = match self.inherited.innermost_keyword("diff") {
+            Some(_) => self.bool_keyword("diff").unwrap_or(false),
             None => self.run.fleet.options.diff,
         };
         // A module may return this only for `--diff`.
@@ -198,7 +199,7 @@ impl TaskContext<'_> {
                     Condition::False => Changed::No,
                     Condition::Unknown(_) => Changed::Unknown,
                 }),
-                Err(error) => outcome.fail_condition("changed_when", &error),
+                Err(error) => outcome.fail_with_condition_error("changed_when", &error),
             }
         }
         if let Some(node) = &self.task.failed_when {
@@ -206,10 +207,11 @@ impl TaskContext<'_> {
                 &condition_list(node),
                 &self.scope_with_result(scope, &outcome),
             ) {
-                Ok((condition_result, _)) => {
-                    outcome.set_failed(condition_result == Condition::True, &condition_source(node))
-                }
-                Err(error) => outcome.fail_condition("failed_when", &error),
+                Ok((condition_result, _)) => outcome.apply_failed_when(
+                    condition_result == Condition::True,
+                    &condition_source(node),
+                ),
+                Err(error) => outcome.fail_with_condition_error("failed_when", &error),
             }
         }
         Ok(outcome)

@@ -7,8 +7,8 @@ use playbook::controller_actions::Trait;
 use protocol::value::Value;
 
 /// Counts the result of a task.
-pub(crate) fn count(run: &Run, host: &str, module: &str, result: &TaskResult) {
-    run.progress.count(host, |counts| {
+pub(crate) fn count_result(run: &Run, host: &str, module: &str, result: &TaskResult) {
+    run.progress.update_counts(host, |counts| {
         match result.status {
             // An include counts once for each item of its loop.
             Status::Ok => {
@@ -49,7 +49,7 @@ pub(crate) fn count(run: &Run, host: &str, module: &str, result: &TaskResult) {
 /// Returns true for modules that only run or read something, and so leave no entry in a host's
 /// ledger.
 fn declares_nothing(module: &str) -> bool {
-    modules::registry::only_reads(module)
-        || controller_actions::has(module, Trait::DeclaresNothing)
+    modules::registry::is_read_only(module)
+        || controller_actions::has_trait(module, Trait::DeclaresNothing)
         || modules::registry::traits(module).only_runs
 }

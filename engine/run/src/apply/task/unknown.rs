@@ -2,20 +2,20 @@
 //! that they may produce are unknown from then on, and are never guessed. An apply that depends on
 //! an unknown value fails.
 
-use super::loops::Items;
-use super::offline::inspect::{self, Reach};
+use super::loops::LoopItems;
+use super::offline::inspect::{self, Reachability};
 use super::{handlers, include, offline};
 use crate::apply::action::include_vars;
 use crate::apply::context::{TaskContext, UncertainInclude, step_scope};
-use crate::apply::module::arguments::arguments;
+use crate::apply::module::arguments::render_arguments;
 use crate::apply::module::{mark_changes_unknown, subject};
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
-use crate::apply::run::host_queue::{QueueSlot, Snapshot};
+use crate::apply::run::host_queue::{QueueSlot, QueueSnapshot};
 use crate::apply::run::redaction::with_secrets_marked;
-use crate::graph::{Part, Step};
+use crate::graph::{SectionKind, Step};
 use crate::vars::prediction::{self, without_executing};
 use crate::vars::{HostScope, UncertainNames};
 use language::template::Condition;
@@ -58,18 +58,18 @@ impl TaskContext<'_> {
         let module = short_name(&self.task.action.module);
         let origin = self.variable_origin();
         without_executing(|| {
-            outcome.may_set = self
-                .variables_set(scope, module)
+            outcome.possibly_set_variables = self
+                .assigned_variables(scope, module)
                 .into_iter()
                 .map(|names| (names, origin.clone()))
                 .collect();
-            if !subject::may_change_host(module) {
+            if !subject::module_may_change_host(module) {
                 return (outcome, None);
             }
-            let args =
-                arguments(self, scope).unwrap_or_else(|_| subject::render_arguments(self, scope));
+            let args = render_arguments(self, scope)
+                .unwrap_or_else(|_| subject::render_subject_argument(self, scope));
             let args = with_secrets_marked(module, args, scope.hidden);
-            outcome.changes = vec![subject::change(self, scope, module, &args)];
+            outcome.changes = vec![subject::placeholder_change(self, scope, module, &args)];
             (outcome, Some(args))
         })
     }
@@ -95,16 +95,20 @@ impl TaskContext<'_> {
             || self.inherited.sections.iter().any(|section| section.rescues || section.always);
         if is_uncertain
             && !never_fails
-            && (self.flag_in(scope, "ignore_errors").unwrap_or(true) || is_handled())
+            && (self.bool_keyword_in(scope, "ignore_errors").unwrap_or(true) || is_handled())
         {
             for name in ["failed", "msg"] {
-                outcome.set_value(name, Value::unknown(name));
+                outcome.set_result_entry(name, Value::unknown(name));
             }
         }
     }
 
     /// Returns the variables that the task sets if it runs, excluding the registered result.
-    pub(super) fn variables_set(&self, scope: &HostScope, module: &str) -> Vec<UncertainNames> {
+    pub(super) fn assigned_variables(
+        &self,
+        scope: &HostScope,
+        module: &str,
+    ) -> Vec<UncertainNames> {
         match module {
             "set_fact" => {
                 let names = self
@@ -126,11 +130,11 @@ impl TaskContext<'_> {
             }
             "include_vars" => {
                 // Arguments that cannot be rendered count as unknown.
-                let args = arguments(self, scope)
+                let args = render_arguments(self, scope)
                     .unwrap_or_else(|_| Map::from_iter([("file".into(), Value::unknown("file"))]));
-                include_vars::names(self, scope, &args)
+                include_vars::variable_names(self, scope, &args)
             }
-            _ if controller_actions::has(module, Trait::GathersFacts) => {
+            _ if controller_actions::has_trait(module, Trait::GathersFacts) => {
                 vec![UncertainNames::Facts]
             }
             _ if modules::registry::find(module).is_some_and(|module| module.tells_facts) => {
@@ -171,7 +175,7 @@ pub(crate) async fn plan_possible_rescue(
     step: &Arc<Step>,
     host: &Arc<str>,
     slot: &QueueSlot,
-    snapshot: &Snapshot,
+    snapshot: &QueueSnapshot,
 ) {
     let Some(task) = step.task() else { return };
     let scope = step_scope(run, batch, step, host, snapshot);
@@ -182,7 +186,11 @@ pub(crate) async fn plan_possible_rescue(
         ..TaskContext::new((run, batch), (step, task), host, scope, (slot, snapshot))
     };
     let reason = "runs only if a task before it fails";
-    inspect::begin_task(&ctx, step, Reach::Possible("it runs only if a task before it fails"));
+    inspect::begin_task(
+        &ctx,
+        step,
+        Reachability::Possible("it runs only if a task before it fails"),
+    );
     let may_be_reached = run.progress.may_rescue(host, &step.context.sections);
     let describe = async {
         if step.is_include() {
@@ -193,7 +201,7 @@ pub(crate) async fn plan_possible_rescue(
         }
     };
     // Check mode would not reach the task, so its lookups must not run.
-    prediction::track(run.fleet.prediction.is_some(), describe).await;
+    prediction::track_check_mode_dependence(run.fleet.prediction.is_some(), describe).await;
 }
 
 /// Handles a task in a file or role that may or may not be included. Returns the variables that it
@@ -216,7 +224,7 @@ pub(crate) async fn plan_possibly_included_task(
     );
     let ctx =
         TaskContext { started, uncertain_include: Some(uncertain_include.clone()), ..base_ctx };
-    inspect::begin_task(&ctx, step, Reach::Possible("it may or may not be included"));
+    inspect::begin_task(&ctx, step, Reachability::Possible("it may or may not be included"));
     // The task's own condition may rule it out.
     if matches!(ctx.evaluate_conditions(&ctx.inherited.when, &ctx.scope), Ok((Condition::False, _)))
     {
@@ -247,13 +255,13 @@ impl TaskContext<'_> {
         affects_later_tasks: bool,
     ) -> Vec<(UncertainNames, String)> {
         let (mut may_set, mut changes) = (Vec::new(), Vec::new());
-        for scope in self.possible_items() {
+        for scope in self.possible_item_scopes() {
             let outcome = if affects_later_tasks {
                 self.plan_possible_run(&scope, reason.into()).await
             } else {
                 self.describe_possible_run(&scope, reason.into()).0
             };
-            may_set.clone_from(&outcome.may_set);
+            may_set.clone_from(&outcome.possibly_set_variables);
             changes.extend(outcome.changes);
         }
         if !changes.is_empty() {
@@ -262,7 +270,7 @@ impl TaskContext<'_> {
                 hidden: self.evaluate_no_log(&self.scope),
                 ..TaskOutcome::unknown(self.register_name(), reason.into())
             };
-            self.report_possible_run(&self.without_unreported(outcome));
+            self.report_possible_run(&self.suppress_uncertain_changes(outcome));
         }
         if !self.changes_nothing()
             && let Ok(names) = self.notified_handlers(&self.scope)
@@ -279,23 +287,23 @@ impl TaskContext<'_> {
         } else {
             Vec::new()
         };
-        offline::commit(self);
+        offline::commit_declarations(self);
         may_set
     }
 
     /// Returns the scope of each loop item for which a task that may run would act, or the task's
     /// own scope if it has no loop.
-    pub(super) fn possible_items(&self) -> Vec<HostScope> {
+    pub(super) fn possible_item_scopes(&self) -> Vec<HostScope> {
         let Some(task_loop) = &self.task.looped else {
             return vec![self.scope.with_no_log(self.evaluate_no_log(&self.scope))];
         };
-        let (Ok(Items::Known(items)), Ok(control)) =
-            (without_executing(|| self.items(task_loop)), self.read_loop_control())
+        let (Ok(LoopItems::Known(items)), Ok(control)) =
+            (without_executing(|| self.loop_items(task_loop)), self.read_loop_control())
         else {
-            return vec![self.with_unknown_item("the loop's items")];
+            return vec![self.scope_with_unknown_item("the loop's items")];
         };
-        let scopes =
-            (0..items.len()).map(|number| self.scope.with_locals(control.locals(&items, number)));
+        let scopes = (0..items.len())
+            .map(|number| self.scope.with_locals(control.loop_variables(&items, number)));
         scopes.map(|scope| scope.with_no_log(self.evaluate_no_log(&scope))).collect()
     }
 
@@ -305,8 +313,8 @@ impl TaskContext<'_> {
             return;
         }
         let (task, host) = (self.name.clone(), self.host.to_owned());
-        let result = Arc::new(outcome.report(Duration::ZERO, None));
-        self.report_unreported(outcome);
+        let result = Arc::new(outcome.to_task_result(Duration::ZERO, None));
+        self.emit_unreported_changes(outcome);
         self.run.observer.observe(&Event::TaskStarted { task: task.clone(), host: host.clone() });
         self.run.observer.observe(&Event::TaskDone { task, host, result });
     }
@@ -328,7 +336,7 @@ impl TaskContext<'_> {
         may_set: Vec<(UncertainNames, String)>,
     ) -> Vec<(UncertainNames, String)> {
         for (names, origin) in &may_set {
-            self.run.fleet.add_uncertain(self.host, names.clone(), origin.clone());
+            self.run.fleet.add_uncertain_variables(self.host, names.clone(), origin.clone());
         }
         may_set
     }
@@ -340,7 +348,7 @@ pub(crate) fn may_fail(outcome: &TaskOutcome) -> bool {
 }
 
 /// Returns true if the task runs a command that is only partly unknown. That is always a change.
-pub(crate) fn definitely_runs(ctx: &TaskContext<'_>, outcome: &TaskOutcome) -> bool {
+pub(crate) fn definitely_runs_command(ctx: &TaskContext<'_>, outcome: &TaskOutcome) -> bool {
     let is_conditional = ctx.task.changed_when.is_some()
         || ctx
             .task
@@ -358,5 +366,5 @@ pub(crate) fn definitely_runs(ctx: &TaskContext<'_>, outcome: &TaskOutcome) -> b
 
 /// Returns true if a step is in a `rescue` section.
 pub(crate) fn is_in_rescue(step: &Step) -> bool {
-    step.context.sections.iter().any(|section| section.part == Part::Rescue)
+    step.context.sections.iter().any(|section| section.part == SectionKind::Rescue)
 }

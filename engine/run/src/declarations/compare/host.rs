@@ -1,6 +1,6 @@
 //! Compares what two revisions declare for one host.
 
-use super::resource::{self, Difference, Positioned, Verdict};
+use super::resource::{self, Certainty, Difference, Positioned};
 use crate::declarations::spool::{Header, Reader};
 use crate::declarations::{Category, Declaration};
 use indexmap::IndexMap;
@@ -22,7 +22,7 @@ pub(super) struct HostComparison {
     /// What is no longer declared.
     pub(super) removed: Vec<Rc<Declaration>>,
     /// The new or changed handlers that nothing triggers on a host that has the base revision.
-    pub(super) idle_handlers: Vec<Difference>,
+    pub(super) untriggered_handlers: Vec<Difference>,
 }
 
 /// Compares a host's declarations in the `base` and `head` revisions. Declarations are matched by
@@ -59,11 +59,11 @@ pub(super) fn compare(
     for old in removed.extract_if(.., |old| old.category == Category::Opaque) {
         differences.push(Difference::unknown(&(0, old), "it is no longer used"));
     }
-    pair_commands(&mut differences, &mut removed);
-    add_outdated_probes(&mut differences, head, &new)?;
-    let idle_handlers = add_handlers(&mut differences, head, &new)?;
+    pair_replaced_commands(&mut differences, &mut removed);
+    add_stale_queries(&mut differences, head, &new)?;
+    let untriggered_handlers = add_handlers(&mut differences, head, &new)?;
     differences.sort_by_key(|difference| difference.position);
-    Ok(HostComparison { differences, removed, idle_handlers })
+    Ok(HostComparison { differences, removed, untriggered_handlers })
 }
 
 fn load(reader: &mut Reader, lines: &Lines) -> io::Result<Vec<Positioned>> {
@@ -81,7 +81,7 @@ fn load_matching(
 
 /// If a task's command has been replaced, shows the old and new command as one change instead of a
 /// removal and an addition.
-fn pair_commands(differences: &mut [Difference], removed: &mut Vec<Rc<Declaration>>) {
+fn pair_replaced_commands(differences: &mut [Difference], removed: &mut Vec<Rc<Declaration>>) {
     for difference in differences.iter_mut().filter(|new| new.change.action == Action::Run) {
         let new = &difference.declaration;
         let is_predecessor = |old: &Rc<Declaration>| {
@@ -105,7 +105,7 @@ fn pair_commands(differences: &mut [Difference], removed: &mut Vec<Rc<Declaratio
 
 /// Reports the queries that follow a change to the resource that they inspect. Their results, and so
 /// the tasks that depend on them, may differ although the queries themselves do not.
-fn add_outdated_probes(
+fn add_stale_queries(
     differences: &mut Vec<Difference>,
     head: &mut Reader,
     lines: &[(u32, Header)],
@@ -115,8 +115,9 @@ fn add_outdated_probes(
         return Ok(());
     }
     for probe in load_matching(head, lines, |header| header.category == Category::Probe)? {
-        let is_cause =
-            |earlier: &&Difference| earlier.position < probe.0 && inspects(&probe.1, earlier);
+        let is_cause = |earlier: &&Difference| {
+            earlier.position < probe.0 && reads_changed_resource(&probe.1, earlier)
+        };
         if let Some(Difference { change, .. }) = differences.iter().find(is_cause) {
             let reason = format!(
                 "later tasks may change, because they use a result that depends on {} {}",
@@ -130,7 +131,7 @@ fn add_outdated_probes(
 }
 
 /// Returns true if the read-only task `probe` appears to read the resource that has changed.
-fn inspects(probe: &Declaration, difference: &Difference) -> bool {
+fn reads_changed_resource(probe: &Declaration, difference: &Difference) -> bool {
     let (kind, name) = (difference.change.kind.as_str(), difference.change.name.as_str());
     let names = [name, difference.declaration.name.as_str()];
     if !matches!(difference.declaration.category, Category::State | Category::Rule)
@@ -187,7 +188,7 @@ fn add_handlers(
             seen.push(identity);
             let mut difference = Difference::added(&handler);
             if !is_certain {
-                difference.verdict = Verdict::Unknown(ONLY_IF_NOTIFIED.into());
+                difference.certainty = Certainty::Unknown(ONLY_IF_NOTIFIED.into());
             }
             pending.extend(notifications(&difference));
             differences.push(difference);
@@ -198,22 +199,24 @@ fn add_handlers(
     let has_unknown_effects = differences.iter().any(|candidate| {
         matches!(candidate.declaration.category, Category::Opaque | Category::Probe)
     });
-    let is_idle = |handler: &mut Difference| {
-        handler.verdict == Verdict::Known && !handler.is_recurring && !has_unknown_effects
+    let is_untriggered = |handler: &mut Difference| {
+        handler.certainty == Certainty::Known && !handler.is_recurring && !has_unknown_effects
     };
-    let idle = changed.extract_if(.., is_idle).collect();
+    let untriggered = changed.extract_if(.., is_untriggered).collect();
     for difference in changed {
-        differences
-            .push(Difference { verdict: Verdict::Unknown(ONLY_IF_NOTIFIED.into()), ..difference });
+        differences.push(Difference {
+            certainty: Certainty::Unknown(ONLY_IF_NOTIFIED.into()),
+            ..difference
+        });
     }
-    Ok(idle)
+    Ok(untriggered)
 }
 
 /// Returns the handlers that a difference notifies, each with whether that is certain.
 fn notifications(difference: &Difference) -> Vec<(bool, (usize, usize))> {
-    if matches!(difference.verdict, Verdict::Failed(_)) {
+    if matches!(difference.certainty, Certainty::Failed(_)) {
         return Vec::new();
     }
-    let is_certain = difference.verdict == Verdict::Known;
+    let is_certain = difference.certainty == Certainty::Known;
     difference.notifies.iter().map(|handler| (is_certain, *handler)).collect()
 }

@@ -3,7 +3,7 @@
 use crate::declarations::{Attribute, Category, Declaration, Origin};
 use plan::{PlannedChange, PlannedField};
 use protocol::change::{Action, Field};
-use protocol::value::{GAP, Value};
+use protocol::value::{UNKNOWN_PLACEHOLDER, Value};
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
@@ -22,7 +22,7 @@ pub(super) struct Difference {
     /// The declaration that the difference is attributed to.
     pub(super) declaration: Rc<Declaration>,
     pub(super) change: PlannedChange,
-    pub(super) verdict: Verdict,
+    pub(super) certainty: Certainty,
     /// The handlers that the change notifies, as play and number.
     pub(super) notifies: Vec<(usize, usize)>,
     /// True for a handler that every apply may trigger.
@@ -31,7 +31,7 @@ pub(super) struct Difference {
 
 /// How certain a difference is.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(super) enum Verdict {
+pub(super) enum Certainty {
     Known,
     Unknown(String),
     Failed(String),
@@ -40,7 +40,7 @@ pub(super) enum Verdict {
 impl Difference {
     /// Returns the difference that a declaration makes if it is new.
     pub(super) fn added(declaration: &Positioned) -> Difference {
-        Combined(vec![declaration.clone()]).difference(None)
+        DeclarationGroup(vec![declaration.clone()]).difference(None)
     }
 
     /// Returns the unknown effect of a declaration that is the same in both revisions.
@@ -49,14 +49,14 @@ impl Difference {
             position: *position,
             declaration: declaration.clone(),
             change: planned_change(Action::Update, declaration, Vec::new()),
-            verdict: Verdict::Unknown(reason.to_owned()),
-            notifies: notified(&declaration.origin).collect(),
+            certainty: Certainty::Unknown(reason.to_owned()),
+            notifies: notified_handlers(&declaration.origin).collect(),
             is_recurring: declaration.is_recurring,
         }
     }
 }
 
-fn notified(origin: &Origin) -> impl Iterator<Item = (usize, usize)> {
+fn notified_handlers(origin: &Origin) -> impl Iterator<Item = (usize, usize)> {
     origin.notifies.iter().map(|number| (origin.play, *number))
 }
 
@@ -65,10 +65,12 @@ pub(super) fn compare(
     old: Vec<Positioned>,
     new: Vec<Positioned>,
 ) -> (Vec<Difference>, Vec<Rc<Declaration>>) {
-    let mut old: Vec<Option<Combined>> = combine(old).into_iter().map(Some).collect();
+    let mut old: Vec<Option<DeclarationGroup>> =
+        group_declarations(old).into_iter().map(Some).collect();
     let (mut differences, mut unmatched, mut last_match) = (Vec::new(), Vec::new(), 0);
-    for new in combine(new) {
-        let is_same = |old: &Option<Combined>| old.as_ref().is_some_and(|old| old.is_same(&new));
+    for new in group_declarations(new) {
+        let is_same =
+            |old: &Option<DeclarationGroup>| old.as_ref().is_some_and(|old| old.is_same(&new));
         let Some(index) = old.iter().position(is_same) else {
             unmatched.push(new);
             continue;
@@ -80,7 +82,7 @@ pub(super) fn compare(
         }
         last_match = last_match.max(index);
     }
-    let mut old: Vec<Combined> = old.into_iter().flatten().collect();
+    let mut old: Vec<DeclarationGroup> = old.into_iter().flatten().collect();
     for new in unmatched {
         // Of equally similar declarations, the first is taken.
         let scores = old.iter().enumerate().rev();
@@ -92,21 +94,21 @@ pub(super) fn compare(
 }
 
 /// One declaration, or consecutive ones that could be a single task. Never empty.
-struct Combined(Vec<Positioned>);
+struct DeclarationGroup(Vec<Positioned>);
 
 /// Groups consecutive declarations that could have been written as a single task.
-fn combine(declarations: Vec<Positioned>) -> Vec<Combined> {
-    let mut combined: Vec<Combined> = Vec::new();
+fn group_declarations(declarations: Vec<Positioned>) -> Vec<DeclarationGroup> {
+    let mut combined: Vec<DeclarationGroup> = Vec::new();
     for declaration in declarations {
         match combined.last_mut().filter(|last| last.can_absorb(&declaration.1)) {
             Some(last) => last.0.push(declaration),
-            None => combined.push(Combined(vec![declaration])),
+            None => combined.push(DeclarationGroup(vec![declaration])),
         }
     }
     combined
 }
 
-impl Combined {
+impl DeclarationGroup {
     fn first(&self) -> &Declaration {
         &self.0[0].1
     }
@@ -119,13 +121,13 @@ impl Combined {
         self.attributes().find(|attribute| attribute.name == name)
     }
 
-    fn has(&self, attribute: &Attribute) -> bool {
+    fn has_equal_attribute(&self, attribute: &Attribute) -> bool {
         self.attribute(&attribute.name).is_some_and(|existing| existing.has_same_value(attribute))
     }
 
     /// Returns true if the other declaration applies under the same conditions, with the same
     /// effect.
-    fn applies_like(&self, other: &Declaration) -> bool {
+    fn has_same_conditions_and_effect(&self, other: &Declaration) -> bool {
         let first = self.first();
         (first.category, &first.key, &first.conditions)
             == (other.category, &other.key, &other.conditions)
@@ -136,11 +138,12 @@ impl Combined {
     /// Returns true if `next` can be merged into this group: it applies under the same conditions,
     /// and either contradicts none of its attributes or repeats the same handler.
     fn can_absorb(&self, next: &Declaration) -> bool {
-        let agrees = |new: &Attribute| self.attribute(&new.name).is_none() || self.has(new);
+        let agrees =
+            |new: &Attribute| self.attribute(&new.name).is_none() || self.has_equal_attribute(new);
         // A handler is evaluated once for each flush.
         let is_repeated_handler =
             || next.origin.handler.is_some() && self.first().identity() == next.identity();
-        self.applies_like(next)
+        self.has_same_conditions_and_effect(next)
             && (next.category == Category::State && next.attributes.iter().all(agrees)
                 || is_repeated_handler())
     }
@@ -150,17 +153,18 @@ impl Combined {
     }
 
     /// Returns true if `other`, in the new revision, does nothing that this declaration does not.
-    fn is_same(&self, other: &Combined) -> bool {
-        self.applies_like(other.first())
+    fn is_same(&self, other: &DeclarationGroup) -> bool {
+        self.has_same_conditions_and_effect(other.first())
             && (self.is_recurring() || !other.is_recurring())
-            && self.attributes().all(|attribute| other.has(attribute))
-            && other.attributes().all(|attribute| self.has(attribute))
+            && self.attributes().all(|attribute| other.has_equal_attribute(attribute))
+            && other.attributes().all(|attribute| self.has_equal_attribute(attribute))
     }
 
     /// Returns how much `new` resembles this declaration, or `None` if it is not its successor.
-    fn similarity(&self, new: &Combined) -> Option<usize> {
+    fn similarity(&self, new: &DeclarationGroup) -> Option<usize> {
         let (old_first, new_first) = (self.first(), new.first());
-        let shared = new.attributes().filter(|new| new.name != BECOME_USER && self.has(new));
+        let shared =
+            new.attributes().filter(|new| new.name != BECOME_USER && self.has_equal_attribute(new));
         let score = shared.count() + usize::from(old_first.origin.task == new_first.origin.task);
         let is_same_module = || {
             playbook::short_name(&old_first.origin.module)
@@ -173,20 +177,23 @@ impl Combined {
     }
 
     /// Describes how this declaration differs from its predecessor, if it has one.
-    fn difference(&self, old: Option<&Combined>) -> Difference {
+    fn difference(&self, old: Option<&DeclarationGroup>) -> Difference {
         let first = self.first();
         let is_removal = first.action == Action::Delete;
         let kind = old.filter(|_| is_removal).map(|old| old.first().kind.clone());
-        let verdict = self.verdict(old);
+        let verdict = self.certainty(old);
         let home = self.removed_home(old);
         // The attributes of a resource that was absent, or becomes so, are not worth comparing.
         let old = old.filter(|old| (old.first().action == Action::Delete) == is_removal);
         let is_changed = |attribute: &&Attribute| match old {
-            Some(old) => !old.has(attribute),
+            Some(old) => !old.has_equal_attribute(attribute),
             None => attribute.name != BECOME_USER,
         };
         let mut names: Vec<&str> = Vec::new();
-        let dropped = old.into_iter().flat_map(Combined::attributes).filter(|old| !self.has(old));
+        let dropped = old
+            .into_iter()
+            .flat_map(DeclarationGroup::attributes)
+            .filter(|old| !self.has_equal_attribute(old));
         for attribute in self.attributes().filter(is_changed).chain(dropped) {
             if !names.contains(&attribute.name.as_str()) {
                 names.push(&attribute.name);
@@ -216,22 +223,23 @@ impl Combined {
             position: parts[0].0,
             declaration: parts[0].1.clone(),
             change,
-            verdict,
-            notifies: parts.iter().flat_map(|(_, part)| notified(&part.origin)).collect(),
+            certainty: verdict,
+            notifies: parts.iter().flat_map(|(_, part)| notified_handlers(&part.origin)).collect(),
             is_recurring: self.is_recurring(),
         }
     }
 
     /// Returns the home directory that is removed together with a user, as `~NAME` unless a revision
     /// declares its path.
-    fn removed_home(&self, old: Option<&Combined>) -> Option<String> {
+    fn removed_home(&self, old: Option<&DeclarationGroup>) -> Option<String> {
         let user = self.first();
-        let removes_home = self.attribute("remove").is_some_and(|remove| &*remove.shown != "false");
+        let removes_home =
+            self.attribute("remove").is_some_and(|remove| &*remove.display_value != "false");
         if user.kind != "user" || user.action != Action::Delete || !removes_home {
             return None;
         }
         let home = old.and_then(|old| old.attribute("home")).or(self.attribute("home"));
-        Some(home.map_or_else(|| format!("~{}", user.name), |home| home.shown.to_string()))
+        Some(home.map_or_else(|| format!("~{}", user.name), |home| home.display_value.to_string()))
     }
 
     fn causes(&self) -> impl Iterator<Item = (&String, &String)> {
@@ -239,59 +247,60 @@ impl Combined {
     }
 
     /// Decides whether the change from `old` is known, unknown or a failure.
-    fn verdict(&self, old: Option<&Combined>) -> Verdict {
-        let (new, before) = (self.first(), old.map(Combined::first));
+    fn certainty(&self, old: Option<&DeclarationGroup>) -> Certainty {
+        let (new, before) = (self.first(), old.map(DeclarationGroup::first));
         if let Some(error) = &new.error {
             let is_certain =
                 new.unknown_reason.is_none() && before.is_none_or(|old| old.error.is_none());
             return if is_certain {
-                Verdict::Failed(error.clone())
+                Certainty::Failed(error.clone())
             } else {
-                Verdict::Unknown(format!("cannot be evaluated: {error}"))
+                Certainty::Unknown(format!("cannot be evaluated: {error}"))
             };
         }
         let has_changed = |(digest, description): &(&String, &String)| {
-            let old_causes = || old.into_iter().flat_map(Combined::causes);
+            let old_causes = || old.into_iter().flat_map(DeclarationGroup::causes);
             old_causes().all(|(other, _)| other != *digest)
                 && old_causes().any(|(_, other)| other == *description)
         };
         let changed = join_causes(self.causes().filter(has_changed));
         if !changed.is_empty() {
-            return Verdict::Unknown(format!("depends on {changed}, which has changed"));
+            return Certainty::Unknown(format!("depends on {changed}, which has changed"));
         }
         if let Some(unknown_reason) = &new.unknown_reason {
-            return Verdict::Unknown(unknown_reason.clone());
+            return Certainty::Unknown(unknown_reason.clone());
         }
-        let Some(old) = old else { return Verdict::Known };
+        let Some(old) = old else { return Certainty::Known };
         let is_hidden = |new: &Attribute, old: &Attribute| {
             (new.is_unknown || old.is_unknown)
-                && (new.shown == old.shown || [&*new.shown, &*old.shown].contains(&GAP))
+                && (new.display_value == old.display_value
+                    || [&*new.display_value, &*old.display_value].contains(&UNKNOWN_PLACEHOLDER))
         };
         let has_hidden_change = self.attributes().any(|new| {
             old.attribute(&new.name)
                 .is_some_and(|old| !old.has_same_value(new) && is_hidden(new, old))
         });
         if has_hidden_change {
-            return Verdict::Unknown(format!(
+            return Certainty::Unknown(format!(
                 "depends on {}",
                 join_causes(self.causes().chain(old.causes()))
             ));
         }
         match &old.first().unknown_reason {
             Some(unknown_reason) => {
-                Verdict::Unknown(format!("in the base revision, the task {unknown_reason}"))
+                Certainty::Unknown(format!("in the base revision, the task {unknown_reason}"))
             }
-            None => Verdict::Known,
+            None => Certainty::Known,
         }
     }
 }
 
 /// Joins the descriptions of unknown inputs.
 pub(crate) fn join_causes<'a>(causes: impl Iterator<Item = (&'a String, &'a String)>) -> String {
-    const MAX_NAMED: usize = 3;
+    const MAX_LISTED_CAUSES: usize = 3;
     let descriptions: BTreeSet<&str> = causes.map(|(_, text)| text.as_str()).collect();
-    let mut shown: Vec<&str> = descriptions.iter().copied().take(MAX_NAMED).collect();
-    shown.extend((descriptions.len() > MAX_NAMED).then_some("more"));
+    let mut shown: Vec<&str> = descriptions.iter().copied().take(MAX_LISTED_CAUSES).collect();
+    shown.extend((descriptions.len() > MAX_LISTED_CAUSES).then_some("more"));
     shown.join(" and ")
 }
 
@@ -314,7 +323,7 @@ fn attribute_field(
     after: Option<&Attribute>,
 ) -> PlannedField {
     let shown = |attribute: Option<&Attribute>| match attribute {
-        Some(attribute) => Value::Str(attribute.shown.clone()),
+        Some(attribute) => Value::Str(attribute.display_value.clone()),
         None => NOT_DECLARED.into(),
     };
     let (mut before, mut after) = (before.map_or(Value::Null, shown), shown(after));
@@ -331,7 +340,7 @@ fn attribute_field(
 /// Returns a field with both values, or with their diff if they have several lines.
 pub(super) fn planned_field(name: &str, before: Value, after: Value) -> PlannedField {
     let field = Field { name: name.to_owned(), before, after, partial: None };
-    let diff = plan::differs(&field);
+    let diff = plan::field_diff(&field);
     let (before, after) =
         if diff.is_some() { (Value::Null, Value::Null) } else { (field.before, field.after) };
     PlannedField { name: field.name, before, after, diff, partial: None, seal: None }

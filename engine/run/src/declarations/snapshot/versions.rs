@@ -15,11 +15,11 @@ const MAX_WORD_BYTES: usize = 15;
 /// Returns true if a command's arguments are a program and a version option, and nothing else.
 pub(crate) fn asks_for_version(args: &Map) -> bool {
     let line = args.get("_raw_params").or(args.get("cmd")).and_then(Value::as_str);
-    let words: Vec<Option<&str>> = match args.get("argv").and_then(Value::as_list) {
+    let argv: Vec<Option<&str>> = match args.get("argv").and_then(Value::as_list) {
         Some(words) => words.iter().map(Value::as_str).collect(),
         None => line.unwrap_or_default().split_whitespace().map(Some).collect(),
     };
-    let [Some(program), Some(option)] = words.as_slice() else { return false };
+    let [Some(program), Some(option)] = argv.as_slice() else { return false };
     // A shell runs a line break as the start of another command.
     line.is_none_or(|line| !line.trim().contains('\n'))
         && VERSION_OPTIONS.contains(option)

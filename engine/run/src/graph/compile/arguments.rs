@@ -5,7 +5,7 @@ use super::{PlayExpander, implicit_task};
 use crate::graph::{Context, StepKind};
 use crate::vars::RoleInstance;
 use language::diagnostic::{Diagnostic, Result};
-use language::source::Place;
+use language::source::SourceLocation;
 use language::yaml::{Data, Node};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -27,7 +27,7 @@ fn bulleted_paths(paths: &[PathBuf]) -> String {
 }
 
 /// The role or play whose arguments are validated.
-struct Subject<'a> {
+struct ValidationTarget<'a> {
     /// `role` or `play`.
     kind: &'a str,
     name: &'a str,
@@ -36,7 +36,7 @@ struct Subject<'a> {
     /// The directory or file that contains the specs.
     path: &'a Path,
     /// The source location that requested the validation.
-    place: &'a Place,
+    place: &'a SourceLocation,
 }
 
 impl PlayExpander<'_> {
@@ -47,7 +47,7 @@ impl PlayExpander<'_> {
         instance: &Arc<RoleInstance>,
         tasks_from: &str,
         context: &Context,
-        place: &Place,
+        place: &SourceLocation,
     ) {
         let entry = [".yml", ".yaml", ".json"]
             .iter()
@@ -64,19 +64,21 @@ impl PlayExpander<'_> {
         };
         let path = std::path::absolute(&role.path).unwrap_or_else(|_| role.path.clone());
         let name = role.name.rsplit('.').next().unwrap_or(&role.name);
-        let description =
-            spec.get("short_description").map(|d| format!(" - {}", d.raw())).unwrap_or_default();
+        let description = spec
+            .get("short_description")
+            .map(|d| format!(" - {}", d.raw_value()))
+            .unwrap_or_default();
         let title = format!("Validating arguments against arg spec '{entry}'{description}");
-        let subject = Subject { kind: "role", name, entry, path: &path, place };
-        self.check_arguments(&subject, options, &title, context, true);
+        let subject = ValidationTarget { kind: "role", name, entry, path: &path, place };
+        self.add_validation_step(&subject, options, &title, context, true);
     }
 
     /// Adds the step that validates a play's variables, if it has `validate_argspec`.
     ///
     /// # Errors
     /// If the play needs a name and has none, or if the spec does not exist.
-    pub(super) fn play_validation(&mut self, context: &Context) -> Result<()> {
-        let checked = self.add_play_validation(context);
+    pub(super) fn add_play_validation(&mut self, context: &Context) -> Result<()> {
+        let checked = self.add_validation_from_meta_file(context);
         checked.map_err(|error| {
             Box::new(error.with_ansible_context("Error processing keyword 'validate_argspec'"))
         })
@@ -84,11 +86,11 @@ impl PlayExpander<'_> {
 
     /// Reads the play's argument spec from the `.meta` file next to the playbook and adds the
     /// validation step. Does nothing without `validate_argspec`.
-    fn add_play_validation(&mut self, context: &Context) -> Result<()> {
+    fn add_validation_from_meta_file(&mut self, context: &Context) -> Result<()> {
         let play = self.play.play.clone();
         let Some(keyword_node) = &play.validate_argspec else { return Ok(()) };
         let scope = self.scope(context);
-        let value = self.compiler.templates.value(keyword_node, &scope)?;
+        let value = self.compiler.templates.render_value(keyword_node, &scope)?;
         let stem = play.path.with_extension("");
         let meta_files: Vec<PathBuf> = META_EXTENSIONS
             .iter()
@@ -106,7 +108,7 @@ impl PlayExpander<'_> {
                 let name = play
                     .name
                     .as_ref()
-                    .map(|name| self.compiler.templates.value(name, &scope))
+                    .map(|name| self.compiler.templates.render_value(name, &scope))
                     .transpose();
                 let name = name.map_err(|error| {
                     Box::new(error.with_ansible_context("Error processing keyword 'name'"))
@@ -132,7 +134,8 @@ impl PlayExpander<'_> {
                 "`validate_argspec` needs a file with `argument_specs` beside the playbook",
             )
             .at(keyword_node.place());
-            let error = error.note(format!("looked for {}", language::files::listed(&meta_files)));
+            let error = error
+                .note(format!("looked for {}", language::files::format_path_list(&meta_files)));
             return Err(Box::new(error.with_ansible_message(no_file_message())));
         };
         let document = self.compiler.loader.document(path)?;
@@ -152,14 +155,14 @@ impl PlayExpander<'_> {
                     "No argument spec named '{entry}' in {}.",
                     absolute_text(path)
                 ))
-                .nearest(&entry, spec_names);
+                .suggest_similar(&entry, spec_names);
             return Err(Box::new(error.hint(format!(
                 "write at least `argument_specs: {{{entry}: {{options: {{}}}}}}`"
             ))));
         };
         let empty_options = Node::new(spec.place().clone(), Data::Map(Vec::new()));
         let path = std::path::absolute(path).unwrap_or_else(|_| path.clone());
-        let subject = Subject {
+        let subject = ValidationTarget {
             kind: "play",
             name: &entry,
             entry: &entry,
@@ -168,7 +171,7 @@ impl PlayExpander<'_> {
         };
         let title = format!("Validating arguments against arg spec {entry}");
         let is_tagged = !play.keywords.tags.is_empty();
-        self.check_arguments(
+        self.add_validation_step(
             &subject,
             spec.get("options").unwrap_or(&empty_options),
             &title,
@@ -180,9 +183,9 @@ impl PlayExpander<'_> {
 
     /// Adds a `validate_argument_spec` step that checks variables against `options`. If `always` is
     /// true, the step is tagged `always`.
-    fn check_arguments(
+    fn add_validation_step(
         &mut self,
-        subject: &Subject<'_>,
+        subject: &ValidationTarget<'_>,
         options: &Node,
         title: &str,
         context: &Context,
@@ -218,8 +221,8 @@ impl PlayExpander<'_> {
         if always && !step_context.tags.iter().any(|t| t == "always") {
             step_context.tags.push("always".into());
         }
-        if self.compiler.selection.takes(&step_context.tags) {
-            self.push(StepKind::Task(Arc::new(task)), step_context, context);
+        if self.compiler.selection.selects(&step_context.tags) {
+            self.push_step(StepKind::Task(Arc::new(task)), step_context, context);
         }
     }
 }

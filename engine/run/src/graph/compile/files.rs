@@ -3,40 +3,44 @@
 use crate::graph::Context;
 use crate::vars::PlayInstance;
 use language::diagnostic::{Diagnostic, Kind};
-use language::files::planned::{self, Found};
-use language::source::Place;
+use language::files::planned::{self, PathLookup};
+use language::source::SourceLocation;
 use playbook::search;
 use std::path::PathBuf;
 
 /// Finds the file for an import or include: next to the including file, in the role's `tasks`, or
 /// next to the playbook.
-pub fn task_file(name: &str, context: &Context, play: &PlayInstance) -> Option<PathBuf> {
-    match planned::first(candidates(name, context, play), true) {
-        Found::There(path) => Some(path),
-        Found::Missing | Found::Open(_) => None,
+pub fn find_task_file(name: &str, context: &Context, play: &PlayInstance) -> Option<PathBuf> {
+    match planned::first_existing(candidates(name, context, play), true) {
+        PathLookup::There(path) => Some(path),
+        PathLookup::Missing | PathLookup::Open(_) => None,
     }
 }
 
 /// Returns the candidate paths for the task file `name`, in search order.
 fn candidates(name: &str, context: &Context, play: &PlayInstance) -> Vec<PathBuf> {
     let role = context.role.as_ref().map(|r| r.role.path.as_path());
-    search::task_folders(role, &context.dirs, &play.dir).iter().map(|dir| dir.join(name)).collect()
+    search::task_search_path(role, &context.dirs, &play.dir)
+        .iter()
+        .map(|dir| dir.join(name))
+        .collect()
 }
 
 /// Builds the error for a task file that was not found, or that a planned task would create.
-pub fn missing_file(
+pub fn missing_file_error(
     name: &str,
     context: &Context,
     play: &PlayInstance,
-    place: &Place,
+    place: &SourceLocation,
 ) -> Box<Diagnostic> {
-    if let Found::Open(reason) = planned::first(candidates(name, context, play), true) {
+    if let PathLookup::Open(reason) = planned::first_existing(candidates(name, context, play), true)
+    {
         return Box::new(Diagnostic::new(Kind::Unknown, reason).at(place));
     }
     let mut error = Diagnostic::input(format!("task file `{name}` does not exist")).at(place);
     let paths = candidates(name, context, play);
-    let similar_name = paths.iter().find_map(|path| language::files::near(path));
-    error = error.note(format!("looked for {}", language::files::listed(&paths)));
+    let similar_name = paths.iter().find_map(|path| language::files::similar_file_name(path));
+    error = error.note(format!("looked for {}", language::files::format_path_list(&paths)));
     error.hints.extend(similar_name.map(|similar_name| format!("did you mean `{similar_name}`?")));
     let last = paths.last().map(|path| {
         std::path::absolute(path).unwrap_or_else(|_| path.clone()).display().to_string()

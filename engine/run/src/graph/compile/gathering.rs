@@ -10,10 +10,12 @@ use std::sync::Arc;
 
 impl PlayExpander<'_> {
     /// Adds the fact-gathering tasks, if the play enables them.
-    pub(super) fn gather(&mut self, context: &Context) -> Result<()> {
+    pub(super) fn add_fact_gathering(&mut self, context: &Context) -> Result<()> {
         let play = &self.play.play;
         let should_gather = match &play.gather_facts {
-            Some(node) => self.compiler.templates.value(node, &self.scope(context))?.truthy(),
+            Some(node) => {
+                self.compiler.templates.render_value(node, &self.scope(context))?.truthy()
+            }
             None => self.fleet.options.gathering != Gathering::Explicit,
         };
         if !should_gather {
@@ -50,10 +52,10 @@ impl PlayExpander<'_> {
         if !step_context.tags.iter().any(|t| t == "always") {
             step_context.tags.push("always".into());
         }
-        if self.compiler.selection.takes(&step_context.tags) {
+        if self.compiler.selection.selects(&step_context.tags) {
             // An import's condition applies to tasks, not to fact gathering.
             tasks.into_iter().for_each(|task| {
-                self.push(StepKind::Task(Arc::new(task)), step_context.clone(), context)
+                self.push_step(StepKind::Task(Arc::new(task)), step_context.clone(), context)
             });
         }
         Ok(())
@@ -64,7 +66,7 @@ impl PlayExpander<'_> {
     fn facts_modules(&self, context: &Context) -> Result<Vec<String>> {
         let scope = self.scope(context);
         let value = match scope.lookup("ansible_facts_modules") {
-            Some(Binding::Source(node)) => self.compiler.templates.value(&node, &scope)?,
+            Some(Binding::Source(node)) => self.compiler.templates.render_value(&node, &scope)?,
             Some(Binding::Value(value)) => value,
             _ => return Ok(self.compiler.facts_modules.clone()),
         };

@@ -1,12 +1,14 @@
 //! Expands roles: those listed in plays, role dependencies, and imported or included roles.
 
-use super::{MAX_NESTING_DEPTH, PlayExpander, in_dir, recursion_error, role_name_location};
+use super::{
+    MAX_NESTING_DEPTH, PlayExpander, recursion_error, role_name_location, with_search_dir,
+};
 use crate::graph::Context;
 use crate::vars::{RoleInstance, RoleRun};
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::{read, write};
-use language::source::Place;
-use playbook::{Role, RoleUse, Table, Task, library};
+use language::source::SourceLocation;
+use playbook::{Role, RoleUse, Task, VarTable, library};
 use protocol::arguments::FromValue;
 use std::sync::{Arc, RwLock};
 
@@ -31,7 +33,7 @@ pub struct RoleCall {
     /// `argument_specs`.
     pub validates: bool,
     /// The source location of the call.
-    pub place: Place,
+    pub place: SourceLocation,
 }
 
 impl RoleCall {
@@ -59,10 +61,10 @@ impl RoleCall {
 
 impl PlayExpander<'_> {
     /// Renders the arguments of an `import_role` task, without any host.
-    pub(super) fn role_call(&self, task: &Task, context: &Context) -> Result<RoleCall> {
+    pub(super) fn render_role_call(&self, task: &Task, context: &Context) -> Result<RoleCall> {
         let text = |name: &str| -> Result<Option<String>> {
             let node = task.action.args.iter().find(|(k, _)| k == name).map(|(_, v)| v);
-            node.map(|n| self.static_text(n, context, "import_role")).transpose()
+            node.map(|n| self.render_static_name(n, context, "import_role")).transpose()
         };
         let flag = |name: &str, default: bool| -> Result<bool> {
             Ok(text(name)?
@@ -93,10 +95,10 @@ impl PlayExpander<'_> {
         &self,
         name: &str,
         context: &Context,
-        place: &Place,
+        place: &SourceLocation,
     ) -> Result<Arc<Role>> {
         let sibling_roles_dir = context.role.as_ref().and_then(|r| r.role.path.parent());
-        let role = self.compiler.loader.role_among(
+        let role = self.compiler.loader.load_role_among(
             name,
             &self.play.dir,
             sibling_roles_dir,
@@ -112,12 +114,16 @@ impl PlayExpander<'_> {
         name: &str,
         owner: &Role,
         context: &Context,
-        place: &Place,
+        place: &SourceLocation,
     ) -> Result<Arc<Role>> {
         let collections = library::searched_collections(owner.collections.as_ref());
         let sibling_roles_dir = owner.path.parent();
-        match self.compiler.loader.role_among(name, &self.play.dir, sibling_roles_dir, &collections)
-        {
+        match self.compiler.loader.load_role_among(
+            name,
+            &self.play.dir,
+            sibling_roles_dir,
+            &collections,
+        ) {
             Ok(role) => Ok(role),
             Err(error) => self.load_role(name, context, place).map_err(|_| error.at(place).into()),
         }
@@ -125,7 +131,7 @@ impl PlayExpander<'_> {
 
     /// Expands an imported or included role into steps: its dependencies, the check of its
     /// arguments, then its tasks. Also registers its handlers and, if it is public, its variables.
-    pub(super) fn call_role(&mut self, call: &RoleCall, context: &Context) -> Result<()> {
+    pub(super) fn expand_role_call(&mut self, call: &RoleCall, context: &Context) -> Result<()> {
         self.depth += 1;
         if self.depth > MAX_NESTING_DEPTH {
             return Err(recursion_error(&call.name).at(&call.place).into());
@@ -145,17 +151,18 @@ impl PlayExpander<'_> {
             resolved_dependencies.iter().map(|(instance, _)| instance.role.clone()).collect();
         for (instance, context) in resolved_dependencies {
             self.add_role_validation(&instance, "main", &context, &call.place);
-            self.role_tasks(&instance, "main", &context)?;
+            self.expand_role_tasks(&instance, "main", &context)?;
         }
-        let variables = |kind: &str, from: &Option<String>, main: &Table| match from {
-            Some(from) => role.variables(kind, from).map(Table::from),
+        let variables = |kind: &str, from: &Option<String>, main: &VarTable| match from {
+            Some(from) => role.variables(kind, from).map(VarTable::from),
             None => Ok(main.clone()),
         };
         // Only `import_role` and `include_role` calls, which have no keywords, count as earlier
         // calls. Entries in `roles:` do not.
         let is_same_call =
             |run: &&RoleRun| run.keywords.is_none() && run.instance.role.path == role.path;
-        let first = read(&self.play.used).iter().find(is_same_call).map(RoleRun::root);
+        let first_instance =
+            read(&self.play.used).iter().find(is_same_call).map(RoleRun::first_instance);
         let instance = Arc::new(RoleInstance {
             name: call.name.clone(),
             defaults: variables("defaults", &call.defaults_from, &role.defaults)?,
@@ -163,34 +170,34 @@ impl PlayExpander<'_> {
             params: Vec::new(),
             parent: context.role.clone(),
             dependency: false,
-            first,
+            first: first_instance,
             once: !call.repeats,
             dependencies: RwLock::new(dependency_roles),
             role,
         });
         write(&self.play.used).push(RoleRun { instance: instance.clone(), keywords: None });
         let mut context = context.clone();
-        context.enter(instance.clone());
+        context.enter_role(instance.clone());
         if call.public {
             write(&self.play.roles).push(instance.clone());
         }
-        self.role_handlers(&instance, &call.handlers_from, &context)?;
+        self.add_role_handlers(&instance, &call.handlers_from, &context)?;
         if call.validates {
             self.add_role_validation(&instance, &call.tasks_from, &context, &call.place);
         }
-        let result = self.role_tasks(&instance, &call.tasks_from, &context);
+        let result = self.expand_role_tasks(&instance, &call.tasks_from, &context);
         self.depth -= 1;
         result
     }
 
     /// Adds the handlers of a role's handler file `handlers_from` to those of the play.
-    pub(super) fn role_handlers(
+    pub(super) fn add_role_handlers(
         &mut self,
         instance: &Arc<RoleInstance>,
         handlers_from: &str,
         context: &Context,
     ) -> Result<()> {
-        let context = in_dir(context, &instance.role.path.join("handlers/main.yml"));
+        let context = with_search_dir(context, &instance.role.path.join("handlers/main.yml"));
         for item in instance.role.handlers(handlers_from)? {
             self.out.handlers.push((item, context.clone()));
         }
@@ -198,14 +205,17 @@ impl PlayExpander<'_> {
     }
 
     /// Expands a role's task file `tasks_from` into steps.
-    pub(super) fn role_tasks(
+    pub(super) fn expand_role_tasks(
         &mut self,
         instance: &Arc<RoleInstance>,
         tasks_from: &str,
         context: &Context,
     ) -> Result<()> {
         let items = instance.role.tasks(tasks_from)?;
-        self.items(&items, &in_dir(context, &instance.role.path.join("tasks/main.yml")))
+        self.expand_selected_items(
+            &items,
+            &with_search_dir(context, &instance.role.path.join("tasks/main.yml")),
+        )
     }
 
     /// Loads a role listed in `roles:` or as a dependency, and appends it to `resolved` after its
@@ -220,7 +230,7 @@ impl PlayExpander<'_> {
         resolved: &mut Vec<(Arc<RoleInstance>, Context)>,
     ) -> Result<()> {
         self.depth += 1;
-        let name = self.static_text(&role_use.name, outer, "roles")?;
+        let name = self.render_static_name(&role_use.name, outer, "roles")?;
         if self.depth > MAX_NESTING_DEPTH {
             return Err(recursion_error(&name).at(&role_use.place).into());
         }
@@ -248,8 +258,8 @@ impl PlayExpander<'_> {
         if !role.allow_duplicates {
             instance.first = read(&self.play.used)
                 .iter()
-                .find(|other| other.is_repeated_by(&instance, &role_use.keywords))
-                .map(RoleRun::root);
+                .find(|other| other.is_duplicated_by(&instance, &role_use.keywords))
+                .map(RoleRun::first_instance);
             instance.once = instance.first.is_some();
         }
         let instance = Arc::new(instance);
@@ -257,9 +267,9 @@ impl PlayExpander<'_> {
             self.resolve_role(dependency, &context, Some(instance.clone()), Some(&role), resolved)?;
         }
         if let Some(parent) = instance.parent.as_ref().filter(|_| dependency) {
-            parent.depends_on(&role);
+            parent.add_dependency(&role);
         }
-        context.enter(instance.clone());
+        context.enter_role(instance.clone());
         if instance.first.is_none() {
             // Record this only after resolving dependencies, so that a role that depends on itself
             // is an error and not a duplicate.
@@ -273,7 +283,7 @@ impl PlayExpander<'_> {
         }
         // Do this for a repeated role too. As in Ansible, the last copy of a handler is the one
         // that runs.
-        self.role_handlers(&instance, "main", &context)?;
+        self.add_role_handlers(&instance, "main", &context)?;
         resolved.push((instance, context));
         self.depth -= 1;
         Ok(())

@@ -1,7 +1,7 @@
 //! Finds tags in `--tags` and `--skip-tags` that no task has. A typo in `--skip-tags` runs the
 //! tasks that it was meant to skip.
 
-use super::{Compiler, task_file};
+use super::{Compiler, find_task_file};
 use crate::graph::Context;
 use crate::vars::PlayInstance;
 use language::diagnostic::Diagnostic;
@@ -34,7 +34,7 @@ impl TagSurvey {
 impl Compiler {
     /// Returns a warning for each selected or skipped tag that no task has. Call it after every
     /// play has been compiled; later calls return nothing.
-    pub(crate) fn unknown_tags(&self) -> Vec<Diagnostic> {
+    pub(crate) fn unknown_tag_warnings(&self) -> Vec<Diagnostic> {
         let Some(TagSurvey { tags, includes }) = lock(&self.tag_survey).take() else {
             return Vec::new();
         };
@@ -45,7 +45,9 @@ impl Compiler {
             is_complete: true,
         };
         if self.selection.explicit_tags().any(|(_, tag)| !search.tags.contains(tag)) {
-            includes.iter().for_each(|(task, context, play)| search.task(task, context, play));
+            includes
+                .iter()
+                .for_each(|(task, context, play)| search.search_task(task, context, play));
         }
         let unknown = self.selection.explicit_tags().filter(|(_, tag)| !search.tags.contains(*tag));
         unknown.map(|(option, tag)| search.warning(option, tag)).collect()
@@ -70,43 +72,43 @@ impl IncludeSearch<'_> {
             warning = warning
                 .note("some includes are only resolved during the run and were not searched");
         }
-        warning.nearest(tag, self.tags.iter().map(String::as_str))
+        warning.suggest_similar(tag, self.tags.iter().map(String::as_str))
     }
 
     fn add_tags(&mut self, node: &Node) {
-        match (node.as_list(), node.raw().to_string()) {
+        match (node.as_list(), node.raw_value().to_string()) {
             (Some(list), _) => list.iter().for_each(|tag| self.add_tags(tag)),
             (None, text) if text.contains("{{") => self.is_complete = false,
             (None, text) => self.tags.extend(text.split(',').map(|tag| tag.trim().to_owned())),
         }
     }
 
-    fn items(&mut self, items: &[Item], context: &Context, play: &PlayInstance) {
+    fn search_items(&mut self, items: &[Item], context: &Context, play: &PlayInstance) {
         for item in items {
             match item {
                 Item::Task(task) => {
                     task.keywords.tags.iter().for_each(|tags| self.add_tags(tags));
-                    self.task(task, context, play);
+                    self.search_task(task, context, play);
                 }
                 Item::Block(block) => {
                     block.keywords.tags.iter().for_each(|tags| self.add_tags(tags));
                     [&block.body, &block.rescue, &block.always]
                         .into_iter()
-                        .for_each(|items| self.items(items, context, play));
+                        .for_each(|items| self.search_items(items, context, play));
                 }
             }
         }
     }
 
     /// Searches what a task includes or imports, if anything.
-    fn task(&mut self, task: &Task, context: &Context, play: &PlayInstance) {
+    fn search_task(&mut self, task: &Task, context: &Context, play: &PlayInstance) {
         let argument = |name: &str| {
             task.action.args.iter().find(|(key, _)| key == name).map(|(_, value)| value)
         };
-        let text = |node: Option<&Node>| node.map(|node| node.raw().to_string());
+        let text = |node: Option<&Node>| node.map(|node| node.raw_value().to_string());
         match short_name(&task.action.module) {
             "include" | "include_tasks" | "import_tasks" => {
-                self.task_files(
+                self.search_task_files(
                     &text(argument("file").or(task.action.free_form.as_ref())).unwrap_or_default(),
                     context,
                     play,
@@ -114,7 +116,7 @@ impl IncludeSearch<'_> {
             }
             "include_role" | "import_role" => {
                 let tasks_from = text(argument("tasks_from")).unwrap_or_else(|| "main".to_owned());
-                self.role(
+                self.search_role(
                     &text(argument("name").or(argument("role"))).unwrap_or_default(),
                     &tasks_from,
                     context,
@@ -131,10 +133,10 @@ impl IncludeSearch<'_> {
 
     /// Searches the task file `name`. For a template such as `setup-{{ os }}.yml`, searches every
     /// file that it might name.
-    fn task_files(&mut self, name: &str, context: &Context, play: &PlayInstance) {
+    fn search_task_files(&mut self, name: &str, context: &Context, play: &PlayInstance) {
         let Some((prefix, _)) = name.split_once("{{") else {
-            return match task_file(name, context, play) {
-                Some(path) => self.file(&path, context, play),
+            return match find_task_file(name, context, play) {
+                Some(path) => self.search_file(&path, context, play),
                 None => self.is_complete = false,
             };
         };
@@ -157,25 +159,31 @@ impl IncludeSearch<'_> {
         entries
             .map(|entry| entry.path())
             .filter(is_candidate)
-            .for_each(|path| self.file(&path, context, play));
+            .for_each(|path| self.search_file(&path, context, play));
     }
 
-    fn file(&mut self, path: &Path, context: &Context, play: &PlayInstance) {
+    fn search_file(&mut self, path: &Path, context: &Context, play: &PlayInstance) {
         if !self.visited.insert(std::fs::canonicalize(path).unwrap_or_else(|_| path.to_owned())) {
             return;
         }
         // The run reports the error if it reaches this include.
-        match self.loader.tasks(path) {
-            Ok(items) => self.items(&items, &super::in_dir(context, path), play),
+        match self.loader.load_tasks(path) {
+            Ok(items) => self.search_items(&items, &super::with_search_dir(context, path), play),
             Err(_) => self.is_complete = false,
         }
     }
 
-    fn role(&mut self, name: &str, tasks_from: &str, context: &Context, play: &PlayInstance) {
+    fn search_role(
+        &mut self,
+        name: &str,
+        tasks_from: &str,
+        context: &Context,
+        play: &PlayInstance,
+    ) {
         let sibling_roles_dir =
             context.role.as_ref().and_then(|instance| instance.role.path.parent());
         let Ok(role) =
-            self.loader.role_among(name, &play.dir, sibling_roles_dir, &context.collections())
+            self.loader.load_role_among(name, &play.dir, sibling_roles_dir, &context.collections())
         else {
             self.is_complete = false;
             return;
@@ -183,15 +191,15 @@ impl IncludeSearch<'_> {
         if self.visited.insert(role.path.clone()) {
             for dependency in &role.dependencies {
                 dependency.keywords.tags.iter().for_each(|tags| self.add_tags(tags));
-                self.role(&dependency.name.raw().to_string(), "main", context, play);
+                self.search_role(&dependency.name.raw_value().to_string(), "main", context, play);
             }
         }
-        match role.file("tasks", tasks_from) {
-            Ok(Some(path)) => self.file(&path, context, play),
+        match role.find_file("tasks", tasks_from) {
+            Ok(Some(path)) => self.search_file(&path, context, play),
             Ok(None) if tasks_from == "main" => {}
-            _ => self.task_files(
+            _ => self.search_task_files(
                 tasks_from,
-                &super::in_dir(context, &role.path.join("tasks/main.yml")),
+                &super::with_search_dir(context, &role.path.join("tasks/main.yml")),
                 play,
             ),
         }

@@ -4,7 +4,7 @@
 //! data is still in the CPU caches, and their requests are sent in one write. As separate tasks
 //! they would be interleaved with the steps of all other hosts.
 
-use super::{Continuation, GraphEdit, Waiting};
+use super::{GraphEdit, ReleaseHandle, WalkState};
 use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt};
 use language::locks::lock;
@@ -22,7 +22,7 @@ const TIME_SLICE: Duration = Duration::from_millis(2);
 
 /// The state shared by the chains of a walk.
 struct Walk<N, E, F> {
-    graph: Mutex<(StableDiGraph<N, E>, Waiting)>,
+    graph: Mutex<(StableDiGraph<N, E>, WalkState)>,
     run: F,
     /// Receives nodes that become ready together. Each starts a new chain.
     branches: UnboundedSender<Vec<NodeIndex>>,
@@ -34,9 +34,9 @@ pub(crate) async fn walk_in_chains<N, E, F>(dag: StableDiGraph<N, E>, run: F)
 where
     N: Clone + Send + 'static,
     E: Send + 'static,
-    F: Fn(N, Continuation) -> BoxFuture<'static, GraphEdit<N, E>> + Send + Sync + 'static,
+    F: Fn(N, ReleaseHandle) -> BoxFuture<'static, GraphEdit<N, E>> + Send + Sync + 'static,
 {
-    let mut waiting = Waiting::default();
+    let mut waiting = WalkState::default();
     let mut ready: Vec<NodeIndex> =
         dag.node_indices().filter(|node| waiting.count_predecessors(&dag, *node)).collect();
     let (branches, mut branch_receiver) = unbounded_channel();
@@ -44,7 +44,7 @@ where
     let mut chains = JoinSet::new();
     loop {
         for first in ready.drain(..) {
-            chains.spawn(walk.clone().follow(first));
+            chains.spawn(walk.clone().run_chain(first));
         }
         tokio::select! {
             biased;
@@ -66,10 +66,10 @@ where
 
 impl<N: Clone, E, F> Walk<N, E, F>
 where
-    F: Fn(N, Continuation) -> BoxFuture<'static, GraphEdit<N, E>>,
+    F: Fn(N, ReleaseHandle) -> BoxFuture<'static, GraphEdit<N, E>>,
 {
     /// Runs a node and its successors, for as long as they become ready one at a time.
-    async fn follow(self: Arc<Self>, first: NodeIndex) {
+    async fn run_chain(self: Arc<Self>, first: NodeIndex) {
         let (release_sender, mut release_receiver) = unbounded_channel();
         let mut running = FuturesUnordered::new();
         let mut next = Some((first, lock(&self.graph).0[first].clone()));
@@ -79,7 +79,7 @@ where
                 if let Some((node, weight)) = next.take() {
                     let work = (self.run)(
                         weight,
-                        Continuation { node, release_sender: release_sender.clone() },
+                        ReleaseHandle { node, release_sender: release_sender.clone() },
                     );
                     running.push(async move { (node, work.await) });
                 }
@@ -164,7 +164,7 @@ mod tests {
                 tokio::task::yield_now().await;
                 counts[node].fetch_add(1, Ordering::SeqCst);
                 if node.is_multiple_of(3) {
-                    continuation.make();
+                    continuation.release_successors();
                     tokio::task::yield_now().await;
                 }
                 ends.fetch_add(1, Ordering::SeqCst);
@@ -191,7 +191,7 @@ mod tests {
                 };
                 match node {
                     0 => {
-                        continuation.make();
+                        continuation.release_successors();
                         last_began.notified().await;
                     }
                     1 => return Some(Box::new(grow) as Box<_>),

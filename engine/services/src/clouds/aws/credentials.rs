@@ -4,10 +4,13 @@
 //! <https://docs.aws.amazon.com/sdkref/latest/guide/standardized-credentials.html> for each
 //! provider.
 
-use super::{Client, Profiles, endpoint, instance_metadata, query::Query, single_sign_on};
+use super::{Client, Profiles, instance_metadata, query::Query, resolve_endpoint, single_sign_on};
 use crate::{Environment, Failure, Result};
 use serde_json::Value as Json;
 use std::process::Command;
+
+#[doc(hidden)]
+pub use crate::compat::clouds_aws_credentials::*;
 
 /// Limits role chaining through `source_profile`, which could otherwise loop forever.
 const MAX_ROLE_CHAIN_DEPTH: usize = 10;
@@ -33,7 +36,7 @@ impl std::fmt::Debug for Credentials {
 
 /// The authentication options that the user has set, such as in an inventory file.
 #[derive(Clone, Default)]
-pub struct Chosen {
+pub struct CredentialOptions {
     /// The access key ID, secret access key and session token.
     pub key: Option<(String, String, Option<String>)>,
     /// The name of a profile in the AWS configuration files.
@@ -43,7 +46,7 @@ pub struct Chosen {
 }
 
 /// Resolves credentials from the environment and the AWS configuration files.
-pub struct Chain<'a> {
+pub struct CredentialChain<'a> {
     /// The process environment.
     pub around: &'a Environment,
     /// The configuration files.
@@ -52,10 +55,10 @@ pub struct Chain<'a> {
     pub region: String,
 }
 
-impl<'a> Chain<'a> {
+impl<'a> CredentialChain<'a> {
     /// Reads the configuration files.
-    pub fn new(environment: &'a Environment, region: &str) -> Chain<'a> {
-        Chain {
+    pub fn new(environment: &'a Environment, region: &str) -> CredentialChain<'a> {
+        CredentialChain {
             around: environment,
             profiles: Profiles::read(environment),
             region: region.to_owned(),
@@ -67,7 +70,7 @@ impl<'a> Chain<'a> {
     ///
     /// # Errors
     /// No credentials are found, or their source fails.
-    pub fn find(&self, options: &Chosen) -> Result<Credentials> {
+    pub fn resolve(&self, options: &CredentialOptions) -> Result<Credentials> {
         let found = self.base_credentials(options)?;
         match &options.role {
             Some(role) => self.assume_role(found, role, &[], self.profile(options)),
@@ -77,17 +80,17 @@ impl<'a> Chain<'a> {
 
     /// Returns the profile to use: the chosen one, else `AWS_PROFILE` or `AWS_DEFAULT_PROFILE`,
     /// else `default`.
-    pub fn profile<'b>(&'b self, options: &'b Chosen) -> &'b str {
+    pub fn profile<'b>(&'b self, options: &'b CredentialOptions) -> &'b str {
         options
             .profile
             .as_deref()
-            .or_else(|| self.around.first(&["AWS_PROFILE", "AWS_DEFAULT_PROFILE"]))
+            .or_else(|| self.around.first_set(&["AWS_PROFILE", "AWS_DEFAULT_PROFILE"]))
             .unwrap_or("default")
     }
 
     /// Returns the first credentials found in the options, the environment's keys or web
     /// identity (unless a profile is chosen), the profile, or the container's or instance's role.
-    fn base_credentials(&self, options: &Chosen) -> Result<Credentials> {
+    fn base_credentials(&self, options: &CredentialOptions) -> Result<Credentials> {
         if let Some((access_key, secret_key, token)) = &options.key {
             let source = "the options".into();
             return Ok(Credentials {
@@ -150,7 +153,7 @@ impl<'a> Chain<'a> {
             access_key: environment.get("AWS_ACCESS_KEY_ID")?.to_owned(),
             secret_key: environment.get("AWS_SECRET_ACCESS_KEY")?.to_owned(),
             token: environment
-                .first(&["AWS_SESSION_TOKEN", "AWS_SECURITY_TOKEN"])
+                .first_set(&["AWS_SESSION_TOKEN", "AWS_SECURITY_TOKEN"])
                 .map(str::to_owned),
             source: "AWS_ACCESS_KEY_ID".into(),
         })
@@ -258,7 +261,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Runs a profile's `credential_process` in a shell and parses the credentials from its stdout.
-    fn run_credential_process(&self, line: &str, profile: &str) -> Result<Credentials> {
+    fn run_credential_process(&self, command_line: &str, profile: &str) -> Result<Credentials> {
         let process_error = |why: String| {
             Box::new(
                 Failure::new(format!(
@@ -268,7 +271,7 @@ impl<'a> Chain<'a> {
             )
         };
         let output = Command::new("sh")
-            .args(["-c", line])
+            .args(["-c", command_line])
             .output()
             .map_err(|e| process_error(e.to_string()))?;
         if !output.status.success() {
@@ -288,7 +291,7 @@ impl<'a> Chain<'a> {
     }
 
     fn security_token_service(&self, credentials: Credentials, profile: &str) -> Client<'_> {
-        let endpoint = endpoint("sts", &self.region, profile, &self.profiles, self.around);
+        let endpoint = resolve_endpoint("sts", &self.region, profile, &self.profiles, self.around);
         Client {
             service: "sts",
             region: self.region.clone(),
@@ -326,7 +329,7 @@ impl<'a> Chain<'a> {
         session: Option<&str>,
         profile: &str,
     ) -> Result<Credentials> {
-        let path = self.around.path(file);
+        let path = self.around.expand_path(file);
         let token = std::fs::read_to_string(&path).map_err(|e| {
             Box::new(
                 Failure::new(format!("cannot read the web identity token {}", path.display()))
@@ -359,9 +362,10 @@ impl<'a> Chain<'a> {
         role: &str,
     ) -> Result<Credentials> {
         let response = client
-            .ask(&query)
+            .send_query(&query)
             .map_err(|failure| Box::new(failure.note(format!("while assuming the role {role}"))))?;
-        let text = |name: &str| response.text(&[&query.result(), "Credentials", name]);
+        let text =
+            |name: &str| response.text_at(&[&query.result_element_name(), "Credentials", name]);
         let missing_error = || {
             Box::new(Failure::new(format!(
                 "the response for the role {role} contains no credentials"

@@ -9,7 +9,7 @@ use crate::Environment;
 
 /// Returns a service's endpoint URL: the one configured in the environment or the profile, else its
 /// public one.
-pub fn endpoint(
+pub fn resolve_endpoint(
     service: &str,
     region: &str,
     profile: &str,
@@ -28,14 +28,14 @@ pub fn endpoint(
         let (variable, key) =
             (service.to_uppercase().replace(' ', "_"), service.to_lowercase().replace(' ', "_"));
         let from_services_section = || {
-            profiles.of(
+            profiles.get_in_section(
                 "services",
                 profiles.get(profile, "services")?,
                 &format!("{key}.endpoint_url"),
             )
         };
         environment
-            .first(&[&format!("AWS_ENDPOINT_URL_{variable}"), "AWS_ENDPOINT_URL"])
+            .first_set(&[&format!("AWS_ENDPOINT_URL_{variable}"), "AWS_ENDPOINT_URL"])
             .or_else(from_services_section)
             .or_else(|| profiles.get(profile, "endpoint_url"))
     };
@@ -84,7 +84,7 @@ mod tests {
     #[test]
     fn endpoint_urls() {
         let asked = |service: &str, region: &str, pairs: &[(&str, &str)]| {
-            endpoint(
+            resolve_endpoint(
                 service,
                 region,
                 "default",

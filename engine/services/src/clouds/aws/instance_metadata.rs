@@ -41,7 +41,7 @@ fn container_credentials_url(environment: &Environment) -> Option<String> {
 
 /// Builds a GET request to a metadata service, without proxy and with a short timeout, by default
 /// one second.
-fn request(url: &str, environment: &Environment) -> Request {
+fn metadata_request(url: &str, environment: &Environment) -> Request {
     // Fail fast on machines that are not EC2 instances.
     let seconds = environment
         .get("AWS_METADATA_SERVICE_TIMEOUT")
@@ -55,21 +55,21 @@ fn request(url: &str, environment: &Environment) -> Request {
 /// has no role.
 pub(super) fn instance_role_credentials(environment: &Environment) -> Result<Option<Credentials>> {
     let Some(root) = instance_metadata_url(environment) else { return Ok(None) };
-    let mut token_request = request(&format!("{root}/latest/api/token"), environment);
+    let mut token_request = metadata_request(&format!("{root}/latest/api/token"), environment);
     token_request.method = "PUT".into();
     token_request.headers.push(("X-aws-ec2-metadata-token-ttl-seconds".into(), "21600".into()));
-    let Ok(response) = http::ask(&token_request) else { return Ok(None) };
+    let Ok(response) = http::send_request(&token_request) else { return Ok(None) };
     let token = (response.status == Some(200))
         .then(|| String::from_utf8_lossy(&response.body).trim().to_owned());
     let fetch = |path: &str| {
-        let mut request = request(
+        let mut request = metadata_request(
             &format!("{root}/latest/meta-data/iam/security-credentials/{path}"),
             environment,
         );
         request.headers.extend(
             token.iter().map(|token| ("X-aws-ec2-metadata-token".to_owned(), token.clone())),
         );
-        http::ask(&request).ok().filter(|response| response.status == Some(200))
+        http::send_request(&request).ok().filter(|response| response.status == Some(200))
     };
     let Some(role) = fetch("").and_then(|response| {
         String::from_utf8_lossy(&response.body).lines().next().map(|name| name.trim().to_owned())
@@ -79,7 +79,7 @@ pub(super) fn instance_role_credentials(environment: &Environment) -> Result<Opt
     let missing_error =
         || Failure::new(format!("this instance's role `{role}` returned no credentials"));
     let response = fetch(&role).ok_or_else(|| Box::new(missing_error()))?;
-    let json = crate::json(&response)?;
+    let json = crate::parse_json_body(&response)?;
     let found =
         credentials_from_json(&json, CREDENTIAL_FIELDS, &format!("this instance's role `{role}`"));
     found.map(Some).ok_or_else(|| {
@@ -92,11 +92,11 @@ pub(super) fn instance_role_credentials(environment: &Environment) -> Result<Opt
 /// Returns the credentials of the container's role; `None` if it has no role.
 pub(super) fn container_role_credentials(environment: &Environment) -> Result<Option<Credentials>> {
     let Some(url) = container_credentials_url(environment) else { return Ok(None) };
-    let mut request = request(&url, environment);
+    let mut request = metadata_request(&url, environment);
     let token_from_file = || {
         environment
             .get("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE")
-            .and_then(|path| std::fs::read_to_string(environment.path(path)).ok())
+            .and_then(|path| std::fs::read_to_string(environment.expand_path(path)).ok())
     };
     if let Some(token) = token_from_file()
         .or_else(|| environment.get("AWS_CONTAINER_AUTHORIZATION_TOKEN").map(str::to_owned))
@@ -107,8 +107,8 @@ pub(super) fn container_role_credentials(environment: &Environment) -> Result<Op
         Failure::new("this container's role returned no credentials")
             .note(format!("the request was sent to {url}"))
     };
-    let response =
-        http::ask(&request).map_err(|error| Box::new(missing_error().note(error.to_string())))?;
+    let response = http::send_request(&request)
+        .map_err(|error| Box::new(missing_error().note(error.to_string())))?;
     if response.status != Some(200) {
         return Err(Box::new(missing_error().note(format!(
             "{} {}",
@@ -116,9 +116,13 @@ pub(super) fn container_role_credentials(environment: &Environment) -> Result<Op
             response.reason
         ))));
     }
-    credentials_from_json(&crate::json(&response)?, CREDENTIAL_FIELDS, "this container's role")
-        .map(Some)
-        .ok_or_else(|| Box::new(missing_error()))
+    credentials_from_json(
+        &crate::parse_json_body(&response)?,
+        CREDENTIAL_FIELDS,
+        "this container's role",
+    )
+    .map(Some)
+    .ok_or_else(|| Box::new(missing_error()))
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ impl Client<'_> {
     ///
     /// # Errors
     /// The service is unreachable, returns an error, or responds with invalid JSON.
-    pub fn json(&self, action: &str, body: &Json) -> Result<Json> {
+    pub fn call_json(&self, action: &str, body: &Json) -> Result<Json> {
         let response = self.send(Request {
             method: "POST".into(),
             headers: vec![
@@ -23,7 +23,7 @@ impl Client<'_> {
             body: Some(body.to_string().into_bytes()),
             ..Request::get(&format!("{}/", self.endpoint))
         })?;
-        let response_json = crate::json(&response)?;
+        let response_json = crate::parse_json_body(&response)?;
         if response.status == Some(200) {
             return Ok(response_json);
         }

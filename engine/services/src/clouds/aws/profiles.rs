@@ -17,7 +17,7 @@ impl Profiles {
     /// Reads the AWS config and credentials files; a missing one counts as empty.
     pub fn read(environment: &Environment) -> Profiles {
         let text = |variable: &str, default_path: &str| {
-            let path = environment.path(environment.get(variable).unwrap_or(default_path));
+            let path = environment.expand_path(environment.get(variable).unwrap_or(default_path));
             std::fs::read(path)
                 .map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
                 .unwrap_or_default()
@@ -70,12 +70,12 @@ impl Profiles {
 
     /// Returns a profile's setting; `None` if it is missing or empty.
     pub fn get(&self, profile: &str, key: &str) -> Option<&str> {
-        self.of("profile", profile, key)
+        self.get_in_section("profile", profile, key)
     }
 
     /// Returns a setting of the section `[kind name]`, such as `[sso-session x]`; `None` if it is
     /// missing or empty.
-    pub fn of(&self, kind: &str, name: &str, key: &str) -> Option<&str> {
+    pub fn get_in_section(&self, kind: &str, name: &str, key: &str) -> Option<&str> {
         self.sections
             .get(&format!("{kind} {name}"))?
             .get(key)
@@ -109,7 +109,7 @@ mod tests {
         assert_eq!(profiles.get("dev", "s3.addressing_style"), Some("path"));
         assert_eq!(profiles.get("dev", "output"), Some("json"));
         assert_eq!(
-            profiles.of("services", "local", "ec2.endpoint_url"),
+            profiles.get_in_section("services", "local", "ec2.endpoint_url"),
             Some("http://127.0.0.1:1")
         );
         assert_eq!(profiles.names(), ["default", "dev"]);

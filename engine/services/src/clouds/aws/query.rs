@@ -2,8 +2,8 @@
 //!
 //! Source: <https://docs.aws.amazon.com/AWSEC2/latest/APIReference/Query-Requests.html>.
 
-use super::{Client, signature::encoded};
-use crate::xml::Answer;
+use super::{Client, signature::percent_encode};
+use crate::xml::XmlResponse;
 use crate::{Failure, Result};
 use host::clients::http::Request;
 
@@ -32,7 +32,7 @@ impl Query {
 
     /// Returns the name of the XML element in which most services wrap the response: the action
     /// followed by `Result`.
-    pub(super) fn result(&self) -> String {
+    pub(super) fn result_element_name(&self) -> String {
         format!("{}Result", self.action)
     }
 }
@@ -42,11 +42,11 @@ impl Client<'_> {
     ///
     /// # Errors
     /// The service is unreachable, returns an error, or responds with invalid XML.
-    pub fn ask(&self, query: &Query) -> Result<Answer> {
+    pub fn send_query(&self, query: &Query) -> Result<XmlResponse> {
         let body: Vec<String> = query
             .parameters
             .iter()
-            .map(|(name, value)| format!("{}={}", encoded(name), encoded(value)))
+            .map(|(name, value)| format!("{}={}", percent_encode(name), percent_encode(value)))
             .collect();
         let response = self.send(Request {
             method: "POST".into(),
@@ -58,7 +58,7 @@ impl Client<'_> {
             ..Request::get(&format!("{}/", self.endpoint))
         })?;
         let status = response.status.unwrap_or_default();
-        let xml = Answer::read(&response.body).map_err(|why| {
+        let xml = XmlResponse::parse(&response.body).map_err(|why| {
             let start: String = String::from_utf8_lossy(&response.body).chars().take(200).collect();
             let failure = Failure::new(format!(
                 "{} in {} did not return XML for {}",
@@ -77,7 +77,7 @@ impl Client<'_> {
             return Ok(xml);
         }
         // EC2 returns `Response/Errors/Error`; other services return `ErrorResponse/Error`.
-        let error = xml.at(&["Errors", "Error"]).or_else(|| xml.at(&["Error"]));
+        let error = xml.element_at(&["Errors", "Error"]).or_else(|| xml.element_at(&["Error"]));
         let error_field = |name: &str| {
             error
                 .and_then(|error| xml.child(error, name))
@@ -96,11 +96,11 @@ impl Client<'_> {
     /// # Errors
     /// Same as [`Client::send_query`]. Also fails if the service returns the same page token twice
     /// in a row.
-    pub fn pages(
+    pub fn for_each_page(
         &self,
         query: &Query,
         token_parameter: &str,
-        mut read_page: impl FnMut(&Answer) -> Option<String>,
+        mut read_page: impl FnMut(&XmlResponse) -> Option<String>,
     ) -> Result<()> {
         let mut next: Option<String> = None;
         loop {
@@ -108,7 +108,7 @@ impl Client<'_> {
                 Some(value) => query.clone().with(token_parameter, value),
                 None => query.clone(),
             };
-            let next_token = read_page(&self.ask(&page_query)?);
+            let next_token = read_page(&self.send_query(&page_query)?);
             match next_token {
                 None => return Ok(()),
                 Some(next_token) if next.as_ref() == Some(&next_token) => {

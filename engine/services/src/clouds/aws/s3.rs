@@ -2,7 +2,7 @@
 //!
 //! Source: <https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetObject.html>.
 
-use super::{Client, signature::encoded};
+use super::{Client, signature::percent_encode};
 use crate::Result;
 use host::clients::http::Request;
 
@@ -12,7 +12,7 @@ impl Client<'_> {
     ///
     /// # Errors
     /// The service is unreachable or returns an error.
-    pub fn object(&self, bucket: &str, key: &str, path_style: bool) -> Result<Option<Vec<u8>>> {
+    pub fn get_object(&self, bucket: &str, key: &str, path_style: bool) -> Result<Option<Vec<u8>>> {
         let url = object_url(&self.endpoint, bucket, key, path_style);
         let response = self.send(Request::get(&url))?;
         match response.status.unwrap_or_default() {
@@ -20,15 +20,16 @@ impl Client<'_> {
             404 if !String::from_utf8_lossy(&response.body).contains("NoSuchBucket") => Ok(None),
             status => {
                 let text = String::from_utf8_lossy(&response.body).into_owned();
-                let part = |name: &str| {
+                let element_text = |name: &str| {
                     text.split_once(&format!("<{name}>"))
                         .and_then(|(_, rest)| rest.split_once('<'))
                         .map(|(it, _)| it.to_owned())
                 };
-                let code = part("Code").unwrap_or_else(|| format!("{status} {}", response.reason));
+                let code =
+                    element_text("Code").unwrap_or_else(|| format!("{status} {}", response.reason));
                 let failure = self.error_response_failure(
                     &code,
-                    &part("Message").unwrap_or_default(),
+                    &element_text("Message").unwrap_or_default(),
                     status,
                 );
                 let failure =
@@ -45,13 +46,14 @@ impl Client<'_> {
 }
 
 fn object_url(endpoint: &str, bucket: &str, key: &str, path_style: bool) -> String {
-    let key = key.trim_start_matches('/').split('/').map(encoded).collect::<Vec<_>>().join("/");
+    let key =
+        key.trim_start_matches('/').split('/').map(percent_encode).collect::<Vec<_>>().join("/");
     match endpoint.split_once("://") {
         // The wildcard certificate does not cover bucket names that contain dots.
         Some((scheme, host)) if !path_style && !bucket.contains('.') => {
             format!("{scheme}://{bucket}.{host}/{key}")
         }
-        _ => format!("{endpoint}/{}/{key}", encoded(bucket)),
+        _ => format!("{endpoint}/{}/{key}", percent_encode(bucket)),
     }
 }
 

@@ -1,7 +1,7 @@
 //! Schemas for XML responses: the documented name and type of each element.
 
-use crate::xml::Answer;
-use host::formats::xml::tree::Id;
+use crate::xml::XmlResponse;
+use host::formats::xml::tree::NodeId;
 use protocol::value::{Map, Value};
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -44,7 +44,7 @@ pub struct Shape(pub &'static str);
 impl Shape {
     /// Converts an XML element of this shape to a dictionary with Ansible's key names. Elements
     /// that are not in the tables are left out.
-    pub fn read(self, response: &Answer, parent: Id) -> Map {
+    pub fn read(self, response: &XmlResponse, parent: NodeId) -> Map {
         let Some(members) = TABLES.get(self.0) else { return Map::default() };
         let mut data = Map::default();
         for (element, id) in response.children(parent) {
@@ -65,7 +65,7 @@ impl Shape {
 }
 
 /// Converts one XML element to a value of the type `kind`: a scalar, or the name of a shape.
-fn typed_value(response: &Answer, id: Id, kind: &'static str) -> Value {
+fn typed_value(response: &XmlResponse, id: NodeId, kind: &'static str) -> Value {
     let text = || response.content(id);
     match kind {
         "text" => Value::from(text()),

@@ -28,7 +28,7 @@ fn sha256(bytes: &[u8]) -> String {
 }
 
 /// Percent-encodes all but ASCII letters, digits and `-._~`.
-pub fn encoded(text: &str) -> String {
+pub fn percent_encode(text: &str) -> String {
     host::formats::percent::encode(text)
 }
 
@@ -58,7 +58,7 @@ pub(super) fn sign_request(
     let path = if client.service == "s3" {
         path
     } else {
-        path.split('/').map(encoded).collect::<Vec<_>>().join("/")
+        path.split('/').map(percent_encode).collect::<Vec<_>>().join("/")
     };
     let mut parameters: Vec<String> = query
         .split('&')

@@ -2,7 +2,9 @@
 //!
 //! Source: <https://docs.aws.amazon.com/sdkref/latest/guide/feature-sso-credentials.html>.
 
-use super::{Credentials, Profiles, credentials::credentials_from_json, endpoint, signature};
+use super::{
+    Credentials, Profiles, credentials::credentials_from_json, resolve_endpoint, signature,
+};
 use crate::{Environment, Failure, Result, retry};
 use host::clients::http::Request;
 use host::formats::digest;
@@ -24,7 +26,7 @@ pub(super) fn credentials(
     let session = profiles.get(profile, "sso_session");
     let sso_setting = |key: &str| {
         session
-            .and_then(|name| profiles.of("sso-session", name, key))
+            .and_then(|name| profiles.get_in_section("sso-session", name, key))
             .or_else(|| profiles.get(profile, key))
     };
     let missing_error = |key: &str| {
@@ -47,7 +49,7 @@ pub(super) fn credentials(
         )
     };
     let name = digest::hex("sha1", session.unwrap_or(start_url).as_bytes()).unwrap_or_default();
-    let path = environment.path(&format!("~/.aws/sso/cache/{name}.json"));
+    let path = environment.expand_path(&format!("~/.aws/sso/cache/{name}.json"));
     let text =
         std::fs::read_to_string(&path).map_err(|_| login_required("you are not signed in"))?;
     let mut login: Json =
@@ -56,7 +58,7 @@ pub(super) fn credentials(
     if session.is_some() && seconds_until(&login, "expiresAt") < REFRESH_WINDOW_SECONDS {
         match refresh(
             &login,
-            &endpoint("sso oidc", region, profile, profiles, environment),
+            &resolve_endpoint("sso oidc", region, profile, profiles, environment),
             environment,
         ) {
             Ok(refreshed) => {
@@ -74,15 +76,18 @@ pub(super) fn credentials(
     else {
         return Err(expired_error);
     };
-    let portal = endpoint("sso", region, profile, profiles, environment);
+    let portal = resolve_endpoint("sso", region, profile, profiles, environment);
     let url = format!(
         "{portal}/federation/credentials?account_id={}&role_name={}",
-        signature::encoded(account),
-        signature::encoded(role)
+        signature::percent_encode(account),
+        signature::percent_encode(role)
     );
     let headers = vec![("x-amz-sso_bearer_token".to_owned(), token.to_owned())];
-    let response =
-        retry::ask(&Request { headers, ..request(&url, environment) }, environment, |_| false)?;
+    let response = retry::send_idempotent(
+        &Request { headers, ..request(&url, environment) },
+        environment,
+        |_| false,
+    )?;
     match response.status {
         Some(200) => {}
         Some(401) => return Err(expired_error),
@@ -97,7 +102,7 @@ pub(super) fn credentials(
             ))));
         }
     }
-    let json = crate::json(&response)?;
+    let json = crate::parse_json_body(&response)?;
     let found = json.get("roleCredentials").and_then(|it| {
         credentials_from_json(
             it,
@@ -113,7 +118,7 @@ pub(super) fn credentials(
 /// Builds a GET request that trusts `AWS_CA_BUNDLE`.
 fn request(url: &str, environment: &Environment) -> Request {
     Request {
-        ca_path: environment.get("AWS_CA_BUNDLE").map(|path| environment.path(path)),
+        ca_path: environment.get("AWS_CA_BUNDLE").map(|path| environment.expand_path(path)),
         ..Request::get(url)
     }
 }
@@ -144,7 +149,7 @@ fn refresh(login: &Json, root: &str, environment: &Environment) -> Result<Json> 
         body: Some(body.to_string().into_bytes()),
         ..request(&format!("{root}/token"), environment)
     };
-    let response = retry::ask(&create_token, environment, |_| false)?;
+    let response = retry::send_idempotent(&create_token, environment, |_| false)?;
     // The body may contain tokens, so a parse error must not quote it.
     let created: Json = serde_json::from_slice(&response.body).unwrap_or_default();
     let expires_at = created["expiresIn"].as_i64().and_then(|seconds| {

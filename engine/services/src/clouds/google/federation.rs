@@ -27,7 +27,7 @@ pub(super) fn subject_token(source: &Json, environment: &Environment) -> Result<
         )));
     }
     let text = if let Some(file) = source["file"].as_str() {
-        std::fs::read_to_string(environment.path(file))
+        std::fs::read_to_string(environment.expand_path(file))
             .map_err(|e| token_error(format!("{file}: {e}")))?
     } else if let Some(url) = source["url"].as_str() {
         let headers = source["headers"]
@@ -37,7 +37,9 @@ pub(super) fn subject_token(source: &Json, environment: &Environment) -> Result<
             .filter_map(|(name, value)| Some((name.clone(), value.as_str()?.to_owned())))
             .collect();
         let response =
-            retry::ask(&Request { headers, ..Request::get(url) }, environment, |_| false)?;
+            retry::send_idempotent(&Request { headers, ..Request::get(url) }, environment, |_| {
+                false
+            })?;
         if response.status != Some(200) {
             let status = response.status.unwrap_or_default();
             return Err(token_error(format!("its `url` returned {status} {}", response.reason)));
@@ -73,8 +75,8 @@ pub(super) fn impersonate(
     let body = json!({"scope": scopes, "lifetime": format!("{lifetime_seconds}s"), "delegates": credentials["delegates"]});
     let root = url.rsplit_once('/').map_or(url, |(root, _)| root);
     let api = Api::new("Google's IAM service", root, environment).with_bearer_token(token);
-    let response = api.ask("POST", url, Some(("application/json", body.to_string())))?;
-    let generated = crate::json(&response)?;
+    let response = api.send("POST", url, Some(("application/json", body.to_string())))?;
+    let generated = crate::parse_json_body(&response)?;
     generated["accessToken"]
         .as_str()
         .map(str::to_owned)

@@ -1,7 +1,7 @@
 //! Converts values in vSphere responses to the types declared in its API description.
 
-use crate::xml::Answer;
-use host::formats::xml::tree::Id;
+use crate::xml::XmlResponse;
+use host::formats::xml::tree::NodeId;
 use protocol::value::{Map, Value};
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -38,8 +38,8 @@ fn members(type_name: &str) -> Vec<(&'static str, &'static str)> {
 }
 
 /// Reads a property's value, using the type stated on its element.
-pub(super) fn property(response: &Answer, element: Id) -> Value {
-    let kind = response.stated_type(element).unwrap_or("string");
+pub(super) fn parse_property(response: &XmlResponse, element: NodeId) -> Value {
+    let kind = response.xsi_type(element).unwrap_or("string");
     match kind.strip_prefix("ArrayOf") {
         Some(kind) => Value::list(
             response.children(element).map(|(_, item)| parse_value(response, item, kind)),
@@ -49,8 +49,8 @@ pub(super) fn property(response: &Answer, element: Id) -> Value {
 }
 
 /// Reads a value of the `declared_type` type, unless its element states a subtype.
-fn parse_value(response: &Answer, element: Id, declared_type: &str) -> Value {
-    let kind = response.stated_type(element).unwrap_or(declared_type);
+fn parse_value(response: &XmlResponse, element: NodeId, declared_type: &str) -> Value {
+    let kind = response.xsi_type(element).unwrap_or(declared_type);
     let text = || response.content(element);
     match kind {
         "integer" | "int" | "Int" | "long" | "Long" | "short" | "Short" | "byte" | "Byte" => {
@@ -79,7 +79,7 @@ fn parse_value(response: &Answer, element: Id, declared_type: &str) -> Value {
 
 /// Converts a data object to a dictionary with every member of its type; absent ones are null or an
 /// empty list.
-fn parse_data_object(response: &Answer, element: Id, kind: &str) -> Map {
+fn parse_data_object(response: &XmlResponse, element: NodeId, kind: &str) -> Map {
     let mut data = Map::default();
     let mut kinds = HashMap::new();
     for (name, kind) in members(kind) {
@@ -137,8 +137,8 @@ mod tests {
     fn values_have_their_types() {
         let text = r#"<val xmlns:x="http://www.w3.org/2001/XMLSchema-instance" x:type="ArrayOfGuestNicInfo">
             <GuestNicInfo><ipAddress>10.0.0.1</ipAddress><connected>true</connected><deviceConfigId>4000</deviceConfigId></GuestNicInfo></val>"#;
-        let answer = Answer::read(text.as_bytes()).unwrap();
-        let found = property(&answer, answer.root()).to_json();
+        let answer = XmlResponse::parse(text.as_bytes()).unwrap();
+        let found = parse_property(&answer, answer.root()).to_json();
         assert_eq!(found[0]["ipAddress"], serde_json::json!(["10.0.0.1"]));
         assert_eq!(
             (&found[0]["connected"], &found[0]["deviceConfigId"]),

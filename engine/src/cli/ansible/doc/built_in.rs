@@ -12,7 +12,9 @@ pub(super) fn documentation(builtin: BuiltinModule) -> Json {
         .as_array()
         .into_iter()
         .flatten()
-        .filter_map(|argument| Some((argument["name"].as_str()?.to_owned(), option(argument))))
+        .filter_map(|argument| {
+            Some((argument["name"].as_str()?.to_owned(), option_entry(argument)))
+        })
         .collect();
     let examples: String = spec["examples"]
         .as_array()
@@ -60,7 +62,7 @@ pub(super) fn executable_path() -> String {
 }
 
 /// Converts an argument to an option entry, using Ansible's names for its type and default.
-fn option(argument: &Json) -> Json {
+fn option_entry(argument: &Json) -> Json {
     let kind = argument["type"].as_str().unwrap_or("any");
     let ansible_type = match kind.trim_start_matches("list of ") {
         "string" => "str",
@@ -98,7 +100,7 @@ fn option(argument: &Json) -> Json {
         let suboptions: Map<String, Json> = suboptions
             .iter()
             .filter_map(|suboption| {
-                Some((suboption["name"].as_str()?.to_owned(), self::option(suboption)))
+                Some((suboption["name"].as_str()?.to_owned(), self::option_entry(suboption)))
             })
             .collect();
         set_field("suboptions", suboptions.into());

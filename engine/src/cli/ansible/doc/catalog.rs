@@ -3,11 +3,11 @@
 
 use super::{built_in, fragments, python};
 use crate::cli::modules::BuiltinModule;
-use galaxy::place::all_installed;
+use galaxy::install::all_installed;
 use galaxy::requirements::Kind;
 use language::source::Source;
-use playbook::known_module;
-use playbook::library::{self, collections, installed};
+use playbook::is_builtin_module;
+use playbook::library::{self, all_collection_roots, ansible_installation};
 use serde_json::{Map, Value as Json, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -38,9 +38,9 @@ const MAX_DEPTH: usize = 4;
 /// The locations to search in addition to collections.
 pub(super) struct Catalog {
     /// Module directories.
-    pub(super) modules: Vec<PathBuf>,
+    pub(super) module_dirs: Vec<PathBuf>,
     /// The playbook directory.
-    pub(super) base: PathBuf,
+    pub(super) playbook_dir: PathBuf,
 }
 
 /// A documented module or plugin.
@@ -71,23 +71,23 @@ pub(super) fn is_in_namespace(name: &str, namespace: &str) -> bool {
 
 /// Parses YAML documentation, or returns `None` if it is invalid.
 pub(super) fn parse_yaml(path: &Path, text: &str) -> Option<Json> {
-    Some(language::yaml::parse(&Source::new(path, text)).ok()?.nodes.first()?.raw().to_json())
+    Some(language::yaml::parse(&Source::new(path, text)).ok()?.nodes.first()?.raw_value().to_json())
 }
 
 impl Catalog {
     /// Returns all plugins of a type by their fully qualified names.
     pub(super) fn all(&self, kind: &str) -> BTreeMap<String, Entry> {
         let mut all = BTreeMap::new();
-        let mut add_directory = |prefix: &str, folder: &Path| {
-            for (name, files) in plugin_files(folder, MAX_DEPTH) {
+        let mut add_directory = |prefix: &str, directory: &Path| {
+            for (name, files) in plugin_files(directory, MAX_DEPTH) {
                 let full_name = format!("{prefix}.{name}");
                 all.entry(full_name.clone()).or_insert(Entry::Files(full_name, files));
             }
         };
         self.playbook_plugin_directories(kind)
             .iter()
-            .for_each(|folder| add_directory("ansible.legacy", folder));
-        for root in collections(&self.base.join("site.yml")) {
+            .for_each(|directory| add_directory("ansible.legacy", directory));
+        for root in all_collection_roots(&self.playbook_dir.join("site.yml")) {
             for collection in all_installed(Kind::Collection, &root.join("ansible_collections")) {
                 add_directory(
                     &collection.name,
@@ -95,7 +95,7 @@ impl Catalog {
                 );
             }
         }
-        if let Some(ansible) = installed() {
+        if let Some(ansible) = ansible_installation() {
             add_directory("ansible.builtin", &builtin_directory(&ansible.package, kind));
         }
         if kind == "module" {
@@ -114,18 +114,18 @@ impl Catalog {
         let local_files = self
             .playbook_plugin_directories(kind)
             .iter()
-            .find_map(|folder| plugin_files(folder, 1).remove(name));
+            .find_map(|directory| plugin_files(directory, 1).remove(name));
         if let Some(files) = local_files {
             return Some(Entry::Files(name.to_owned(), files));
         }
         if kind == "module" {
-            if known_module(name) {
+            if is_builtin_module(name) {
                 return BuiltinModule::named(name).map(Entry::Builtin);
             }
             // `library::find` follows redirects.
-            let playbook_path = self.base.join("site.yml");
-            if let Some(path) = library::find(name, &self.modules, &playbook_path) {
-                let full_name = collection_name(&path).unwrap_or_else(|| name.to_owned());
+            let playbook_path = self.playbook_dir.join("site.yml");
+            if let Some(path) = library::find(name, &self.module_dirs, &playbook_path) {
+                let full_name = qualified_module_name(&path).unwrap_or_else(|| name.to_owned());
                 return Some(Entry::Files(full_name, with_sidecar_files(&path)));
             }
         }
@@ -205,8 +205,13 @@ impl Catalog {
     /// Returns the module or plugin directories that belong to the playbook.
     fn playbook_plugin_directories(&self, kind: &str) -> Vec<PathBuf> {
         match kind {
-            "module" => self.modules.iter().cloned().chain([self.base.join("library")]).collect(),
-            kind => vec![self.base.join(format!("{kind}_plugins"))],
+            "module" => self
+                .module_dirs
+                .iter()
+                .cloned()
+                .chain([self.playbook_dir.join("library")])
+                .collect(),
+            kind => vec![self.playbook_dir.join(format!("{kind}_plugins"))],
         }
     }
 }
@@ -222,7 +227,7 @@ fn builtin_directory(package: &Path, kind: &str) -> PathBuf {
 }
 
 /// Returns the fully qualified name of a module file, if the file is in a collection.
-fn collection_name(path: &Path) -> Option<String> {
+fn qualified_module_name(path: &Path) -> Option<String> {
     let (namespace, collection) = library::collection_of(path)?;
     let relative_path = path.to_str()?.rsplit_once("/plugins/modules/")?.1;
     Some(format!(
@@ -242,16 +247,16 @@ fn with_sidecar_files(path: &Path) -> Vec<PathBuf> {
 
 /// Returns true if the module has an action plugin of the same name.
 fn has_action(path: &Path) -> bool {
-    let folder = path.parent().and_then(Path::parent).map(|plugins| plugins.join("action"));
-    folder
+    let directory = path.parent().and_then(Path::parent).map(|plugins| plugins.join("action"));
+    directory
         .zip(path.file_stem())
-        .is_some_and(|(folder, stem)| folder.join(stem).with_extension("py").is_file())
+        .is_some_and(|(directory, stem)| directory.join(stem).with_extension("py").is_file())
 }
 
 /// Returns the candidate plugin files in a directory, keyed by plugin name.
-fn plugin_files(folder: &Path, depth: usize) -> BTreeMap<String, Vec<PathBuf>> {
+fn plugin_files(directory: &Path, depth: usize) -> BTreeMap<String, Vec<PathBuf>> {
     let mut found: BTreeMap<String, Vec<PathBuf>> = BTreeMap::new();
-    let mut entries: Vec<PathBuf> = std::fs::read_dir(folder)
+    let mut entries: Vec<PathBuf> = std::fs::read_dir(directory)
         .into_iter()
         .flatten()
         .flatten()

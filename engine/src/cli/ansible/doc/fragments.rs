@@ -3,7 +3,7 @@
 
 use super::catalog::parse_yaml;
 use super::python;
-use playbook::library::{collection_folders, collections, installed};
+use playbook::library::{all_collection_roots, ansible_installation, collection_directories};
 use serde_json::{Map, Value as Json};
 use std::path::{Path, PathBuf};
 
@@ -37,19 +37,22 @@ fn read_fragment(name: &str, base_path: &Path) -> Option<Json> {
         [namespace, collection, file, ref section @ ..] => {
             let relative_path: PathBuf = ["plugins", "doc_fragments"].iter().collect();
             let collection_dirs =
-                collection_folders(&format!("{namespace}.{collection}"), base_path).into_iter();
+                collection_directories(&format!("{namespace}.{collection}"), base_path).into_iter();
             // This includes the collections next to an installed ansible-core.
-            let fallback_dirs = collections(base_path)
+            let fallback_dirs = all_collection_roots(base_path)
                 .into_iter()
                 .map(|root| root.join("ansible_collections").join(namespace).join(collection));
             let file = collection_dirs
                 .chain(fallback_dirs)
-                .map(|folder| folder.join(&relative_path).join(format!("{file}.py")))
+                .map(|directory| directory.join(&relative_path).join(format!("{file}.py")))
                 .find(|path| path.is_file())?;
             (file, section.first().copied())
         }
         [file, ref section @ ..] => (
-            installed()?.package.join("plugins/doc_fragments").join(format!("{file}.py")),
+            ansible_installation()?
+                .package
+                .join("plugins/doc_fragments")
+                .join(format!("{file}.py")),
             section.first().copied(),
         ),
         [] => return None,

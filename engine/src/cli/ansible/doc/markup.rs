@@ -10,7 +10,7 @@ static MARKUP_PATTERN: LazyLock<Option<Regex>> =
 /// Returns `text` without markup.
 pub(super) fn strip_markup(text: &str) -> String {
     let Some(markup_pattern) = MARKUP_PATTERN.as_ref() else { return text.to_owned() };
-    let shown = markup_pattern.replace_all(text, |found: &Captures<'_, str>| {
+    let plain_text = markup_pattern.replace_all(text, |found: &Captures<'_, str>| {
         let part = |number: usize| found.get(number).map_or("", |part| part.as_str());
         let content = part(2).replace("\\)", ")").replace("\\,", ",").replace("\\\\", "\\");
         // Links have the form `text,target`.
@@ -27,7 +27,7 @@ pub(super) fn strip_markup(text: &str) -> String {
             _ => format!("`{content}'"),
         }
     });
-    shown.replace("HORIZONTALLINE", "-------------")
+    plain_text.replace("HORIZONTALLINE", "-------------")
 }
 
 #[cfg(test)]

@@ -3,15 +3,15 @@
 use super::paragraphs;
 use serde_json::Value as Json;
 use std::fmt::Write;
-use terminal::legible::{line, lines};
+use terminal::escape::{escape_multiline, escape_single_line};
 
 /// The maximum page width, also used if the terminal width is unknown.
 const MAX_WIDTH: usize = 80;
 
 /// Renders the page for a module or plugin.
-pub(super) fn render_plugin(kind: &str, documented: &Json) -> String {
-    let doc = &documented["doc"];
-    let text = |name: &str| line(doc[name].as_str().unwrap_or_default()).into_owned();
+pub(super) fn render_plugin(kind: &str, documentation: &Json) -> String {
+    let doc = &documentation["doc"];
+    let text = |name: &str| escape_single_line(doc[name].as_str().unwrap_or_default()).into_owned();
     let mut out =
         format!("> {} {} ({})\n\n", kind.to_uppercase(), text("plugin_name"), text("filename"));
     let description =
@@ -51,37 +51,39 @@ pub(super) fn render_plugin(kind: &str, documented: &Json) -> String {
     if !authors.is_empty() {
         let _ = writeln!(out, "\nAUTHOR: {}", authors.join(", "));
     }
-    match &documented["examples"] {
+    match &documentation["examples"] {
         Json::Null => {}
-        Json::String(text) => _ = writeln!(out, "\nEXAMPLES:\n{}", lines(text.trim_matches('\n'))),
+        Json::String(text) => {
+            _ = writeln!(out, "\nEXAMPLES:\n{}", escape_multiline(text.trim_matches('\n')))
+        }
         other => {
             _ = writeln!(
                 out,
                 "\nEXAMPLES:\n{}",
-                lines(serde_yaml::to_string(other).unwrap_or_default().trim_end())
+                escape_multiline(serde_yaml::to_string(other).unwrap_or_default().trim_end())
             )
         }
     }
-    if documented["return"].as_object().is_some_and(|all| !all.is_empty()) {
+    if documentation["return"].as_object().is_some_and(|all| !all.is_empty()) {
         out.push_str("\nRETURN VALUES:\n\n");
-        write_options(&documented["return"], 0, &mut out);
+        write_options(&documentation["return"], 0, &mut out);
     }
     out.push('\n');
     out
 }
 
 /// Renders the page for a role.
-pub(super) fn render_role(name: &str, documented: &Json) -> String {
+pub(super) fn render_role(name: &str, documentation: &Json) -> String {
     let mut out = format!(
         "> ROLE: {} ({})\n",
-        line(name),
-        line(documented["path"].as_str().unwrap_or_default())
+        escape_single_line(name),
+        escape_single_line(documentation["path"].as_str().unwrap_or_default())
     );
-    for (entry_point, spec) in documented["entry_points"].as_object().into_iter().flatten() {
+    for (entry_point, spec) in documentation["entry_points"].as_object().into_iter().flatten() {
         let _ = writeln!(
             out,
             "\nENTRY POINT: {} - {}\n",
-            line(entry_point),
+            escape_single_line(entry_point),
             one_line(&spec["short_description"])
         );
         paragraphs(&spec["description"]).iter().for_each(|part| write_wrapped(part, 2, &mut out));
@@ -98,7 +100,7 @@ pub(super) fn render_role(name: &str, documented: &Json) -> String {
 fn write_options(options: &Json, indent: usize, out: &mut String) {
     for (name, spec) in options.as_object().into_iter().flatten() {
         let marker = if spec["required"] == Json::Bool(true) { '=' } else { '-' };
-        let _ = writeln!(out, "{:indent$}{marker} {}", "", line(name));
+        let _ = writeln!(out, "{:indent$}{marker} {}", "", escape_single_line(name));
         let inner_indent = indent + 6;
         paragraphs(&spec["description"])
             .iter()
@@ -154,11 +156,11 @@ fn one_line(value: &Json) -> String {
         }
         other => other.to_string(),
     };
-    line(text.trim()).into_owned()
+    escape_single_line(text.trim()).into_owned()
 }
 
 fn write_wrapped(text: &str, indent: usize, out: &mut String) {
-    let width = terminal::paint::columns().unwrap_or(MAX_WIDTH).min(MAX_WIDTH);
+    let width = terminal::paint::terminal_width().unwrap_or(MAX_WIDTH).min(MAX_WIDTH);
     for part in word_wrap(text, width.saturating_sub(indent).max(20)) {
         let _ = writeln!(out, "{:indent$}{part}", "");
     }

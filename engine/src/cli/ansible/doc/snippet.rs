@@ -11,8 +11,8 @@ const COMMENT_WIDTH: usize = 50;
 
 /// Returns a snippet that uses a plugin with all its options: a commented task for a module, a
 /// `lookup(…)` call for a lookup, or else a commented `plugin:` configuration.
-pub(super) fn render(kind: &str, name: &str, documented: &Json) -> String {
-    let doc = &documented["doc"];
+pub(super) fn render(kind: &str, name: &str, documentation: &Json) -> String {
+    let doc = &documentation["doc"];
     let option_specs = doc["options"].as_object();
     if kind == "lookup" {
         let options: String = option_specs

@@ -7,7 +7,7 @@ use language::diagnostic::Diagnostic;
 use language::locks::lock;
 use plan::event::{Event, Observer};
 use protocol::value::{Map, Value};
-use report::plan::text::names;
+use report::plan::text::format_hosts;
 use std::sync::{Arc, Mutex};
 use terminal::output::eprint;
 use terminal::paint::Paint;
@@ -21,20 +21,24 @@ pub(super) async fn gather(
     hosts: &[String],
 ) -> Result<HostFacts, Vec<Diagnostic>> {
     let host_names: Vec<&str> = hosts.iter().map(String::as_str).collect();
-    eprint(&format!("Gathering facts from {}; `--facts never` skips this\n", names(&host_names)));
+    eprint(&format!(
+        "Gathering facts from {}; `--facts never` skips this\n",
+        format_hosts(&host_names)
+    ));
     let collector = Arc::new(Collector::default());
-    let run = session.plan(collector.clone())?;
+    let run = session.new_plan_run(collector.clone())?;
     // The variables next to the playbook may be needed to connect.
     let path = session.playbooks.first().cloned().unwrap_or_default().with_file_name("(facts)");
     let play = serde_json::json!([{"name": "facts", "hosts": hosts, "gather_facts": true}]);
-    run.compiler.loader.provide(&path, &play.to_string())?;
-    let outcome = run.playbooks(&[path]).await;
+    run.compiler.loader.add_virtual_file(&path, &play.to_string())?;
+    let outcome = run.run_playbooks(&[path]).await;
     run.remotes.close().await;
     outcome?;
     let failures = std::mem::take(&mut *lock(&collector.failures));
     if let Some((_, reason)) = failures.first() {
         let failed: Vec<&str> = failures.iter().map(|(host, _)| host.as_str()).collect();
-        let summary = format!("cannot gather facts from {}, so they are unknown", names(&failed));
+        let summary =
+            format!("cannot gather facts from {}, so they are unknown", format_hosts(&failed));
         let warning = Diagnostic::input(summary).note(reason.clone());
         eprint(&warning.render_warning(Paint::stderr().colour));
     }

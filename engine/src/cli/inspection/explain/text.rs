@@ -1,8 +1,8 @@
 //! The text format of `engine explain`.
 
-use language::printable::{json, line};
-use protocol::value::{GAP, SECRET_PLACEHOLDER};
-use report::plan::text::names;
+use language::printable::{escape_json, escape_single_line};
+use protocol::value::{SECRET_PLACEHOLDER, UNKNOWN_PLACEHOLDER};
+use report::plan::text::format_hosts;
 use run::explain::{
     Answer, Definition, DefinitionStatus, Evaluation, Explanation, Runs, TaskUse, Variable,
     Viewpoint,
@@ -27,8 +27,8 @@ pub(super) fn render(explanation: &Explanation, paint: Paint) -> String {
         page.write_answer(0, answer, true);
     }
     if !explanation.task_values.is_empty() {
-        page.paragraph();
-        page.line(0, &paint.bold("Some tasks see another definition or value:"));
+        page.start_paragraph();
+        page.write_line(0, &paint.bold("Some tasks see another definition or value:"));
         let is_defined = |answer: &Answer<Variable>| !answer.result.definitions.is_empty();
         let shows_all_definitions = !explanation.values.iter().any(is_defined);
         explanation
@@ -38,10 +38,10 @@ pub(super) fn render(explanation: &Explanation, paint: Paint) -> String {
     }
     explanation.tasks.iter().for_each(|answer| page.write_task(answer));
     if !explanation.notes.is_empty() {
-        page.paragraph();
+        page.start_paragraph();
     }
     for note in &explanation.notes {
-        page.line(0, &format!("note: {}", line(note)));
+        page.write_line(0, &format!("note: {}", escape_single_line(note)));
     }
     page.text
 }
@@ -52,11 +52,11 @@ struct Page {
 }
 
 impl Page {
-    fn line(&mut self, depth: usize, text: &str) {
+    fn write_line(&mut self, depth: usize, text: &str) {
         self.text.extend(["  ".repeat(depth).as_str(), text.trim_end_matches(' '), "\n"]);
     }
 
-    fn paragraph(&mut self) {
+    fn start_paragraph(&mut self) {
         if !self.text.is_empty() {
             self.text.push('\n');
         }
@@ -70,20 +70,23 @@ impl Page {
         answer: &Answer<Variable>,
         shows_all_definitions: bool,
     ) {
-        self.paragraph();
+        self.start_paragraph();
         let variable = &answer.result;
         self.write_value(depth, variable, true);
-        self.line(depth + 1, &self.paint.dim(&format!("on {}", host_list(&answer.hosts))));
+        self.write_line(depth + 1, &self.paint.dim(&format!("on {}", host_list(&answer.hosts))));
         if answer.seen_by.is_empty() {
-            self.line(depth + 1, &self.paint.dim("outside the playbook: no play selects the host"));
+            self.write_line(
+                depth + 1,
+                &self.paint.dim("outside the playbook: no play selects the host"),
+            );
         }
         let plays = answer.seen_by.iter().filter(|viewpoint| viewpoint.play != NO_PLAYBOOK);
         for viewpoint in plays.take(MAX_VIEWPOINTS) {
-            self.line(depth + 1, &self.paint.dim(&describe_viewpoint(viewpoint)));
+            self.write_line(depth + 1, &self.paint.dim(&describe_viewpoint(viewpoint)));
         }
         if answer.seen_by.len() > MAX_VIEWPOINTS {
             let more = format!("and in {} more", answer.seen_by.len() - MAX_VIEWPOINTS);
-            self.line(depth + 1, &self.paint.dim(&more));
+            self.write_line(depth + 1, &self.paint.dim(&more));
         }
         if shows_all_definitions {
             self.write_details(depth + 1, variable);
@@ -97,38 +100,46 @@ impl Page {
 
     /// Prints `name = value`, or why there is no value.
     fn write_value(&mut self, depth: usize, variable: &Variable, is_subject: bool) {
-        let name = self.paint.bold(&line(&variable.name));
+        let name = self.paint.bold(&escape_single_line(&variable.name));
         let repeated =
             if variable.repeated { self.paint.dim("  (see above)") } else { String::new() };
         match &variable.evaluation {
             Evaluation::Known { value } | Evaluation::Unknown { value, .. } => {
-                let shown = if is_subject { format_full(value) } else { format_brief(value) };
-                let indented = shown.replace('\n', &format!("\n{}", "  ".repeat(depth)));
-                self.line(depth, &format!("{name} = {indented}{repeated}"));
+                let formatted = if is_subject { format_full(value) } else { format_brief(value) };
+                let indented = formatted.replace('\n', &format!("\n{}", "  ".repeat(depth)));
+                self.write_line(depth, &format!("{name} = {indented}{repeated}"));
             }
             Evaluation::Undefined { .. } => {
-                self.line(depth, &format!("{name} {}{repeated}", self.paint.red("is undefined")));
+                self.write_line(
+                    depth,
+                    &format!("{name} {}{repeated}", self.paint.red("is undefined")),
+                );
             }
             Evaluation::Error { .. } => {
                 let problem = self.paint.red("cannot be evaluated");
-                self.line(depth, &format!("{name} {problem}{repeated}"));
+                self.write_line(depth, &format!("{name} {problem}{repeated}"));
             }
         }
         match &variable.evaluation {
             _ if variable.repeated => {}
             Evaluation::Known { .. } => {}
             Evaluation::Unknown { depends_on, .. } => {
-                self.line(depth + 1, &format!("depends on {}", line(depends_on)));
+                self.write_line(
+                    depth + 1,
+                    &format!("depends on {}", escape_single_line(depends_on)),
+                );
             }
             Evaluation::Undefined { message, hints } => {
                 if !variable.definitions.is_empty() {
-                    self.line(depth + 1, &format!("because {}", line(message)));
+                    self.write_line(depth + 1, &format!("because {}", escape_single_line(message)));
                 }
-                hints
-                    .iter()
-                    .for_each(|hint| self.line(depth + 1, &format!("hint: {}", line(hint))));
+                hints.iter().for_each(|hint| {
+                    self.write_line(depth + 1, &format!("hint: {}", escape_single_line(hint)))
+                });
             }
-            Evaluation::Error { message } => self.line(depth + 1, &line(message)),
+            Evaluation::Error { message } => {
+                self.write_line(depth + 1, &escape_single_line(message))
+            }
         }
     }
 
@@ -146,14 +157,14 @@ impl Page {
         is_truncated: bool,
     ) {
         if !variables.is_empty() || is_truncated {
-            self.line(depth, title);
+            self.write_line(depth, title);
         }
         for variable in variables {
             self.write_value(depth + 1, variable, false);
             self.write_details(depth + 2, variable);
         }
         if is_truncated {
-            self.line(depth + 1, "and more");
+            self.write_line(depth + 1, "and more");
         }
     }
 
@@ -164,7 +175,7 @@ impl Page {
         let rows: Vec<(&Definition, String, String)> = definitions
             .iter()
             .take(count)
-            .map(|definition| (*definition, location(definition), level(definition)))
+            .map(|definition| (*definition, format_location(definition), format_level(definition)))
             .collect();
         let location_width = rows.iter().map(|row| row.1.chars().count()).max().unwrap_or(0);
         let level_width = rows.iter().map(|row| row.2.chars().count()).max().unwrap_or(0);
@@ -174,7 +185,7 @@ impl Page {
                 DefinitionStatus::Merged => self.paint.yellow("merged    "),
                 DefinitionStatus::Overridden => self.paint.dim("overridden"),
             };
-            let written = match &definition.written {
+            let raw_value = match &definition.written {
                 Some(written) => format_brief(written),
                 None if definition.precedence.is_some() => "(does not have this key)".to_owned(),
                 None => String::new(),
@@ -189,81 +200,102 @@ impl Page {
             } else {
                 format!("{location:location_width$}  ")
             };
-            self.line(
+            self.write_line(
                 depth,
-                &format!("{status}  {location}{level:level_width$}  {written}{hosts}"),
+                &format!("{status}  {location}{level:level_width$}  {raw_value}{hosts}"),
             );
         }
         if definitions.len() > count {
-            self.line(depth, &format!("and {} more definitions", definitions.len() - count));
+            self.write_line(depth, &format!("and {} more definitions", definitions.len() - count));
         }
     }
 
     /// Prints a task: its hosts, whether it runs, its arguments, its variables and its content.
     fn write_task(&mut self, answer: &Answer<TaskUse>) {
-        self.paragraph();
+        self.start_paragraph();
         let task = &answer.result;
         for Viewpoint { task: name, place, item, .. } in &answer.seen_by {
-            let name = self.paint.bold(&line(name.as_deref().unwrap_or_default()));
-            self.line(0, &format!("{name} ({}){}", line(place), describe_item(item.as_deref())));
+            let name = self.paint.bold(&escape_single_line(name.as_deref().unwrap_or_default()));
+            self.write_line(
+                0,
+                &format!(
+                    "{name} ({}){}",
+                    escape_single_line(place),
+                    describe_item(item.as_deref())
+                ),
+            );
         }
-        self.line(1, &self.paint.dim(&format!("on {}", host_list(&answer.hosts))));
-        let reason = line(task.reason.as_deref().unwrap_or_default());
+        self.write_line(1, &self.paint.dim(&format!("on {}", host_list(&answer.hosts))));
+        let reason = escape_single_line(task.reason.as_deref().unwrap_or_default());
         match task.runs {
             Runs::Yes => {}
-            Runs::No => self.line(1, &format!("{}: {reason}", self.paint.yellow("does not run"))),
-            Runs::Maybe => self.line(1, &format!("{}: {reason}", self.paint.yellow("may run"))),
+            Runs::No => {
+                self.write_line(1, &format!("{}: {reason}", self.paint.yellow("does not run")))
+            }
+            Runs::Maybe => {
+                self.write_line(1, &format!("{}: {reason}", self.paint.yellow("may run")))
+            }
         }
-        self.line(1, &format!("{}:", line(&task.module)));
+        self.write_line(1, &format!("{}:", escape_single_line(&task.module)));
         match &task.arguments {
             Json::Object(arguments) => arguments.iter().for_each(|(name, value)| {
-                self.line(2, &format!("{}: {}", line(name), format_brief(value)));
+                self.write_line(
+                    2,
+                    &format!("{}: {}", escape_single_line(name), format_brief(value)),
+                );
             }),
             Json::Null => {}
-            hidden => self.line(2, &format_brief(hidden)),
+            hidden => self.write_line(2, &format_brief(hidden)),
         }
         if let Some(error) = &task.error {
-            self.line(1, &format!("{}: {}", self.paint.red("error"), line(error)));
+            self.write_line(
+                1,
+                &format!("{}: {}", self.paint.red("error"), escape_single_line(error)),
+            );
         }
         self.write_variables(1, "variables:", &task.variables, task.truncated);
         if let Some(content) = &task.content {
-            self.line(1, "content:");
-            content.lines().for_each(|text| self.line(2, &format!("| {}", line(text))));
+            self.write_line(1, "content:");
+            content
+                .lines()
+                .for_each(|text| self.write_line(2, &format!("| {}", escape_single_line(text))));
         }
     }
 }
 
 fn host_list(hosts: &[String]) -> String {
-    names(&hosts.iter().map(String::as_str).collect::<Vec<_>>())
+    format_hosts(&hosts.iter().map(String::as_str).collect::<Vec<_>>())
 }
 
 /// Describes where a variable was evaluated: in a task, or at the start of a play.
 fn describe_viewpoint(viewpoint: &Viewpoint) -> String {
-    let place = line(&viewpoint.place);
+    let place = escape_single_line(&viewpoint.place);
     match &viewpoint.task {
         Some(task) => {
             let item = describe_item(viewpoint.item.as_deref());
-            format!("in the task `{}` ({place}){item}", line(task))
+            format!("in the task `{}` ({place}){item}", escape_single_line(task))
         }
-        None => format!("at the start of the play `{}` ({place})", line(&viewpoint.play)),
+        None => {
+            format!("at the start of the play `{}` ({place})", escape_single_line(&viewpoint.play))
+        }
     }
 }
 
 fn describe_item(label: Option<&str>) -> String {
-    label.map(|label| format!(", item {}", line(&shorten(label)))).unwrap_or_default()
+    label.map(|label| format!(", item {}", escape_single_line(&shorten(label)))).unwrap_or_default()
 }
 
-fn location(definition: &Definition) -> String {
-    let file = line(definition.file.as_deref().unwrap_or_default());
+fn format_location(definition: &Definition) -> String {
+    let file = escape_single_line(definition.file.as_deref().unwrap_or_default());
     definition.line.map_or_else(|| file.to_string(), |number| format!("{file}:{number}"))
 }
 
 /// Formats a definition's precedence level, with its number and its inventory group.
-fn level(definition: &Definition) -> String {
+fn format_level(definition: &Definition) -> String {
     let mut text = definition.level.to_owned();
     text.extend(definition.precedence.map(|number| format!(" ({number})")));
     let group = definition.group.as_deref().filter(|_| !definition.level.ends_with("/all"));
-    text.extend(group.map(|group| format!(", group {}", line(group))));
+    text.extend(group.map(|group| format!(", group {}", escape_single_line(group))));
     text
 }
 
@@ -271,10 +303,10 @@ fn level(definition: &Definition) -> String {
 /// quoted.
 fn format_one_line(value: &Json) -> String {
     match value.as_str() {
-        Some(placeholder) if [SECRET_PLACEHOLDER, GAP].contains(&placeholder) => {
+        Some(placeholder) if [SECRET_PLACEHOLDER, UNKNOWN_PLACEHOLDER].contains(&placeholder) => {
             placeholder.to_owned()
         }
-        _ => json(&value.to_string()).into_owned(),
+        _ => escape_json(&value.to_string()).into_owned(),
     }
 }
 
@@ -285,7 +317,7 @@ fn format_brief(value: &Json) -> String {
 fn format_full(value: &Json) -> String {
     let text = format_one_line(value);
     if text.chars().count() > MAX_INLINE_CHARS {
-        json(&format!("{value:#}")).into_owned()
+        escape_json(&format!("{value:#}")).into_owned()
     } else {
         text
     }

@@ -27,7 +27,7 @@ const SILENCE_TIMEOUT: Duration = Duration::from_secs(60);
 const NO_RESPONDERS_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What one end has sent and received.
-pub(super) struct Delivery {
+pub(super) struct DeliveryState {
     /// The sequence number of the next packet to send.
     next_number: u64,
     /// The sequence number of the last acknowledgement. Numbers are nonces, so none is used twice.
@@ -60,7 +60,7 @@ pub(super) enum Received {
 
 /// What is due at a tick.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Due {
+pub(super) enum TickAction {
     Nothing,
     /// Send an empty message, without waiting for the window.
     Heartbeat,
@@ -70,9 +70,9 @@ pub(super) enum Due {
     Close,
 }
 
-impl Delivery {
-    pub(super) fn new(now: Instant) -> Delivery {
-        Delivery {
+impl DeliveryState {
+    pub(super) fn new(now: Instant) -> DeliveryState {
+        DeliveryState {
             next_number: 0,
             last_ack_number: FIRST_ACK_NUMBER,
             in_flight: VecDeque::new(),
@@ -144,18 +144,20 @@ impl Delivery {
     }
 
     /// Checks the timers.
-    pub(super) fn tick(&mut self, now: Instant) -> Due {
+    pub(super) fn tick(&mut self, now: Instant) -> TickAction {
         let is_absent =
             self.no_responders_since.is_some_and(|since| now - since > NO_RESPONDERS_TIMEOUT);
         if is_absent || now - self.last_received > SILENCE_TIMEOUT {
-            Due::Close
+            TickAction::Close
         } else if !self.in_flight.is_empty() && now - self.waiting_since > RETRANSMIT_AFTER {
             self.waiting_since = now;
-            Due::Retransmit(self.in_flight.iter().map(|(packet, _)| packet.clone()).collect())
+            TickAction::Retransmit(
+                self.in_flight.iter().map(|(packet, _)| packet.clone()).collect(),
+            )
         } else if self.in_flight.is_empty() && now - self.last_sent > HEARTBEAT_INTERVAL {
-            Due::Heartbeat
+            TickAction::Heartbeat
         } else {
-            Due::Nothing
+            TickAction::Nothing
         }
     }
 

@@ -1,7 +1,8 @@
 //! The `x509_certificate_pipe` module: returns a certificate instead of writing a file.
 
 use super::super::certificate::{
-    self, check, is_equivalent, sign_candidate, sources, with_certificate_details,
+    self, input_paths_outcome, is_equivalent, sign_candidate, validate_args,
+    with_certificate_details,
 };
 use super::piped;
 use contract::{arguments, module};
@@ -35,10 +36,10 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let self_signed = check(&args.base)?;
+    let self_signed = validate_args(&args.base)?;
     let generated = sign_candidate(&args.base, self_signed, host)?;
     let outcome_for = |certificate: &str| {
-        with_certificate_details(certificate.as_bytes(), sources(&args.base))
+        with_certificate_details(certificate.as_bytes(), input_paths_outcome(&args.base))
             .with("certificate", certificate)
     };
     if let (Some(content), Some(generated), false) = (&args.own.content, &generated, args.own.force)
@@ -47,22 +48,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome_for(content));
     }
     let action = if args.own.content.is_some() { Action::Update } else { Action::Create };
-    host.record(Change::new(action, "certificate", args.own.provider.word()));
+    host.record_change(Change::new(action, "certificate", args.own.provider.word()));
     match generated {
         Some(generated) if host.is_live() => Ok(outcome_for(&String::from_utf8_lossy(&generated))),
-        _ => Ok(sources(&args.base).with_unknown("certificate")),
+        _ => Ok(input_paths_outcome(&args.base).with_unknown("certificate")),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, returned};
+    use contract::test_support::{ModuleHarness, return_value_text};
     use serde_json::json;
 
     #[test]
     fn equivalent_certificate_is_returned_unchanged() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.apply(
             &crate::openssl::key::MODULE,
             json!({"path": "/scratch/key.pem", "type": "ECC", "curve": "secp256r1"}),
@@ -72,11 +73,11 @@ mod tests {
             bench.run(true, &MODULE, args)
         };
         let first = certificate("selfsigned", None, false);
-        let text = returned(&first.result.unwrap(), "certificate");
+        let text = return_value_text(&first.result.unwrap(), "certificate");
         assert!(text.starts_with("-----BEGIN CERTIFICATE") && first.changes.len() == 1, "{text}");
         let again = certificate("selfsigned", Some(&text), false);
         assert_eq!(
-            (returned(&again.result.unwrap(), "certificate"), again.changes.len()),
+            (return_value_text(&again.result.unwrap(), "certificate"), again.changes.len()),
             (text.clone(), 0)
         );
         assert_eq!(certificate("selfsigned", Some(&text), true).changes.len(), 1);

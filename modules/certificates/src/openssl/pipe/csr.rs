@@ -32,7 +32,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome.with("csr", content.as_str()));
     }
     let name = args.base.common_name.clone().unwrap_or_default();
-    host.record(Change::new(
+    host.record_change(Change::new(
         if args.own.content.is_some() { Action::Update } else { Action::Create },
         "request for a certificate",
         name,
@@ -48,12 +48,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, returned};
+    use contract::test_support::{ModuleHarness, return_value_text};
     use serde_json::json;
 
     #[test]
     fn equivalent_request_is_returned_unchanged() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.apply(
             &crate::openssl::key::MODULE,
             json!({"path": "/scratch/key.pem", "type": "ECC", "curve": "secp256r1"}),
@@ -61,7 +61,7 @@ mod tests {
         let args = |name: &str, content: Option<&str>| json!({"privatekey_path": "/scratch/key.pem", "common_name": name, "content": content});
         let mut csr = |name: &str, content: Option<&str>| {
             let (outcome, changes) = bench.apply(&MODULE, args(name, content));
-            (returned(&outcome, "csr"), changes.len())
+            (return_value_text(&outcome, "csr"), changes.len())
         };
         let (first, changes) = csr("a.example.org", None);
         assert!(first.starts_with("-----BEGIN CERTIFICATE REQUEST") && changes == 1, "{first}");

@@ -1,6 +1,8 @@
 //! The `openssl_privatekey_pipe` module: returns a private key instead of writing a file.
 
-use super::super::key::{self, KeyAction, base_outcome, check, choose_action, fingerprints};
+use super::super::key::{
+    self, KeyAction, base_outcome, choose_action, fingerprints, validate_args,
+};
 use super::piped;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -34,10 +36,10 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("openssl") {
-        return Err(host.missing_program("openssl", "install the package `openssl`"));
+        return Err(host.missing_program_error("openssl", "install the package `openssl`"));
     }
     let key_args = &args.base;
-    check(key_args)?;
+    validate_args(key_args)?;
     let existing = match &args.own.content {
         Some(text) if args.own.content_base64 => Some(
             STANDARD
@@ -50,7 +52,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let keep_existing = matches!(key_action, KeyAction::Keep);
     if !keep_existing {
         let action = if existing.is_some() { Action::Update } else { Action::Create };
-        host.record(Change::new(action, "private key", key_args.kind.word()));
+        host.record_change(Change::new(action, "private key", key_args.kind.word()));
         if !host.is_live() {
             return Ok(base_outcome(key_args)
                 .with_unknown("privatekey")
@@ -75,15 +77,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged};
+    use contract::test_support::{ModuleHarness, merge_arguments};
     use serde_json::json;
 
     #[test]
     fn matching_keys_are_kept() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let mut key = |more: serde_json::Value| {
-            let args =
-                merged(json!({"type": "ECC", "curve": "secp256r1", "passphrase": "word"}), &more);
+            let args = merge_arguments(
+                json!({"type": "ECC", "curve": "secp256r1", "passphrase": "word"}),
+                &more,
+            );
             let (outcome, changes) = bench.apply(&MODULE, args);
             (outcome.returns.get("privatekey").map(|key| key.reveal().to_string()), changes.len())
         };
@@ -100,6 +104,9 @@ mod tests {
         let raw = json!({"type": "Ed25519", "passphrase": null, "format": "raw"});
         let bytes = key(raw.clone()).0.expect("a new one");
         assert_eq!(STANDARD.decode(&bytes).unwrap().len(), 32);
-        assert_eq!(key(merged(raw, &json!({"content": bytes, "content_base64": true}))), (None, 0));
+        assert_eq!(
+            key(merge_arguments(raw, &json!({"content": bytes, "content_base64": true}))),
+            (None, 0)
+        );
     }
 }

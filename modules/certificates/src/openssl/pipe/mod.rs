@@ -2,10 +2,10 @@
 
 pub mod certificate;
 pub mod csr;
-pub(crate) mod forms;
 pub mod key;
+pub(crate) mod key_formats;
 
-use protocol::arguments::{Argument, ArgumentError, Arguments, refuse_missing, refuse_unknown};
+use protocol::arguments::{Argument, ArgumentError, Arguments, reject_unknown, require_mandatory};
 use protocol::value::{Map, Value};
 
 /// Arguments that `_pipe` modules lack: those for the output file and for the `acme` provider.
@@ -59,8 +59,8 @@ fn parse<M: Arguments, O: Arguments>(
     given: &Map,
     declared: &[Argument],
 ) -> Result<(M, O), ArgumentError> {
-    refuse_unknown(module, given, declared)?;
-    refuse_missing(module, given, declared)?;
+    reject_unknown(module, given, declared)?;
+    require_mandatory(module, given, declared)?;
     let select_arguments = |declared: &[Argument]| -> Map {
         let is_known = |key: &Value| {
             declared

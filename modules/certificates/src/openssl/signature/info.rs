@@ -1,8 +1,8 @@
 //! The `openssl_signature_info` module: verifies the signature of a file.
 
 use crate::openssl::signature::verify_signature;
-use crate::openssl::{content, require_input_file};
-use crate::x509::certificate::describe;
+use crate::openssl::{read_input_file, require_input_file};
+use crate::x509::certificate::parse_certificate;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use contract::{arguments, module};
@@ -33,7 +33,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let path = host.resolve(&args.path)?;
+    let path = host.follow_symlink(&args.path)?;
     require_input_file(&path, "file", host)?;
     let certificate = match (&args.certificate_path, &args.certificate_content) {
         (Some(_), Some(_)) => {
@@ -46,10 +46,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 "one of the following is required: certificate_path, certificate_content",
             ));
         }
-        (Some(path), None) => content(path, "certificate", host)?,
+        (Some(path), None) => read_input_file(path, "certificate", host)?,
         (None, Some(content)) => content.as_bytes().to_vec(),
     };
-    let description = describe(&certificate)?;
+    let description = parse_certificate(&certificate)?;
     let public = description
         .into_iter()
         .find(|(name, _)| *name == "public_key")

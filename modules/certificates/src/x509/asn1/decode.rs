@@ -5,8 +5,8 @@ use base64::engine::general_purpose::STANDARD;
 use protocol::value::Value;
 
 pub(crate) const INTEGER: u8 = 0x02;
-pub(crate) const BITS: u8 = 0x03;
-pub(crate) const BYTES: u8 = 0x04;
+pub(crate) const BIT_STRING: u8 = 0x03;
+pub(crate) const OCTET_STRING: u8 = 0x04;
 pub(crate) const OID: u8 = 0x06;
 pub(crate) const SEQUENCE: u8 = 0x30;
 
@@ -15,7 +15,7 @@ pub(crate) const SEQUENCE: u8 = 0x30;
 pub(crate) struct Element<'a> {
     pub tag: u8,
     pub content: &'a [u8],
-    pub whole: &'a [u8],
+    pub encoded: &'a [u8],
 }
 
 impl<'a> Element<'a> {
@@ -46,7 +46,7 @@ impl<'a> Element<'a> {
 
     /// Returns the bytes of a BIT STRING without its leading count of unused bits; keys and
     /// signatures fill whole bytes.
-    pub(crate) fn bits(&self) -> &'a [u8] {
+    pub(crate) fn bit_string_bytes(&self) -> &'a [u8] {
         self.content.get(1..).unwrap_or_default()
     }
 }
@@ -60,7 +60,7 @@ impl<'a> Iterator for DerReader<'a> {
 
     fn next(&mut self) -> Option<Element<'a>> {
         let (&[tag, first], rest) = self.0.split_first_chunk::<2>()?;
-        let (length, head) = if first < 0x80 {
+        let (length, header_len) = if first < 0x80 {
             (usize::from(first), 2)
         } else {
             let length_bytes = rest
@@ -71,8 +71,9 @@ impl<'a> Iterator for DerReader<'a> {
                 2 + length_bytes.len(),
             )
         };
-        let end = head.checked_add(length)?;
-        let element = Element { tag, content: self.0.get(head..end)?, whole: &self.0[..end] };
+        let end = header_len.checked_add(length)?;
+        let element =
+            Element { tag, content: self.0.get(header_len..end)?, encoded: &self.0[..end] };
         self.0 = &self.0[end..];
         Some(element)
     }
@@ -90,11 +91,11 @@ impl<'a> DerReader<'a> {
 
 /// Returns the DER of the first PEM block with one of these labels, or the input itself if it is
 /// DER. Either may also be wrapped in Base64.
-pub fn decoded(given: &[u8], labels: &[&str]) -> Option<Vec<u8>> {
+pub fn extract_der(input: &[u8], labels: &[&str]) -> Option<Vec<u8>> {
     let decode_base64 = || {
         STANDARD
             .decode(
-                given
+                input
                     .iter()
                     .copied()
                     .filter(|byte| !byte.is_ascii_whitespace())
@@ -102,13 +103,13 @@ pub fn decoded(given: &[u8], labels: &[&str]) -> Option<Vec<u8>> {
             )
             .ok()
     };
-    der_of_pem_or_der(given, labels).or_else(|| der_of_pem_or_der(&decode_base64()?, labels))
+    der_of_pem_or_der(input, labels).or_else(|| der_of_pem_or_der(&decode_base64()?, labels))
 }
 
 /// Returns the DER of the first PEM block with one of these labels, or the input itself if it is
 /// exactly one DER SEQUENCE.
-fn der_of_pem_or_der(given: &[u8], labels: &[&str]) -> Option<Vec<u8>> {
-    let text = String::from_utf8_lossy(given);
+fn der_of_pem_or_der(input: &[u8], labels: &[&str]) -> Option<Vec<u8>> {
+    let text = String::from_utf8_lossy(input);
     for part in text.split("-----BEGIN ").skip(1) {
         let (label, rest) = part.split_once("-----")?;
         if labels.contains(&label) {
@@ -119,13 +120,13 @@ fn der_of_pem_or_der(given: &[u8], labels: &[&str]) -> Option<Vec<u8>> {
     let is_der = |bytes: &[u8]| {
         DerReader(bytes)
             .next()
-            .is_some_and(|all| all.tag == SEQUENCE && all.whole.len() == bytes.len())
+            .is_some_and(|all| all.tag == SEQUENCE && all.encoded.len() == bytes.len())
     };
-    is_der(given).then(|| given.to_vec())
+    is_der(input).then(|| input.to_vec())
 }
 
 /// Encodes DER as a PEM block with this label, in lines of 64 characters (RFC 7468).
-pub(crate) fn pem(label: &str, der: &[u8]) -> String {
+pub(crate) fn encode_pem(label: &str, der: &[u8]) -> String {
     let text = STANDARD.encode(der);
     let lines: String = text
         .as_bytes()
@@ -136,7 +137,7 @@ pub(crate) fn pem(label: &str, der: &[u8]) -> String {
 }
 
 /// Converts an unsigned big-endian integer to a value. The integer can have any size.
-pub(crate) fn number(bytes: &[u8]) -> Value {
+pub(crate) fn decode_unsigned_integer(bytes: &[u8]) -> Value {
     // Extract nine digits at a time: a remainder that small fits in a `u64` together with a 32-bit
     // word.
     const BILLION: u64 = 1_000_000_000;
@@ -149,14 +150,14 @@ pub(crate) fn number(bytes: &[u8]) -> Value {
     while let Some(first) = quotient.iter().position(|word| *word != 0) {
         let mut remainder = 0;
         for word in &mut quotient[first..] {
-            let all = remainder << 32 | *word;
-            (*word, remainder) = (all / BILLION, all % BILLION);
+            let dividend = remainder << 32 | *word;
+            (*word, remainder) = (dividend / BILLION, dividend % BILLION);
         }
         parts.push(remainder);
     }
     let mut text = parts.pop().unwrap_or_default().to_string();
     text.extend(parts.iter().rev().map(|part| format!("{part:09}")));
-    Value::integer(&text).unwrap_or_else(|| Value::from(text))
+    Value::parse_integer(&text).unwrap_or_else(|| Value::from(text))
 }
 
 /// Returns the bit length of an unsigned big-endian integer.
@@ -173,7 +174,7 @@ pub(crate) fn colon_hex(bytes: &[u8]) -> String {
 
 /// Returns a UTCTime or GeneralizedTime as `20300101000000Z`, expanding the former's two-digit year
 /// (RFC 5280, section 4.1.2.5).
-pub(crate) fn time(element: &Element<'_>) -> String {
+pub(crate) fn decode_time(element: &Element<'_>) -> String {
     let text = String::from_utf8_lossy(element.content).into_owned();
     match element.tag {
         0x17 if text.as_str() < "50" => format!("20{text}"),
@@ -188,18 +189,19 @@ mod tests {
 
     #[test]
     fn numbers_and_names() {
-        assert_eq!(number(&[0, 0x30, 0x39]), Value::Int(12345));
-        assert_eq!(number(&[]), Value::Int(0));
+        assert_eq!(decode_unsigned_integer(&[0, 0x30, 0x39]), Value::Int(12345));
+        assert_eq!(decode_unsigned_integer(&[]), Value::Int(0));
         assert_eq!(
-            number(&[1, 0, 0, 0, 0, 0, 0, 0, 0]).as_big_integer(),
+            decode_unsigned_integer(&[1, 0, 0, 0, 0, 0, 0, 0, 0]).as_big_integer(),
             Some("18446744073709551616")
         );
         assert_eq!(
-            number(&[0x36, 0x35, 0xc9, 0xad, 0xc5, 0xde, 0xa0, 0, 0]).as_big_integer(),
+            decode_unsigned_integer(&[0x36, 0x35, 0xc9, 0xad, 0xc5, 0xde, 0xa0, 0, 0])
+                .as_big_integer(),
             Some("1000000000000000000000")
         );
         assert_eq!((bit_length(&[0, 1, 0]), bit_length(&[0]), bit_length(&[0x80])), (9, 0, 8));
-        let oid = |content| Element { tag: OID, content, whole: &[] }.oid();
+        let oid = |content| Element { tag: OID, content, encoded: &[] }.oid();
         assert_eq!(
             (oid(&[0x2a, 0x86, 0x48]), oid(&[0x55, 4, 3]), oid(&[0x88, 0x37])),
             ("1.2.840".into(), "2.5.4.3".into(), "2.999".into())

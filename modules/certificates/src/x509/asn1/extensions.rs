@@ -1,7 +1,9 @@
 //! Parses the X.509 extensions of certificates and CSRs (RFC 5280, section 4.2).
 
 use super::names;
-use crate::x509::asn1::decode::{BYTES, DerReader, Element, INTEGER, OID, colon_hex, number};
+use crate::x509::asn1::decode::{
+    DerReader, Element, INTEGER, OCTET_STRING, OID, colon_hex, decode_unsigned_integer,
+};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use protocol::value::Value;
@@ -55,7 +57,7 @@ const EXTENDED_KEY_USAGES: &[(&str, &str)] = &[
 ];
 
 /// Sorts the strings and returns them as a list value.
-fn sorted(mut texts: Vec<String>) -> Value {
+fn sorted_list(mut texts: Vec<String>) -> Value {
     texts.sort();
     texts.into()
 }
@@ -68,7 +70,7 @@ impl<'a> Extensions<'a> {
                 let mut reader = extension.children();
                 let oid = reader.take_if(OID)?.oid();
                 let critical = reader.take_if(0x01).is_some_and(|flag| flag.content != [0]);
-                Some(Extension { oid, critical, value: reader.take_if(BYTES)?.content })
+                Some(Extension { oid, critical, value: reader.take_if(OCTET_STRING)?.content })
             });
         Extensions(extensions.collect())
     }
@@ -101,10 +103,10 @@ impl<'a> Extensions<'a> {
             names::decode_general_names(names.children())
         });
         add_extension("key_usage", "key_usage_critical", "2.5.29.15", &|usage| {
-            let bits = usage.bits();
+            let bits = usage.bit_string_bytes();
             let is_set =
                 |at: &usize| bits.get(at / 8).is_some_and(|byte| byte & (0x80 >> (at % 8)) != 0);
-            sorted(
+            sorted_list(
                 (0..KEY_USAGES.len()).filter(is_set).map(|at| KEY_USAGES[at].to_string()).collect(),
             )
         });
@@ -119,7 +121,7 @@ impl<'a> Extensions<'a> {
                         .find(|known| known.0 == oid)
                         .map_or(oid, |known| known.1.to_string())
                 };
-                sorted(purposes.children().map(|purpose| name(purpose.oid())).collect())
+                sorted_list(purposes.children().map(|purpose| name(purpose.oid())).collect())
             },
         );
         add_extension(
@@ -128,12 +130,12 @@ impl<'a> Extensions<'a> {
             "2.5.29.19",
             &|constraints| {
                 let mut reader = constraints.children();
-                let is_authority = reader.take_if(0x01).is_some_and(|flag| flag.content != [0]);
-                let mut words = vec![format!("CA:{}", if is_authority { "TRUE" } else { "FALSE" })];
+                let is_ca = reader.take_if(0x01).is_some_and(|flag| flag.content != [0]);
+                let mut words = vec![format!("CA:{}", if is_ca { "TRUE" } else { "FALSE" })];
                 words.extend(
-                    reader
-                        .take_if(INTEGER)
-                        .map(|length| format!("pathlen:{}", number(length.content))),
+                    reader.take_if(INTEGER).map(|length| {
+                        format!("pathlen:{}", decode_unsigned_integer(length.content))
+                    }),
                 );
                 words.into()
             },
@@ -149,21 +151,22 @@ impl<'a> Extensions<'a> {
         );
         let subject_key_id = self.value("2.5.29.14").0.map(|name| colon_hex(name.content));
         out.push(("subject_key_identifier", subject_key_id.into()));
-        let authority = |tag: u8| {
+        let authority_key_field = |tag: u8| {
             self.value("2.5.29.35").0.and_then(|all| all.children().find(|part| part.tag == tag))
         };
         out.push((
             "authority_key_identifier",
-            authority(0x80).map(|name| colon_hex(name.content)).into(),
+            authority_key_field(0x80).map(|name| colon_hex(name.content)).into(),
         ));
         out.push((
             "authority_cert_issuer",
-            authority(0xa1)
+            authority_key_field(0xa1)
                 .map_or(Value::Null, |names| names::decode_general_names(names.children())),
         ));
         out.push((
             "authority_cert_serial_number",
-            authority(0x82).map_or(Value::Null, |serial| number(serial.content)),
+            authority_key_field(0x82)
+                .map_or(Value::Null, |serial| decode_unsigned_integer(serial.content)),
         ));
         let by_oid = self.0.iter().map(|extension| {
             let value = Value::from(STANDARD.encode(extension.value));
@@ -191,7 +194,7 @@ impl<'a> Extensions<'a> {
 
     /// Returns the Name Constraints extension as return values: permitted names, excluded names and
     /// whether it is critical.
-    pub(crate) fn constraints(&self) -> Vec<(&'static str, Value)> {
+    pub(crate) fn name_constraints(&self) -> Vec<(&'static str, Value)> {
         let (sequence, critical) = self.value("2.5.29.30");
         let trees = |tag: u8| {
             let names =

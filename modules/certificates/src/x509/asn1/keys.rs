@@ -1,7 +1,8 @@
 //! Parses the components of public and private keys.
 
 use crate::x509::asn1::decode::{
-    BITS, BYTES, DerReader, Element, INTEGER, OID, SEQUENCE, bit_length, colon_hex, number, pem,
+    BIT_STRING, DerReader, Element, INTEGER, OCTET_STRING, OID, SEQUENCE, bit_length, colon_hex,
+    decode_unsigned_integer, encode_pem,
 };
 use host::formats::digest;
 use protocol::value::Value;
@@ -24,11 +25,11 @@ const CURVES: &[(&str, &str, i64)] = &[
 
 /// A public key in `SubjectPublicKeyInfo` form (RFC 5280, section 4.1.2.7).
 pub(crate) struct PublicKey<'a> {
-    whole: &'a [u8],
+    der: &'a [u8],
     algorithm: String,
     parameters: Option<Element<'a>>,
     /// The raw key data.
-    pub bits: &'a [u8],
+    pub key_bytes: &'a [u8],
 }
 
 impl<'a> PublicKey<'a> {
@@ -38,24 +39,24 @@ impl<'a> PublicKey<'a> {
         let mut algorithm = reader.take_if(SEQUENCE)?.children();
         let (oid, parameters) = (algorithm.take_if(OID)?.oid(), algorithm.next());
         Some(PublicKey {
-            whole: key.whole,
+            der: key.encoded,
             algorithm: oid,
             parameters,
-            bits: reader.take_if(BITS)?.bits(),
+            key_bytes: reader.take_if(BIT_STRING)?.bit_string_bytes(),
         })
     }
 
     /// Returns the key type: `RSA`, `ECC` and so on.
-    pub(crate) fn kind(&self) -> String {
-        kind(&self.algorithm)
+    pub(crate) fn key_type(&self) -> String {
+        key_type_for_oid(&self.algorithm)
     }
 
-    pub(crate) fn pem(&self) -> String {
-        pem("PUBLIC KEY", self.whole)
+    pub(crate) fn to_pem(&self) -> String {
+        encode_pem("PUBLIC KEY", self.der)
     }
 
     pub(crate) fn fingerprints(&self) -> Value {
-        fingerprints(self.whole)
+        fingerprints(self.der)
     }
 
     /// Returns the key's public parameters as a map (`modulus`, `exponent`, `curve` …): empty for
@@ -64,13 +65,14 @@ impl<'a> PublicKey<'a> {
         let integers = |reader: DerReader<'a>| {
             reader.filter(|part| part.tag == INTEGER).map(|part| part.content).collect::<Vec<_>>()
         };
-        let inner =
-            || DerReader(self.bits).next().map(|all| integers(all.children())).unwrap_or_default();
-        match self.kind().as_str() {
+        let inner = || {
+            DerReader(self.key_bytes).next().map(|all| integers(all.children())).unwrap_or_default()
+        };
+        match self.key_type().as_str() {
             "RSA" => match inner()[..] {
                 [modulus, exponent, ..] => Value::map([
-                    ("modulus", number(modulus)),
-                    ("exponent", number(exponent)),
+                    ("modulus", decode_unsigned_integer(modulus)),
+                    ("exponent", decode_unsigned_integer(exponent)),
                     ("size", Value::Int(bit_length(modulus))),
                 ]),
                 _ => Value::Null,
@@ -78,13 +80,13 @@ impl<'a> PublicKey<'a> {
             "DSA" => {
                 let parameters =
                     self.parameters.map(|all| integers(all.children())).unwrap_or_default();
-                let Some(y) = DerReader(self.bits).next() else { return Value::Null };
+                let Some(y) = DerReader(self.key_bytes).next() else { return Value::Null };
                 match parameters[..] {
                     [p, q, g, ..] => Value::map([
-                        ("p", number(p)),
-                        ("q", number(q)),
-                        ("g", number(g)),
-                        ("y", number(y.content)),
+                        ("p", decode_unsigned_integer(p)),
+                        ("q", decode_unsigned_integer(q)),
+                        ("g", decode_unsigned_integer(g)),
+                        ("y", decode_unsigned_integer(y.content)),
                         ("size", Value::Int(bit_length(p))),
                     ]),
                     _ => Value::Null,
@@ -96,12 +98,12 @@ impl<'a> PublicKey<'a> {
                 // An uncompressed point is the byte 4 followed by both coordinates. Compressed
                 // points omit one coordinate.
                 let point =
-                    self.bits.strip_prefix(&[4]).map(|point| point.split_at(point.len() / 2));
+                    self.key_bytes.strip_prefix(&[4]).map(|point| point.split_at(point.len() / 2));
                 Value::map([
                     ("curve", curve.map_or_else(|| Value::from(oid), |curve| Value::str(curve.1))),
                     ("exponent_size", curve.map_or(Value::Null, |curve| Value::Int(curve.2))),
-                    ("x", point.map_or(Value::Null, |(x, _)| number(x))),
-                    ("y", point.map_or(Value::Null, |(_, y)| number(y))),
+                    ("x", point.map_or(Value::Null, |(x, _)| decode_unsigned_integer(x))),
+                    ("y", point.map_or(Value::Null, |(_, y)| decode_unsigned_integer(y))),
                 ])
             }
             _ => Value::map::<&str>([]),
@@ -119,7 +121,7 @@ impl<'a> PublicKey<'a> {
         use ring::signature as ring_signature;
         let curve = self
             .parameters
-            .filter(|_| self.kind() == "ECC")
+            .filter(|_| self.key_type() == "ECC")
             .map(|curve| curve.oid())
             .unwrap_or_default();
         let verifier: &dyn ring_signature::VerificationAlgorithm = match (algorithm, curve.as_str())
@@ -142,7 +144,7 @@ impl<'a> PublicKey<'a> {
             _ => return None,
         };
         Some(
-            ring_signature::UnparsedPublicKey::new(verifier, self.bits)
+            ring_signature::UnparsedPublicKey::new(verifier, self.key_bytes)
                 .verify(message, signature)
                 .is_ok(),
         )
@@ -150,7 +152,7 @@ impl<'a> PublicKey<'a> {
 }
 
 /// Returns the key type (`RSA`, `ECC` …) for an algorithm's OID.
-fn kind(algorithm: &str) -> String {
+fn key_type_for_oid(algorithm: &str) -> String {
     match algorithm {
         "1.2.840.113549.1.1.1" => "RSA".into(),
         "1.2.840.10040.4.1" => "DSA".into(),
@@ -168,18 +170,22 @@ pub(crate) fn private_parameters(key: &[u8]) -> Option<Value> {
     let mut reader = DerReader(key).next()?.children();
     reader.take_if(INTEGER)?;
     let algorithm = reader.take_if(SEQUENCE)?.children().take_if(OID)?.oid();
-    let inner = DerReader(reader.take_if(BYTES)?.content).next()?;
+    let inner = DerReader(reader.take_if(OCTET_STRING)?.content).next()?;
     let numbers: Vec<&[u8]> =
         inner.children().filter(|part| part.tag == INTEGER).map(|part| part.content).collect();
-    Some(match (kind(&algorithm).as_str(), &numbers[..]) {
+    Some(match (key_type_for_oid(&algorithm).as_str(), &numbers[..]) {
         // Version, modulus, public exponent, private exponent, and both primes.
-        ("RSA", [_, _, _, exponent, p, q, ..]) => {
-            Value::map([("exponent", number(exponent)), ("p", number(p)), ("q", number(q))])
-        }
-        ("DSA", _) => Value::map([("x", number(inner.content))]),
+        ("RSA", [_, _, _, exponent, p, q, ..]) => Value::map([
+            ("exponent", decode_unsigned_integer(exponent)),
+            ("p", decode_unsigned_integer(p)),
+            ("q", decode_unsigned_integer(q)),
+        ]),
+        ("DSA", _) => Value::map([("x", decode_unsigned_integer(inner.content))]),
         ("ECC", _) => Value::map([(
             "multiplier",
-            number(inner.children().find(|part| part.tag == BYTES)?.content),
+            decode_unsigned_integer(
+                inner.children().find(|part| part.tag == OCTET_STRING)?.content,
+            ),
         )]),
         _ => Value::map::<&str>([]),
     })

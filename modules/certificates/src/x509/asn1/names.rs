@@ -71,19 +71,19 @@ fn decode_string(element: &Element<'_>) -> String {
 
 /// Returns a distinguished name both as a dictionary, in which the last of repeated attributes
 /// wins, and as an ordered list of pairs.
-pub(crate) fn distinguished_name(name: &Element<'_>) -> (Value, Value) {
-    let long = |oid: String| {
+pub(crate) fn decode_distinguished_name(name: &Element<'_>) -> (Value, Value) {
+    let long_name = |oid: String| {
         NAME_ATTRIBUTES.iter().find(|part| part.0 == oid).map_or(oid, |part| part.1.to_string())
     };
     let parts: Vec<(String, String)> =
-        name_attributes(name).into_iter().map(|(oid, text)| (long(oid), text)).collect();
+        name_attributes(name).into_iter().map(|(oid, text)| (long_name(oid), text)).collect();
     let pairs = parts.iter().map(|(part, text)| Value::list([Value::str(part), Value::str(text)]));
     (Value::map(parts.iter().map(|(part, text)| (part, Value::str(text)))), Value::list(pairs))
 }
 
 /// Formats a distinguished name as one escaped string, its last attribute first (RFC 4514).
 fn rfc4514_string(name: &Element<'_>) -> String {
-    let short = |oid: &str| {
+    let short_name = |oid: &str| {
         NAME_ATTRIBUTES
             .iter()
             .find(|part| part.0 == oid)
@@ -104,7 +104,7 @@ fn rfc4514_string(name: &Element<'_>) -> String {
     let all = name_attributes(name);
     all.iter()
         .rev()
-        .map(|(oid, text)| format!("{}={}", short(oid), escaped(text)))
+        .map(|(oid, text)| format!("{}={}", short_name(oid), escaped(text)))
         .collect::<Vec<_>>()
         .join(",")
 }
@@ -168,7 +168,7 @@ protocol::choices! {
 impl Encoding {
     /// Converts the domain labels of all `DNS:…`, `email:…` and `URI:…` strings within a value to
     /// this encoding.
-    pub(crate) fn apply(self, value: Value) -> Value {
+    pub(crate) fn convert_names(self, value: Value) -> Value {
         match &value {
             Value::Str(text)
                 if self != Encoding::Ignore
@@ -186,9 +186,11 @@ impl Encoding {
                 }
                 out.into()
             }
-            Value::List(all) => Value::list(all.iter().cloned().map(|item| self.apply(item))),
+            Value::List(all) => {
+                Value::list(all.iter().cloned().map(|item| self.convert_names(item)))
+            }
             Value::Map(all) => Value::map(
-                all.iter().map(|(name, item)| (name.to_string(), self.apply(item.clone()))),
+                all.iter().map(|(name, item)| (name.to_string(), self.convert_names(item.clone()))),
             ),
             _ => value,
         }

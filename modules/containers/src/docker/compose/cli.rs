@@ -25,7 +25,7 @@ impl<'a> Compose<'a> {
     }
 
     /// Returns the Docker CLI command, with `subcommand` after the options that select the daemon.
-    fn docker(&self, words: impl IntoIterator<Item = String>) -> Command {
+    fn docker_command(&self, subcommand: impl IntoIterator<Item = String>) -> Command {
         let args = self.args;
         let program = args.docker_cli.as_ref().map(|path| path.display().to_string());
         let mut argv = vec![program.unwrap_or_else(|| "docker".to_owned())];
@@ -41,7 +41,7 @@ impl<'a> Compose<'a> {
         ] {
             argv.extend(file.iter().map(|file| format!("{flag}={}", file.display())));
         }
-        argv.extend(words);
+        argv.extend(subcommand);
         let mut environment = vec![("COMPOSE_PROGRESS".to_owned(), "plain".to_owned())];
         if args.api_version != "auto" {
             environment.push(("DOCKER_API_VERSION".to_owned(), args.api_version.clone()));
@@ -50,7 +50,7 @@ impl<'a> Compose<'a> {
     }
 
     /// Returns the Compose command, with `subcommand` after the options that select the project.
-    pub(super) fn command(&self, words: Vec<String>) -> Command {
+    pub(super) fn command(&self, subcommand: Vec<String>) -> Command {
         let Project { directory, name, files, env_files, .. } = self.project;
         let mut argv = vec!["compose".to_owned(), "--ansi=never".to_owned()];
         argv.push(format!("--project-directory={}", directory.display()));
@@ -58,22 +58,23 @@ impl<'a> Compose<'a> {
         argv.extend(files.iter().map(|file| format!("--file={}", file.display())));
         argv.extend(env_files.iter().map(|file| format!("--env-file={}", file.display())));
         argv.extend(self.args.profiles.iter().map(|profile| format!("--profile={profile}")));
-        self.docker(argv.into_iter().chain(words))
+        self.docker_command(argv.into_iter().chain(subcommand))
     }
 
     /// Like `command`, for a run that changes nothing.
-    pub(super) fn dry_run(&self, mut words: Vec<String>) -> Command {
-        words.insert(0, "--dry-run".to_owned());
-        Command { timeout: Some(DRY_RUN_TIMEOUT), ..self.command(words) }
+    pub(super) fn dry_run_command(&self, mut subcommand: Vec<String>) -> Command {
+        subcommand.insert(0, "--dry-run".to_owned());
+        Command { timeout: Some(DRY_RUN_TIMEOUT), ..self.command(subcommand) }
     }
 
     /// Returns the entries of `docker compose ps` or `images`. Depending on its version, Compose
     /// prints an array, a dictionary by container name, or one entry per line.
-    fn list(&self, words: &[&str], host: &mut Host) -> Result<Vec<Json>, ModuleError> {
-        let words = words.iter().chain(&["--format", "json"]).map(ToString::to_string).collect();
-        let output = host.query(&self.command(words))?;
+    fn list(&self, subcommand: &[&str], host: &mut Host) -> Result<Vec<Json>, ModuleError> {
+        let subcommand =
+            subcommand.iter().chain(&["--format", "json"]).map(ToString::to_string).collect();
+        let output = host.query(&self.command(subcommand))?;
         if !output.success() {
-            let message = format!("docker compose failed: {}", last_line(&output.errors()));
+            let message = format!("docker compose failed: {}", last_line(&output.stderr_text()));
             return Err(host.defer_failure(Failure::new(message)));
         }
         let mut entries = Vec::new();
@@ -99,7 +100,7 @@ impl<'a> Compose<'a> {
     }
 
     /// Adds the return values `containers` and `images`.
-    pub(super) fn with_listings(
+    pub(super) fn with_containers_and_images(
         &self,
         outcome: Outcome,
         host: &mut Host,
@@ -118,7 +119,7 @@ impl<'a> Compose<'a> {
     /// Adds fields to a container's change that show how its image and environment differ from its
     /// service in `model`. Environment values are secret, because they may come from a file on the
     /// host.
-    pub(super) fn describe(
+    pub(super) fn add_change_details(
         &self,
         change: &mut Change,
         model: &Json,
@@ -132,8 +133,8 @@ impl<'a> Compose<'a> {
         let Some(service) = service_of(&change.name, model) else { return Ok(()) };
         let mut current = Json::Null;
         if is_recreated {
-            let words = ["container", "inspect", "--format={{json .Config}}", &change.name];
-            let output = host.query(&self.docker(words.map(String::from)))?;
+            let subcommand = ["container", "inspect", "--format={{json .Config}}", &change.name];
+            let output = host.query(&self.docker_command(subcommand.map(String::from)))?;
             // The details are optional: without them, the change is still listed.
             let Ok(config) = serde_json::from_slice(&output.stdout) else { return Ok(()) };
             current = config;

@@ -4,7 +4,7 @@ use protocol::change::{Action, Change};
 use protocol::value::Value;
 
 /// The kinds of resources in progress messages.
-const KINDS: [&str; 4] = ["Container", "Network", "Volume", "Image"];
+const RESOURCE_KINDS: [&str; 4] = ["Container", "Network", "Volume", "Image"];
 
 /// The statuses that Ansible lists in the return value `actions`.
 const ACTION_STATUSES: [&str; 8] = [
@@ -41,7 +41,7 @@ pub(super) fn parse(log: &str, running: Option<&[String]>) -> Vec<Event> {
                 .is_some_and(|running| !running.iter().any(|running_name| running_name == name));
         let event =
             Event { kind: kind.to_lowercase(), name: name.to_owned(), status: status.to_owned() };
-        if KINDS.contains(&kind) && !was_stopped && !events.contains(&event) {
+        if RESOURCE_KINDS.contains(&kind) && !was_stopped && !events.contains(&event) {
             events.push(event);
         }
     }

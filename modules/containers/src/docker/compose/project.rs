@@ -4,7 +4,7 @@ use super::cli::Compose;
 use super::{Args, last_line};
 use host::Host;
 use host::files::edit::temporary::write;
-use host::processes::environment::PrivateFolder;
+use host::processes::environment::PrivateDirectory;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use serde_json::Value as Json;
@@ -21,7 +21,7 @@ pub(super) struct Project {
     pub(super) files: Vec<PathBuf>,
     pub(super) env_files: Vec<PathBuf>,
     /// Holds generated files until the task ends.
-    _scratch: Option<PrivateFolder>,
+    _scratch: Option<PrivateDirectory>,
 }
 
 impl Project {
@@ -36,7 +36,7 @@ impl Project {
                 ));
             }
             (None, Some(definition)) if args.files.is_empty() => {
-                let scratch = PrivateFolder::new()?;
+                let scratch = PrivateDirectory::new()?;
                 // JSON is valid YAML.
                 let text = Value::from(definition.clone()).to_json().to_string();
                 write(&scratch.path().join(DEFAULT_FILES[0]), text.as_bytes())?;
@@ -86,7 +86,7 @@ impl Project {
                 )));
             }
         }
-        let names = host.files().names(&self.directory)?.unwrap_or_default();
+        let names = host.files().entry_names(&self.directory)?.unwrap_or_default();
         let mut has_default_file = false;
         for name in DEFAULT_FILES.into_iter().chain([".env"]) {
             if names.iter().any(|entry_name| Path::new(entry_name) == Path::new(name)) {
@@ -106,35 +106,43 @@ impl Project {
     /// If the plan changes the project's directory, the model is built from a staged copy, and then
     /// replaces the files. A dry run in the copy itself would find different paths in every bind
     /// mount.
-    pub(super) fn resolve(&mut self, args: &Args, host: &mut Host) -> Result<Json, ModuleError> {
+    pub(super) fn resolve_model(
+        &mut self,
+        args: &Args,
+        host: &mut Host,
+    ) -> Result<Json, ModuleError> {
         let inputs: Vec<PathBuf> = std::iter::once(self.directory.join(DEFAULT_FILES[0]))
             .chain(self.files.iter().chain(&self.env_files).cloned())
             .collect();
         if args.definition.is_some() {
-            return self.model(args, host);
+            return self.query_model(args, host);
         }
         let stage = host.files().stage(&inputs)?;
-        if inputs.iter().all(|file| stage.place(file) == *file) {
-            return self.model(args, host);
+        if inputs.iter().all(|file| stage.readable_path(file) == *file) {
+            return self.query_model(args, host);
         }
         let staged_paths = |files: &[PathBuf]| -> Vec<PathBuf> {
-            files.iter().map(|file| stage.place(file)).collect()
+            files.iter().map(|file| stage.readable_path(file)).collect()
         };
         let mut staged = Project {
-            directory: stage.place(&inputs[0]).parent().unwrap_or(&self.directory).to_path_buf(),
+            directory: stage
+                .readable_path(&inputs[0])
+                .parent()
+                .unwrap_or(&self.directory)
+                .to_path_buf(),
             name: self.name.clone(),
             files: staged_paths(&self.files),
             env_files: staged_paths(&self.env_files),
             _scratch: None,
         };
-        let mut model = staged.model(args, host)?;
+        let mut model = staged.query_model(args, host)?;
         if staged.name.is_none() && model["name"] == default_name(&staged.directory) {
             staged.name = Some(default_name(&self.directory));
-            model = staged.model(args, host)?;
+            model = staged.query_model(args, host)?;
         }
-        let scratch = PrivateFolder::new()?;
+        let scratch = PrivateDirectory::new()?;
         let file = scratch.path().join(DEFAULT_FILES[0]);
-        write(&file, stage.unmasked(&model.to_string()).as_bytes())?;
+        write(&file, stage.restore_real_paths(&model.to_string()).as_bytes())?;
         // Variables such as `COMPOSE_PROFILES` apply to the dry run too.
         let mut env_files = Vec::new();
         let default_env_file = [self.directory.join(".env")];
@@ -158,13 +166,14 @@ impl Project {
     }
 
     /// Returns the output of `docker compose config` for all profiles.
-    fn model(&self, args: &Args, host: &mut Host) -> Result<Json, ModuleError> {
-        let words = ["--profile", "*", "config", "--format", "json"].map(String::from).to_vec();
-        let output = host.query(&Compose::new(args, self).command(words))?;
+    fn query_model(&self, args: &Args, host: &mut Host) -> Result<Json, ModuleError> {
+        let subcommand =
+            ["--profile", "*", "config", "--format", "json"].map(String::from).to_vec();
+        let output = host.query(&Compose::new(args, self).command(subcommand))?;
         match serde_json::from_slice(&output.stdout) {
             Ok(model) if output.success() => Ok(model),
             _ => {
-                let errors = output.errors();
+                let errors = output.stderr_text();
                 let failure =
                     Failure::new(format!("docker compose failed: {}", last_line(&errors)));
                 Err(host.defer_failure(failure.with("rc", output.code).with("stderr", errors)))

@@ -2,13 +2,13 @@
 
 use super::cli::subcommands;
 use super::*;
-use contract::test_support::{Bench, returned};
+use contract::test_support::{ModuleHarness, return_value_text};
 use protocol::arguments::Arguments;
 use serde_json::json;
 
 /// Returns the last command line of a task, with the project's directory as `DIR`.
-fn line(mut arguments: Json, is_dry_run: bool) -> String {
-    let mut bench = Bench::new();
+fn last_command_line(mut arguments: Json, is_dry_run: bool) -> String {
+    let mut bench = ModuleHarness::new();
     bench.write("a.yaml", "");
     bench.write("a.env", "");
     let directory = bench.path("a.yaml").parent().unwrap().display().to_string();
@@ -30,18 +30,18 @@ fn compose_receives_the_task_options() {
         "recreate": "always", "renew_anon_volumes": true, "remove_orphans": true, "assume_yes": true,
         "scale": {"web": 2}, "timeout": 5, "wait": true, "wait_timeout": 9, "cli_context": "far",
     });
-    let front = "docker --context=far compose --ansi=never --project-directory=DIR --project-name=shop \
+    let prefix = "docker --context=far compose --ansi=never --project-directory=DIR --project-name=shop \
                  --file=DIR/a.yaml --env-file=DIR/a.env --profile=p up --detach --quiet-pull \
                  --remove-orphans --force-recreate --renew-anon-volumes --no-deps";
     assert_eq!(
-        line(up.clone(), false),
+        last_command_line(up.clone(), false),
         format!(
-            "{front} --build --yes --wait --pull=always --scale=web=2 --wait-timeout=9 --timeout=5 web"
+            "{prefix} --build --yes --wait --pull=always --scale=web=2 --wait-timeout=9 --timeout=5 web"
         )
     );
     assert_eq!(
-        line(up, true),
-        format!("{front} --yes --pull=missing --scale=web=2 --timeout=5 web")
+        last_command_line(up, true),
+        format!("{prefix} --yes --pull=missing --scale=web=2 --timeout=5 web")
     );
     let down = json!({
         "state": "absent", "remove_volumes": true, "remove_images": "local", "docker_cli": "/opt/docker",
@@ -49,7 +49,7 @@ fn compose_receives_the_task_options() {
         "client_cert": "/cert", "client_key": "/key",
     });
     assert_eq!(
-        line(down, false),
+        last_command_line(down, false),
         "/opt/docker --host=tcp://127.0.0.1:2376 --tlsverify --tlscacert=/ca --tlscert=/cert --tlskey=/key \
          compose --ansi=never --project-directory=DIR down --volumes --rmi=local"
     );
@@ -57,8 +57,8 @@ fn compose_receives_the_task_options() {
 
 #[test]
 fn changes_before_a_failure_are_recorded() {
-    let mut bench = Bench::new();
-    bench.program(
+    let mut bench = ModuleHarness::new();
+    bench.install_program(
         "docker",
         "#!/bin/sh\n{ echo $DOCKER_API_VERSION; cat compose.yaml; } >\"$0.said\"\n\
          printf ' Network shop_default Created \\nport is already allocated\\n' >&2; exit 1\n",
@@ -78,15 +78,15 @@ fn changes_before_a_failure_are_recorded() {
 
 #[test]
 fn containers_are_returned_with_split_fields() {
-    let mut bench = Bench::new();
+    let mut bench = ModuleHarness::new();
     bench.write("compose.yaml", "");
-    bench.program(
+    bench.install_program(
         "docker",
         "#!/bin/sh\ncase $* in *' ps '*) echo '{\"ID\": \"1\", \"Labels\": \"a=b,c=\", \"Names\": \"web\"}';; esac\n",
     );
     let args = json!({"project_src": "/scratch", "docker_cli": "/scratch/docker"});
     let (outcome, changes) = bench.apply(&MODULE, args);
-    let containers = returned(&outcome, "containers");
+    let containers = return_value_text(&outcome, "containers");
     assert!(
         containers.contains("{'a': 'b', 'c': ''}") && containers.contains("['web']"),
         "{containers}"

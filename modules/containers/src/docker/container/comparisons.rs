@@ -2,36 +2,36 @@
 
 use super::super::compare::{Shape, Strictness};
 use super::Args;
-use protocol::arguments::{Arguments, FromValue, Kind};
+use protocol::arguments::{ArgumentType, Arguments, FromValue};
 use protocol::outcome::ModuleError;
 
 /// The comparison strictness for each option.
 #[derive(Debug, Default)]
 pub(super) struct Comparisons {
-    all: Option<Strictness>,
+    wildcard: Option<Strictness>,
     per_option: Vec<(&'static str, Strictness)>,
 }
 
 impl Comparisons {
     /// Parses and validates `comparisons`, together with the older `ignore_image` and
     /// `purge_networks`.
-    pub(super) fn read(args: &Args) -> Result<Comparisons, ModuleError> {
+    pub(super) fn from_args(args: &Args) -> Result<Comparisons, ModuleError> {
         let mut comparisons = Comparisons::default();
         let declared = Args::declared();
-        for (key, word) in args.comparisons.iter().flatten() {
-            let (key, word) = (key.to_string(), word.to_string());
-            let strictness = match word.as_str() {
+        for (key, mode) in args.comparisons.iter().flatten() {
+            let (key, mode) = (key.to_string(), mode.to_string());
+            let strictness = match mode.as_str() {
                 "strict" => Strictness::Strict,
                 "ignore" => Strictness::Ignore,
                 "allow_more_present" if key != "*" => Strictness::AllowMorePresent,
                 _ => {
                     return Err(ModuleError::failed(format!(
-                        "Unknown comparison mode '{word}' of '{key}'!"
+                        "Unknown comparison mode '{mode}' of '{key}'!"
                     )));
                 }
             };
             if key == "*" {
-                comparisons.all = Some(strictness);
+                comparisons.wildcard = Some(strictness);
                 continue;
             }
             let name = declared
@@ -45,7 +45,7 @@ impl Comparisons {
                 && declared.iter().any(|a| a.name == name && is_scalar(a.kind) && name != "command")
             {
                 let message = format!(
-                    "Option '{key}' is a value and not a set/list/dict, so its comparison cannot be {word}"
+                    "Option '{key}' is a value and not a set/list/dict, so its comparison cannot be {mode}"
                 );
                 return Err(ModuleError::failed(message));
             }
@@ -62,7 +62,7 @@ impl Comparisons {
 
     /// Returns how strictly an option is compared: by its own entry, else by `*`, else by its
     /// default.
-    pub(super) fn of(&self, option: &str, shape: Shape) -> Strictness {
+    pub(super) fn strictness_for(&self, option: &str, shape: Shape) -> Strictness {
         let option_strictness = self
             .per_option
             .iter()
@@ -71,11 +71,11 @@ impl Comparisons {
         // A different stop timeout alone does not justify recreating the container.
         let default_strictness =
             if option == "stop_timeout" { Strictness::Ignore } else { shape.default_strictness() };
-        option_strictness.or(self.all).unwrap_or(default_strictness)
+        option_strictness.or(self.wildcard).unwrap_or(default_strictness)
     }
 }
 
 /// Returns true if an argument of this kind is a string, number or boolean.
-fn is_scalar(kind: Kind) -> bool {
+fn is_scalar(kind: ArgumentType) -> bool {
     [String::KIND, i64::KIND, bool::KIND, f64::KIND].contains(&kind)
 }

@@ -2,13 +2,13 @@
 //! them: volumes, networks and addresses.
 
 use super::super::compare::{Shape, Strictness};
-use super::super::{json_at, suboption, text};
+use super::super::{json_at, suboption, to_docker_string};
 use super::Args;
 use super::comparisons::Comparisons;
-use super::networks::Wanted;
+use super::networks::WantedNetwork;
 use super::references::{self, ContainerLookup};
 use host::Host;
-use host::clients::docker::{Engine, escaped};
+use host::clients::docker::{Engine, url_encode};
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use serde_json::{Value as Json, json};
@@ -21,9 +21,9 @@ pub(super) struct CarriedOver {
     /// Mounts that are not carried over, as `SOURCE:TARGET`. Their data is not deleted.
     pub(super) dropped_mounts: Vec<String>,
     /// All networks of the new container, with the old container's endpoint settings.
-    pub(super) networks: Vec<Wanted>,
+    pub(super) networks: Vec<WantedNetwork>,
     /// The network to create the container in, if the task names none.
-    pub(super) mode: Option<String>,
+    pub(super) network_mode: Option<String>,
 }
 
 impl CarriedOver {
@@ -32,7 +32,7 @@ impl CarriedOver {
     pub(super) fn of(
         args: &Args,
         old: &Json,
-        wanted: &[Wanted],
+        wanted: &[WantedNetwork],
         mode: Option<&str>,
         comparisons: &Comparisons,
         engine: &Engine,
@@ -47,19 +47,21 @@ impl CarriedOver {
         carried_over.carry_over_networks(
             old,
             mode,
-            comparisons.of("networks", Shape::Set) == Strictness::Strict,
+            comparisons.strictness_for("networks", Shape::Set) == Strictness::Strict,
         );
         for network in carried_over.networks.split_off(wanted.len()) {
             let name = network.name.as_str();
             let exists = match host.planned_state("network", name) {
                 Some(planned_state) => !matches!(planned_state, Value::Null),
-                None => host.docker_get(engine, &format!("/networks/{}", escaped(name)))?.is_some(),
+                None => {
+                    host.docker_get(engine, &format!("/networks/{}", url_encode(name)))?.is_some()
+                }
             };
             // Skip networks that no longer exist.
             if exists {
                 carried_over.networks.push(network);
             } else {
-                carried_over.mode.take_if(|mode| mode == name);
+                carried_over.network_mode.take_if(|mode| mode == name);
             }
         }
         Ok(carried_over)
@@ -76,9 +78,9 @@ impl CarriedOver {
         comparisons: &Comparisons,
     ) {
         let strict = |option: &str, given: bool| {
-            given && comparisons.of(option, Shape::Set) == Strictness::Strict
+            given && comparisons.strictness_for(option, Shape::Set) == Strictness::Strict
         };
-        let exact =
+        let is_strict =
             strict("volumes", args.volumes.is_some()) || strict("mounts", args.mounts.is_some());
         for mount in json_at(old, "Mounts").as_array().into_iter().flatten() {
             let is_volume = mount["Type"] == "volume";
@@ -95,7 +97,7 @@ impl CarriedOver {
             }
             let is_anonymous = is_volume && is_anonymous_volume(source);
             let is_image_volume = json_at(old, "Config.Volumes").get(destination).is_some();
-            if if is_anonymous { args.keep_volumes } else { is_image_volume && !exact } {
+            if if is_anonymous { args.keep_volumes } else { is_image_volume && !is_strict } {
                 let read_only = mount["RW"] == false;
                 self.mounts.push(json!({"Type": mount["Type"], "Source": source, "Target": destination, "ReadOnly": read_only}));
             } else {
@@ -115,10 +117,10 @@ impl CarriedOver {
         let id = old["Id"].as_str().unwrap_or_default();
         for network in &mut self.networks {
             if let Some(endpoint) = existing.get(&network.name) {
-                let given = network.endpoint.as_object().cloned().unwrap_or_default();
+                let task_settings = network.endpoint.as_object().cloned().unwrap_or_default();
                 let mut merged = endpoint_settings(endpoint, id);
                 if let Some(merged) = merged.as_object_mut() {
-                    merged.extend(given);
+                    merged.extend(task_settings);
                 }
                 network.endpoint = merged;
             }
@@ -146,11 +148,13 @@ impl CarriedOver {
                 // Skip the primary network if the task replaces it or it is the default bridge.
                 (true, Some(_)) => continue,
                 (true, None) if name == "bridge" => continue,
-                (true, None) => self.mode = Some(name.clone()),
+                (true, None) => self.network_mode = Some(name.clone()),
                 (false, _) => {}
             }
-            self.networks
-                .push(Wanted { name: name.clone(), endpoint: endpoint_settings(endpoint, id) });
+            self.networks.push(WantedNetwork {
+                name: name.clone(),
+                endpoint: endpoint_settings(endpoint, id),
+            });
         }
     }
 
@@ -190,16 +194,16 @@ fn task_mount_targets(
         volumes.chain(tmpfs).map(|target| without_trailing_slash(target).to_string()).collect();
     for mount in args.mounts.iter().flatten() {
         let has_explicit_source = suboption(mount, "source").is_some()
-            || suboption(mount, "type").is_some_and(|kind| text(kind) != "volume");
+            || suboption(mount, "type").is_some_and(|kind| to_docker_string(kind) != "volume");
         targets.extend(
             suboption(mount, "target")
                 .filter(|_| has_explicit_source)
-                .map(|target| without_trailing_slash(&text(target)).to_string()),
+                .map(|target| without_trailing_slash(&to_docker_string(target)).to_string()),
         );
     }
     for other in args.volumes_from.iter().flatten() {
         if let ContainerLookup::Exists(other) | ContainerLookup::Planned(other) =
-            references::find(other.split(':').next().unwrap_or_default(), engine, host)?
+            references::find_container(other.split(':').next().unwrap_or_default(), engine, host)?
         {
             let mounts = json_at(&other, "Mounts").as_array().cloned().unwrap_or_default();
             targets.extend(

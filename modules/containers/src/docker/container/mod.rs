@@ -371,21 +371,21 @@ use run::converge;
 
 /// Sets the value at a dotted path, creating intermediate objects as needed.
 pub(crate) fn set_at_path(json: &mut Json, path: &str, value: Json) {
-    let mut at = json;
+    let mut node = json;
     for name in path.split('.') {
-        if !at.is_object() {
-            *at = json!({});
+        if !node.is_object() {
+            *node = json!({});
         }
-        at = &mut at[name];
+        node = &mut node[name];
     }
-    *at = value;
+    *node = value;
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::docker::compare::{Shape, Strictness};
-    use contract::test_support::{Bench, Server};
+    use contract::test_support::{ModuleHarness, Server};
     use protocol::arguments::Arguments;
 
     #[test]
@@ -393,8 +393,11 @@ mod tests {
         let of = |given: Json| {
             let args = Args::parse("docker_container", Value::from_json(&given).as_map().unwrap())
                 .unwrap();
-            let read = comparisons::Comparisons::read(&args).unwrap();
-            (read.of("image", Shape::Value), read.of("networks", Shape::Set))
+            let read = comparisons::Comparisons::from_args(&args).unwrap();
+            (
+                read.strictness_for("image", Shape::Value),
+                read.strictness_for("networks", Shape::Set),
+            )
         };
         assert_eq!(of(json!({"name": "web"})), (Strictness::Strict, Strictness::AllowMorePresent));
         assert_eq!(of(json!({"name": "web", "ignore_image": true})).0, Strictness::Ignore);
@@ -415,13 +418,13 @@ mod tests {
             ("/containers/c1/start", "204 No Content", ""),
             ("/networks/back/connect", "200 OK", ""),
         ]);
-        let args = contract::test_support::merged(
+        let args = contract::test_support::merge_arguments(
             json!({"name": "web", "image": "box:1", "docker_host": server.url}),
             &more,
         );
-        Bench::new().run(true, &MODULE, args).result.expect("it is made");
+        ModuleHarness::new().run(true, &MODULE, args).result.expect("it is made");
         let made = server
-            .seen()
+            .requests()
             .into_iter()
             .find(|request| request.starts_with("POST /containers/create"))
             .expect("it is made");

@@ -1,17 +1,17 @@
 //! The `mounts` option of `docker_container`.
 
-use super::super::{parse_bytes, suboption, text, to_string_map};
+use super::super::{parse_bytes, suboption, to_docker_string, to_string_map};
 use protocol::arguments::FromValue;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
 
 /// Converts one entry of `mounts` to a mount of Docker's API.
-pub(super) fn mount(given: &Map) -> Result<Json, ModuleError> {
-    let target = suboption(given, "target")
-        .map(text)
+pub(super) fn to_api_mount(entry: &Map) -> Result<Json, ModuleError> {
+    let target = suboption(entry, "target")
+        .map(to_docker_string)
         .ok_or_else(|| Failure::new("mounts: `target` is required"))?;
-    let kind = suboption(given, "type").map_or_else(|| "volume".to_string(), text);
+    let kind = suboption(entry, "type").map_or_else(|| "volume".to_string(), to_docker_string);
     if !["bind", "npipe", "tmpfs", "volume", "cluster", "image"].contains(&kind.as_str()) {
         return Err(ModuleError::failed(format!(
             "mounts: value of type must be one of: bind, npipe, tmpfs, volume, cluster, image, got: {kind}"
@@ -29,8 +29,8 @@ pub(super) fn mount(given: &Map) -> Result<Json, ModuleError> {
             "volume image",
         ),
     ] {
-        if let Some(value) = option_for_type(given, name, required_type, &kind)? {
-            super::set_at_path(&mut out, path, json!(text(value)));
+        if let Some(value) = option_for_type(entry, name, required_type, &kind)? {
+            super::set_at_path(&mut out, path, json!(to_docker_string(value)));
         }
     }
     for (name, path, required_type) in [
@@ -41,7 +41,7 @@ pub(super) fn mount(given: &Map) -> Result<Json, ModuleError> {
         ("read_only_non_recursive", "BindOptions.ReadOnlyNonRecursive", "bind"),
         ("no_copy", "VolumeOptions.NoCopy", "volume"),
     ] {
-        if let Some(value) = option_for_type(given, name, required_type, &kind)? {
+        if let Some(value) = option_for_type(entry, name, required_type, &kind)? {
             let enabled = bool::from_value(value)
                 .map_err(|why| ModuleError::failed(format!("mounts: {name} {why}")))?;
             super::set_at_path(&mut out, path, json!(enabled));
@@ -51,24 +51,24 @@ pub(super) fn mount(given: &Map) -> Result<Json, ModuleError> {
         ("labels", "VolumeOptions.Labels"),
         ("volume_options", "VolumeOptions.DriverConfig.Options"),
     ] {
-        if let Some(map) = option_for_type(given, name, "volume", &kind)?.and_then(Value::as_map) {
+        if let Some(map) = option_for_type(entry, name, "volume", &kind)?.and_then(Value::as_map) {
             super::set_at_path(&mut out, path, to_string_map(map));
         }
     }
-    if let Some(size) = option_for_type(given, "tmpfs_size", "tmpfs", &kind)? {
+    if let Some(size) = option_for_type(entry, "tmpfs_size", "tmpfs", &kind)? {
         super::set_at_path(
             &mut out,
             "TmpfsOptions.SizeBytes",
-            json!(parse_bytes("mounts: tmpfs_size", &text(size))?),
+            json!(parse_bytes("mounts: tmpfs_size", &to_docker_string(size))?),
         );
     }
-    if let Some(mode) = option_for_type(given, "tmpfs_mode", "tmpfs", &kind)? {
-        let bits = u32::from_str_radix(&text(mode), 8)
+    if let Some(mode) = option_for_type(entry, "tmpfs_mode", "tmpfs", &kind)? {
+        let bits = u32::from_str_radix(&to_docker_string(mode), 8)
             .map_err(|_| Failure::new("mounts: tmpfs_mode must be an octal number"))?;
         super::set_at_path(&mut out, "TmpfsOptions.Mode", json!(bits));
     }
     if let Some(options) =
-        option_for_type(given, "tmpfs_options", "tmpfs", &kind)?.and_then(Value::as_list)
+        option_for_type(entry, "tmpfs_options", "tmpfs", &kind)?.and_then(Value::as_list)
     {
         let pairs = options.iter().filter_map(Value::as_map).flatten();
         let words: Vec<Json> = pairs
@@ -76,7 +76,7 @@ pub(super) fn mount(given: &Map) -> Result<Json, ModuleError> {
                 if matches!(v, Value::Null) {
                     json!([k.to_string()])
                 } else {
-                    json!([k.to_string(), text(v)])
+                    json!([k.to_string(), to_docker_string(v)])
                 }
             })
             .collect();
@@ -88,12 +88,12 @@ pub(super) fn mount(given: &Map) -> Result<Json, ModuleError> {
 /// Returns the mount option `name`, if given. Fails if the mount's type `kind` is not among the
 /// space-separated `kinds`; empty `kinds` allows any.
 fn option_for_type<'a>(
-    given: &'a Map,
+    entry: &'a Map,
     name: &str,
     kinds: &str,
     kind: &str,
 ) -> Result<Option<&'a Value>, ModuleError> {
-    let Some(value) = suboption(given, name) else { return Ok(None) };
+    let Some(value) = suboption(entry, name) else { return Ok(None) };
     if !kinds.is_empty() && !kinds.split(' ').any(|k| k == kind) {
         return Err(ModuleError::failed(format!(
             "{name} cannot be specified for mount of type \"{kind}\" (needs type {kinds:?})"
@@ -108,7 +108,8 @@ mod tests {
 
     #[test]
     fn kinds_of_mounts() {
-        let of = |json: Json| mount(Value::from_json(&json).as_map().unwrap()).map_err(|_| ());
+        let of =
+            |json: Json| to_api_mount(Value::from_json(&json).as_map().unwrap()).map_err(|_| ());
         assert_eq!(
             of(
                 json!({"type": "bind", "source": "/a", "target": "/b", "read_only": "yes", "propagation": "rslave"})

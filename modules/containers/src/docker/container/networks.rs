@@ -1,11 +1,11 @@
 //! Connects a container to the networks that its task requests.
 
 use super::super::compare::{Shape, Strictness};
-use super::super::{json_at, suboption, text};
+use super::super::{json_at, suboption, to_docker_string};
 use super::Args;
 use super::comparisons::Comparisons;
 use host::Host;
-use host::clients::docker::{Call, Engine, escaped};
+use host::clients::docker::{DockerRequest, Engine, url_encode};
 use protocol::arguments::FromValue;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
@@ -13,7 +13,7 @@ use serde_json::{Value as Json, json};
 
 /// A network that the container should be connected to.
 #[derive(Debug, Clone)]
-pub(super) struct Wanted {
+pub(super) struct WantedNetwork {
     /// The network's name, as written in the task.
     pub(super) name: String,
     /// The endpoint settings, in the format of the Docker API.
@@ -21,11 +21,11 @@ pub(super) struct Wanted {
 }
 
 /// Converts the task's `networks` to names with endpoint settings for Docker's API.
-pub(super) fn wanted(args: &Args) -> Result<Vec<Wanted>, ModuleError> {
+pub(super) fn wanted_networks(args: &Args) -> Result<Vec<WantedNetwork>, ModuleError> {
     let mut all = Vec::new();
     for map in args.networks.iter().flatten() {
         let name = suboption(map, "name")
-            .map(text)
+            .map(to_docker_string)
             .ok_or_else(|| Failure::new("networks: `name` is required"))?;
         let list = |key: &str| suboption(map, key).map(Vec::<String>::from_value).transpose();
         let mut endpoint = json!({});
@@ -35,7 +35,7 @@ pub(super) fn wanted(args: &Args) -> Result<Vec<Wanted>, ModuleError> {
             ("mac_address", "MacAddress"),
         ] {
             if let Some(value) = suboption(map, key) {
-                super::set_at_path(&mut endpoint, path, json!(text(value)));
+                super::set_at_path(&mut endpoint, path, json!(to_docker_string(value)));
             }
         }
         for (key, path) in [("aliases", "Aliases"), ("links", "Links")] {
@@ -45,7 +45,7 @@ pub(super) fn wanted(args: &Args) -> Result<Vec<Wanted>, ModuleError> {
                 endpoint[path] = json!(names);
             }
         }
-        all.push(Wanted { name, endpoint });
+        all.push(WantedNetwork { name, endpoint });
     }
     Ok(all)
 }
@@ -56,7 +56,7 @@ pub(super) struct NetworkChanges {
     /// Networks to disconnect from.
     pub(super) disconnect: Vec<String>,
     /// Networks to connect to.
-    pub(super) connect: Vec<Wanted>,
+    pub(super) connect: Vec<WantedNetwork>,
     /// The network names before and after, for the diff.
     pub(super) diff: (Vec<String>, Vec<String>),
 }
@@ -70,11 +70,11 @@ impl NetworkChanges {
     /// the task, honouring `comparisons`.
     pub(super) fn for_existing(
         args: &Args,
-        wanted: &[Wanted],
+        wanted: &[WantedNetwork],
         container: &Json,
         comparisons: &Comparisons,
     ) -> NetworkChanges {
-        let strictness = comparisons.of("networks", Shape::Set);
+        let strictness = comparisons.strictness_for("networks", Shape::Set);
         if args.networks.is_none() && strictness != Strictness::Strict
             || strictness == Strictness::Ignore
         {
@@ -90,7 +90,7 @@ impl NetworkChanges {
     /// Returns the steps that connect a container to the `wanted` networks, reconnecting where
     /// settings differ; `is_exclusive` also disconnects it from all others.
     pub(super) fn compute(
-        wanted: &[Wanted],
+        wanted: &[WantedNetwork],
         container: &Json,
         is_exclusive: bool,
     ) -> NetworkChanges {
@@ -143,7 +143,7 @@ impl NetworkChanges {
 /// Returns true if the endpoint has the requested settings. Settings that the task omits are
 /// ignored.
 fn endpoint_matches(wanted: &Json, existing: &Json) -> bool {
-    let address = |path: &str, actual: &str| match json_at(wanted, path).as_str() {
+    let address_matches = |path: &str, actual: &str| match json_at(wanted, path).as_str() {
         None => true,
         Some(text) => {
             let same = |other: &Json| other.as_str().is_some_and(|other| same_address(text, other));
@@ -162,8 +162,8 @@ fn endpoint_matches(wanted: &Json, existing: &Json) -> bool {
         |key: &str| names(&wanted[key]).iter().all(|name| names(&existing[key]).contains(name));
     let mac =
         |json: &Json| json["MacAddress"].as_str().map(|mac| mac.to_lowercase().replace('-', ":"));
-    address("IPAMConfig.IPv4Address", "IPAddress")
-        && address("IPAMConfig.IPv6Address", "GlobalIPv6Address")
+    address_matches("IPAMConfig.IPv4Address", "IPAddress")
+        && address_matches("IPAMConfig.IPv6Address", "GlobalIPv6Address")
         && contains_all("Aliases")
         && contains_all("Links")
         && (wanted["MacAddress"].is_null() || mac(wanted) == mac(existing))
@@ -183,32 +183,38 @@ pub(super) fn disconnect(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let call =
-        Call::post(format!("/networks/{}/disconnect", escaped(name)), &json!({"Container": id}));
+    let call = DockerRequest::post(
+        format!("/networks/{}/disconnect", url_encode(name)),
+        &json!({"Container": id}),
+    );
     host.docker_modify(engine, &call)?
-        .map(|a| a.require(&format!("Error disconnecting container from network {name}")))
+        .map(|a| a.require_success(&format!("Error disconnecting container from network {name}")))
         .transpose()
         .map(|_| ())
 }
 
 /// Connects a container to a network.
 fn connect(
-    network: &Wanted,
+    network: &WantedNetwork,
     id: &str,
     engine: &Engine,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let body = json!({"Container": id, "EndpointConfig": network.endpoint});
-    let call = Call::post(format!("/networks/{}/connect", escaped(&network.name)), &body);
+    let call =
+        DockerRequest::post(format!("/networks/{}/connect", url_encode(&network.name)), &body);
     let error_context = format!("Error connecting container to network {}", network.name);
-    host.docker_modify(engine, &call)?.map(|a| a.require(&error_context)).transpose().map(|_| ())
+    host.docker_modify(engine, &call)?
+        .map(|a| a.require_success(&error_context))
+        .transpose()
+        .map(|_| ())
 }
 
 /// Returns the host address for published ports that name none: `default_host_ip`, else the first
 /// binding address set on a bridge network, else `0.0.0.0`. Empty if no ports are published.
-pub(super) fn default_ip(
+pub(super) fn default_host_ip(
     args: &Args,
-    wanted: &[Wanted],
+    wanted: &[WantedNetwork],
     engine: &Engine,
     host: &mut Host,
 ) -> Result<String, ModuleError> {
@@ -224,8 +230,9 @@ pub(super) fn default_ip(
         if host.planned_state("network", name).is_some() {
             continue;
         }
-        let network =
-            host.docker_get(engine, &format!("/networks/{}", escaped(name)))?.unwrap_or_default();
+        let network = host
+            .docker_get(engine, &format!("/networks/{}", url_encode(name)))?
+            .unwrap_or_default();
         let option = network
             .get("Options")
             .and_then(|o| o.get("com.docker.network.bridge.host_binding_ipv4"))
@@ -238,14 +245,16 @@ pub(super) fn default_ip(
 }
 
 /// Returns `network_mode`, defaulting to the first network's name with `networks_cli_compatible`.
-pub(super) fn mode(args: &Args) -> Option<String> {
+pub(super) fn network_mode(args: &Args) -> Option<String> {
     let first =
         args.networks.as_ref().filter(|_| args.networks_cli_compatible).and_then(|n| n.first());
-    args.network_mode.clone().or_else(|| first.and_then(|map| suboption(map, "name").map(text)))
+    args.network_mode
+        .clone()
+        .or_else(|| first.and_then(|map| suboption(map, "name").map(to_docker_string)))
 }
 
 /// Predicts, for a plan, the container's map from network name to endpoint settings.
-pub(super) fn predict_endpoints(wanted: &[Wanted], mode: Option<&str>) -> Value {
+pub(super) fn predict_endpoints(wanted: &[WantedNetwork], mode: Option<&str>) -> Value {
     let mode_network = mode
         .filter(|m| !m.starts_with("container:"))
         .map(|m| if m == "default" { "bridge" } else { m });

@@ -1,15 +1,15 @@
 //! The Docker API calls that create, update, start, stop and remove a container.
 
 use super::super::compare::{Shape, Strictness};
-use super::super::{api_minor, is_image_id, json_at, value};
+use super::super::{api_minor_version, is_image_id, json_at, json_to_value};
 use super::inherited::CarriedOver;
 use super::networks::NetworkChanges;
 use super::options::Setting;
-use super::run::{ContainerTask, full_name};
+use super::run::{ContainerTask, with_default_tag};
 use super::set_at_path;
 use super::status::Status;
 use host::Host;
-use host::clients::docker::{Call, escaped, streams};
+use host::clients::docker::{DockerRequest, demultiplex_output, url_encode};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
@@ -27,7 +27,7 @@ pub(super) struct CreationInputs<'a> {
     pub(super) desired: &'a [Setting],
     pub(super) carried_over: &'a CarriedOver,
     /// `network_mode`, resolved.
-    pub(super) mode: Option<&'a str>,
+    pub(super) network_mode: Option<&'a str>,
     pub(super) image: Option<&'a Json>,
     /// The previous container, or null if there was none.
     pub(super) old: &'a Json,
@@ -45,14 +45,14 @@ impl ContainerTask<'_> {
         let args = self.args;
         let mut body = json!({"HostConfig": {}});
         for setting in creation.desired {
-            set_at_path(&mut body, setting.path, setting.sent.clone());
+            set_at_path(&mut body, setting.path, setting.request_value.clone());
         }
         creation.carried_over.add_mounts_to(&mut body);
         let name = match &args.image {
             Some(name) if is_image_id(name) => {
                 creation.image.and_then(|i| i["Id"].as_str()).unwrap_or(name).to_string()
             }
-            Some(name) => full_name(name),
+            Some(name) => with_default_tag(name),
             None => json_at(creation.old, "Config.Image")
                 .as_str()
                 .or(creation.old["Image"].as_str())
@@ -68,12 +68,12 @@ impl ContainerTask<'_> {
                 body["StdinOnce"] = json!(true);
             }
         }
-        if let Some(mode) = &creation.carried_over.mode {
+        if let Some(mode) = &creation.carried_over.network_mode {
             body["HostConfig"]["NetworkMode"] = json!(mode);
         }
-        let mode = creation.mode.or(creation.carried_over.mode.as_deref());
+        let mode = creation.network_mode.or(creation.carried_over.network_mode.as_deref());
         let networks = &creation.carried_over.networks;
-        let minor = api_minor(&self.engine, host)?;
+        let minor_version = api_minor_version(&self.engine, host)?;
         // Older Docker versions accept only one network when creating a container.
         let mut endpoints = serde_json::Map::new();
         endpoints.extend(
@@ -82,7 +82,7 @@ impl ContainerTask<'_> {
                 .find(|n| mode == Some(n.name.as_str()))
                 .map(|n| (n.name.clone(), n.endpoint.clone())),
         );
-        if (API_MINOR_ENDPOINT_MAC..API_MINOR_MAC_ON_CONNECT).contains(&minor)
+        if (API_MINOR_ENDPOINT_MAC..API_MINOR_MAC_ON_CONNECT).contains(&minor_version)
             && !endpoints.is_empty()
         {
             endpoints.extend(
@@ -92,8 +92,10 @@ impl ContainerTask<'_> {
                     .map(|n| (n.name.clone(), n.endpoint.clone())),
             );
         }
-        if let Some(address) =
-            body.get_mut("MacAddress").filter(|_| minor >= API_MINOR_ENDPOINT_MAC).map(Json::take)
+        if let Some(address) = body
+            .get_mut("MacAddress")
+            .filter(|_| minor_version >= API_MINOR_ENDPOINT_MAC)
+            .map(Json::take)
         {
             let first = mode.filter(|mode| *mode != "default").unwrap_or("bridge");
             let endpoint = endpoints.entry(first).or_insert_with(|| json!({}));
@@ -104,13 +106,14 @@ impl ContainerTask<'_> {
         if !endpoints.is_empty() {
             body["NetworkingConfig"] = json!({"EndpointsConfig": endpoints});
         }
-        let mut path = format!("/containers/create?name={}", escaped(container_name));
+        let mut path = format!("/containers/create?name={}", url_encode(container_name));
         if let Some(platform) = &args.platform {
-            path += &format!("&platform={}", escaped(platform));
+            path += &format!("&platform={}", url_encode(platform));
         }
-        let answer =
-            host.docker_modify(&self.engine, &Call::post(path, &body))?.unwrap_or_default();
-        let created = answer.require("Error creating container")?.json();
+        let response = host
+            .docker_modify(&self.engine, &DockerRequest::post(path, &body))?
+            .unwrap_or_default();
+        let created = response.require_success("Error creating container")?.json();
         for warning in created["Warnings"].as_array().into_iter().flatten().filter_map(Json::as_str)
         {
             host.warn(format!("Docker warning: {warning}"));
@@ -119,7 +122,7 @@ impl ContainerTask<'_> {
         let inspection =
             host.docker_get(&self.engine, &format!("/containers/{id}/json"))?.unwrap_or_default();
         let strict = args.networks.is_some()
-            && self.comparisons.of("networks", Shape::Set) == Strictness::Strict;
+            && self.comparisons.strictness_for("networks", Shape::Set) == Strictness::Strict;
         let mut network_changes = NetworkChanges::compute(networks, &inspection, strict);
         // Networks connected at creation already have their settings, although Docker reports them
         // only once the container runs.
@@ -143,7 +146,7 @@ impl ContainerTask<'_> {
             set_at_path(
                 &mut body,
                 setting.path.trim_start_matches("HostConfig."),
-                setting.sent.clone(),
+                setting.request_value.clone(),
             );
         }
         if differing.is_empty() {
@@ -158,9 +161,9 @@ impl ContainerTask<'_> {
         if let (Some(memory), true) = (body["Memory"].as_i64(), has_default_swap) {
             body["MemorySwap"] = json!(2 * memory);
         }
-        let call = Call::post(format!("/containers/{id}/update"), &body);
-        let answer = host.docker_modify(&self.engine, &call)?.unwrap_or_default();
-        for warning in answer.require("Error updating container")?.json()["Warnings"]
+        let call = DockerRequest::post(format!("/containers/{id}/update"), &body);
+        let response = host.docker_modify(&self.engine, &call)?.unwrap_or_default();
+        for warning in response.require_success("Error updating container")?.json()["Warnings"]
             .as_array()
             .into_iter()
             .flatten()
@@ -177,38 +180,38 @@ impl ContainerTask<'_> {
         &self,
         id: &str,
         current_status: Status,
-        after: Status,
+        target_status: Status,
         restart: bool,
         host: &mut Host,
     ) -> Result<bool, ModuleError> {
-        let post_action = |host: &mut Host, what: &str, error_context: &str| {
-            let call = Call::new("POST", format!("/containers/{id}/{what}"));
+        let post_action = |host: &mut Host, action: &str, error_context: &str| {
+            let call = DockerRequest::new("POST", format!("/containers/{id}/{action}"));
             host.docker_modify(&self.engine, &call)?
-                .map(|a| a.require(error_context))
+                .map(|a| a.require_success(error_context))
                 .transpose()
                 .map(|_| ())
         };
         if restart {
             let stop_query =
                 self.args.stop_timeout.map_or(String::new(), |seconds| format!("?t={seconds}"));
-            let call = Call {
+            let call = DockerRequest {
                 patience: self.stop_request_timeout(),
-                ..Call::new("POST", format!("/containers/{id}/restart{stop_query}"))
+                ..DockerRequest::new("POST", format!("/containers/{id}/restart{stop_query}"))
             };
             host.docker_modify(&self.engine, &call)?
-                .map(|a| a.require("Error restarting container"))
+                .map(|a| a.require_success("Error restarting container"))
                 .transpose()?;
             return Ok(false);
         }
-        if after == Status::Stopped && current_status.is_running_or_paused() {
+        if target_status == Status::Stopped && current_status.is_running_or_paused() {
             self.stop(id, current_status, host)?;
         }
-        let start = matches!(after, Status::Running | Status::Paused)
+        let start = matches!(target_status, Status::Running | Status::Paused)
             && !current_status.is_running_or_paused();
         if start {
             post_action(host, "start", "Error starting container")?;
         }
-        match (current_status == Status::Paused, after) {
+        match (current_status == Status::Paused, target_status) {
             (false, Status::Paused) => post_action(host, "pause", "Error pausing container")?,
             (true, Status::Running) => post_action(host, "unpause", "Error unpausing container")?,
             _ => {}
@@ -218,19 +221,23 @@ impl ContainerTask<'_> {
 
     /// Waits for a container to exit, and removes it if `cleanup` is set. Returns its exit code and
     /// logs.
-    pub(super) fn wait(&self, id: &str, host: &mut Host) -> Result<(i64, String), ModuleError> {
-        let call = Call {
+    pub(super) fn wait_for_exit(
+        &self,
+        id: &str,
+        host: &mut Host,
+    ) -> Result<(i64, String), ModuleError> {
+        let call = DockerRequest {
             patience: Some(Duration::ZERO),
-            ..Call::new("POST", format!("/containers/{id}/wait"))
+            ..DockerRequest::new("POST", format!("/containers/{id}/wait"))
         };
         let wait_result = host
             .docker_modify(&self.engine, &call)?
             .unwrap_or_default()
-            .require("Error waiting for container")?
+            .require_success("Error waiting for container")?
             .json();
         let container =
             host.docker_get(&self.engine, &format!("/containers/{id}/json"))?.unwrap_or_default();
-        let output = self.output(&container, "", host)?;
+        let output = self.read_logs(&container, "", host)?;
         if self.args.cleanup {
             self.remove(&container, host)?;
         }
@@ -239,7 +246,7 @@ impl ContainerTask<'_> {
 
     /// Returns a container's logs, stdout before stderr, or a note on why they cannot be read.
     /// `extra_query` is appended to the query string, e.g. `&tail=10`.
-    pub(super) fn output(
+    pub(super) fn read_logs(
         &self,
         container: &Json,
         extra_query: &str,
@@ -253,14 +260,16 @@ impl ContainerTask<'_> {
             return Ok(format!("Result logged using `{driver}` driver"));
         }
         let id = container["Id"].as_str().unwrap_or_default();
-        let call =
-            Call::new("GET", format!("/containers/{id}/logs?stdout=1&stderr=1{extra_query}"));
+        let call = DockerRequest::new(
+            "GET",
+            format!("/containers/{id}/logs?stdout=1&stderr=1{extra_query}"),
+        );
         let raw = host
             .docker_read(&self.engine, &call)?
-            .require("Error reading the container's output")?
+            .require_success("Error reading the container's output")?
             .body;
-        let terminal = json_at(container, "Config.Tty") == &json!(true);
-        let (out, err) = if terminal { (raw, Vec::new()) } else { streams(&raw) };
+        let has_tty = json_at(container, "Config.Tty") == &json!(true);
+        let (out, err) = if has_tty { (raw, Vec::new()) } else { demultiplex_output(&raw) };
         Ok(String::from_utf8_lossy(&[out, err].concat()).into_owned())
     }
 
@@ -283,7 +292,7 @@ impl ContainerTask<'_> {
             // A paused container cannot handle the stop signal.
             host.docker_modify(
                 &self.engine,
-                &Call::new("POST", format!("/containers/{id}/unpause")),
+                &DockerRequest::new("POST", format!("/containers/{id}/unpause")),
             )?;
         }
         let path = if self.args.force_kill {
@@ -291,20 +300,23 @@ impl ContainerTask<'_> {
                 .args
                 .kill_signal
                 .as_ref()
-                .map_or(String::new(), |signal| format!("?signal={}", escaped(signal)));
+                .map_or(String::new(), |signal| format!("?signal={}", url_encode(signal)));
             format!("/containers/{id}/kill{signal}")
         } else {
             let time =
                 self.args.stop_timeout.map_or(String::new(), |seconds| format!("?t={seconds}"));
             format!("/containers/{id}/stop{time}")
         };
-        let call = Call { patience: self.stop_request_timeout(), ..Call::new("POST", path) };
-        let answer = host.docker_modify(&self.engine, &call)?.unwrap_or_default();
+        let call = DockerRequest {
+            patience: self.stop_request_timeout(),
+            ..DockerRequest::new("POST", path)
+        };
+        let response = host.docker_modify(&self.engine, &call)?.unwrap_or_default();
         // 409 means that the container has already exited.
-        if answer.status == 409 {
+        if response.status == 409 {
             Ok(())
         } else {
-            answer.require("Error stopping container").map(|_| ())
+            response.require_success("Error stopping container").map(|_| ())
         }
     }
 
@@ -318,7 +330,7 @@ impl ContainerTask<'_> {
         if container.is_null() {
             return Ok(());
         }
-        let before = Status::of(container).word();
+        let before = Status::of(container).as_str();
         let change = Change::new(Action::Delete, "container", self.args.name.as_str()).field(
             "state",
             before,
@@ -339,17 +351,17 @@ impl ContainerTask<'_> {
         }
         let force = if self.args.force_kill { "&force=1" } else { "" };
         let path = format!("/containers/{id}?v={}{force}", u8::from(!self.args.keep_volumes));
-        let mut answer = host
-            .docker_modify(&self.engine, &Call::new("DELETE", path.as_str()))?
+        let mut response = host
+            .docker_modify(&self.engine, &DockerRequest::new("DELETE", path.as_str()))?
             .unwrap_or_default();
         let deadline = self.args.removal_wait_timeout.and_then(deadline_after);
         // Docker returns 409 if removal is already in progress (`auto_remove`), and 404 if it has
         // finished.
         loop {
-            match answer.status {
+            match response.status {
                 404 => return Ok(()),
-                409 if answer.message().contains("already in progress") => {}
-                _ => answer = answer.require("Error removing container")?,
+                409 if response.message().contains("already in progress") => {}
+                _ => response = response.require_success("Error removing container")?,
             }
             if host.docker_get(&self.engine, &format!("/containers/{id}/json"))?.is_none() {
                 return Ok(());
@@ -360,7 +372,7 @@ impl ContainerTask<'_> {
                     self.args.name
                 )));
             }
-            host.pause(Duration::from_millis(200))?;
+            host.sleep(Duration::from_millis(200))?;
         }
     }
 
@@ -396,9 +408,11 @@ impl ContainerTask<'_> {
                         .and_then(|log| log.last())
                         .map(|last| last["Output"].clone())
                         .unwrap_or_default();
-                    return Err(Failure::new(message).with("last_check", value(&log)).into());
+                    return Err(Failure::new(message)
+                        .with("last_check", json_to_value(&log))
+                        .into());
                 }
-                Some(_) => host.pause(Duration::from_millis(300))?,
+                Some(_) => host.sleep(Duration::from_millis(300))?,
             }
         }
     }

@@ -1,7 +1,9 @@
 //! Maps each container option to its field in the Docker API, with its requested and actual value.
 
 use super::super::compare::{Shape, satisfies};
-use super::super::{json_at, parse_bytes, parse_duration_nanos, suboption, text, to_string_map};
+use super::super::{
+    json_at, parse_bytes, parse_duration_nanos, suboption, to_docker_string, to_string_map,
+};
 use super::comparisons::Comparisons;
 use super::inherited::is_anonymous_volume;
 use super::references::{self, ContainerLookup, Namespace};
@@ -21,7 +23,7 @@ pub(super) struct Setting {
     /// The path of the field in a create request, such as `HostConfig.Memory`.
     pub path: &'static str,
     /// The value to send in a create request.
-    pub(super) sent: Json,
+    pub(super) request_value: Json,
     /// The value that a matching container reports, including what it inherits from the image.
     pub(super) wanted: Json,
     /// The value that the container currently reports.
@@ -29,14 +31,19 @@ pub(super) struct Setting {
     /// The data shape, which determines how the option is compared.
     pub(super) shape: Shape,
     /// True if Docker can update the option on a running container.
-    pub(super) in_place: bool,
+    pub(super) can_update_in_place: bool,
     /// The name of a referenced container whose ID is known only after apply.
     pub(super) pending_container: Option<String>,
 }
 
 impl Setting {
     pub(super) fn is_satisfied(&self, comparisons: &Comparisons) -> bool {
-        satisfies(self.shape, comparisons.of(self.option, self.shape), &self.wanted, &self.existing)
+        satisfies(
+            self.shape,
+            comparisons.strictness_for(self.option, self.shape),
+            &self.wanted,
+            &self.existing,
+        )
     }
 }
 
@@ -60,7 +67,7 @@ pub(super) struct Context<'a> {
 
 struct SettingsBuilder<'a> {
     container: &'a Json,
-    all: Vec<Setting>,
+    settings: Vec<Setting>,
 }
 
 impl SettingsBuilder<'_> {
@@ -77,37 +84,47 @@ impl SettingsBuilder<'_> {
     /// Adds an option to compare, with its wanted value and the container's current one.
     fn add(&mut self, option: &'static str, path: &'static str, shape: Shape, wanted: Json) {
         let existing = self.existing(path);
-        self.all.push(Setting {
+        self.settings.push(Setting {
             option,
             path,
-            sent: wanted.clone(),
+            request_value: wanted.clone(),
             wanted,
             existing,
             shape,
-            in_place: false,
+            can_update_in_place: false,
             pending_container: None,
         });
     }
 
     /// Adds a scalar option, if the task gives it.
-    fn value(&mut self, option: &'static str, path: &'static str, wanted: Option<impl Into<Json>>) {
+    fn add_scalar(
+        &mut self,
+        option: &'static str,
+        path: &'static str,
+        wanted: Option<impl Into<Json>>,
+    ) {
         if let Some(wanted) = wanted {
             self.add(option, path, Shape::Value, wanted.into());
         }
     }
 
     /// Adds a scalar option that Docker can update in place, if the task gives it.
-    fn limit(&mut self, option: &'static str, path: &'static str, wanted: Option<impl Into<Json>>) {
+    fn add_updatable(
+        &mut self,
+        option: &'static str,
+        path: &'static str,
+        wanted: Option<impl Into<Json>>,
+    ) {
         if let Some(wanted) = wanted {
             self.add(option, path, Shape::Value, wanted.into());
-            if let Some(last) = self.all.last_mut() {
-                last.in_place = true;
+            if let Some(last) = self.settings.last_mut() {
+                last.can_update_in_place = true;
             }
         }
     }
 
     /// Adds a list or set option, if the task gives it.
-    fn list(
+    fn add_list(
         &mut self,
         option: &'static str,
         path: &'static str,
@@ -120,7 +137,7 @@ impl SettingsBuilder<'_> {
     }
 
     /// Adds a dictionary option, if the task gives it.
-    fn dict(&mut self, option: &'static str, path: &'static str, wanted: Option<&Map>) {
+    fn add_dict(&mut self, option: &'static str, path: &'static str, wanted: Option<&Map>) {
         if let Some(wanted) = wanted {
             self.add(option, path, Shape::Dict, to_string_map(wanted));
         }
@@ -150,18 +167,18 @@ impl SettingsBuilder<'_> {
 
     /// Applies `change` to the option added last.
     fn modify_last(&mut self, change: impl FnOnce(&mut Setting)) {
-        self.all.last_mut().map(change);
+        self.settings.last_mut().map(change);
     }
 }
 
 /// Returns every option that the task sets, with wanted and current value, except image, networks
 /// and state.
-pub(super) fn desired(
+pub(super) fn desired_settings(
     args: &Args,
     context: &Context<'_>,
     host: &mut Host,
 ) -> Result<Vec<Setting>, ModuleError> {
-    let mut desired = SettingsBuilder { container: context.container, all: Vec::new() };
+    let mut desired = SettingsBuilder { container: context.container, settings: Vec::new() };
     add_process_options(args, &mut desired)?;
     add_limit_options(args, &mut desired)?;
     add_isolation_options(args, &mut desired, context);
@@ -169,65 +186,67 @@ pub(super) fn desired(
     add_inherited_options(args, &mut desired, context, host)?;
     add_storage_options(args, &mut desired, context, host)?;
     // If an earlier task in the plan changed the container, compare with the planned values.
-    for setting in &mut desired.all {
+    for setting in &mut desired.settings {
         if let Some(planned) =
             context.container.get("Planned").and_then(|planned| planned.get(setting.path))
         {
             setting.existing = planned.clone();
         }
     }
-    Ok(desired.all)
+    Ok(desired.settings)
 }
 
 /// Adds the options for the container's process: command, user, health check and so on.
 fn add_process_options(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<(), ModuleError> {
-    let apply_command_handling = |words: Vec<String>| match args.command_handling {
+    let apply_command_handling = |argv: Vec<String>| match args.command_handling {
         // Docker treats an empty list as a request for the image's default.
-        _ if words.is_empty() => Ok(None),
-        CommandHandling::Correct => Ok(Some(words)),
-        CommandHandling::Compatibility => {
-            host::processes::command::words(&words.join(" ")).map(Some).map_err(ModuleError::failed)
-        }
+        _ if argv.is_empty() => Ok(None),
+        CommandHandling::Correct => Ok(Some(argv)),
+        CommandHandling::Compatibility => host::processes::command::split_words(&argv.join(" "))
+            .map(Some)
+            .map_err(ModuleError::failed),
     };
     let command = match args.command.as_ref().map(Value::reveal) {
         None | Some(Value::Null) => None,
-        Some(Value::List(items)) => apply_command_handling(items.iter().map(text).collect())?,
+        Some(Value::List(items)) => {
+            apply_command_handling(items.iter().map(to_docker_string).collect())?
+        }
         Some(line) => Some(
-            host::processes::command::words(&text(line))
+            host::processes::command::split_words(&to_docker_string(line))
                 .map_err(|why| ModuleError::failed(format!("command: {why}")))?,
         ),
     };
-    desired.list("command", "Cmd", Shape::List, command.as_ref());
+    desired.add_list("command", "Cmd", Shape::List, command.as_ref());
     let entrypoint = args.entrypoint.clone().map(apply_command_handling).transpose()?.flatten();
-    desired.list("entrypoint", "Entrypoint", Shape::List, entrypoint.as_ref());
-    desired.value("user", "User", args.user.clone());
-    desired.value("working_dir", "WorkingDir", args.working_dir.clone());
-    desired.value("hostname", "Hostname", args.hostname.clone());
-    desired.value("domainname", "Domainname", args.domainname.clone());
-    desired.value("interactive", "OpenStdin", args.interactive);
-    desired.value("tty", "Tty", args.tty);
-    desired.value("stop_signal", "StopSignal", args.stop_signal.clone());
-    desired.value("stop_timeout", "StopTimeout", args.stop_timeout);
-    desired.value("mac_address", "MacAddress", args.mac_address.clone());
+    desired.add_list("entrypoint", "Entrypoint", Shape::List, entrypoint.as_ref());
+    desired.add_scalar("user", "User", args.user.clone());
+    desired.add_scalar("working_dir", "WorkingDir", args.working_dir.clone());
+    desired.add_scalar("hostname", "Hostname", args.hostname.clone());
+    desired.add_scalar("domainname", "Domainname", args.domainname.clone());
+    desired.add_scalar("interactive", "OpenStdin", args.interactive);
+    desired.add_scalar("tty", "Tty", args.tty);
+    desired.add_scalar("stop_signal", "StopSignal", args.stop_signal.clone());
+    desired.add_scalar("stop_timeout", "StopTimeout", args.stop_timeout);
+    desired.add_scalar("mac_address", "MacAddress", args.mac_address.clone());
     if let Some(check) = &args.healthcheck {
-        desired.add("healthcheck", "Healthcheck", Shape::Dict, healthcheck(check)?);
+        desired.add("healthcheck", "Healthcheck", Shape::Dict, to_api_healthcheck(check)?);
     }
     Ok(())
 }
 
 /// Converts the option `healthcheck` to the form of Docker's API.
-fn healthcheck(given: &Map) -> Result<Json, ModuleError> {
+fn to_api_healthcheck(options: &Map) -> Result<Json, ModuleError> {
     let mut out = serde_json::Map::new();
-    let is_cli_compatible = suboption(given, "test_cli_compatible")
+    let is_cli_compatible = suboption(options, "test_cli_compatible")
         .map(bool::from_value)
         .transpose()
         .map_err(ModuleError::failed)?
         .unwrap_or(false);
-    match suboption(given, "test").map(Value::reveal) {
+    match suboption(options, "test").map(Value::reveal) {
         None if is_cli_compatible => {}
         None => return Ok(json!({"Test": ["NONE"]})),
         Some(Value::List(words)) => {
-            let words: Vec<String> = words.iter().map(text).collect();
+            let words: Vec<String> = words.iter().map(to_docker_string).collect();
             if !words.first().is_none_or(|w| ["NONE", "CMD", "CMD-SHELL"].contains(&w.as_str())) {
                 return Err(ModuleError::failed(
                     "healthcheck.test: the first item must be NONE, CMD or CMD-SHELL",
@@ -236,7 +255,7 @@ fn healthcheck(given: &Map) -> Result<Json, ModuleError> {
             out.insert("Test".into(), json!(words));
         }
         Some(line) => {
-            out.insert("Test".into(), json!(["CMD-SHELL", text(line)]));
+            out.insert("Test".into(), json!(["CMD-SHELL", to_docker_string(line)]));
         }
     }
     for (name, key) in [
@@ -245,11 +264,11 @@ fn healthcheck(given: &Map) -> Result<Json, ModuleError> {
         ("start_period", "StartPeriod"),
         ("start_interval", "StartInterval"),
     ] {
-        if let Some(time) = suboption(given, name) {
-            out.insert(key.into(), json!(parse_duration_nanos(name, &text(time))?));
+        if let Some(time) = suboption(options, name) {
+            out.insert(key.into(), json!(parse_duration_nanos(name, &to_docker_string(time))?));
         }
     }
-    if let Some(retries) = suboption(given, "retries") {
+    if let Some(retries) = suboption(options, "retries") {
         let retries = i64::from_value(retries)
             .map_err(|why| ModuleError::failed(format!("healthcheck.retries {why}")))?;
         out.insert("Retries".into(), json!(retries));
@@ -262,20 +281,24 @@ fn add_limit_options(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<(
     let size = |option: &'static str, given: &Option<String>| {
         given.as_deref().map(|text| parse_bytes(option, text)).transpose()
     };
-    desired.limit("blkio_weight", "HostConfig.BlkioWeight", args.blkio_weight);
-    desired.limit("cpu_period", "HostConfig.CpuPeriod", args.cpu_period);
-    desired.limit("cpu_quota", "HostConfig.CpuQuota", args.cpu_quota);
-    desired.limit("cpu_shares", "HostConfig.CpuShares", args.cpu_shares);
-    desired.limit("cpus", "HostConfig.NanoCpus", args.cpus.map(|cpus| (cpus * 1e9).round() as i64));
-    desired.limit("cpuset_cpus", "HostConfig.CpusetCpus", args.cpuset_cpus.clone());
-    desired.limit("cpuset_mems", "HostConfig.CpusetMems", args.cpuset_mems.clone());
-    desired.limit(
+    desired.add_updatable("blkio_weight", "HostConfig.BlkioWeight", args.blkio_weight);
+    desired.add_updatable("cpu_period", "HostConfig.CpuPeriod", args.cpu_period);
+    desired.add_updatable("cpu_quota", "HostConfig.CpuQuota", args.cpu_quota);
+    desired.add_updatable("cpu_shares", "HostConfig.CpuShares", args.cpu_shares);
+    desired.add_updatable(
+        "cpus",
+        "HostConfig.NanoCpus",
+        args.cpus.map(|cpus| (cpus * 1e9).round() as i64),
+    );
+    desired.add_updatable("cpuset_cpus", "HostConfig.CpusetCpus", args.cpuset_cpus.clone());
+    desired.add_updatable("cpuset_mems", "HostConfig.CpusetMems", args.cpuset_mems.clone());
+    desired.add_updatable(
         "kernel_memory",
         "HostConfig.KernelMemory",
         size("kernel_memory", &args.kernel_memory)?,
     );
-    desired.limit("memory", "HostConfig.Memory", size("memory", &args.memory)?);
-    desired.limit(
+    desired.add_updatable("memory", "HostConfig.Memory", size("memory", &args.memory)?);
+    desired.add_updatable(
         "memory_reservation",
         "HostConfig.MemoryReservation",
         size("memory_reservation", &args.memory_reservation)?,
@@ -284,8 +307,8 @@ fn add_limit_options(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<(
         Some("unlimited" | "-1") => Some(-1),
         _ => size("memory_swap", &args.memory_swap)?,
     };
-    desired.limit("memory_swap", "HostConfig.MemorySwap", swap);
-    desired.limit("pids_limit", "HostConfig.PidsLimit", args.pids_limit);
+    desired.add_updatable("memory_swap", "HostConfig.MemorySwap", swap);
+    desired.add_updatable("pids_limit", "HostConfig.PidsLimit", args.pids_limit);
     if let Some(policy) = args.restart_policy {
         let mut wanted = json!({"Name": policy.word()});
         if let Some(retries) = args.restart_retries {
@@ -293,7 +316,7 @@ fn add_limit_options(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<(
         }
         desired.add("restart_policy", "HostConfig.RestartPolicy", Shape::Value, wanted);
         desired.modify_last(|setting| {
-            setting.in_place = true;
+            setting.can_update_in_place = true;
             // Compare only the keys that the task sets.
             let keys = setting.wanted.as_object().cloned().unwrap_or_default();
             let existing: serde_json::Map<String, Json> = keys
@@ -304,18 +327,18 @@ fn add_limit_options(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<(
                 if setting.existing.is_null() { Json::Null } else { Json::Object(existing) };
         });
     }
-    desired.value("memory_swappiness", "HostConfig.MemorySwappiness", args.memory_swappiness);
-    desired.value("oom_killer", "HostConfig.OomKillDisable", args.oom_killer);
-    desired.value("oom_score_adj", "HostConfig.OomScoreAdj", args.oom_score_adj);
-    desired.value("shm_size", "HostConfig.ShmSize", size("shm_size", &args.shm_size)?);
+    desired.add_scalar("memory_swappiness", "HostConfig.MemorySwappiness", args.memory_swappiness);
+    desired.add_scalar("oom_killer", "HostConfig.OomKillDisable", args.oom_killer);
+    desired.add_scalar("oom_score_adj", "HostConfig.OomScoreAdj", args.oom_score_adj);
+    desired.add_scalar("shm_size", "HostConfig.ShmSize", size("shm_size", &args.shm_size)?);
     if let Some(limits) = &args.ulimits {
-        let wanted = limits.iter().map(|text| ulimit(text)).collect::<Result<Vec<_>, _>>()?;
+        let wanted = limits.iter().map(|text| parse_ulimit(text)).collect::<Result<Vec<_>, _>>()?;
         desired.add("ulimits", "HostConfig.Ulimits", Shape::Set, Json::Array(wanted));
     }
     Ok(())
 }
 
-fn ulimit(text: &str) -> Result<Json, ModuleError> {
+fn parse_ulimit(text: &str) -> Result<Json, ModuleError> {
     let invalid_ulimit =
         || ModuleError::failed(format!("ulimits: {text:?} is not NAME:SOFT or NAME:SOFT:HARD"));
     let mut parts = text.split(':');
@@ -327,53 +350,54 @@ fn ulimit(text: &str) -> Result<Json, ModuleError> {
 
 /// Adds the options for namespaces, security, DNS, links and logging.
 fn add_isolation_options(args: &Args, desired: &mut SettingsBuilder<'_>, context: &Context<'_>) {
-    desired.value("auto_remove", "HostConfig.AutoRemove", args.auto_remove);
-    desired.list("capabilities", "HostConfig.CapAdd", Shape::Set, args.capabilities.as_ref());
-    desired.list("cap_drop", "HostConfig.CapDrop", Shape::Set, args.cap_drop.as_ref());
+    desired.add_scalar("auto_remove", "HostConfig.AutoRemove", args.auto_remove);
+    desired.add_list("capabilities", "HostConfig.CapAdd", Shape::Set, args.capabilities.as_ref());
+    desired.add_list("cap_drop", "HostConfig.CapDrop", Shape::Set, args.cap_drop.as_ref());
     // Whether Docker reports the `CAP_` prefix depends on its version.
     for setting in desired
-        .all
+        .settings
         .iter_mut()
         .filter(|setting| matches!(setting.option, "capabilities" | "cap_drop"))
     {
         setting.wanted = normalize_capabilities(&setting.wanted);
         setting.existing = normalize_capabilities(&setting.existing);
     }
-    desired.value("cgroup_parent", "HostConfig.CgroupParent", args.cgroup_parent.clone());
-    desired.value(
+    desired.add_scalar("cgroup_parent", "HostConfig.CgroupParent", args.cgroup_parent.clone());
+    desired.add_scalar(
         "cgroupns_mode",
         "HostConfig.CgroupnsMode",
         args.cgroupns_mode.map(|mode| mode.word()),
     );
-    desired.list("dns_opts", "HostConfig.DnsOptions", Shape::Set, args.dns_opts.as_ref());
-    desired.list(
+    desired.add_list("dns_opts", "HostConfig.DnsOptions", Shape::Set, args.dns_opts.as_ref());
+    desired.add_list(
         "dns_search_domains",
         "HostConfig.DnsSearch",
         Shape::List,
         args.dns_search_domains.as_ref(),
     );
-    desired.list("dns_servers", "HostConfig.Dns", Shape::List, args.dns_servers.as_ref());
-    let hosts = args
-        .etc_hosts
-        .as_ref()
-        .map(|map| map.iter().map(|(name, ip)| format!("{name}:{}", text(ip))).collect());
-    desired.list("etc_hosts", "HostConfig.ExtraHosts", Shape::Set, hosts.as_ref());
-    desired.list("groups", "HostConfig.GroupAdd", Shape::Set, args.groups.as_ref());
-    desired.value("init", "HostConfig.Init", args.init);
+    desired.add_list("dns_servers", "HostConfig.Dns", Shape::List, args.dns_servers.as_ref());
+    let hosts = args.etc_hosts.as_ref().map(|map| {
+        map.iter().map(|(name, ip)| format!("{name}:{}", to_docker_string(ip))).collect()
+    });
+    desired.add_list("etc_hosts", "HostConfig.ExtraHosts", Shape::Set, hosts.as_ref());
+    desired.add_list("groups", "HostConfig.GroupAdd", Shape::Set, args.groups.as_ref());
+    desired.add_scalar("init", "HostConfig.Init", args.init);
     desired.add_namespace("ipc_mode", "HostConfig.IpcMode", context.ipc_mode.as_ref());
     let links: Option<Vec<String>> =
         args.links.as_ref().map(|links| links.iter().map(|link| link_with_alias(link)).collect());
-    desired.list("links", "HostConfig.Links", Shape::Set, links.as_ref());
+    desired.add_list("links", "HostConfig.Links", Shape::Set, links.as_ref());
     if links.is_some() {
         desired.modify_last(|setting| {
-            let shown = setting.existing.as_array().cloned().unwrap_or_default();
-            setting.existing =
-                shown.iter().filter_map(|link| Some(link_in_task_form(link.as_str()?))).collect();
+            let reported_links = setting.existing.as_array().cloned().unwrap_or_default();
+            setting.existing = reported_links
+                .iter()
+                .filter_map(|link| Some(link_in_task_form(link.as_str()?)))
+                .collect();
         });
     }
     if args.log_driver.is_some() {
-        desired.value("log_driver", "HostConfig.LogConfig.Type", args.log_driver.clone());
-        desired.dict("log_options", "HostConfig.LogConfig.Config", args.log_options.as_ref());
+        desired.add_scalar("log_driver", "HostConfig.LogConfig.Type", args.log_driver.clone());
+        desired.add_dict("log_options", "HostConfig.LogConfig.Config", args.log_options.as_ref());
     }
     desired.add_namespace("network_mode", "HostConfig.NetworkMode", context.network_mode.as_ref());
     if context.network_mode.is_some() {
@@ -385,20 +409,20 @@ fn add_isolation_options(args: &Args, desired: &mut SettingsBuilder<'_>, context
         });
     }
     desired.add_namespace("pid_mode", "HostConfig.PidMode", context.pid_mode.as_ref());
-    desired.value("privileged", "HostConfig.Privileged", args.privileged);
-    desired.value("publish_all_ports", "HostConfig.PublishAllPorts", args.publish_all_ports);
-    desired.value("read_only", "HostConfig.ReadonlyRootfs", args.read_only);
-    desired.value("runtime", "HostConfig.Runtime", args.runtime.clone());
-    desired.list(
+    desired.add_scalar("privileged", "HostConfig.Privileged", args.privileged);
+    desired.add_scalar("publish_all_ports", "HostConfig.PublishAllPorts", args.publish_all_ports);
+    desired.add_scalar("read_only", "HostConfig.ReadonlyRootfs", args.read_only);
+    desired.add_scalar("runtime", "HostConfig.Runtime", args.runtime.clone());
+    desired.add_list(
         "security_opts",
         "HostConfig.SecurityOpt",
         Shape::Set,
         args.security_opts.as_ref(),
     );
-    desired.dict("storage_opts", "HostConfig.StorageOpt", args.storage_opts.as_ref());
-    desired.dict("sysctls", "HostConfig.Sysctls", args.sysctls.as_ref());
-    desired.value("userns_mode", "HostConfig.UsernsMode", args.userns_mode.clone());
-    desired.value("uts", "HostConfig.UTSMode", args.uts.clone());
+    desired.add_dict("storage_opts", "HostConfig.StorageOpt", args.storage_opts.as_ref());
+    desired.add_dict("sysctls", "HostConfig.Sysctls", args.sysctls.as_ref());
+    desired.add_scalar("userns_mode", "HostConfig.UsernsMode", args.userns_mode.clone());
+    desired.add_scalar("uts", "HostConfig.UTSMode", args.uts.clone());
 }
 
 /// Normalises capability names to upper case without `CAP_`.
@@ -428,25 +452,27 @@ fn add_device_options(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<
         });
         desired.add("devices", "HostConfig.Devices", Shape::Set, wanted.collect());
     }
-    desired.list(
+    desired.add_list(
         "device_cgroup_rules",
         "HostConfig.DeviceCgroupRules",
         Shape::List,
         args.device_cgroup_rules.as_ref(),
     );
-    for (option, path, given, is_bytes) in [
+    for (option, path, limits, is_bytes) in [
         ("device_read_bps", "HostConfig.BlkioDeviceReadBps", &args.device_read_bps, true),
         ("device_write_bps", "HostConfig.BlkioDeviceWriteBps", &args.device_write_bps, true),
         ("device_read_iops", "HostConfig.BlkioDeviceReadIOps", &args.device_read_iops, false),
         ("device_write_iops", "HostConfig.BlkioDeviceWriteIOps", &args.device_write_iops, false),
     ] {
-        let Some(given) = given else { continue };
-        let wanted =
-            given.iter().map(|map| rate(option, map, is_bytes)).collect::<Result<Vec<_>, _>>()?;
+        let Some(limits) = limits else { continue };
+        let wanted = limits
+            .iter()
+            .map(|map| to_api_rate_limit(option, map, is_bytes))
+            .collect::<Result<Vec<_>, _>>()?;
         desired.add(option, path, Shape::Set, Json::Array(wanted));
     }
     if let Some(requests) = &args.device_requests {
-        let wanted = requests.iter().map(device_request).collect::<Result<Vec<_>, _>>()?;
+        let wanted = requests.iter().map(to_api_device_request).collect::<Result<Vec<_>, _>>()?;
         desired.add(
             "device_requests",
             "HostConfig.DeviceRequests",
@@ -459,19 +485,19 @@ fn add_device_options(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<
 
 /// Converts a device rate limit to the format of Docker's API. The rate is a size such as `10M` if
 /// `is_bytes`, otherwise a number of operations.
-fn rate(option: &str, map: &Map, is_bytes: bool) -> Result<Json, ModuleError> {
+fn to_api_rate_limit(option: &str, map: &Map, is_bytes: bool) -> Result<Json, ModuleError> {
     let (Some(path), Some(rate)) = (suboption(map, "path"), suboption(map, "rate")) else {
         return Err(ModuleError::failed(format!("{option}: `path` and `rate` are required")));
     };
     let rate = if is_bytes {
-        parse_bytes(option, &text(rate))?
+        parse_bytes(option, &to_docker_string(rate))?
     } else {
         i64::from_value(rate).map_err(|why| ModuleError::failed(format!("{option}: rate {why}")))?
     };
-    Ok(json!({"Path": text(path), "Rate": rate}))
+    Ok(json!({"Path": to_docker_string(path), "Rate": rate}))
 }
 
-fn device_request(map: &Map) -> Result<Json, ModuleError> {
+fn to_api_device_request(map: &Map) -> Result<Json, ModuleError> {
     let mut out = serde_json::Map::new();
     for (name, key) in [
         ("driver", "Driver"),
@@ -514,13 +540,13 @@ fn add_inherited_options(
         );
     }
     for (name, value) in
-        args.env.as_ref().map(super::super::environment).transpose()?.unwrap_or_default()
+        args.env.as_ref().map(super::super::env_pairs).transpose()?.unwrap_or_default()
     {
         environment.retain(|(other, _)| *other != name);
         environment.push((name, value));
     }
     if args.env.is_some() || args.env_file.is_some() {
-        let sent: Vec<String> =
+        let task_env: Vec<String> =
             environment.iter().map(|(name, value)| format!("{name}={value}")).collect();
         let inherited_env =
             json_at(config, "Env").as_array().into_iter().flatten().filter_map(Json::as_str);
@@ -529,21 +555,22 @@ fn add_inherited_options(
                 !environment.iter().any(|(name, _)| line.split('=').next() == Some(name))
             })
             .map(str::to_string);
-        let wanted: Vec<String> = not_overridden.chain(sent.iter().cloned()).collect();
-        desired.list("env", "Env", Shape::Set, Some(&wanted));
-        desired.modify_last(|setting| setting.sent = json!(sent));
+        let wanted: Vec<String> = not_overridden.chain(task_env.iter().cloned()).collect();
+        desired.add_list("env", "Env", Shape::Set, Some(&wanted));
+        desired.modify_last(|setting| setting.request_value = json!(task_env));
     }
     if let Some(labels) = &args.labels {
-        desired.dict("labels", "Labels", Some(labels));
+        desired.add_dict("labels", "Labels", Some(labels));
         desired.modify_last(|setting| {
             let mut all = json_at(config, "Labels").as_object().cloned().unwrap_or_default();
-            all.extend(setting.sent.as_object().cloned().unwrap_or_default());
+            all.extend(setting.request_value.as_object().cloned().unwrap_or_default());
             setting.wanted = Json::Object(all);
         });
     }
-    let mut exposed_ports = ports::exposed(args.exposed_ports.as_deref().unwrap_or_default())?;
+    let mut exposed_ports =
+        ports::expand_exposed(args.exposed_ports.as_deref().unwrap_or_default())?;
     if let Some(published) = &args.published_ports {
-        let wanted = ports::bindings(published, &context.default_ip)?;
+        let wanted = ports::parse_bindings(published, &context.default_ip)?;
         exposed_ports
             .extend(wanted.as_object().into_iter().flatten().map(|(port, _)| port.clone()));
         desired.add("published_ports", "HostConfig.PortBindings", Shape::Dict, wanted);
@@ -577,7 +604,7 @@ fn add_storage_options(
         let (binds, anonymous): (Vec<&String>, Vec<&String>) =
             volumes.iter().partition(|volume| volume.contains(':'));
         let binds: Vec<String> = binds.into_iter().map(|bind| expand_bind(bind, host)).collect();
-        desired.list("volumes", "HostConfig.Binds", Shape::Set, Some(&binds));
+        desired.add_list("volumes", "HostConfig.Binds", Shape::Set, Some(&binds));
         desired.modify_last(|setting| {
             let normalize_binds = |json: &Json| {
                 json.as_array()
@@ -598,25 +625,34 @@ fn add_storage_options(
         desired.add("volumes", "Volumes", Shape::Dict, Json::Object(sent));
         desired.modify_last(|setting| setting.wanted = Json::Object(all));
     }
-    desired.list("volumes_from", "HostConfig.VolumesFrom", Shape::Set, args.volumes_from.as_ref());
+    desired.add_list(
+        "volumes_from",
+        "HostConfig.VolumesFrom",
+        Shape::Set,
+        args.volumes_from.as_ref(),
+    );
     for name in args.volumes_from.iter().flatten().filter(|_| !context.container.is_null()) {
         // The other container may have been recreated with different volumes.
-        let other =
-            references::find(name.split(':').next().unwrap_or_default(), context.engine, host)?;
+        let other = references::find_container(
+            name.split(':').next().unwrap_or_default(),
+            context.engine,
+            host,
+        )?;
         if let ContainerLookup::Exists(other) | ContainerLookup::Planned(other) = other
             && !references::has_same_volumes(context.container, &other)
         {
             desired.modify_last(|setting| setting.existing = Json::Null);
         }
     }
-    desired.value("volume_driver", "HostConfig.VolumeDriver", args.volume_driver.clone());
+    desired.add_scalar("volume_driver", "HostConfig.VolumeDriver", args.volume_driver.clone());
     if let Some(tmpfs) = &args.tmpfs {
         let wanted = tmpfs.iter().map(|text| text.split_once(':').unwrap_or((text, "")));
         let wanted = wanted.map(|(path, options)| (path.to_string(), json!(options))).collect();
         desired.add("tmpfs", "HostConfig.Tmpfs", Shape::Dict, Json::Object(wanted));
     }
     if let Some(mounts) = &args.mounts {
-        let wanted = mounts.iter().map(super::mounts::mount).collect::<Result<Vec<_>, _>>()?;
+        let wanted =
+            mounts.iter().map(super::mounts::to_api_mount).collect::<Result<Vec<_>, _>>()?;
         desired.add("mounts", "HostConfig.Mounts", Shape::Set, Json::Array(wanted));
         desired.modify_last(|setting| {
             // Ignore anonymous volumes carried over from a previous container, since a task cannot

@@ -5,10 +5,10 @@ use serde_json::{Value as Json, json};
 
 /// Parses `published_ports` into Docker's port bindings:
 /// `{"80/tcp": [{"HostIp": …, "HostPort": …}]}`.
-pub(super) fn bindings(published: &[String], default_ip: &str) -> Result<Json, ModuleError> {
+pub(super) fn parse_bindings(published: &[String], default_ip: &str) -> Result<Json, ModuleError> {
     let mut all = serde_json::Map::new();
     for text in published.iter().filter(|text| !text.is_empty()) {
-        for (container, ip, host) in expand(text, default_ip)? {
+        for (container, ip, host) in expand_port_spec(text, default_ip)? {
             let list = all.entry(container).or_insert_with(|| json!([]));
             if let Some(list) = list.as_array_mut() {
                 list.push(json!({"HostIp": ip, "HostPort": host}));
@@ -30,7 +30,7 @@ pub(super) fn sort_bindings(bindings: &Json) -> Json {
 }
 
 /// Expands ports and ranges such as `8000` and `8000-8002/udp` into single `port/protocol` strings.
-pub(super) fn exposed(ports: &[String]) -> Result<Vec<String>, ModuleError> {
+pub(super) fn expand_exposed(ports: &[String]) -> Result<Vec<String>, ModuleError> {
     let mut all = Vec::new();
     for port in ports {
         let (range, protocol) = split_protocol(port);
@@ -66,7 +66,10 @@ fn parse_port_range(range: &str, port_spec: &str) -> Result<(u16, u16), ModuleEr
 
 /// Expands one published port specification into tuples of container `port/protocol`, host IP and
 /// host port (empty for any).
-fn expand(text: &str, default_ip: &str) -> Result<Vec<(String, String, String)>, ModuleError> {
+fn expand_port_spec(
+    text: &str,
+    default_ip: &str,
+) -> Result<Vec<(String, String, String)>, ModuleError> {
     let (ports, protocol) = split_protocol(text);
     let (host_part, container) = match ports.rsplit_once(':') {
         None => (None, ports),
@@ -112,7 +115,7 @@ mod tests {
     #[test]
     fn parses_docker_run_syntax() {
         let of = |text: &str| {
-            bindings(&[text.to_string()], "0.0.0.0")
+            parse_bindings(&[text.to_string()], "0.0.0.0")
                 .map(|b| b.to_string())
                 .unwrap_or_else(|_| "refused".into())
         };
@@ -136,7 +139,7 @@ mod tests {
             assert_eq!(of(text), "refused", "{text}");
         }
         assert_eq!(
-            exposed(&["53/udp".into(), "1-2".into()]).unwrap(),
+            expand_exposed(&["53/udp".into(), "1-2".into()]).unwrap(),
             ["53/udp", "1/tcp", "2/tcp"]
         );
     }

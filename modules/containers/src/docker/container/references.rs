@@ -2,7 +2,7 @@
 
 use super::super::json_at;
 use host::Host;
-use host::clients::docker::{Engine, escaped};
+use host::clients::docker::{Engine, url_encode};
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use serde_json::Value as Json;
@@ -20,7 +20,7 @@ pub(super) enum ContainerLookup {
 
 /// Looks up a container by name, ID or ID prefix, taking into account what earlier tasks of a plan
 /// would do to it.
-pub(super) fn find(
+pub(super) fn find_container(
     name: &str,
     engine: &Engine,
     host: &mut Host,
@@ -37,7 +37,8 @@ pub(super) fn find(
     if let Some(other) = find_planned(host, name) {
         return Ok(other);
     }
-    let Some(existing) = host.docker_get(engine, &format!("/containers/{}/json", escaped(name)))?
+    let Some(existing) =
+        host.docker_get(engine, &format!("/containers/{}/json", url_encode(name)))?
     else {
         return Ok(ContainerLookup::Missing);
     };
@@ -63,14 +64,14 @@ pub(super) struct Namespace {
 impl Namespace {
     /// Resolves a namespace mode: `container:NAME` becomes `container:ID` if that container exists;
     /// other modes stay as they are.
-    pub(super) fn find(
+    pub(super) fn resolve(
         mode: &str,
         engine: &Engine,
         host: &mut Host,
     ) -> Result<Namespace, ModuleError> {
         let unresolved = Namespace { mode: mode.to_string(), ..Namespace::default() };
         let Some(name) = mode.strip_prefix("container:") else { return Ok(unresolved) };
-        Ok(match find(name, engine, host)? {
+        Ok(match find_container(name, engine, host)? {
             ContainerLookup::Exists(existing) => {
                 let id = existing["Id"].as_str().unwrap_or(name);
                 // If another client created the container, Docker reports the name that the client

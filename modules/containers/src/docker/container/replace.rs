@@ -9,7 +9,7 @@ use super::run::ContainerTask;
 use super::status::Status;
 use super::{State, networks};
 use host::Host;
-use host::clients::docker::{Call, escaped};
+use host::clients::docker::{DockerRequest, url_encode};
 use protocol::outcome::{Failure, ModuleError};
 use serde_json::{Value as Json, json};
 use std::time::{Duration, Instant};
@@ -35,14 +35,14 @@ impl ContainerTask<'_> {
         &self,
         old: &Json,
         creation: &CreationInputs<'_>,
-        after: Status,
+        target_status: Status,
         host: &mut Host,
     ) -> Result<(String, bool), ModuleError> {
         let new_name = new_container_name(&self.args.name);
         self.remove_leftover(&new_name, host)?;
         // Create the new container first, so that the old one keeps running if creation fails.
         let result = self.create(&new_name, creation, host).and_then(|id| {
-            let started = self.switch_to_new(old, &id, after, host)?;
+            let started = self.switch_to_new(old, &id, target_status, host)?;
             Ok((id, started))
         });
         match result {
@@ -50,7 +50,7 @@ impl ContainerTask<'_> {
                 self.remove_replaced(old, host);
                 Ok(result)
             }
-            Err(why) => Err(self.restore(old, why, host)),
+            Err(why) => Err(self.roll_back_after_error(old, why, host)),
         }
     }
 
@@ -61,7 +61,7 @@ impl ContainerTask<'_> {
         &self,
         old: &Json,
         id: &str,
-        after: Status,
+        target_status: Status,
         host: &mut Host,
     ) -> Result<bool, ModuleError> {
         let (name, status, old_id) =
@@ -79,7 +79,7 @@ impl ContainerTask<'_> {
             self.rename(old_id, &backup_name, host)?;
         }
         self.rename(id, name, host)?;
-        let started = self.transition(id, Status::Created, after, false, host)?;
+        let started = self.transition(id, Status::Created, target_status, false, host)?;
         if started && status.is_running_or_paused() && self.args.detach != Some(false) {
             self.watch_startup(id, host)?;
         }
@@ -91,14 +91,17 @@ impl ContainerTask<'_> {
 
     /// Renames a container. Succeeds too if it is gone or being removed, as with `auto_remove`.
     fn rename(&self, id: &str, name: &str, host: &mut Host) -> Result<(), ModuleError> {
-        let call = Call::new("POST", format!("/containers/{id}/rename?name={}", escaped(name)));
-        let answer = host.docker_modify(&self.engine, &call)?.unwrap_or_default();
+        let call = DockerRequest::new(
+            "POST",
+            format!("/containers/{id}/rename?name={}", url_encode(name)),
+        );
+        let response = host.docker_modify(&self.engine, &call)?.unwrap_or_default();
         let is_being_removed =
-            answer.status == 404 || answer.message().contains("marked for removal");
+            response.status == 404 || response.message().contains("marked for removal");
         if is_being_removed {
             Ok(())
         } else {
-            answer.require(&format!("Error renaming a container to {name}")).map(|_| ())
+            response.require_success(&format!("Error renaming a container to {name}")).map(|_| ())
         }
     }
 
@@ -120,20 +123,20 @@ impl ContainerTask<'_> {
             let state = &container["State"];
             let has_restarted =
                 state["Restarting"] == true || container["RestartCount"].as_i64().unwrap_or(0) > 0;
-            let status = state["ExitCode"].as_i64().unwrap_or(0);
-            if has_restarted || state["Running"] != true && status != 0 {
-                let logs = self.output(&container, "&tail=10", host).unwrap_or_default();
+            let exit_code = state["ExitCode"].as_i64().unwrap_or(0);
+            if has_restarted || state["Running"] != true && exit_code != 0 {
+                let logs = self.read_logs(&container, "&tail=10", host).unwrap_or_default();
                 let message = format!(
-                    "the new container {} exited immediately with status {status}: {}",
+                    "the new container {} exited immediately with status {exit_code}: {}",
                     self.args.name,
                     logs.trim()
                 );
-                return Err(Failure::new(message).with("status", status).into());
+                return Err(Failure::new(message).with("status", exit_code).into());
             }
             if state["Running"] != true {
                 return Ok(());
             }
-            host.pause(Duration::from_millis(100))?;
+            host.sleep(Duration::from_millis(100))?;
         }
         Ok(())
     }
@@ -142,7 +145,7 @@ impl ContainerTask<'_> {
     /// if it is running.
     pub(super) fn remove_leftover(&self, name: &str, host: &mut Host) -> Result<(), ModuleError> {
         let Some(existing) =
-            host.docker_get(&self.engine, &format!("/containers/{}/json", escaped(name)))?
+            host.docker_get(&self.engine, &format!("/containers/{}/json", url_encode(name)))?
         else {
             return Ok(());
         };
@@ -168,15 +171,15 @@ impl ContainerTask<'_> {
 
     /// Force-removes a container, if it exists; `volumes` removes its anonymous volumes too.
     fn force_remove(&self, id: &str, volumes: bool, host: &mut Host) -> Result<(), ModuleError> {
-        let call = Call::new(
+        let call = DockerRequest::new(
             "DELETE",
-            format!("/containers/{}?force=1&v={}", escaped(id), u8::from(volumes)),
+            format!("/containers/{}?force=1&v={}", url_encode(id), u8::from(volumes)),
         );
-        let answer = host.docker_modify(&self.engine, &call)?.unwrap_or_default();
-        if answer.status == 404 {
+        let response = host.docker_modify(&self.engine, &call)?.unwrap_or_default();
+        if response.status == 404 {
             Ok(())
         } else {
-            answer.require("Error removing container").map(|_| ())
+            response.require_success("Error removing container").map(|_| ())
         }
     }
 
@@ -196,7 +199,12 @@ impl ContainerTask<'_> {
 
     /// Rolls back a failed replacement, and returns `error` with a note on whether the rollback
     /// worked.
-    fn restore(&self, old: &Json, error: ModuleError, host: &mut Host) -> ModuleError {
+    fn roll_back_after_error(
+        &self,
+        old: &Json,
+        error: ModuleError,
+        host: &mut Host,
+    ) -> ModuleError {
         let ModuleError::Failed(mut failure) = error else { return error };
         let name = &self.args.name;
         match self.roll_back(old, host) {
@@ -263,9 +271,9 @@ impl ContainerTask<'_> {
         let mode = json_at(old, "HostConfig.NetworkMode").as_str().unwrap_or_default();
         let existing =
             json_at(old, "NetworkSettings.Networks").as_object().cloned().unwrap_or_default();
-        let mut networks: Vec<networks::Wanted> = existing
+        let mut networks: Vec<networks::WantedNetwork> = existing
             .iter()
-            .map(|(name, endpoint)| networks::Wanted {
+            .map(|(name, endpoint)| networks::WantedNetwork {
                 name: name.clone(),
                 endpoint: endpoint_settings(endpoint, id),
             })
@@ -275,12 +283,14 @@ impl ContainerTask<'_> {
             body["NetworkingConfig"] = json!({"EndpointsConfig": {first.name: first.endpoint}});
         }
         networks.retain(|network| !(network.name == "bridge" && matches!(mode, "default" | "")));
-        let call =
-            Call::post(format!("/containers/create?name={}", escaped(&self.args.name)), &body);
+        let call = DockerRequest::post(
+            format!("/containers/create?name={}", url_encode(&self.args.name)),
+            &body,
+        );
         let created = host
             .docker_modify(&self.engine, &call)?
             .unwrap_or_default()
-            .require("Error creating container")?
+            .require_success("Error creating container")?
             .json();
         let id = created["Id"].as_str().unwrap_or_default().to_string();
         networks::NetworkChanges { connect: networks, ..networks::NetworkChanges::default() }

@@ -1,12 +1,12 @@
 //! Converges a container to the state that its task requests.
 
 use super::super::compare::{Shape, Strictness};
-use super::super::{image_name, is_image_id, json_at, short_id, split_image_name, value};
+use super::super::{image_name, is_image_id, json_at, json_to_value, short_id, split_image_name};
 use super::comparisons::Comparisons;
 use super::inherited::CarriedOver;
 use super::networks::{self, NetworkChanges};
 use super::operations::CreationInputs;
-use super::options::{Context, Setting, desired};
+use super::options::{Context, Setting, desired_settings};
 use super::references::{self, ContainerLookup, Namespace, container_name};
 use super::replace::old_container_name;
 use super::status::Status;
@@ -15,9 +15,9 @@ use super::{
     State, set_at_path,
 };
 use crate::docker::image::pull;
-use crate::docker::image::pull::Policy;
+use crate::docker::image::pull::PullPolicy;
 use host::Host;
-use host::clients::docker::{Engine, escaped};
+use host::clients::docker::{Engine, url_encode};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
@@ -30,8 +30,8 @@ pub(super) struct ContainerTask<'a> {
     pub(super) comparisons: Comparisons,
 }
 
-pub(super) fn converge(given: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let mut args = given.clone();
+pub(super) fn converge(task_args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let mut args = task_args.clone();
     if args.container_default_behavior == DefaultBehavior::Compatibility {
         for flag in [
             &mut args.auto_remove,
@@ -56,7 +56,7 @@ pub(super) fn converge(given: &Args, host: &mut Host) -> Result<Outcome, ModuleE
     let mut task = ContainerTask {
         args: &args,
         engine: args.engine(host)?,
-        comparisons: Comparisons::read(&args)?,
+        comparisons: Comparisons::from_args(&args)?,
     };
     let container = task.inspect(host)?;
     // The task may identify the container by its ID or an ID prefix.
@@ -66,12 +66,12 @@ pub(super) fn converge(given: &Args, host: &mut Host) -> Result<Outcome, ModuleE
     let resolved_args =
         Args { name: actual_name.unwrap_or(&args.name).to_string(), ..args.clone() };
     task.args = &resolved_args;
-    host.declare("container", resolved_args.name.as_str(), args.state == State::Absent);
+    host.declare_resource("container", resolved_args.name.as_str(), args.state == State::Absent);
     if args.state == State::Absent {
         task.remove_with_leftovers(&container, host)?;
         return Ok(Outcome::new().with("container", Value::Null));
     }
-    task.present(container, host)
+    task.ensure_present(container, host)
 }
 
 impl ContainerTask<'_> {
@@ -80,7 +80,7 @@ impl ContainerTask<'_> {
     /// left under its temporary name.
     pub(super) fn inspect(&self, host: &mut Host) -> Result<Json, ModuleError> {
         let name = &self.args.name;
-        let existing = match references::find(name, &self.engine, host)? {
+        let existing = match references::find_container(name, &self.engine, host)? {
             ContainerLookup::Exists(existing) | ContainerLookup::Planned(existing) => existing,
             ContainerLookup::Missing => Json::Null,
         };
@@ -90,7 +90,7 @@ impl ContainerTask<'_> {
             // An interrupted replacement leaves the old container under another name.
             let backup = host.docker_get(
                 &self.engine,
-                &format!("/containers/{}/json", escaped(&old_container_name(name))),
+                &format!("/containers/{}/json", url_encode(&old_container_name(name))),
             )?;
             return Ok(backup.unwrap_or(existing));
         }
@@ -99,31 +99,33 @@ impl ContainerTask<'_> {
 
     /// Handles every state but `absent`: creates, recreates or updates the container as needed, and
     /// brings it to the wanted status.
-    fn present(&self, container: Json, host: &mut Host) -> Result<Outcome, ModuleError> {
+    fn ensure_present(&self, container: Json, host: &mut Host) -> Result<Outcome, ModuleError> {
         let args = self.args;
-        let image = self.image(&container, host)?;
-        let wanted = networks::wanted(args)?;
-        let inherited = match (args.image_comparison, &container) {
-            (ImageComparison::Current, existing) if !existing.is_null() => {
-                pull::find(existing["Image"].as_str().unwrap_or_default(), &self.engine, host)?
-                    .unwrap_or_default()
-            }
+        let image = self.ensure_image(&container, host)?;
+        let wanted_networks = networks::wanted_networks(args)?;
+        let comparison_image = match (args.image_comparison, &container) {
+            (ImageComparison::Current, existing) if !existing.is_null() => pull::find_image(
+                existing["Image"].as_str().unwrap_or_default(),
+                &self.engine,
+                host,
+            )?
+            .unwrap_or_default(),
             _ => image.clone().unwrap_or_default(),
         };
         let find_namespace = |mode: &Option<String>, host: &mut Host| {
-            mode.as_ref().map(|mode| Namespace::find(mode, &self.engine, host)).transpose()
+            mode.as_ref().map(|mode| Namespace::resolve(mode, &self.engine, host)).transpose()
         };
         let context = Context {
             container: &container,
-            image: &inherited,
+            image: &comparison_image,
             engine: &self.engine,
-            default_ip: networks::default_ip(args, &wanted, &self.engine, host)?,
-            network_mode: find_namespace(&networks::mode(args), host)?,
+            default_ip: networks::default_host_ip(args, &wanted_networks, &self.engine, host)?,
+            network_mode: find_namespace(&networks::network_mode(args), host)?,
             ipc_mode: find_namespace(&args.ipc_mode, host)?,
             pid_mode: find_namespace(&args.pid_mode, host)?,
         };
-        self.check_image_labels(&inherited)?;
-        let desired = desired(args, &context, host)?;
+        self.check_image_labels(&comparison_image)?;
+        let desired = desired_settings(args, &context, host)?;
         let differing: Vec<&Setting> =
             desired.iter().filter(|setting| !setting.is_satisfied(&self.comparisons)).collect();
         let image_change = self.image_change(&container, image.as_ref(), host)?;
@@ -131,19 +133,31 @@ impl ContainerTask<'_> {
         let must_recreate = !is_new
             && (args.recreate
                 || image_change.is_some()
-                || differing.iter().any(|setting| !setting.in_place));
+                || differing.iter().any(|setting| !setting.can_update_in_place));
         let reused_container = if is_new || must_recreate { Json::Null } else { container.clone() };
         let network_changes = if reused_container.is_null() {
             NetworkChanges::default()
         } else {
-            NetworkChanges::for_existing(args, &wanted, &reused_container, &self.comparisons)
+            NetworkChanges::for_existing(
+                args,
+                &wanted_networks,
+                &reused_container,
+                &self.comparisons,
+            )
         };
         let status = Status::of(&container);
-        let after = self.target_status(&reused_container, status);
+        let target_status = self.target_status(&reused_container, status);
         let mode = context.network_mode.as_ref().map(|mode| mode.mode.as_str());
         let old = if must_recreate { &container } else { &Json::Null };
-        let carried_over =
-            CarriedOver::of(args, old, &wanted, mode, &self.comparisons, &self.engine, host)?;
+        let carried_over = CarriedOver::of(
+            args,
+            old,
+            &wanted_networks,
+            mode,
+            &self.comparisons,
+            &self.engine,
+            host,
+        )?;
         let mut change = Change::new(
             if is_new { Action::Create } else { Action::Update },
             "container",
@@ -157,17 +171,17 @@ impl ContainerTask<'_> {
         for setting in &differing {
             // For a new container, omit values inherited from the image from the diff.
             let new_value = if is_new && matches!(setting.option, "env" | "labels") {
-                &setting.sent
+                &setting.request_value
             } else {
                 &setting.wanted
             };
             let new_value = setting.pending_container.as_ref().map_or_else(
-                || value(new_value),
+                || json_to_value(new_value),
                 |name| Value::unknown(format!("the container {name}")),
             );
             change = change.field(
                 setting.option,
-                if is_new { Value::Null } else { value(&setting.existing) },
+                if is_new { Value::Null } else { json_to_value(&setting.existing) },
                 new_value,
             );
         }
@@ -184,11 +198,11 @@ impl ContainerTask<'_> {
         if has_backup_name {
             change = change.field("name", backup_name, args.name.as_str());
         }
-        if is_new && !wanted.is_empty() {
+        if is_new && !wanted_networks.is_empty() {
             change = change.field(
                 "networks",
                 Value::Null,
-                wanted.iter().map(|w| w.name.clone()).collect::<Vec<_>>(),
+                wanted_networks.iter().map(|w| w.name.clone()).collect::<Vec<_>>(),
             );
         }
         if !network_changes.is_empty() {
@@ -198,11 +212,11 @@ impl ContainerTask<'_> {
                 network_changes.diff.1.clone(),
             );
         }
-        if status != after {
+        if status != target_status {
             change = change.field(
                 "state",
-                if is_new { Value::Null } else { Value::str(status.word()) },
-                after.word(),
+                if is_new { Value::Null } else { Value::str(status.as_str()) },
+                target_status.as_str(),
             );
         }
         if must_recreate {
@@ -218,18 +232,19 @@ impl ContainerTask<'_> {
             let creation = CreationInputs {
                 desired: &desired,
                 carried_over: &carried_over,
-                mode,
+                network_mode: mode,
                 image: image.as_ref(),
                 old: &container,
             };
-            let planned = predict_inspection(&reused_container, &creation, &context, self, after);
+            let planned =
+                predict_inspection(&reused_container, &creation, &context, self, target_status);
             host.perform_change(change, Value::from_json(&planned), |host| {
                 let (id, started) = if is_new {
                     let id = self.create(&args.name, &creation, host)?;
-                    let started = self.transition(&id, status, after, false, host)?;
+                    let started = self.transition(&id, status, target_status, false, host)?;
                     (id, started)
                 } else if must_recreate {
-                    self.replace(&container, &creation, after, host)?
+                    self.replace(&container, &creation, target_status, host)?
                 } else {
                     let id = container["Id"].as_str().unwrap_or_default().to_string();
                     if has_backup_name {
@@ -237,11 +252,11 @@ impl ContainerTask<'_> {
                     }
                     self.update(&id, &differing, &container, host)?;
                     network_changes.apply(&id, &self.engine, host)?;
-                    let started = self.transition(&id, status, after, restart, host)?;
+                    let started = self.transition(&id, status, target_status, restart, host)?;
                     (id, started)
                 };
                 if started && args.detach == Some(false) {
-                    exit_result = Some(self.wait(&id, host)?);
+                    exit_result = Some(self.wait_for_exit(&id, host)?);
                 }
                 Ok(())
             })?;
@@ -275,44 +290,47 @@ impl ContainerTask<'_> {
                 });
                 return Err(failure
                     .with("status", status)
-                    .with("container", value(&container))
+                    .with("container", json_to_value(&container))
                     .into());
             }
             outcome = outcome.with("status", status);
         }
-        Ok(outcome.with("container", value(&container)))
+        Ok(outcome.with("container", json_to_value(&container)))
     }
 
     /// Returns the inspection data of the image that the container should have, pulling it
     /// according to `pull`. Returns `None` if the image is missing, as when a plan would pull it.
-    fn image(&self, container: &Json, host: &mut Host) -> Result<Option<Json>, ModuleError> {
+    fn ensure_image(&self, container: &Json, host: &mut Host) -> Result<Option<Json>, ModuleError> {
         let Some(name) = &self.args.image else {
             if container.is_null() {
                 return Err(ModuleError::failed(
                     "Cannot create container when image is not specified!",
                 ));
             }
-            return pull::find(container["Image"].as_str().unwrap_or_default(), &self.engine, host);
+            return pull::find_image(
+                container["Image"].as_str().unwrap_or_default(),
+                &self.engine,
+                host,
+            );
         };
         if !container.is_null()
-            && self.comparisons.of("image", Shape::Value) == Strictness::Ignore
+            && self.comparisons.strictness_for("image", Shape::Value) == Strictness::Ignore
             && !self.args.recreate
         {
             // The container may keep its image, so skip the registry. Recreating it still needs a
             // local image.
-            return Ok(
-                pull::find(&full_name(name), &self.engine, host)?.filter(|image| !image.is_null())
-            );
+            return Ok(pull::find_image(&with_default_tag(name), &self.engine, host)?
+                .filter(|image| !image.is_null()));
         }
         let policy = match self.args.pull {
-            Pull::Never => Policy::Never,
-            Pull::Missing => Policy::Missing,
-            Pull::Always => Policy::Always {
+            Pull::Never => PullPolicy::Never,
+            Pull::Missing => PullPolicy::Missing,
+            Pull::Always => PullPolicy::Always {
                 assume_newer: self.args.pull_check_mode_behavior == PullForesight::Always,
             },
         };
         pull::ensure_pulled(
-            &full_name(name),
+            &with_default_tag(name),
             self.args.platform.as_deref(),
             policy,
             &self.engine,
@@ -331,19 +349,19 @@ impl ContainerTask<'_> {
         let Some(name) = self.args.image.as_ref().filter(|_| !container.is_null()) else {
             return Ok(None);
         };
-        if self.comparisons.of("image", Shape::Value) == Strictness::Ignore {
+        if self.comparisons.strictness_for("image", Shape::Value) == Strictness::Ignore {
             return Ok(None);
         }
         let existing = json_at(container, "Config.Image").as_str().unwrap_or_default();
-        let full = full_name(name);
-        let same_name = existing == full || full_name(existing) == full;
+        let tagged_name = with_default_tag(name);
+        let same_name = existing == tagged_name || with_default_tag(existing) == tagged_name;
         let Some(image) = image else {
             // The image would be pulled. Treat it as different, unless this plan already created
             // the container from it.
             let planned_image = if same_name {
-                Value::unknown(format!("the image {full}"))
+                Value::unknown(format!("the image {tagged_name}"))
             } else {
-                Value::from(full)
+                Value::from(tagged_name)
             };
             return Ok(container
                 .get("Planned")
@@ -365,8 +383,12 @@ impl ContainerTask<'_> {
         } else {
             existing.to_string()
         };
-        let new = if is_image_id(name) { tag_of(image).unwrap_or(name).to_string() } else { full };
-        if is_same || full_name(&old) != full_name(&new) {
+        let new = if is_image_id(name) {
+            first_tag(image).unwrap_or(name).to_string()
+        } else {
+            tagged_name
+        };
+        if is_same || with_default_tag(&old) != with_default_tag(&new) {
             return Ok(Some((Value::from(old), Value::from(new))));
         }
         let name_with_id = |name: &str, id: &str| Value::from(format!("{name} ({})", short_id(id)));
@@ -378,14 +400,14 @@ impl ContainerTask<'_> {
 
     /// Returns the first tag of the image with this ID, or the ID if it has none.
     fn image_display_name(&self, id: &str, host: &mut Host) -> Result<String, ModuleError> {
-        let image = pull::find(id, &self.engine, host)?.unwrap_or_default();
-        Ok(tag_of(&image).unwrap_or(id).to_string())
+        let image = pull::find_image(id, &self.engine, host)?.unwrap_or_default();
+        Ok(first_tag(&image).unwrap_or(id).to_string())
     }
 
     /// Fails if the image has labels that the task lacks, given `image_label_mismatch: fail` and
     /// strict comparison of labels.
     fn check_image_labels(&self, image: &Json) -> Result<(), ModuleError> {
-        let strict = self.comparisons.of("labels", Shape::Dict) == Strictness::Strict;
+        let strict = self.comparisons.strictness_for("labels", Shape::Dict) == Strictness::Strict;
         let Some(labels) = self
             .args
             .labels
@@ -441,7 +463,7 @@ fn uses_image(container: &Json, image: &Json) -> bool {
         || !manifest_digest.is_null() && *manifest_digest == image["Id"]
 }
 
-fn tag_of(image: &Json) -> Option<&str> {
+fn first_tag(image: &Json) -> Option<&str> {
     image["RepoTags"]
         .as_array()?
         .iter()
@@ -450,7 +472,7 @@ fn tag_of(image: &Json) -> Option<&str> {
 }
 
 /// Adds the tag `latest` to an image name that has none; IDs stay as they are.
-pub(super) fn full_name(name: &str) -> String {
+pub(super) fn with_default_tag(name: &str) -> String {
     let (repository, tag) = split_image_name(name);
     if is_image_id(name) {
         name.to_string()
@@ -466,7 +488,7 @@ fn predict_inspection(
     creation: &CreationInputs<'_>,
     context: &Context<'_>,
     task: &ContainerTask<'_>,
-    after: Status,
+    target_status: Status,
 ) -> Json {
     let mut container =
         if reused_container.is_null() { json!({}) } else { reused_container.clone() };
@@ -491,7 +513,7 @@ fn predict_inspection(
     } else if container_name(reused_container) != task.args.name {
         container["Name"] = json!(format!("/{}", task.args.name));
     }
-    let mode = creation.mode.or(creation.carried_over.mode.as_deref());
+    let mode = creation.network_mode.or(creation.carried_over.network_mode.as_deref());
     let wanted = &creation.carried_over.networks;
     let mut networks =
         networks::predict_endpoints(wanted, mode.filter(|_| !wanted.is_empty() || mode.is_some()))
@@ -510,7 +532,7 @@ fn predict_inspection(
         );
     }
     set_at_path(&mut container, "NetworkSettings.Networks", networks);
-    container["State"] = json!({"Status": after.word(), "Running": after.is_running_or_paused(), "Paused": after == Status::Paused});
+    container["State"] = json!({"Status": target_status.as_str(), "Running": target_status.is_running_or_paused(), "Paused": target_status == Status::Paused});
     container
 }
 

@@ -29,7 +29,7 @@ impl Status {
     pub(super) fn is_running_or_paused(self) -> bool {
         matches!(self, Status::Running | Status::Paused)
     }
-    pub(super) fn word(self) -> &'static str {
+    pub(super) fn as_str(self) -> &'static str {
         match self {
             Status::Missing => "absent",
             Status::Created => "created",

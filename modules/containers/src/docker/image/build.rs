@@ -1,7 +1,7 @@
 //! The `docker_image_build` module: builds an image from a directory on the host.
 
 use crate::arguments;
-use crate::docker::{image, image_name, is_image_id, split_image_name, value};
+use crate::docker::{image, image_name, is_image_id, json_to_value, split_image_name};
 use contract::module;
 use host::Host;
 use protocol::choices;
@@ -94,19 +94,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (repository, tag) = split_image_name(&args.name);
     let name = image_name(repository, tag.unwrap_or(&args.tag));
     let (image, output) =
-        image::build(&name, &build(args), args.rebuild == Rebuild::Always, &engine, host)?;
+        image::build(&name, &build_options(args), args.rebuild == Rebuild::Always, &engine, host)?;
     let outcome = match output {
         Some(text) => Outcome::new().with("stdout", text),
         None => Outcome::new(),
     };
     Ok(match image {
-        Some(image) => outcome.with("image", value(&image)),
+        Some(image) => outcome.with("image", json_to_value(&image)),
         None => outcome.with_unknown("image"),
     })
 }
 
 /// Converts the arguments to the `build` option of `docker_image`.
-fn build(args: &Args) -> Map {
+fn build_options(args: &Args) -> Map {
     let text = |text: &Option<String>| text.as_deref().map(Value::str);
     let map = |map: &Option<Map>| map.clone().map(Value::from);
     let pairs = [
@@ -129,7 +129,7 @@ fn build(args: &Args) -> Map {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged};
+    use contract::test_support::{ModuleHarness, merge_arguments};
     use protocol::arguments::Arguments;
     use serde_json::{Value as Json, json};
 
@@ -137,29 +137,29 @@ mod tests {
     fn arguments_become_a_build() {
         let same = json!({"path": "/srv", "nocache": true, "args": {"X": 1}, "cache_from": ["a:1"], "etc_hosts": {"one": "10.0.0.1"},
             "labels": {"a": "b"}, "network": "none", "shm_size": "8M", "target": "first"});
-        let with = |more: Json| merged(same.clone(), &more);
+        let with = |more: Json| merge_arguments(same.clone(), &more);
         let given = with(
             json!({"name": "a", "platform": ["linux/arm64"], "docker_cli": "/usr/bin/docker"}),
         );
         let args =
             Args::parse("docker_image_build", Value::from_json(&given).as_map().unwrap()).unwrap();
         assert_eq!(
-            Value::from(build(&args)).to_json(),
+            Value::from(build_options(&args)).to_json(),
             with(json!({"pull": false, "platform": "linux/arm64"}))
         );
     }
 
     #[test]
     fn client_only_features_are_refused() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         for (more, message) in [
             (json!({"secrets": [{"id": "x"}]}), "`secrets` requires the BuildKit client"),
             (json!({"outputs": [{"type": "tar"}]}), "`outputs` requires the BuildKit client"),
             (json!({"cli_context": "other"}), "`cli_context` requires the BuildKit client"),
             (json!({"platform": "linux/amd64,linux/arm64"}), "one platform at a time"),
         ] {
-            let given = merged(json!({"name": "a", "path": "/srv"}), &more);
-            let output = bench.failure(&MODULE, given);
+            let given = merge_arguments(json!({"name": "a", "path": "/srv"}), &more);
+            let output = bench.expect_failure(&MODULE, given);
             assert!(output.contains(message), "{output}");
         }
     }

@@ -2,12 +2,12 @@
 //! pulls and credentials.
 
 use crate::arguments;
-use crate::docker::{image_name, is_image_id, split_image_name, value};
+use crate::docker::{image_name, is_image_id, json_to_value, split_image_name};
 use base64::Engine as _;
 use contract::module;
 use host::Host;
-use host::clients::docker::{Call, Engine, escaped};
-use host::overlay::makers::HostObject;
+use host::clients::docker::{DockerRequest, Engine, url_encode};
+use host::overlay::creators::HostObject;
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -45,14 +45,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (repository, tag) = split_image_name(&args.name);
     let name = image_name(repository, tag.unwrap_or(&args.tag));
     let policy = if args.pull == When::Always {
-        Policy::Always { assume_newer: false }
+        PullPolicy::Always { assume_newer: false }
     } else {
-        Policy::Missing
+        PullPolicy::Missing
     };
     let image = ensure_pulled(&name, args.platform.as_deref(), policy, &engine, host)?;
     let outcome = Outcome::new();
     Ok(match image {
-        Some(image) => outcome.with("image", value(&image)).with("actions", actions(host, &name)),
+        Some(image) => {
+            outcome.with("image", json_to_value(&image)).with("actions", actions(host, &name))
+        }
         None => outcome.with_unknown("image").with("actions", actions(host, &name)),
     })
 }
@@ -60,12 +62,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Returns the return value `actions`: `Pulled image NAME` if the task changed anything, otherwise
 /// an empty list.
 fn actions(host: &Host, name: &str) -> Value {
-    Value::list(host.changed().then(|| Value::from(format!("Pulled image {name}"))))
+    Value::list(host.has_changes().then(|| Value::from(format!("Pulled image {name}"))))
 }
 
 /// When to pull an image.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Policy {
+pub(crate) enum PullPolicy {
     /// Never pull. The image must exist locally.
     Never,
     /// Pull if the image is missing.
@@ -77,7 +79,7 @@ pub(crate) enum Policy {
 
 /// Inspects an image by name or ID. Returns `None` if it does not exist, and JSON null if this plan
 /// would pull or build it.
-pub(crate) fn find(
+pub(crate) fn find_image(
     name: &str,
     engine: &Engine,
     host: &mut Host,
@@ -91,7 +93,7 @@ pub(crate) fn find(
     }
     host.docker_get(
         engine,
-        &format!("/images/{}/json", name.split('/').map(escaped).collect::<Vec<_>>().join("/")),
+        &format!("/images/{}/json", name.split('/').map(url_encode).collect::<Vec<_>>().join("/")),
     )
 }
 
@@ -100,12 +102,12 @@ pub(crate) fn find(
 pub(crate) fn ensure_pulled(
     name: &str,
     platform: Option<&str>,
-    policy: Policy,
+    policy: PullPolicy,
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Option<Json>, ModuleError> {
-    let existing = find(name, engine, host)?;
-    let never_pull = policy == Policy::Never || is_image_id(name);
+    let existing = find_image(name, engine, host)?;
+    let never_pull = policy == PullPolicy::Never || is_image_id(name);
     let missing = || {
         Failure::new(format!(
             "Cannot find image with name {name}, and `pull` does not allow pulling it"
@@ -115,7 +117,7 @@ pub(crate) fn ensure_pulled(
         Some(image)
             if image.is_null()
                 || never_pull
-                || policy == Policy::Missing && matches_platform(image, platform) =>
+                || policy == PullPolicy::Missing && matches_platform(image, platform) =>
         {
             return Ok(existing.filter(|i| !i.is_null()));
         }
@@ -128,7 +130,7 @@ pub(crate) fn ensure_pulled(
         _ => {}
     }
     let before = existing.as_ref().map(|image| image["Id"].clone()).unwrap_or_default();
-    if let (Some(image), Policy::Always { assume_newer }) = (&existing, policy) {
+    if let (Some(image), PullPolicy::Always { assume_newer }) = (&existing, policy) {
         match remote_digest(name, engine, host)? {
             // The local image is up to date.
             Some(digest) if has_digest(image, &digest) && matches_platform(image, platform) => {
@@ -138,12 +140,12 @@ pub(crate) fn ensure_pulled(
             None if !assume_newer && !host.is_live() => return Ok(existing),
             None if host.is_live() => {
                 // Without a remote digest, only pulling reveals whether the image changed.
-                let pulled = fetch(name, platform, engine, host)?;
+                let pulled = pull_image(name, platform, engine, host)?;
                 if pulled["Id"] != before {
-                    host.record(Change::new(Action::Update, "image", name).field(
+                    host.record_change(Change::new(Action::Update, "image", name).field(
                         "id",
-                        value(&before),
-                        value(&pulled["Id"]),
+                        json_to_value(&before),
+                        json_to_value(&pulled["Id"]),
                     ));
                 }
                 return Ok(Some(pulled));
@@ -154,12 +156,12 @@ pub(crate) fn ensure_pulled(
     let action = if existing.is_some() { Action::Update } else { Action::Create };
     let change = Change::new(action, "image", name).field(
         "id",
-        value(&before),
+        json_to_value(&before),
         Value::unknown(format!("the image {name}")),
     );
     let mut image = None;
     host.perform_change(change, Value::unknown(format!("the image {name}")), |host| {
-        image = Some(fetch(name, platform, engine, host)?);
+        image = Some(pull_image(name, platform, engine, host)?);
         Ok(())
     })?;
     Ok(image)
@@ -207,19 +209,20 @@ fn remote_digest(
 ) -> Result<Option<String>, ModuleError> {
     let path = format!(
         "/distribution/{}/json",
-        name.split('/').map(escaped).collect::<Vec<_>>().join("/")
+        name.split('/').map(url_encode).collect::<Vec<_>>().join("/")
     );
-    let headers = credentials(split_image_name(name).0, host)?
+    let headers = registry_auth_header(split_image_name(name).0, host)?
         .map(|auth| ("X-Registry-Auth", auth))
         .into_iter()
         .collect();
-    let answer = host.docker_read(engine, &Call { headers, ..Call::new("GET", path) })?;
-    let digest = answer.json()["Descriptor"]["digest"].as_str().map(str::to_string);
-    Ok(digest.filter(|_| answer.status < 400))
+    let response =
+        host.docker_read(engine, &DockerRequest { headers, ..DockerRequest::new("GET", path) })?;
+    let digest = response.json()["Descriptor"]["digest"].as_str().map(str::to_string);
+    Ok(digest.filter(|_| response.status < 400))
 }
 
 /// Pulls an image and returns its inspection data.
-fn fetch(
+fn pull_image(
     name: &str,
     platform: Option<&str>,
     engine: &Engine,
@@ -228,25 +231,31 @@ fn fetch(
     let (repository, tag) = split_image_name(name);
     let mut path = format!(
         "/images/create?fromImage={}&tag={}",
-        escaped(repository),
-        escaped(tag.unwrap_or("latest"))
+        url_encode(repository),
+        url_encode(tag.unwrap_or("latest"))
     );
     if let Some(platform) = platform {
-        path += &format!("&platform={}", escaped(platform));
+        path += &format!("&platform={}", url_encode(platform));
     }
-    let headers =
-        credentials(repository, host)?.map(|auth| ("X-Registry-Auth", auth)).into_iter().collect();
+    let headers = registry_auth_header(repository, host)?
+        .map(|auth| ("X-Registry-Auth", auth))
+        .into_iter()
+        .collect();
     // A registry can take a long time to send the first byte.
     let request_timeout = Some(engine.timeout.max(Duration::from_secs(600)));
-    let answer = host
+    let response = host
         .docker_modify(
             engine,
-            &Call { headers, patience: request_timeout, ..Call::new("POST", path) },
+            &DockerRequest {
+                headers,
+                patience: request_timeout,
+                ..DockerRequest::new("POST", path)
+            },
         )?
         .unwrap_or_default();
     let error_context = format!("Error pulling image {name}");
-    parse_progress_stream(&answer.require(&error_context)?.body, &error_context)?;
-    find(name, engine, host)?.ok_or_else(|| {
+    parse_progress_stream(&response.require_success(&error_context)?.body, &error_context)?;
+    find_image(name, engine, host)?.ok_or_else(|| {
         ModuleError::failed(format!("{error_context}: the image is still missing after the pull"))
     })
 }
@@ -270,7 +279,7 @@ pub(crate) fn parse_progress_stream(
 }
 
 /// Returns the registry host in a repository's name, or Docker Hub's URL if it has none.
-fn registry(repository: &str) -> &str {
+fn registry_of(repository: &str) -> &str {
     match repository.split_once('/') {
         Some((first, _)) if first.contains(['.', ':']) || first == "localhost" => first,
         _ => "https://index.docker.io/v1/",
@@ -279,18 +288,19 @@ fn registry(repository: &str) -> &str {
 
 /// Returns the `X-Registry-Auth` header for the repository's registry, from the credentials that
 /// `docker login` stored; `None` if there are none.
-pub(crate) fn credentials(
+pub(crate) fn registry_auth_header(
     repository: &str,
     host: &mut Host,
 ) -> Result<Option<String>, ModuleError> {
-    let registry = registry(repository);
+    let registry = registry_of(repository);
     let config = read_docker_config(host)?;
-    Ok(login(&config, registry, host)?.map(|login| base64_json(&auth_config(&login, registry))))
+    Ok(find_login(&config, registry, host)?
+        .map(|login| base64_json(&auth_config(&login, registry))))
 }
 
 /// Returns the `X-Registry-Config` header with all of this user's logins, for builds, whose images
 /// may come from any registry; `None` without any.
-pub(crate) fn all_credentials(host: &mut Host) -> Result<Option<String>, ModuleError> {
+pub(crate) fn registry_config_header(host: &mut Host) -> Result<Option<String>, ModuleError> {
     let config = read_docker_config(host)?;
     let mut all = serde_json::Map::new();
     for registry in ["auths", "credHelpers"]
@@ -298,7 +308,7 @@ pub(crate) fn all_credentials(host: &mut Host) -> Result<Option<String>, ModuleE
         .flat_map(|key| config[key].as_object().into_iter().flatten())
         .map(|(name, _)| name)
     {
-        if let Some(login) = login(&config, registry, host)? {
+        if let Some(login) = find_login(&config, registry, host)? {
             all.insert(registry.clone(), auth_config(&login, registry));
         }
     }
@@ -317,7 +327,7 @@ fn read_docker_config(host: &mut Host) -> Result<Json, ModuleError> {
 
 /// Returns the user name and password for a registry, from the configured credential helper or,
 /// without one, from `config` itself.
-fn login(
+fn find_login(
     config: &Json,
     registry: &str,
     host: &mut Host,
@@ -355,7 +365,7 @@ mod tests {
             ("localhost/a", "localhost"),
             ("host:5000/a", "host:5000"),
         ] {
-            assert_eq!(registry(name), wanted, "{name}");
+            assert_eq!(registry_of(name), wanted, "{name}");
         }
     }
 
@@ -385,12 +395,12 @@ mod tests {
 
     #[test]
     fn credentials_use_the_engine_format() {
-        let mut bench = contract::test_support::Bench::new();
+        let mut bench = contract::test_support::ModuleHarness::new();
         let auth = |login: &str| base64::engine::general_purpose::STANDARD.encode(login);
         let config = json!({"auths": {"registry:5000": {"auth": auth("ci:secret")}, "https://index.docker.io/v1/": {"auth": auth("<token>:abc")}}});
         bench.write("config.json", config.to_string());
-        let folder = bench.path("").display().to_string();
-        bench.host.begin(true, vec![("DOCKER_CONFIG".into(), folder)]);
+        let directory = bench.path("").display().to_string();
+        bench.host.begin_module_run(true, vec![("DOCKER_CONFIG".into(), directory)]);
         let read = |text: Option<String>| -> Json {
             let bytes = base64::engine::general_purpose::URL_SAFE
                 .decode(text.expect("a login"))
@@ -398,12 +408,12 @@ mod tests {
             serde_json::from_slice(&bytes).expect("JSON")
         };
         let own = json!({"username": "ci", "password": "secret", "serveraddress": "registry:5000"});
-        assert_eq!(read(credentials("registry:5000/app", &mut bench.host).unwrap()), own);
-        let all = read(all_credentials(&mut bench.host).unwrap());
+        assert_eq!(read(registry_auth_header("registry:5000/app", &mut bench.host).unwrap()), own);
+        let all = read(registry_config_header(&mut bench.host).unwrap());
         assert_eq!(
             (&all["registry:5000"], &all["https://index.docker.io/v1/"]["identitytoken"]),
             (&own, &json!("abc"))
         );
-        assert!(credentials("ghcr.io/app", &mut bench.host).unwrap().is_none());
+        assert!(registry_auth_header("ghcr.io/app", &mut bench.host).unwrap().is_none());
     }
 }

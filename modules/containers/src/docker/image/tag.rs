@@ -1,7 +1,7 @@
 //! The `docker_image_tag` module: adds tags to a Docker image.
 
 use crate::arguments;
-use crate::docker::{image, image_name, is_image_id, split_image_name, value};
+use crate::docker::{image, image_name, is_image_id, json_to_value, split_image_name};
 use contract::module;
 use host::Host;
 use protocol::choices;
@@ -50,7 +50,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     )?;
     let outcome = Outcome::new().with("tagged_images", tagged);
     Ok(match image {
-        Some(image) => outcome.with("image", value(&image)),
+        Some(image) => outcome.with("image", json_to_value(&image)),
         None => outcome.with_unknown("image"),
     })
 }

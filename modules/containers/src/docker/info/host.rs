@@ -1,11 +1,11 @@
 //! The `docker_host_info` module: returns information about a Docker daemon and its objects.
 
 use crate::arguments;
+use crate::docker::json_to_value;
 use crate::docker::prune::filters_parameter;
-use crate::docker::value;
 use contract::module;
 pub use host::Host;
-use host::clients::docker::escaped;
+use host::clients::docker::url_encode;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
@@ -51,15 +51,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         |error: ModuleError| error.with_return_value("can_talk_to_docker", false);
     let info = host.docker_get(&engine, "/info").map_err(mark_unreachable)?.unwrap_or_default();
     let mut outcome =
-        Outcome::new().with("can_talk_to_docker", true).with("host_info", value(&info));
+        Outcome::new().with("can_talk_to_docker", true).with("host_info", json_to_value(&info));
     if args.disk_usage {
         let usage = host.docker_get(&engine, "/system/df")?.unwrap_or_default();
         outcome = outcome.with(
             "disk_usage",
             if args.verbose_output {
-                value(&usage)
+                json_to_value(&usage)
             } else {
-                value(&json!({"LayersSize": usage["LayersSize"]}))
+                json_to_value(&json!({"LayersSize": usage["LayersSize"]}))
             },
         );
     }
@@ -98,15 +98,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
         let path = format!(
             "/{endpoint}?filters={}{extra_query}",
-            escaped(&filters_parameter(filters.as_ref()).to_string())
+            url_encode(&filters_parameter(filters.as_ref()).to_string())
         );
-        let answer = host.docker_get(&engine, &path)?.unwrap_or_default();
-        let list = if name == "volumes" { &answer["Volumes"] } else { &answer };
-        let entries = list
-            .as_array()
-            .into_iter()
-            .flatten()
-            .map(|item| if args.verbose_output { value(item) } else { pick_keys(item, keys) });
+        let response = host.docker_get(&engine, &path)?.unwrap_or_default();
+        let list = if name == "volumes" { &response["Volumes"] } else { &response };
+        let entries = list.as_array().into_iter().flatten().map(|item| {
+            if args.verbose_output { json_to_value(item) } else { pick_keys(item, keys) }
+        });
         outcome = outcome.with(name, Value::list(entries));
     }
     Ok(outcome)
@@ -114,5 +112,5 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Returns a map of just these keys of a JSON object.
 fn pick_keys(item: &Json, keys: &[&str]) -> Value {
-    Value::map(keys.iter().filter_map(|key| Some((*key, value(item.get(key)?)))))
+    Value::map(keys.iter().filter_map(|key| Some((*key, json_to_value(item.get(key)?)))))
 }

@@ -1,8 +1,8 @@
 //! The `docker_image_info` module: inspects images.
 
 use crate::arguments;
-use crate::docker::image::pull::find;
-use crate::docker::{image_name, is_image_id, split_image_name, value};
+use crate::docker::image::pull::find_image;
+use crate::docker::{image_name, is_image_id, json_to_value, split_image_name};
 use contract::module;
 use host::Host;
 use protocol::outcome::{ModuleError, Outcome};
@@ -38,9 +38,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let mut images = Vec::new();
     for name in names {
-        match find(&name, &engine, host)? {
+        match find_image(&name, &engine, host)? {
             Some(Json::Null) => images.push(Value::unknown(format!("the image {name}"))),
-            Some(image) => images.push(value(&image)),
+            Some(image) => images.push(json_to_value(&image)),
             None => {}
         }
     }

@@ -6,9 +6,9 @@ pub mod image;
 pub mod network;
 pub mod volume;
 
-use super::value;
+use super::json_to_value;
 pub use ::host::Host;
-use ::host::clients::docker::{Engine, escaped};
+use ::host::clients::docker::{Engine, url_encode};
 use protocol::outcome::{ModuleError, Outcome};
 
 /// Inspects `/COLLECTION/NAME` plus `suffix` and builds an info module's result: `exists`, and the
@@ -32,8 +32,8 @@ fn inspect_object(
         });
     }
     let inspection =
-        host.docker_get(engine, &format!("/{collection}/{}{suffix}", escaped(name)))?;
+        host.docker_get(engine, &format!("/{collection}/{}{suffix}", url_encode(name)))?;
     Ok(Outcome::new()
         .with("exists", inspection.is_some())
-        .with(kind, value(&inspection.unwrap_or_default())))
+        .with(kind, json_to_value(&inspection.unwrap_or_default())))
 }

@@ -5,7 +5,7 @@ use super::super::container::inherited::endpoint_settings;
 use super::super::{json_at, to_string_map};
 use super::Args;
 use host::Host;
-use host::clients::docker::{Call, Engine, escaped};
+use host::clients::docker::{DockerRequest, Engine, url_encode};
 use protocol::outcome::ModuleError;
 use serde_json::{Value as Json, json};
 use std::net::IpAddr;
@@ -24,11 +24,11 @@ impl Member {
     /// Returns the container's static addresses outside all subnets of the new network `body`, each
     /// as `NAME ADDRESS`.
     pub(super) fn addresses_outside_subnets(&self, body: &Json) -> Vec<String> {
-        let given = ADDRESS_FIELDS
+        let static_addresses = ADDRESS_FIELDS
             .iter()
             .filter_map(|key| self.endpoint["IPAMConfig"][key].as_str())
             .filter(|ip| !ip.is_empty());
-        given
+        static_addresses
             .filter(|ip| !has_subnet_for(body, ip))
             .map(|ip| format!("{} {ip}", self.name))
             .collect()
@@ -66,14 +66,14 @@ fn is_within(address: &str, subnet: &str) -> bool {
 }
 
 /// Returns all containers connected to a network.
-pub(super) fn members(
+pub(super) fn list_members(
     network: &Json,
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Vec<Member>, ModuleError> {
     let Some(network_id) = network["Id"].as_str() else { return Ok(Vec::new()) };
     // A container that was connected while stopped records only the network's name, not its ID.
-    let filter = escaped(&json!({"network": [network_id, network["Name"]]}).to_string());
+    let filter = url_encode(&json!({"network": [network_id, network["Name"]]}).to_string());
     let list = host
         .docker_get(engine, &format!("/containers/json?all=1&filters={filter}"))?
         .unwrap_or_default();
@@ -147,10 +147,11 @@ pub(super) fn create_network(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let answer = host.docker_modify(engine, &Call::post("/networks/create", body))?;
+    let response = host.docker_modify(engine, &DockerRequest::post("/networks/create", body))?;
     let name = body["Name"].as_str().unwrap_or_default();
-    let created =
-        answer.map(|a| a.require(&format!("cannot create the network {name}"))).transpose()?;
+    let created = response
+        .map(|a| a.require_success(&format!("cannot create the network {name}")))
+        .transpose()?;
     if let Some(warning) = created
         .and_then(|a| a.json()["Warning"].as_str().map(str::to_string))
         .filter(|w| !w.is_empty())
@@ -168,12 +169,12 @@ pub(super) fn connect(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let call = Call::post(
-        format!("/networks/{}/connect", escaped(network)),
+    let call = DockerRequest::post(
+        format!("/networks/{}/connect", url_encode(network)),
         &json!({"Container": container_ref, "EndpointConfig": endpoint}),
     );
     host.docker_modify(engine, &call)?
-        .map(|a| a.require(&format!("{container_ref} cannot join the network")))
+        .map(|a| a.require_success(&format!("{container_ref} cannot join the network")))
         .transpose()
         .map(|_| ())
 }
@@ -185,12 +186,12 @@ pub(super) fn disconnect(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let call = Call::post(
-        format!("/networks/{}/disconnect", escaped(network)),
+    let call = DockerRequest::post(
+        format!("/networks/{}/disconnect", url_encode(network)),
         &json!({"Container": container_ref, "Force": true}),
     );
     host.docker_modify(engine, &call)?
-        .map(|a| a.require(&format!("{container_ref} cannot leave the network")))
+        .map(|a| a.require_success(&format!("{container_ref} cannot leave the network")))
         .transpose()
         .map(|_| ())
 }
@@ -203,10 +204,12 @@ fn remove(
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     members.iter().try_for_each(|member| disconnect(network, &member.id, engine, host))?;
-    let answer = host
-        .docker_modify(engine, &Call::new("DELETE", format!("/networks/{}", escaped(network))))?;
-    answer
-        .map(|a| a.require(&format!("cannot remove the network {network}")))
+    let response = host.docker_modify(
+        engine,
+        &DockerRequest::new("DELETE", format!("/networks/{}", url_encode(network))),
+    )?;
+    response
+        .map(|a| a.require_success(&format!("cannot remove the network {network}")))
         .transpose()
         .map(|_| ())
 }
@@ -253,10 +256,10 @@ fn restore(
 ) -> Result<(), ModuleError> {
     let name = old["Name"].as_str().unwrap_or_default();
     let current_network =
-        host.docker_get(engine, &format!("/networks/{}", escaped(name)))?.unwrap_or_default();
+        host.docker_get(engine, &format!("/networks/{}", url_encode(name)))?.unwrap_or_default();
     if current_network["Id"] != old["Id"] {
         if !current_network.is_null() {
-            remove(name, &self::members(&current_network, engine, host)?, engine, host)?;
+            remove(name, &self::list_members(&current_network, engine, host)?, engine, host)?;
         }
         let mut body = json!({"CheckDuplicate": true});
         let has_config_from =
@@ -280,8 +283,8 @@ fn restore(
         }
         create_network(&body, engine, host)?;
     }
-    let current_members = self::members(
-        &host.docker_get(engine, &format!("/networks/{}", escaped(name)))?.unwrap_or_default(),
+    let current_members = self::list_members(
+        &host.docker_get(engine, &format!("/networks/{}", url_encode(name)))?.unwrap_or_default(),
         engine,
         host,
     )?;

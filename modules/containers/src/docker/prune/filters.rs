@@ -22,18 +22,18 @@ pub(super) struct Filters {
 impl Filters {
     /// Parses the filter option named `option`, rejecting filters that are not in `supported`.
     /// `utc_offset_minutes` is the UTC offset for dates without a zone.
-    pub(super) fn read(
+    pub(super) fn parse(
         option: &str,
-        given: Option<&Map>,
-        known: &[&str],
+        entries: Option<&Map>,
+        supported: &[&str],
         utc_offset_minutes: i64,
     ) -> Result<Filters, ModuleError> {
         let mut filters = Filters::default();
-        for (name, value) in given.into_iter().flatten() {
+        for (name, value) in entries.into_iter().flatten() {
             let name = name.to_string();
             let texts: Vec<String> = value.as_list().map_or_else(
-                || vec![super::super::text(value)],
-                |all| all.iter().map(super::super::text).collect(),
+                || vec![super::super::to_docker_string(value)],
+                |all| all.iter().map(super::super::to_docker_string).collect(),
             );
             let invalid_value = |text: &str| {
                 ModuleError::from(Failure::new(format!(
@@ -45,9 +45,9 @@ impl Filters {
                 "false" | "0" => Ok(false),
                 _ => Err(invalid_value(text)),
             };
-            if !known.contains(&name.as_str()) {
+            if !supported.contains(&name.as_str()) {
                 return Err(Failure::new(format!("{option}: invalid filter '{name}'"))
-                    .hint(format!("Docker supports these filters: {}", known.join(", ")))
+                    .hint(format!("Docker supports these filters: {}", supported.join(", ")))
                     .into());
             }
             for text in &texts {
@@ -125,8 +125,8 @@ fn parse_timestamp(text: &str, utc_offset_minutes: i64) -> Option<f64> {
 pub(crate) fn filters_parameter(given: Option<&Map>) -> Json {
     let all = given.into_iter().flatten().map(|(name, value): (&Value, &Value)| {
         let texts: Vec<String> = match value.as_list() {
-            Some(items) => items.iter().map(super::super::text).collect(),
-            None => vec![super::super::text(value)],
+            Some(items) => items.iter().map(super::super::to_docker_string).collect(),
+            None => vec![super::super::to_docker_string(value)],
         };
         (name.to_string(), serde_json::json!(texts))
     });
@@ -157,7 +157,7 @@ mod tests {
     #[test]
     fn filter_matching() {
         let of = |json: Json| {
-            Filters::read("x", Value::from_json(&json).as_map(), &["until", "label", "label!"], 0)
+            Filters::parse("x", Value::from_json(&json).as_map(), &["until", "label", "label!"], 0)
                 .map_err(|_| ())
         };
         let old = json!(1_600_000_000);

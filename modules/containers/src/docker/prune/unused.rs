@@ -3,7 +3,7 @@
 use super::filters::Filters;
 use crate::docker::{json_at, short_id};
 use host::Host;
-use host::clients::docker::{Call, Engine};
+use host::clients::docker::{DockerRequest, Engine};
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use serde_json::{Value as Json, json};
@@ -12,7 +12,7 @@ use std::time::Duration;
 
 /// An object to prune.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Unused {
+pub(super) struct UnusedObject {
     /// The name to display.
     pub(super) name: String,
     /// The API paths to delete, in order. An image has one for each tag.
@@ -49,14 +49,14 @@ impl Containers {
     }
 
     /// Returns the containers to prune: those that are not running and pass the filters.
-    pub(super) fn prunable(&self, filters: &Filters, sizes: &Sizes) -> Vec<Unused> {
+    pub(super) fn prunable(&self, filters: &Filters, sizes: &DiskUsage) -> Vec<UnusedObject> {
         let is_prunable = |c: &&Json| {
             matches!(c["State"].as_str(), Some("created" | "exited" | "dead"))
                 && filters.accepts(&c["Created"], &c["Labels"])
         };
         let to_unused = |c: &Json| {
             let id = c["Id"].as_str()?;
-            Some(Unused {
+            Some(UnusedObject {
                 name: name_of(c).to_string(),
                 paths: vec![format!("/containers/{id}")],
                 result_entries: vec![json!(id)],
@@ -111,31 +111,31 @@ fn to_list_entry(name: &str, planned: &Value, listed: &Json) -> Json {
 }
 
 /// Disk usage in bytes, by object name or ID.
-pub(super) struct Sizes(HashMap<String, i64>);
+pub(super) struct DiskUsage(HashMap<String, i64>);
 
-impl Sizes {
+impl DiskUsage {
     /// Queries Docker's disk usage, for which it scans all files of volumes. An error response
     /// gives no sizes.
-    pub(super) fn query_disk_usage(
-        minor: u32,
+    pub(super) fn query(
+        minor_version: u32,
         engine: &Engine,
         host: &mut Host,
-    ) -> Result<Sizes, ModuleError> {
+    ) -> Result<DiskUsage, ModuleError> {
         // Before API 1.52, the lists are top-level fields. Later versions return them only with
         // `verbose`.
-        let path = if minor >= 52 { "/system/df?verbose=1" } else { "/system/df" };
-        let call = Call {
+        let path = if minor_version >= 52 { "/system/df?verbose=1" } else { "/system/df" };
+        let call = DockerRequest {
             patience: Some(engine.timeout.max(Duration::from_secs(600))),
-            ..Call::new("GET", path)
+            ..DockerRequest::new("GET", path)
         };
         let mut sizes = HashMap::new();
         // Pruning continues even if the sizes are unavailable.
         collect_sizes(&host.docker_read(engine, &call)?.json(), &mut sizes);
-        Ok(Sizes(sizes))
+        Ok(DiskUsage(sizes))
     }
 
     /// Returns the size in bytes of the unused build cache.
-    pub(super) fn cache(&self) -> i64 {
+    pub(super) fn build_cache_bytes(&self) -> i64 {
         self.0.get(BUILD_CACHE_KEY).copied().unwrap_or(0)
     }
 }
@@ -177,10 +177,10 @@ fn collect_sizes(json: &Json, sizes: &mut HashMap<String, i64>) {
 pub(super) fn images(
     containers: &Containers,
     filters: &Filters,
-    sizes: &Sizes,
+    sizes: &DiskUsage,
     engine: &Engine,
     host: &mut Host,
-) -> Result<Vec<Unused>, ModuleError> {
+) -> Result<Vec<UnusedObject>, ModuleError> {
     let listed = host.docker_get(engine, "/images/json")?.unwrap_or_default();
     let planned_images = host.planned_resources("image");
     let is_planned_removal = |name: &str| {
@@ -207,7 +207,7 @@ pub(super) fn images(
         }
         let names = if tags.is_empty() { vec![id] } else { tags.clone() };
         let untagged = tags.iter().map(|tag| json!({"Untagged": tag}));
-        out.push(Unused {
+        out.push(UnusedObject {
             name: tags.first().map_or_else(|| short_id(id).to_string(), ToString::to_string),
             paths: names
                 .iter()
@@ -227,11 +227,11 @@ pub(super) fn networks(
     filters: &Filters,
     engine: &Engine,
     host: &mut Host,
-) -> Result<Vec<Unused>, ModuleError> {
+) -> Result<Vec<UnusedObject>, ModuleError> {
     let listed = host.docker_get(engine, "/networks")?.unwrap_or_default();
     let planned_networks = host.planned_resources("network");
     // Only swarm managers can list services.
-    let services = host.docker_read(engine, &Call::new("GET", "/services"))?;
+    let services = host.docker_read(engine, &DockerRequest::new("GET", "/services"))?;
     let services = if services.status < 400 { services.json() } else { Json::Null };
     let mut out = Vec::new();
     for network in listed.as_array().into_iter().flatten() {
@@ -261,7 +261,7 @@ pub(super) fn networks(
         let has_other_endpoints =
             details["Containers"].as_object().into_iter().flatten().any(|(id, _)| id.len() != 64);
         if !used && !has_other_endpoints {
-            out.push(Unused {
+            out.push(UnusedObject {
                 name: name.into(),
                 paths: vec![format!("/networks/{id}")],
                 result_entries: vec![json!(name)],
@@ -277,18 +277,18 @@ pub(super) fn networks(
 pub(super) fn volumes(
     containers: &Containers,
     filters: &Filters,
-    sizes: &Sizes,
-    minor: u32,
+    sizes: &DiskUsage,
+    minor_version: u32,
     engine: &Engine,
     host: &mut Host,
-) -> Result<Vec<Unused>, ModuleError> {
+) -> Result<Vec<UnusedObject>, ModuleError> {
     let listed = host.docker_get(engine, "/volumes")?.unwrap_or_default();
     let planned_volumes = host.planned_resources("volume");
     let is_named = |volume: &Json| volume["Labels"].get("com.docker.volume.anonymous").is_none();
     let mut out = Vec::new();
     for volume in listed["Volumes"].as_array().into_iter().flatten() {
         let name = volume["Name"].as_str().unwrap_or_default();
-        let is_protected = minor >= 42 && !filters.all && is_named(volume);
+        let is_protected = minor_version >= 42 && !filters.all && is_named(volume);
         if is_protected
             || containers.any_uses_volume(name)
             || !filters.accepts(&Json::Null, &volume["Labels"])
@@ -296,8 +296,8 @@ pub(super) fn volumes(
         {
             continue;
         }
-        let path = format!("/volumes/{}", host::clients::docker::escaped(name));
-        out.push(Unused {
+        let path = format!("/volumes/{}", host::clients::docker::url_encode(name));
+        out.push(UnusedObject {
             name: name.into(),
             paths: vec![path],
             result_entries: vec![json!(name)],

@@ -4,7 +4,7 @@ use crate::arguments;
 use crate::docker::{json_at, to_string_map, with_secret_fields};
 use contract::module;
 use host::Host;
-use host::clients::docker::{Call, Engine, escaped};
+use host::clients::docker::{DockerRequest, Engine, url_encode};
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -96,10 +96,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         None => local_node_state(&engine, host)?,
     };
     match args.state {
-        State::Present => present(args, &state, &engine, host),
+        State::Present => ensure_present(args, &state, &engine, host),
         State::Join => join(args, &state, &engine, host),
         State::Absent => leave(args, &state, &engine, host),
-        State::Remove => remove(args, &engine, host),
+        State::Remove => remove_node(args, &engine, host),
     }
 }
 
@@ -171,7 +171,7 @@ fn current_setting<'a>(swarm: &'a Json, path: &str) -> &'a Json {
 }
 
 /// Sets a value in the swarm's spec. Setting the signing certificate also sets its key.
-fn set(args: &Args, spec: &mut Json, path: &str, value: &Json) {
+fn set_spec_value(args: &Args, spec: &mut Json, path: &str, value: &Json) {
     set_at_path(spec, path, value.clone());
     if let Some(key) = args.signing_ca_key.as_ref().filter(|_| path == SIGNING_CA_PATH) {
         set_at_path(spec, "CAConfig.SigningCAKey", json!(key));
@@ -192,18 +192,18 @@ fn set_at_path(json: &mut Json, path: &str, value: Json) {
 
 /// Handles `state: present`: initialises a swarm if the node is not in one or `force` is set;
 /// otherwise updates its settings and rotates tokens as requested.
-fn present(
+fn ensure_present(
     args: &Args,
     state: &str,
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Outcome, ModuleError> {
     let settings = wanted_settings(args);
-    let with_facts = |outcome: Outcome, host: &mut Host| facts(outcome, engine, host);
+    let with_facts = |outcome: Outcome, host: &mut Host| with_swarm_facts(outcome, engine, host);
     if state != "active" || args.force {
         let mut spec = json!({});
         for (_, path, value) in &settings {
-            set(args, &mut spec, path, value);
+            set_spec_value(args, &mut spec, path, value);
         }
         let mut body = json!({"ListenAddr": args.listen_addr, "ForceNewCluster": args.force && state == "active", "Spec": spec});
         let optional_fields = [
@@ -221,15 +221,15 @@ fn present(
         let mut change =
             Change::new(Action::Create, "swarm", "swarm").field("state", state, "active");
         for (option, _, value) in &settings {
-            change = change.field(option, Value::Null, crate::docker::value(value));
+            change = change.field(option, Value::Null, crate::docker::json_to_value(value));
         }
         host.perform_change(change, Value::str("active"), |host| {
-            let call = Call {
+            let call = DockerRequest {
                 patience: Some(Duration::from_secs(120)),
-                ..Call::post("/swarm/init", &body)
+                ..DockerRequest::post("/swarm/init", &body)
             };
             host.docker_modify(engine, &call)?
-                .map(|a| a.require("Can not create a new Swarm Cluster"))
+                .map(|a| a.require_success("Can not create a new Swarm Cluster"))
                 .transpose()
                 .map(|_| ())
         })?;
@@ -241,7 +241,7 @@ fn present(
     if host.planned_state("swarm", "swarm").is_some() {
         return with_facts(Outcome::new(), host);
     }
-    let Some(existing) = swarm(engine, host)? else {
+    let Some(existing) = inspect_swarm(engine, host)? else {
         // A worker cannot read the swarm's settings.
         return with_facts(Outcome::new(), host);
     };
@@ -260,10 +260,10 @@ fn present(
     for (option, path, value) in differing {
         change = change.field(
             option,
-            crate::docker::value(current_setting(&existing, path)),
-            crate::docker::value(value),
+            crate::docker::json_to_value(current_setting(&existing, path)),
+            crate::docker::json_to_value(value),
         );
-        set(args, &mut after, path, value);
+        set_spec_value(args, &mut after, path, value);
     }
     for (option, is_requested) in [
         ("rotate_worker_token", args.rotate_worker_token),
@@ -280,8 +280,8 @@ fn present(
         args.rotate_manager_token
     );
     host.perform_change(change, Value::str("active"), |host| {
-        host.docker_modify(engine, &Call::post(path, &after))?
-            .map(|a| a.require("Can not update a Swarm Cluster"))
+        host.docker_modify(engine, &DockerRequest::post(path, &after))?
+            .map(|a| a.require_success("Can not update a Swarm Cluster"))
             .transpose()?;
         await_ca_rotation(engine, host)
     })?;
@@ -292,32 +292,37 @@ fn present(
 /// timeout.
 fn await_ca_rotation(engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     for _ in 0..engine.timeout.as_secs() {
-        if swarm(engine, host)?.is_none_or(|swarm| swarm["RootRotationInProgress"] != true) {
+        if inspect_swarm(engine, host)?.is_none_or(|swarm| swarm["RootRotationInProgress"] != true)
+        {
             return Ok(());
         }
-        host.pause(Duration::from_secs(1))?;
+        host.sleep(Duration::from_secs(1))?;
     }
     host.warn("unreachable nodes still have certificates from the swarm's previous CA".to_string());
     Ok(())
 }
 
 /// Inspects the swarm. Returns `None` if this node is not a manager.
-fn swarm(engine: &Engine, host: &mut Host) -> Result<Option<Json>, ModuleError> {
-    let answer = host.docker_read(engine, &Call::new("GET", "/swarm"))?;
-    Ok(if answer.status == 200 { Some(answer.json()) } else { None })
+fn inspect_swarm(engine: &Engine, host: &mut Host) -> Result<Option<Json>, ModuleError> {
+    let response = host.docker_read(engine, &DockerRequest::new("GET", "/swarm"))?;
+    Ok(if response.status == 200 { Some(response.json()) } else { None })
 }
 
 /// Adds `swarm_facts` to the outcome, with join tokens and unlock key marked secret; unknown if
 /// this plan changes the swarm.
-fn facts(outcome: Outcome, engine: &Engine, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn with_swarm_facts(
+    outcome: Outcome,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Outcome, ModuleError> {
     if host.planned_state("swarm", "swarm").is_some() {
         return Ok(outcome.with_unknown("swarm_facts"));
     }
-    let existing = swarm(engine, host)?.unwrap_or_default();
+    let existing = inspect_swarm(engine, host)?.unwrap_or_default();
     let mut facts = existing.clone();
     facts["UnlockKey"] = Json::Null;
     if json_at(&existing, "Spec.EncryptionConfig.AutoLockManagers") == &json!(true) {
-        let key = host.docker_read(engine, &Call::new("GET", "/swarm/unlockkey"))?.json();
+        let key = host.docker_read(engine, &DockerRequest::new("GET", "/swarm/unlockkey"))?.json();
         facts["UnlockKey"] = key["UnlockKey"].clone();
     }
     Ok(outcome.with("swarm_facts", with_secret_fields(&facts, &SECRET_FIELDS)))
@@ -353,17 +358,19 @@ fn join(
         .field("state", state, "active")
         .field("managers", Value::Null, managers.clone());
     host.perform_change(change, Value::str(PLANNED_JOIN_STATE), |host| {
-        let call =
-            Call { patience: Some(Duration::from_secs(120)), ..Call::post("/swarm/join", &body) };
+        let call = DockerRequest {
+            patience: Some(Duration::from_secs(120)),
+            ..DockerRequest::post("/swarm/join", &body)
+        };
         host.docker_modify(engine, &call)?
-            .map(|a| a.require("Can not join the Swarm Cluster"))
+            .map(|a| a.require_success("Can not join the Swarm Cluster"))
             .transpose()?;
         // Joining continues in the background.
         for _ in 0..100 {
             match local_node_state(engine, host)?.as_str() {
                 "active" => return Ok(()),
                 "error" => break,
-                _ => host.pause(Duration::from_millis(200))?,
+                _ => host.sleep(Duration::from_millis(200))?,
             }
         }
         Err(Failure::new("Can not join the Swarm Cluster: the node is not active yet").into())
@@ -386,12 +393,12 @@ fn leave(
     }
     let change = Change::new(Action::Update, "swarm", "swarm").field("state", state, "inactive");
     host.perform_change(change, Value::str("inactive"), |host| {
-        let call = Call {
+        let call = DockerRequest {
             patience: Some(Duration::from_secs(120)),
-            ..Call::new("POST", format!("/swarm/leave?force={}", args.force))
+            ..DockerRequest::new("POST", format!("/swarm/leave?force={}", args.force))
         };
         host.docker_modify(engine, &call)?
-            .map(|a| a.require("This node can not leave the Swarm Cluster"))
+            .map(|a| a.require_success("This node can not leave the Swarm Cluster"))
             .transpose()
             .map(|_| ())
     })?;
@@ -399,13 +406,13 @@ fn leave(
 }
 
 /// Carries out `state: remove`: removes the node `node_id` from the swarm, if it is in it.
-fn remove(args: &Args, engine: &Engine, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn remove_node(args: &Args, engine: &Engine, host: &mut Host) -> Result<Outcome, ModuleError> {
     let Some(id) = &args.node_id else {
         return Err(ModuleError::failed(
             "state is remove but all of the following are missing: node_id",
         ));
     };
-    let path = format!("/nodes/{}", escaped(id));
+    let path = format!("/nodes/{}", url_encode(id));
     let existing = match host.planned_state("swarm node", id) {
         Some(planned_state) => Some(planned_state.to_json()).filter(|node| !node.is_null()),
         None => host.docker_get(engine, &path)?,
@@ -419,9 +426,9 @@ fn remove(args: &Args, engine: &Engine, host: &mut Host) -> Result<Outcome, Modu
         Value::Null,
     );
     host.perform_change(change, Value::Null, |host| {
-        let call = Call::new("DELETE", format!("{path}?force={}", args.force));
+        let call = DockerRequest::new("DELETE", format!("{path}?force={}", args.force));
         host.docker_modify(engine, &call)?
-            .map(|a| a.require("Can not remove the node from the Swarm Cluster"))
+            .map(|a| a.require_success("Can not remove the node from the Swarm Cluster"))
             .transpose()
             .map(|_| ())
     })?;

@@ -1,7 +1,7 @@
 //! The `docker_config` module: manages swarm configs.
 
 use crate::arguments;
-use crate::docker::swarm::secrets_and_configs::{Wanted, converge as converge_object};
+use crate::docker::swarm::secrets_and_configs::{WantedObject, converge as converge_object};
 use contract::module;
 use host::Host;
 use protocol::choices;
@@ -46,7 +46,7 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
-    let wanted = Wanted {
+    let wanted = WantedObject {
         kind: "config",
         name: &args.name,
         present: args.state == State::Present,
@@ -55,9 +55,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         data_src: args.data_src.as_ref(),
         labels: args.labels.as_ref(),
         force: args.force,
-        rolling: args.rolling_versions,
+        rolling_versions: args.rolling_versions,
         versions_to_keep: args.versions_to_keep,
-        template: args.template_driver.map(|t| t.word()),
+        template_driver: args.template_driver.map(|t| t.word()),
     };
     converge_object(&wanted, &engine, host)
 }

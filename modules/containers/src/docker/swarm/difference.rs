@@ -1,7 +1,7 @@
 //! Compares the changes that the Docker CLI requests for a stack with the swarm's current state.
 
-use crate::docker::{json_at, value};
-use host::clients::docker::rehearsal::InterceptedRequest;
+use crate::docker::{json_at, json_to_value};
+use host::clients::docker::dry_run::InterceptedRequest;
 use protocol::change::Change;
 use protocol::value::Value;
 use serde_json::{Map, Value as Json};
@@ -53,20 +53,20 @@ impl Stack {
 
     /// Adds to `change` a field for everything that these intercepted API requests of Docker's CLI
     /// would alter.
-    pub(super) fn differences(&self, requests: &[InterceptedRequest], change: Change) -> Change {
-        requests.iter().fold(change, |change, request| self.difference(request, change))
+    pub(super) fn diff_requests(&self, requests: &[InterceptedRequest], change: Change) -> Change {
+        requests.iter().fold(change, |change, request| self.diff_request(request, change))
     }
 
     /// Adds to `change` what one intercepted API request would create, delete or alter.
-    fn difference(&self, request: &InterceptedRequest, change: Change) -> Change {
+    fn diff_request(&self, request: &InterceptedRequest, change: Change) -> Change {
         let mut parts = request.path.trim_start_matches('/').split(['/', '?']);
         let (kind, id) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
         let noun = kind.trim_end_matches('s');
         if id == "create" {
             let image = json_at(&request.body, "TaskTemplate.ContainerSpec.Image");
-            let what = if image.is_null() { "present".into() } else { value(image) };
+            let what = if image.is_null() { "present".into() } else { json_to_value(image) };
             return change.field(
-                &format!("{noun} {}", text(&request.body["Name"])),
+                &format!("{noun} {}", str_or_empty(&request.body["Name"])),
                 Value::Null,
                 what,
             );
@@ -81,7 +81,7 @@ impl Stack {
             .iter()
             .find(|object| object["ID"] == id || object["Id"] == id)
             .map_or(&Json::Null, |object| &object["Spec"]);
-        let title = format!("{noun} {}", text(&existing["Name"]));
+        let title = format!("{noun} {}", str_or_empty(&existing["Name"]));
         if request.method == "DELETE" {
             return change.field(&title, "present", Value::Null);
         }
@@ -132,7 +132,7 @@ impl Stack {
     }
 }
 
-fn text(json: &Json) -> &str {
+fn str_or_empty(json: &Json) -> &str {
     json.as_str().unwrap_or_default()
 }
 
@@ -164,21 +164,21 @@ fn add_differences(name: &str, before: &Json, after: &Json, change: Change) -> C
                 )
             })
         }
-        _ if name.ends_with(" Env") => env_differences(name, before, after, change),
+        _ if name.ends_with(" Env") => add_env_differences(name, before, after, change),
         (Json::Array(before), Json::Array(after))
             if before.len() == 1 && after.len() == 1 && after[0].is_object() =>
         {
             add_differences(name, &before[0], &after[0], change)
         }
-        _ => change.field(name, value(before), value(after)),
+        _ => change.field(name, json_to_value(before), json_to_value(after)),
     }
 }
 
 /// Adds a field to `change` for each environment variable that differs, with its values marked
 /// secret.
-fn env_differences(name: &str, before: &Json, after: &Json, change: Change) -> Change {
+fn add_env_differences(name: &str, before: &Json, after: &Json, change: Change) -> Change {
     let pairs = |json: &Json| -> Vec<(String, String)> {
-        let lines = json.as_array().into_iter().flatten().map(text);
+        let lines = json.as_array().into_iter().flatten().map(str_or_empty);
         lines
             .map(|line| line.split_once('=').unwrap_or((line, "")))
             .map(|(k, v)| (k.to_string(), v.to_string()))
@@ -230,7 +230,7 @@ mod tests {
     }
 
     fn fields(stack: &Stack, wish: InterceptedRequest) -> Vec<(String, String, String)> {
-        let change = stack.differences(&[wish], Change::new(Action::Update, "stack", "app"));
+        let change = stack.diff_requests(&[wish], Change::new(Action::Update, "stack", "app"));
         change
             .fields
             .into_iter()

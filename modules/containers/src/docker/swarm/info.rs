@@ -4,7 +4,7 @@
 pub mod nodes {
     use super::super::node::find_nodes;
     use crate::arguments;
-    use crate::docker::{json_at, value};
+    use crate::docker::{json_at, json_to_value};
     use contract::module;
     use host::Host;
     use protocol::outcome::{ModuleError, Outcome};
@@ -38,17 +38,17 @@ pub mod nodes {
             (Some(names), false) => names.iter().flat_map(|name| find_nodes(name, &all)).collect(),
             (None, false) => all,
         };
-        Ok(Outcome::new().with("nodes", Value::list(found.iter().map(value))))
+        Ok(Outcome::new().with("nodes", Value::list(found.iter().map(json_to_value))))
     }
 }
 
 use super::cluster::SECRET_FIELDS;
 use crate::arguments;
 use crate::docker::prune::filters_parameter;
-use crate::docker::{json_at, value, with_secret_fields};
+use crate::docker::{json_at, json_to_value, with_secret_fields};
 use contract::module;
 use host::Host;
-use host::clients::docker::{Call, escaped};
+use host::clients::docker::{DockerRequest, url_encode};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
@@ -116,19 +116,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         if wanted {
             let path = format!(
                 "/{collection}?filters={}",
-                escaped(&filters_parameter(filters.as_ref()).to_string())
+                url_encode(&filters_parameter(filters.as_ref()).to_string())
             );
             let list = host.docker_get(&engine, &path)?.unwrap_or_default();
-            let hosts = if args.verbose_output || collection == "nodes" {
+            let nodes = if args.verbose_output || collection == "nodes" {
                 Json::Null
             } else {
                 host.docker_get(&engine, "/nodes")?.unwrap_or_default()
             };
             let describe = |item: &Json| {
                 if args.verbose_output {
-                    value(item)
+                    json_to_value(item)
                 } else {
-                    value(&summarize(collection, item, &hosts))
+                    json_to_value(&summarize(collection, item, &nodes))
                 }
             };
             outcome = outcome
@@ -136,8 +136,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     }
     if args.unlock_key {
-        let key = host.docker_read(&engine, &Call::new("GET", "/swarm/unlockkey"))?.json();
-        outcome = outcome.with("swarm_unlock_key", value(&key["UnlockKey"]).into_secret());
+        let key = host.docker_read(&engine, &DockerRequest::new("GET", "/swarm/unlockkey"))?.json();
+        outcome = outcome.with("swarm_unlock_key", json_to_value(&key["UnlockKey"]).into_secret());
     }
     Ok(outcome)
 }

@@ -1,10 +1,10 @@
 //! The `docker_node` module: manages swarm nodes.
 
 use crate::arguments;
-use crate::docker::{json_at, to_string_map, value};
+use crate::docker::{json_at, json_to_value, to_string_map};
 use contract::module;
 use host::Host;
-use host::clients::docker::{Call, escaped};
+use host::clients::docker::{DockerRequest, url_encode};
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -75,13 +75,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ("role", "Role", args.role.map(|r| r.word())),
     ] {
         if let Some(wanted) = wanted.filter(|wanted| before[path] != *wanted) {
-            change = change.field(field, value(&before[path]), wanted);
+            change = change.field(field, json_to_value(&before[path]), wanted);
             after[path] = json!(wanted);
         }
     }
     let old = before["Labels"].as_object().cloned().unwrap_or_default();
     let mut labels = old.clone();
-    let given = args.labels.as_ref().map(to_string_map).and_then(|l| l.as_object().cloned());
+    let wanted_labels =
+        args.labels.as_ref().map(to_string_map).and_then(|l| l.as_object().cloned());
     if args.labels_state == Labels::Replace {
         labels.clear();
     } else {
@@ -89,21 +90,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             !args.labels_to_remove.iter().flatten().any(|removed_label| removed_label == name)
         });
     }
-    labels.extend(given.unwrap_or_default());
+    labels.extend(wanted_labels.unwrap_or_default());
     if labels != old {
-        change =
-            change.field("labels", value(&Json::Object(old)), value(&Json::Object(labels.clone())));
+        change = change.field(
+            "labels",
+            json_to_value(&Json::Object(old)),
+            json_to_value(&Json::Object(labels.clone())),
+        );
         after["Labels"] = Json::Object(labels);
     }
     let id = node["ID"].as_str().unwrap_or_default();
     if !change.fields.is_empty() {
-        let call = Call::post(
-            format!("/nodes/{}/update?version={}", escaped(id), json_at(node, "Version.Index")),
+        let call = DockerRequest::post(
+            format!("/nodes/{}/update?version={}", url_encode(id), json_at(node, "Version.Index")),
             &after,
         );
         host.perform_change(change, Value::from_json(&after), |host| {
             host.docker_modify(&engine, &call)?
-                .map(|a| a.require(&format!("Failed to update node {key}")))
+                .map(|a| a.require_success(&format!("Failed to update node {key}")))
                 .transpose()
                 .map(|_| ())
         })?;
@@ -111,6 +115,6 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if host.planned_state("swarm node", key).is_some() {
         return Ok(Outcome::new().with_unknown("node"));
     }
-    let node = host.docker_get(&engine, &format!("/nodes/{}", escaped(id)))?.unwrap_or_default();
-    Ok(Outcome::new().with("node", value(&node)))
+    let node = host.docker_get(&engine, &format!("/nodes/{}", url_encode(id)))?.unwrap_or_default();
+    Ok(Outcome::new().with("node", json_to_value(&node)))
 }

@@ -1,7 +1,7 @@
 //! The `docker_secret` module: manages swarm secrets.
 
 use crate::arguments;
-use crate::docker::swarm::secrets_and_configs::{Wanted, converge as converge_object};
+use crate::docker::swarm::secrets_and_configs::{WantedObject, converge as converge_object};
 use contract::module;
 use host::Host;
 use protocol::choices;
@@ -44,7 +44,7 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
-    let wanted = Wanted {
+    let wanted = WantedObject {
         kind: "secret",
         name: &args.name,
         present: args.state == State::Present,
@@ -53,9 +53,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         data_src: args.data_src.as_ref(),
         labels: args.labels.as_ref(),
         force: args.force,
-        rolling: args.rolling_versions,
+        rolling_versions: args.rolling_versions,
         versions_to_keep: args.versions_to_keep,
-        template: None,
+        template_driver: None,
     };
     converge_object(&wanted, &engine, host)
 }
@@ -63,7 +63,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, Server};
+    use contract::test_support::{ModuleHarness, Server};
     use protocol::change::Action;
     use serde_json::json;
 
@@ -77,7 +77,7 @@ mod tests {
         let plan = |force: bool| {
             let args =
                 json!({"name": "app", "data": "x", "force": force, "docker_host": server.url});
-            let ran = Bench::new().run(false, &MODULE, args);
+            let ran = ModuleHarness::new().run(false, &MODULE, args);
             ran.result.unwrap();
             ran.changes.iter().map(|change| change.action).collect::<Vec<_>>()
         };

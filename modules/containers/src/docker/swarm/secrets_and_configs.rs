@@ -1,10 +1,10 @@
 //! Shared implementation for swarm secrets and configs, whose content is immutable.
 
-use crate::docker::{json_at, to_string_map, value};
+use crate::docker::{json_at, json_to_value, to_string_map};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use host::Host;
-use host::clients::docker::{Call, Engine, escaped};
+use host::clients::docker::{DockerRequest, Engine, url_encode};
 use protocol::byte_text;
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -14,7 +14,7 @@ use sha2::{Digest, Sha224};
 use std::path::PathBuf;
 
 /// The secret or config that a task requests.
-pub(super) struct Wanted<'a> {
+pub(super) struct WantedObject<'a> {
     /// `secret` or `config`.
     pub(super) kind: &'static str,
     pub(super) name: &'a str,
@@ -24,14 +24,14 @@ pub(super) struct Wanted<'a> {
     pub(super) data_src: Option<&'a PathBuf>,
     pub(super) labels: Option<&'a Map>,
     pub(super) force: bool,
-    pub(super) rolling: bool,
+    pub(super) rolling_versions: bool,
     pub(super) versions_to_keep: i64,
-    pub(super) template: Option<&'a str>,
+    pub(super) template_driver: Option<&'a str>,
 }
 
 /// An existing secret or config.
 #[derive(Default)]
-struct Existing {
+struct ExistingObject {
     id: String,
     name: String,
     version: i64,
@@ -46,19 +46,19 @@ const VERSION_LABEL: &str = "ansible_version";
 /// Creates, replaces or removes a secret or config. A change of content is detected by the digest
 /// in its label.
 pub(super) fn converge(
-    wanted: &Wanted<'_>,
+    wanted: &WantedObject<'_>,
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Outcome, ModuleError> {
-    let Wanted { kind, name, .. } = wanted;
+    let WantedObject { kind, name, .. } = wanted;
     let resource_kind = format!("swarm {kind}");
-    if let Some(known) = host.planned_state(&resource_kind, name) {
+    if let Some(planned_digest) = host.planned_state(&resource_kind, name) {
         // An earlier task in the plan handled it, so only different content is a change.
-        let digest = content(wanted, host)?.map(|c| digest(&c));
+        let digest = wanted_content(wanted, host)?.map(|c| digest(&c));
         let is_up_to_date = if wanted.present {
-            known.to_string() == digest.clone().unwrap_or_default()
+            planned_digest.to_string() == digest.clone().unwrap_or_default()
         } else {
-            matches!(known, Value::Null)
+            matches!(planned_digest, Value::Null)
         };
         if !is_up_to_date {
             let change = Change::new(
@@ -78,14 +78,14 @@ pub(super) fn converge(
             Outcome::new()
         });
     }
-    let mut existing = list(wanted, engine, host)?;
-    let remove = |object: &Existing, host: &mut Host| {
-        let answer = host.docker_modify(
+    let mut existing = list_existing(wanted, engine, host)?;
+    let remove = |object: &ExistingObject, host: &mut Host| {
+        let response = host.docker_modify(
             engine,
-            &Call::new("DELETE", format!("/{kind}s/{}", escaped(&object.id))),
+            &DockerRequest::new("DELETE", format!("/{kind}s/{}", url_encode(&object.id))),
         )?;
-        answer
-            .map(|a| a.require(&format!("Error removing {kind} {}", object.name)))
+        response
+            .map(|a| a.require_success(&format!("Error removing {kind} {}", object.name)))
             .transpose()
             .map(|_| ())
     };
@@ -102,25 +102,25 @@ pub(super) fn converge(
         }
         return Ok(Outcome::new());
     }
-    let Some(content) = content(wanted, host)? else {
+    let Some(content) = wanted_content(wanted, host)? else {
         return Err(ModuleError::failed(
             "state is present but any of the following are missing: data, data_src",
         ));
     };
     let digest = digest(&content);
-    let given =
+    let wanted_labels =
         wanted.labels.map(to_string_map).and_then(|l| l.as_object().cloned()).unwrap_or_default();
     let newest = existing.last();
-    let same = newest.is_some_and(|object| {
+    let is_up_to_date = newest.is_some_and(|object| {
         let digest_label = object.labels.get(DIGEST_LABEL).and_then(Json::as_str);
         digest_label.is_none_or(|known| known == digest)
-            && given.iter().all(|(k, v)| object.labels.get(k) == Some(v))
+            && wanted_labels.iter().all(|(k, v)| object.labels.get(k) == Some(v))
             && !wanted.force
     });
     let outcome = |id: &str, full_name: &str| {
         Outcome::new().with(&format!("{kind}_id"), id).with(&format!("{kind}_name"), full_name)
     };
-    if let Some(object) = newest.filter(|_| same) {
+    if let Some(object) = newest.filter(|_| is_up_to_date) {
         if !object.labels.contains_key(DIGEST_LABEL)
             && object.data != Some(STANDARD.encode(&content))
         {
@@ -132,18 +132,20 @@ pub(super) fn converge(
         return Ok(outcome(&object.id, &object.name));
     }
     let version = existing.iter().map(|object| object.version).max().unwrap_or(0) + 1;
-    let full_name = if wanted.rolling { format!("{name}_v{version}") } else { name.to_string() };
-    let mut labels = given;
+    let full_name =
+        if wanted.rolling_versions { format!("{name}_v{version}") } else { name.to_string() };
+    let mut labels = wanted_labels;
     labels.insert(DIGEST_LABEL.into(), json!(digest));
-    if wanted.rolling {
+    if wanted.rolling_versions {
         labels.insert(VERSION_LABEL.into(), json!(version.to_string()));
     }
     let mut body = json!({"Name": full_name, "Data": STANDARD.encode(&content), "Labels": labels});
-    if let Some(driver) = wanted.template {
+    if let Some(driver) = wanted.template_driver {
         body["Templating"] = json!({"Name": driver});
     }
-    let before =
-        newest.and_then(|object| object.labels.get(DIGEST_LABEL)).map_or(Value::Null, value);
+    let before = newest
+        .and_then(|object| object.labels.get(DIGEST_LABEL))
+        .map_or(Value::Null, json_to_value);
     let change = Change::new(
         if newest.is_some() { Action::Update } else { Action::Create },
         &resource_kind,
@@ -152,14 +154,14 @@ pub(super) fn converge(
     .field("sha224", before, digest.as_str());
     let mut id = String::new();
     host.perform_change(change, Value::str(&digest), |host| {
-        let old = if wanted.rolling { Vec::new() } else { std::mem::take(&mut existing) };
+        let old = if wanted.rolling_versions { Vec::new() } else { std::mem::take(&mut existing) };
         if !old.is_empty() {
             // The old object must be deleted to free its name, and a secret cannot be restored. So
             // first check under a temporary name that the new one can be created.
-            let trial = Existing {
+            let trial = ExistingObject {
                 id: create(kind, &with_name(&body, &trial_name(&full_name)), engine, host)?,
                 name: trial_name(&full_name),
-                ..Existing::default()
+                ..ExistingObject::default()
             };
             remove(&trial, host)?;
         }
@@ -170,11 +172,11 @@ pub(super) fn converge(
         let excess_count = existing
             .len()
             .saturating_sub(usize::try_from(wanted.versions_to_keep.max(1) - 1).unwrap_or(0));
-        if wanted.rolling && wanted.versions_to_keep >= 0 {
+        if wanted.rolling_versions && wanted.versions_to_keep >= 0 {
             for object in existing.iter().take(excess_count) {
                 host.docker_modify(
                     engine,
-                    &Call::new("DELETE", format!("/{kind}s/{}", escaped(&object.id))),
+                    &DockerRequest::new("DELETE", format!("/{kind}s/{}", url_encode(&object.id))),
                 )?;
             }
         }
@@ -194,11 +196,14 @@ fn create(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<String, ModuleError> {
-    let answer = host
-        .docker_modify(engine, &Call::post(format!("/{kind}s/create"), body))?
+    let response = host
+        .docker_modify(engine, &DockerRequest::post(format!("/{kind}s/create"), body))?
         .unwrap_or_default();
-    let created = answer
-        .require(&format!("Error creating {kind} {}", body["Name"].as_str().unwrap_or_default()))?
+    let created = response
+        .require_success(&format!(
+            "Error creating {kind} {}",
+            body["Name"].as_str().unwrap_or_default()
+        ))?
         .json();
     Ok(created["ID"].as_str().unwrap_or_default().to_string())
 }
@@ -221,7 +226,7 @@ fn trial_name(name: &str) -> String {
 fn restore_old(
     why: ModuleError,
     kind: &str,
-    old: &[Existing],
+    old: &[ExistingObject],
     engine: &Engine,
     host: &mut Host,
 ) -> ModuleError {
@@ -248,7 +253,10 @@ fn digest(content: &[u8]) -> String {
 
 /// Returns the bytes given by `data`, Base64-decoded if asked, or read from `data_src`; `None` if
 /// neither is set.
-fn content(wanted: &Wanted<'_>, host: &mut Host) -> Result<Option<Vec<u8>>, ModuleError> {
+fn wanted_content(
+    wanted: &WantedObject<'_>,
+    host: &mut Host,
+) -> Result<Option<Vec<u8>>, ModuleError> {
     match (wanted.data, wanted.data_src) {
         (Some(_), Some(_)) => {
             Err(ModuleError::failed("parameters are mutually exclusive: data|data_src"))
@@ -257,7 +265,7 @@ fn content(wanted: &Wanted<'_>, host: &mut Host) -> Result<Option<Vec<u8>>, Modu
             let bytes = STANDARD.decode(text.split_whitespace().collect::<String>());
             bytes.map(Some).map_err(|e| ModuleError::failed(format!("data is not Base64: {e}")))
         }
-        (Some(text), None) => Ok(Some(byte_text::restored(text))),
+        (Some(text), None) => Ok(Some(byte_text::to_raw_bytes(text))),
         (None, Some(path)) => {
             let read = host.files().read(path)?;
             read.map(Some).ok_or_else(|| {
@@ -274,30 +282,30 @@ fn content(wanted: &Wanted<'_>, host: &mut Host) -> Result<Option<Vec<u8>>, Modu
 
 /// Returns the swarm's secrets or configs with this name, or its `NAME_vN` versions if rolling, the
 /// newest last.
-fn list(
-    wanted: &Wanted<'_>,
+fn list_existing(
+    wanted: &WantedObject<'_>,
     engine: &Engine,
     host: &mut Host,
-) -> Result<Vec<Existing>, ModuleError> {
+) -> Result<Vec<ExistingObject>, ModuleError> {
     let filter = json!({"name": [wanted.name]}).to_string();
-    let answer = host.docker_read(
+    let response = host.docker_read(
         engine,
-        &Call::new("GET", format!("/{}s?filters={}", wanted.kind, escaped(&filter))),
+        &DockerRequest::new("GET", format!("/{}s?filters={}", wanted.kind, url_encode(&filter))),
     )?;
-    if answer.status == 503 {
+    if response.status == 503 {
         // The node is not a swarm manager. In a plan, an earlier task may make it one.
         return Err(host.defer_failure(Failure::new(format!(
             "Error accessing {}s: {}",
             wanted.kind,
-            answer.message()
+            response.message()
         ))));
     }
-    let found = answer.require(&format!("Error accessing {}s", wanted.kind))?.json();
-    let mut all: Vec<Existing> = found
+    let found = response.require_success(&format!("Error accessing {}s", wanted.kind))?.json();
+    let mut all: Vec<ExistingObject> = found
         .as_array()
         .into_iter()
         .flatten()
-        .map(|object| Existing {
+        .map(|object| ExistingObject {
             id: object["ID"].as_str().unwrap_or_default().to_string(),
             name: json_at(object, "Spec.Name").as_str().unwrap_or_default().to_string(),
             version: json_at(object, "Spec.Labels.ansible_version")
@@ -307,7 +315,7 @@ fn list(
             labels: json_at(object, "Spec.Labels").as_object().cloned().unwrap_or_default(),
             data: json_at(object, "Spec.Data").as_str().map(str::to_string),
         })
-        .filter(|object| match wanted.rolling {
+        .filter(|object| match wanted.rolling_versions {
             true => object
                 .name
                 .strip_prefix(wanted.name)

@@ -3,12 +3,12 @@
 use super::spec::{self, ServiceOption};
 use crate::arguments;
 use crate::docker::compare::satisfies;
-use crate::docker::image::pull::credentials;
+use crate::docker::image::pull::registry_auth_header;
 use crate::docker::swarm::service_info::{describe_service, omitted_options};
-use crate::docker::{json_at, split_image_name, value};
+use crate::docker::{json_at, json_to_value, split_image_name};
 use contract::module;
 use host::Host;
-use host::clients::docker::{Call, Engine, escaped};
+use host::clients::docker::{DockerRequest, Engine, url_encode};
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -266,10 +266,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let key = args.name.as_str();
     let existing = match host.planned_state("swarm service", key) {
-        Some(known) => known.to_json(),
+        Some(planned_state) => planned_state.to_json(),
         None => find_service(key, &engine, host)?,
     };
-    let answer = |changes: Vec<String>, rebuilt: bool, service: Value| {
+    let build_outcome = |changes: Vec<String>, rebuilt: bool, service: Value| {
         Outcome::new()
             .with("changes", changes)
             .with("rebuilt", rebuilt)
@@ -277,15 +277,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let id = existing["ID"].as_str().unwrap_or_default().to_string();
     let remove = |host: &mut Host| {
-        let call = Call::new("DELETE", format!("/services/{}", escaped(&id)));
+        let call = DockerRequest::new("DELETE", format!("/services/{}", url_encode(&id)));
         host.docker_modify(&engine, &call)?
-            .map(|a| a.require(&format!("cannot remove the service {key}")))
+            .map(|a| a.require_success(&format!("cannot remove the service {key}")))
             .transpose()
             .map(|_| ())
     };
     if args.state == State::Absent {
         if existing.is_null() {
-            return Ok(answer(Vec::new(), false, Value::map::<&str>([])));
+            return Ok(build_outcome(Vec::new(), false, Value::map::<&str>([])));
         }
         let change = Change::new(Action::Delete, "swarm service", key).field(
             "state",
@@ -293,7 +293,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Value::Null,
         );
         host.perform_change(change, Value::Null, remove)?;
-        return Ok(answer(Vec::new(), false, Value::map::<&str>([])));
+        return Ok(build_outcome(Vec::new(), false, Value::map::<&str>([])));
     }
     if args.image.is_none() {
         return Err(ModuleError::failed(
@@ -304,7 +304,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let current_spec = &existing["Spec"];
     let planned = &existing["Planned"];
     let current_value = |option: &ServiceOption| {
-        planned.get(option.path).cloned().unwrap_or_else(|| option.read(current_spec))
+        planned.get(option.path).cloned().unwrap_or_else(|| option.current_value(current_spec))
     };
     let differing = options.iter().filter(|option| {
         existing.is_null()
@@ -318,8 +318,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         key,
     );
     for option in differing {
-        let before = if existing.is_null() { Value::Null } else { value(&current_value(option)) };
-        change = change.field(option.name, before, value(&option.wanted));
+        let before =
+            if existing.is_null() { Value::Null } else { json_to_value(&current_value(option)) };
+        change = change.field(option.name, before, json_to_value(&option.wanted));
     }
     if must_recreate {
         change = change.field("mode", mode, args.mode.word());
@@ -337,13 +338,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         _ if args.mode == Mode::Global => Json::Null,
         _ => json!(if args.replicas < 0 { 1 } else { args.replicas }),
     };
-    let service = value(&describe_service(&options, args.mode.word(), &replicas));
+    let service = json_to_value(&describe_service(&options, args.mode.word(), &replicas));
     if change.fields.is_empty() {
-        return Ok(answer(changes, false, service));
+        return Ok(build_outcome(changes, false, service));
     }
     // An update resets the options that the task omits to their defaults.
     for (name, actual) in omitted_options(&options, current_spec) {
-        change = change.field(name, value(&actual), Value::Null);
+        change = change.field(name, json_to_value(&actual), Value::Null);
     }
     if must_recreate {
         change = change.field("recreated", false, true);
@@ -360,9 +361,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     for option in &options {
         spec::set_at_path(&mut wanted, option.path, option.wanted.clone());
     }
-    let count = json_at(current_spec, "TaskTemplate.ForceUpdate").as_i64().unwrap_or(0)
-        + i64::from(args.force_update);
-    spec::set_at_path(&mut wanted, "TaskTemplate.ForceUpdate", json!(count));
+    let force_update_count =
+        json_at(current_spec, "TaskTemplate.ForceUpdate").as_i64().unwrap_or(0)
+            + i64::from(args.force_update);
+    spec::set_at_path(&mut wanted, "TaskTemplate.ForceUpdate", json!(force_update_count));
     let planned_state = json!({"ID": "", "Spec": wanted, "Planned": options.iter().map(|p| (p.path.to_string(), p.wanted.clone())).collect::<serde_json::Map<_, _>>()});
     host.perform_change(change, Value::from_json(&planned_state), |host| {
         let path = if existing.is_null() || must_recreate {
@@ -373,27 +375,32 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         } else {
             format!(
                 "/services/{}/update?version={}",
-                escaped(&id),
+                url_encode(&id),
                 json_at(&existing, "Version.Index")
             )
         };
         // The nodes pull the image with the credentials in this request.
         let repository =
             args.image.as_deref().map(|image| split_image_name(image).0).unwrap_or_default();
-        let headers = credentials(repository, host)?
+        let headers = registry_auth_header(repository, host)?
             .map(|auth| ("X-Registry-Auth", auth))
             .into_iter()
             .collect();
-        let answer = host.docker_modify(&engine, &Call { headers, ..Call::post(path, &wanted) })?;
-        let answer = answer
-            .map(|a| a.require(&format!("cannot create or update the service {key}")))
+        let response = host.docker_modify(
+            &engine,
+            &DockerRequest { headers, ..DockerRequest::post(path, &wanted) },
+        )?;
+        let response = response
+            .map(|a| a.require_success(&format!("cannot create or update the service {key}")))
             .transpose();
-        let answer = match answer {
+        let response = match response {
             Err(ModuleError::Failed(mut failure)) if must_recreate => {
                 // The old service was deleted because its mode is immutable and names are unique.
                 // Try to restore it.
-                let restore_response =
-                    host.docker_modify(&engine, &Call::post("/services/create", current_spec))?;
+                let restore_response = host.docker_modify(
+                    &engine,
+                    &DockerRequest::post("/services/create", current_spec),
+                )?;
                 if restore_response.is_some_and(|answer| answer.status < 400) {
                     failure.message += &format!("; the service {key} is as it was before");
                 }
@@ -401,7 +408,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             }
             other => other?,
         };
-        for warning in answer
+        for warning in response
             .map(|a| a.json())
             .iter()
             .flat_map(|a| a["Warnings"].as_array().cloned().unwrap_or_default())
@@ -414,35 +421,35 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 option.shape,
                 option.strictness(),
                 &option.wanted,
-                &option.read(&after["Spec"]),
+                &option.current_value(&after["Spec"]),
             )
         }) {
             Some(option) => Err(Failure::new(format!(
                 "the service {key} did not converge: its {} is {}",
                 option.name,
-                option.read(&after["Spec"])
+                option.current_value(&after["Spec"])
             ))
             .into()),
             None => Ok(()),
         }
     })?;
-    Ok(answer(changes, must_recreate, service))
+    Ok(build_outcome(changes, must_recreate, service))
 }
 
 /// Returns the service with this name, or null if there is none.
 fn find_service(name: &str, engine: &Engine, host: &mut Host) -> Result<Json, ModuleError> {
     let filter = json!({"name": [name]}).to_string();
-    let answer = host.docker_read(
+    let response = host.docker_read(
         engine,
-        &Call::new("GET", format!("/services?filters={}", escaped(&filter))),
+        &DockerRequest::new("GET", format!("/services?filters={}", url_encode(&filter))),
     )?;
-    if answer.status == 503 {
+    if response.status == 503 {
         return Err(host.defer_failure(
-            Failure::new(answer.message())
+            Failure::new(response.message())
                 .hint("services can only be managed on a swarm manager: see `docker_swarm`"),
         ));
     }
-    let found = answer.require("cannot list services")?.json();
+    let found = response.require_success("cannot list services")?.json();
     Ok(found
         .as_array()
         .into_iter()
@@ -466,7 +473,7 @@ fn mode_of(spec: &Json) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, Server};
+    use contract::test_support::{ModuleHarness, Server};
 
     #[test]
     fn plan_continues_if_an_image_is_not_pushed_yet() {
@@ -480,7 +487,7 @@ mod tests {
                 r#"{"message": "manifest unknown"}"#,
             ),
         ]);
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let args = |image: &str| json!({"name": "web", "image": format!("registry:5000/{image}:1"), "resolve_image": true, "docker_host": server.url});
         let plan = bench.run(false, &MODULE, args("there"));
         let image = plan.changes[0]
@@ -489,14 +496,14 @@ mod tests {
             .find(|field| field.name == "image")
             .map(|field| field.after.to_string());
         assert_eq!(image.as_deref(), Some("registry:5000/there:1@sha256:12"));
-        bench.host.forget();
+        bench.host.clear_overlay();
         match bench.run(false, &MODULE, args("to-come")).result {
             Err(ModuleError::Unknown(why)) => {
                 assert!(why.contains("registry:5000/to-come:1: manifest unknown"), "{why}")
             }
             other => panic!("a plan cannot know yet: {other:?}"),
         }
-        assert!(bench.failure(&MODULE, args("to-come")).contains("manifest unknown"));
+        assert!(bench.expect_failure(&MODULE, args("to-come")).contains("manifest unknown"));
     }
 
     #[test]
@@ -507,7 +514,7 @@ mod tests {
             "[]",
         )]);
         let args = json!({"name": "web", "image": "nginx:1", "sysctls": {"net.core.somaxconn": 1024}, "docker_host": server.url});
-        let plan = Bench::new().run(false, &MODULE, args);
+        let plan = ModuleHarness::new().run(false, &MODULE, args);
         let field = plan.changes[0].fields.iter().find(|field| field.name == "sysctls").unwrap();
         assert_eq!(field.after.to_json(), json!({"net.core.somaxconn": "1024"}));
     }

@@ -3,7 +3,7 @@
 use super::spec::ServiceOption;
 use crate::docker::compare::Shape;
 use crate::docker::compare::Shape::{Dict, List, Set, Value};
-use crate::docker::compare::same;
+use crate::docker::compare::is_equivalent;
 use crate::docker::json_at;
 use serde_json::{Value as Json, json};
 
@@ -62,7 +62,7 @@ const SERVICE_OPTIONS: [(&str, &str, Shape); 50] = [
 ];
 
 /// The suboptions of `rollback_config` and their names in the spec.
-pub(super) const ROLLBACK: [(&str, &str); 6] = [
+pub(super) const ROLLBACK_SUBOPTIONS: [(&str, &str); 6] = [
     ("parallelism", "Parallelism"),
     ("delay", "Delay"),
     ("failure_action", "FailureAction"),
@@ -81,13 +81,18 @@ pub(super) fn spec_path_and_shape(name: &str) -> (&'static str, Shape) {
 
 /// Returns the non-default options that the service has but the task omits, with their values: an
 /// update drops them.
-pub(super) fn omitted_options(given: &[ServiceOption], spec: &Json) -> Vec<(&'static str, Json)> {
+pub(super) fn omitted_options(
+    task_options: &[ServiceOption],
+    spec: &Json,
+) -> Vec<(&'static str, Json)> {
     let omitted = SERVICE_OPTIONS.iter().filter(|(name, ..)| {
-        *name != "replicas" && given.iter().all(|option| option.name != *name)
+        *name != "replicas" && task_options.iter().all(|option| option.name != *name)
     });
     let values = omitted.map(|(name, path, _)| (*name, json_at(spec, path).clone()));
     values
-        .filter(|(name, actual)| !same(actual, &Json::Null) && *actual != default_value(name))
+        .filter(|(name, actual)| {
+            !is_equivalent(actual, &Json::Null) && *actual != default_value(name)
+        })
         .collect()
 }
 
@@ -223,7 +228,7 @@ fn to_task_form(name: &str, wanted: &Json) -> Json {
             ("start_period", "StartPeriod"),
             ("retries", "Retries"),
         ]),
-        "rollback_config" => settings(&ROLLBACK),
+        "rollback_config" => settings(&ROLLBACK_SUBOPTIONS),
         _ => wanted.clone(),
     }
 }

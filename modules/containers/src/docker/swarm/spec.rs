@@ -2,12 +2,13 @@
 
 use super::service::{Args, Mode};
 use crate::docker::compare::{Shape, Strictness};
-use crate::docker::swarm::service_info::{ROLLBACK, spec_path_and_shape};
+use crate::docker::swarm::service_info::{ROLLBACK_SUBOPTIONS, spec_path_and_shape};
 use crate::docker::{
-    environment, json_at, parse_bytes, parse_duration_nanos, suboption, text, to_string_map,
+    env_pairs, json_at, parse_bytes, parse_duration_nanos, suboption, to_docker_string,
+    to_string_map,
 };
 use host::Host;
-use host::clients::docker::{Call, Engine, escaped};
+use host::clients::docker::{DockerRequest, Engine, url_encode};
 use protocol::arguments::FromValue;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};
@@ -28,7 +29,7 @@ pub(super) struct ServiceOption {
 impl ServiceOption {
     /// Returns this option's current value in a service's spec. The image's digest is dropped
     /// unless the wanted image has one.
-    pub(super) fn read(&self, spec: &Json) -> Json {
+    pub(super) fn current_value(&self, spec: &Json) -> Json {
         let existing = json_at(spec, self.path);
         match (self.name, existing.as_str()) {
             // Docker appends the resolved digest to the image name.
@@ -84,14 +85,14 @@ pub(super) fn wanted_options(
     let image = args
         .image
         .as_ref()
-        .map(|name| image(name, args.resolve_image, engine, host))
+        .map(|name| image_reference(name, args.resolve_image, engine, host))
         .transpose()?;
     options.add("image", image.map(|i| json!(i)));
     let command = match args.command.as_ref().map(Value::reveal) {
         None | Some(Value::Null) => None,
-        Some(Value::List(words)) => Some(words.iter().map(text).collect::<Vec<_>>()),
+        Some(Value::List(words)) => Some(words.iter().map(to_docker_string).collect::<Vec<_>>()),
         Some(line) => Some(
-            host::processes::command::words(&text(line))
+            host::processes::command::split_words(&to_docker_string(line))
                 .map_err(|why| ModuleError::failed(format!("command: {why}")))?,
         ),
     };
@@ -102,10 +103,9 @@ pub(super) fn wanted_options(
     options.add("user", string_json(&args.user));
     options.add("groups", list_json(&args.groups));
     options.add("hostname", string_json(&args.hostname));
-    let hosts = args
-        .hosts
-        .as_ref()
-        .map(|map| map.iter().map(|(name, ip)| format!("{} {name}", text(ip))).collect::<Vec<_>>());
+    let hosts = args.hosts.as_ref().map(|map| {
+        map.iter().map(|(name, ip)| format!("{} {name}", to_docker_string(ip))).collect::<Vec<_>>()
+    });
     options.add("hosts", hosts.map(|h| json!(h)));
     options.add("dns", list_json(&args.dns));
     options.add("dns_options", list_json(&args.dns_options));
@@ -130,7 +130,7 @@ pub(super) fn wanted_options(
         .map(|t| parse_duration_nanos("stop_grace_period", t))
         .transpose()?;
     options.add("stop_grace_period", grace.map(|g| json!(g)));
-    options.add("healthcheck", args.healthcheck.as_ref().map(healthcheck).transpose()?);
+    options.add("healthcheck", args.healthcheck.as_ref().map(healthcheck_spec).transpose()?);
     options.add("labels", args.labels.as_ref().map(to_string_map));
     options.add("container_labels", args.container_labels.as_ref().map(to_string_map));
     if args.replicas >= 0 && args.mode == Mode::Replicated {
@@ -141,10 +141,14 @@ pub(super) fn wanted_options(
     let networks = args
         .networks
         .as_ref()
-        .map(|list| list.iter().map(|n| network(n, engine, host)).collect::<Result<Vec<_>, _>>())
+        .map(|list| {
+            list.iter()
+                .map(|n| network_attachment_spec(n, engine, host))
+                .collect::<Result<Vec<_>, _>>()
+        })
         .transpose()?;
     options.add("networks", networks.map(Json::Array));
-    options.add("mounts", convert_each(&args.mounts, mount)?);
+    options.add("mounts", convert_each(&args.mounts, mount_spec)?);
     for (name, kind, given) in
         [("configs", "config", &args.configs), ("secrets", "secret", &args.secrets)]
     {
@@ -168,18 +172,20 @@ pub(super) fn wanted_options(
             .transpose()
             .map_err(|why| ModuleError::failed(format!("{option}.cpus {why}")))?;
         options.add(cpus, cpu_count.map(|s| json!((s * 1e9).round() as i64)));
-        let size = suboption(given, "memory").map(|m| parse_bytes(memory, &text(m))).transpose()?;
+        let size = suboption(given, "memory")
+            .map(|m| parse_bytes(memory, &to_docker_string(m)))
+            .transpose()?;
         options.add(memory, size.map(|s| json!(s)));
     }
     if let Some(given) = &args.logging {
-        options.add("log_driver", suboption(given, "driver").map(|d| json!(text(d))));
+        options.add("log_driver", suboption(given, "driver").map(|d| json!(to_docker_string(d))));
         options.add(
             "log_driver_options",
             suboption(given, "options").and_then(Value::as_map).map(to_string_map),
         );
     }
     if let Some(given) = &args.placement {
-        placement(given, &mut options)?;
+        add_placement_options(given, &mut options)?;
     }
     let restart = [
         ("condition", "restart_policy"),
@@ -201,16 +207,19 @@ pub(super) fn wanted_options(
     ] {
         let Some(given) = given else { continue };
         for (key, name) in names {
-            options.add(name, setting(option, key, given)?);
+            options.add(name, convert_policy_suboption(option, key, given)?);
         }
     }
-    options.add("rollback_config", args.rollback_config.as_ref().map(rollback).transpose()?);
+    options.add(
+        "rollback_config",
+        args.rollback_config.as_ref().map(rollback_config_spec).transpose()?,
+    );
     Ok(options.0)
 }
 
 /// Returns the image reference for the spec; with `resolve`, pinned to the digest that the registry
 /// has.
-fn image(
+fn image_reference(
     name: &str,
     resolve: bool,
     engine: &Engine,
@@ -223,17 +232,17 @@ fn image(
     }
     let path = format!(
         "/distribution/{}/json",
-        full.split('/').map(escaped).collect::<Vec<_>>().join("/")
+        full.split('/').map(url_encode).collect::<Vec<_>>().join("/")
     );
-    let answer = host.docker_read(engine, &Call::new("GET", path))?;
-    if answer.status >= 400 {
+    let response = host.docker_read(engine, &DockerRequest::new("GET", path))?;
+    if response.status >= 400 {
         // In a plan, an earlier task may push the image.
         return Err(host.defer_failure(Failure::new(format!(
             "Error looking for an image named {name}: {}",
-            answer.message()
+            response.message()
         ))));
     }
-    let digest = answer.json()["Descriptor"]["digest"].as_str().map(str::to_string);
+    let digest = response.json()["Descriptor"]["digest"].as_str().map(str::to_string);
     Ok(digest.map_or(full.clone(), |digest| format!("{full}@{digest}")))
 }
 
@@ -262,7 +271,7 @@ fn merged_env(args: &Args, host: &mut Host) -> Result<Option<Json>, ModuleError>
     }
     match args.env.as_ref().map(Value::reveal) {
         None | Some(Value::Null) => {}
-        Some(Value::Map(map)) => environment(map)?.iter().for_each(|(k, v)| set(k, v)),
+        Some(Value::Map(map)) => env_pairs(map)?.iter().for_each(|(k, v)| set(k, v)),
         Some(other) => {
             let lines = Vec::<String>::from_value(other)
                 .map_err(|why| ModuleError::failed(format!("env {why}")))?;
@@ -279,21 +288,23 @@ fn merged_env(args: &Args, host: &mut Host) -> Result<Option<Json>, ModuleError>
 }
 
 /// Converts the option `healthcheck` to the form of Docker's API.
-fn healthcheck(given: &Map) -> Result<Json, ModuleError> {
+fn healthcheck_spec(suboptions: &Map) -> Result<Json, ModuleError> {
     let mut out = json!({});
-    match suboption(given, "test").map(Value::reveal) {
+    match suboption(suboptions, "test").map(Value::reveal) {
         None => return Ok(json!({"Test": ["NONE"]})),
-        Some(Value::List(words)) => out["Test"] = json!(words.iter().map(text).collect::<Vec<_>>()),
-        Some(line) => out["Test"] = json!(["CMD-SHELL", text(line)]),
+        Some(Value::List(words)) => {
+            out["Test"] = json!(words.iter().map(to_docker_string).collect::<Vec<_>>())
+        }
+        Some(line) => out["Test"] = json!(["CMD-SHELL", to_docker_string(line)]),
     }
     for (name, key) in
         [("interval", "Interval"), ("timeout", "Timeout"), ("start_period", "StartPeriod")]
     {
-        if let Some(time) = suboption(given, name) {
-            out[key] = json!(parse_duration_nanos(name, &text(time))?);
+        if let Some(time) = suboption(suboptions, name) {
+            out[key] = json!(parse_duration_nanos(name, &to_docker_string(time))?);
         }
     }
-    if let Some(retries) = suboption(given, "retries") {
+    if let Some(retries) = suboption(suboptions, "retries") {
         out["Retries"] = json!(
             i64::from_value(retries)
                 .map_err(|why| ModuleError::failed(format!("healthcheck.retries {why}")))?
@@ -324,29 +335,33 @@ fn published_port_spec(map: &Map) -> Result<Json, ModuleError> {
     };
     let target = port("target_port")?
         .ok_or_else(|| Failure::new("missing required arguments: target_port found in publish"))?;
-    let mut out = json!({"TargetPort": target, "Protocol": suboption(map, "protocol").map_or("tcp".into(), text)});
+    let mut out = json!({"TargetPort": target, "Protocol": suboption(map, "protocol").map_or("tcp".into(), to_docker_string)});
     if let Some(port) = port("published_port")? {
         out["PublishedPort"] = json!(port);
     }
     if let Some(mode) = suboption(map, "mode") {
-        out["PublishMode"] = json!(text(mode));
+        out["PublishMode"] = json!(to_docker_string(mode));
     }
     Ok(out)
 }
 
 /// Converts one entry of `networks` to a network attachment. The network's ID is looked up, because
 /// Docker reports a service's networks by ID only.
-fn network(given: &Value, engine: &Engine, host: &mut Host) -> Result<Json, ModuleError> {
-    let (name, map) = match given.as_map() {
+fn network_attachment_spec(
+    entry: &Value,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Json, ModuleError> {
+    let (name, map) = match entry.as_map() {
         Some(map) => (
-            suboption(map, "name").map(text).ok_or_else(|| {
+            suboption(map, "name").map(to_docker_string).ok_or_else(|| {
                 Failure::new("\"name\" is required when networks are passed as dictionaries.")
             })?,
             Some(map),
         ),
-        None => (text(given), None),
+        None => (to_docker_string(entry), None),
     };
-    let existing = host.docker_get(engine, &format!("/networks/{}", escaped(&name)))?;
+    let existing = host.docker_get(engine, &format!("/networks/{}", url_encode(&name)))?;
     let id = match existing.as_ref().and_then(|n| n["Id"].as_str()) {
         Some(id) => id.to_string(),
         None if host.planned_state("network", &name).is_some() => name,
@@ -369,11 +384,11 @@ fn network(given: &Value, engine: &Engine, host: &mut Host) -> Result<Json, Modu
 }
 
 /// Converts one entry of `mounts` to a mount of the service's spec.
-fn mount(map: &Map) -> Result<Json, ModuleError> {
+fn mount_spec(map: &Map) -> Result<Json, ModuleError> {
     let target = suboption(map, "target")
-        .map(text)
+        .map(to_docker_string)
         .ok_or_else(|| Failure::new("missing required arguments: target found in mounts"))?;
-    let kind = suboption(map, "type").map_or("bind".to_string(), text);
+    let kind = suboption(map, "type").map_or("bind".to_string(), to_docker_string);
     let mut out = json!({"Type": kind, "Target": target});
     let bool_option = |name: &str| {
         suboption(map, name)
@@ -382,7 +397,7 @@ fn mount(map: &Map) -> Result<Json, ModuleError> {
             .map_err(|why| ModuleError::failed(format!("mounts: {name} {why}")))
     };
     if let Some(source) = suboption(map, "source") {
-        out["Source"] = json!(text(source));
+        out["Source"] = json!(to_docker_string(source));
     } else if kind != "tmpfs" {
         return Err(Failure::new("mounts: `source` must be given if the type is not tmpfs").into());
     }
@@ -390,7 +405,7 @@ fn mount(map: &Map) -> Result<Json, ModuleError> {
         out["ReadOnly"] = json!(enabled);
     }
     if let Some(propagation) = suboption(map, "propagation") {
-        set_at_path(&mut out, "BindOptions.Propagation", json!(text(propagation)));
+        set_at_path(&mut out, "BindOptions.Propagation", json!(to_docker_string(propagation)));
     }
     if let Some(enabled) = bool_option("no_copy")? {
         set_at_path(&mut out, "VolumeOptions.NoCopy", json!(enabled));
@@ -400,7 +415,7 @@ fn mount(map: &Map) -> Result<Json, ModuleError> {
     }
     if let Some(driver) = suboption(map, "driver_config").and_then(Value::as_map) {
         if let Some(name) = suboption(driver, "name") {
-            set_at_path(&mut out, "VolumeOptions.DriverConfig.Name", json!(text(name)));
+            set_at_path(&mut out, "VolumeOptions.DriverConfig.Name", json!(to_docker_string(name)));
         }
         if let Some(options) = suboption(driver, "options").and_then(Value::as_map) {
             set_at_path(&mut out, "VolumeOptions.DriverConfig.Options", to_string_map(options));
@@ -410,7 +425,7 @@ fn mount(map: &Map) -> Result<Json, ModuleError> {
         set_at_path(
             &mut out,
             "TmpfsOptions.SizeBytes",
-            json!(parse_bytes("mounts: tmpfs_size", &text(size))?),
+            json!(parse_bytes("mounts: tmpfs_size", &to_docker_string(size))?),
         );
     }
     if let Some(mode) = suboption(map, "tmpfs_mode") {
@@ -435,15 +450,15 @@ fn secret_or_config_ref(
     host: &mut Host,
 ) -> Result<Json, ModuleError> {
     let (id_key, name_key) = (format!("{kind}_id"), format!("{kind}_name"));
-    let name = suboption(map, &name_key).map(text).ok_or_else(|| {
+    let name = suboption(map, &name_key).map(to_docker_string).ok_or_else(|| {
         Failure::new(format!("missing required arguments: {name_key} found in {kind}s"))
     })?;
     let id = match suboption(map, &id_key) {
-        Some(id) => text(id),
+        Some(id) => to_docker_string(id),
         None => {
             let filter = json!({"name": [name]}).to_string();
             let found = host
-                .docker_get(engine, &format!("/{kind}s?filters={}", escaped(&filter)))?
+                .docker_get(engine, &format!("/{kind}s?filters={}", url_encode(&filter)))?
                 .unwrap_or_default();
             let object = found
                 .as_array()
@@ -463,33 +478,38 @@ fn secret_or_config_ref(
             }
         }
     };
-    let word = |key: &str, default: &str| suboption(map, key).map_or(default.to_string(), text);
+    let suboption_or = |key: &str, default: &str| {
+        suboption(map, key).map_or(default.to_string(), to_docker_string)
+    };
     let mode = suboption(map, "mode")
         .map(i64::from_value)
         .transpose()
         .map_err(|why| ModuleError::failed(format!("{kind}s: mode {why}")))?;
-    let file = json!({"Name": word("filename", &name), "UID": word("uid", "0"), "GID": word("gid", "0"), "Mode": mode.unwrap_or(0o444)});
+    let file = json!({"Name": suboption_or("filename", &name), "UID": suboption_or("uid", "0"), "GID": suboption_or("gid", "0"), "Mode": mode.unwrap_or(0o444)});
     let title = if kind == "secret" { "Secret" } else { "Config" };
     Ok(json!({format!("{title}ID"): id, format!("{title}Name"): name, "File": file}))
 }
 
 /// Adds the suboptions of `placement` to `options`.
-fn placement(given: &Map, options: &mut ServiceOptions) -> Result<(), ModuleError> {
-    if let Some(list) = suboption(given, "constraints") {
+fn add_placement_options(
+    suboptions: &Map,
+    options: &mut ServiceOptions,
+) -> Result<(), ModuleError> {
+    if let Some(list) = suboption(suboptions, "constraints") {
         let list = Vec::<String>::from_value(list)
             .map_err(|why| ModuleError::failed(format!("placement.constraints {why}")))?;
         options.add("constraints", Some(json!(list)));
     }
-    if let Some(list) = suboption(given, "preferences").and_then(Value::as_list) {
+    if let Some(list) = suboption(suboptions, "preferences").and_then(Value::as_list) {
         let pairs = list.iter().filter_map(Value::as_map).flatten();
         let spread: Vec<Json> = pairs
             .map(
-                |(kind, descriptor)| json!({capitalize(&kind.to_string()): {"SpreadDescriptor": text(descriptor)}}),
+                |(kind, descriptor)| json!({capitalize(&kind.to_string()): {"SpreadDescriptor": to_docker_string(descriptor)}}),
             )
             .collect();
         options.add("placement_preferences", Some(Json::Array(spread)));
     }
-    if let Some(max_replicas) = suboption(given, "replicas_max_per_node") {
+    if let Some(max_replicas) = suboption(suboptions, "replicas_max_per_node") {
         let max_replicas = i64::from_value(max_replicas)
             .map_err(|why| ModuleError::failed(format!("placement.replicas_max_per_node {why}")))?;
         options.add("replicas_max_per_node", Some(json!(max_replicas)));
@@ -503,10 +523,10 @@ fn capitalize(word: &str) -> String {
 }
 
 /// Converts the option `rollback_config` to the form of Docker's API.
-fn rollback(given: &Map) -> Result<Json, ModuleError> {
+fn rollback_config_spec(suboptions: &Map) -> Result<Json, ModuleError> {
     let mut out = json!({});
-    for (name, key) in ROLLBACK {
-        if let Some(setting) = setting("rollback_config", name, given)? {
+    for (name, key) in ROLLBACK_SUBOPTIONS {
+        if let Some(setting) = convert_policy_suboption("rollback_config", name, suboptions)? {
             out[key] = setting;
         }
     }
@@ -515,14 +535,20 @@ fn rollback(given: &Map) -> Result<Json, ModuleError> {
 
 /// Converts one suboption of `restart_config`, `update_config` or `rollback_config`, if given;
 /// durations become nanoseconds.
-fn setting(option: &str, name: &str, given: &Map) -> Result<Option<Json>, ModuleError> {
-    let Some(given) = suboption(given, name) else { return Ok(None) };
+fn convert_policy_suboption(
+    option: &str,
+    name: &str,
+    suboptions: &Map,
+) -> Result<Option<Json>, ModuleError> {
+    let Some(given) = suboption(suboptions, name) else { return Ok(None) };
     let invalid_value = |why: String| ModuleError::failed(format!("{option}.{name} {why}"));
     Ok(Some(match name {
-        "delay" | "window" | "monitor" => json!(parse_duration_nanos(name, &text(given))?),
+        "delay" | "window" | "monitor" => {
+            json!(parse_duration_nanos(name, &to_docker_string(given))?)
+        }
         "parallelism" | "max_attempts" => json!(i64::from_value(given).map_err(invalid_value)?),
         "max_failure_ratio" => json!(f64::from_value(given).map_err(invalid_value)?),
-        _ => json!(text(given)),
+        _ => json!(to_docker_string(given)),
     }))
 }
 
@@ -547,15 +573,15 @@ mod tests {
         );
         assert!(published_port_spec(&map(json!({"published_port": 8080}))).is_err());
         assert_eq!(
-            rollback(&map(json!({"order": "start-first", "delay": "5s"}))).ok(),
+            rollback_config_spec(&map(json!({"order": "start-first", "delay": "5s"}))).ok(),
             Some(json!({"Order": "start-first", "Delay": 5_000_000_000i64}))
         );
         assert_eq!(
-            mount(&map(json!({"source": "/a", "target": "/b", "readonly": "yes"}))).ok(),
+            mount_spec(&map(json!({"source": "/a", "target": "/b", "readonly": "yes"}))).ok(),
             Some(json!({"Type": "bind", "Target": "/b", "Source": "/a", "ReadOnly": true}))
         );
         let image =
             ServiceOption { name: "image", path: "I", wanted: json!("web:1"), shape: Shape::Value };
-        assert_eq!(image.read(&json!({"I": "web:1@sha256:12"})), json!("web:1"));
+        assert_eq!(image.current_value(&json!({"I": "web:1@sha256:12"})), json!("web:1"));
     }
 }

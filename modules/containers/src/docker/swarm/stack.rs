@@ -4,10 +4,10 @@ use super::difference::Stack;
 use crate::arguments;
 use crate::docker::{json_at, with_secret_fields};
 use contract::module;
-use host::clients::docker::rehearsal::InterceptedRequest;
-use host::clients::docker::{Call, Engine, escaped};
+use host::clients::docker::dry_run::InterceptedRequest;
+use host::clients::docker::{DockerRequest, Engine, url_encode};
 use host::files::edit::temporary::write;
-use host::processes::environment::PrivateFolder;
+use host::processes::environment::PrivateDirectory;
 use host::{Command, Host, Output};
 use protocol::change::{Action, Change};
 use protocol::choices;
@@ -61,7 +61,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .as_ref()
         .map_or_else(|| "docker".to_string(), |path| path.display().to_string());
     if args.docker_cli.is_none() && !host.has_program("docker") {
-        return Err(host.missing_program("docker", "install the Docker CLI"));
+        return Err(host.missing_program_error("docker", "install the Docker CLI"));
     }
     let mut engine = match &args.cli_context {
         Some(_) if args.docker_host.is_some() => {
@@ -81,25 +81,25 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "compose parameter must be a list containing at least one element",
         ));
     }
-    let private_dir = PrivateFolder::new()?;
-    let files = files(args, private_dir.path())?;
+    let private_dir = PrivateDirectory::new()?;
+    let files = compose_files(args, private_dir.path())?;
     let before = inspect_stack(&args.name, &engine, host)?;
     let requests = dry_run_deploy(args, &program, &files, &engine, host)?;
     let action = if before.services.is_empty() { Action::Create } else { Action::Update };
-    let change = before.differences(&requests, Change::new(action, "stack", args.name.as_str()));
+    let change = before.diff_requests(&requests, Change::new(action, "stack", args.name.as_str()));
     if change.fields.is_empty() {
         return Ok(Outcome::new().with("stack_spec_diff", Value::map::<&str>([])).with("rc", 0));
     }
     let mut output = Output::default();
     host.perform_change(change, Value::Bool(true), |host| {
-        let command_output = host.perform(&deploy_command(
+        let command_output = host.run_mutating(&deploy_command(
             args,
             &program,
             &daemon_flags(args, &engine),
             args.detach,
             &files,
         ))?;
-        output = command_output.unwrap_or_default().require("docker stack up failed")?;
+        output = command_output.unwrap_or_default().require_success("docker stack up failed")?;
         Ok(())
     })?;
     if host.planned_state("stack", &args.name).is_some() {
@@ -112,21 +112,21 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .map(|(name, spec)| (name, with_secret_fields(spec, &["Env"])));
     Ok(Outcome::new()
         .with("stack_spec_diff", Value::map(differing))
-        .with("stdout", output.text())
-        .with("stderr", output.errors())
+        .with("stdout", output.stdout_text())
+        .with("stderr", output.stderr_text())
         .with("rc", 0))
 }
 
 /// Returns the paths of the Compose files, in order. Inline definitions are written to `directory`,
 /// which only this user can read.
-fn files(args: &Args, directory: &Path) -> Result<Vec<PathBuf>, ModuleError> {
-    let file = |(index, given): (usize, &Value)| {
-        if given.as_map().is_none() {
-            return Ok(PathBuf::from(given.to_string()));
+fn compose_files(args: &Args, directory: &Path) -> Result<Vec<PathBuf>, ModuleError> {
+    let file = |(index, entry): (usize, &Value)| {
+        if entry.as_map().is_none() {
+            return Ok(PathBuf::from(entry.to_string()));
         }
         let file = directory.join(format!("{index}.yaml"));
         // JSON is valid YAML.
-        write(&file, given.to_json().to_string().as_bytes())?;
+        write(&file, entry.to_json().to_string().as_bytes())?;
         Ok(file)
     };
     args.compose.iter().enumerate().map(file).collect()
@@ -141,9 +141,9 @@ fn engine_for_context(
 ) -> Result<Engine, ModuleError> {
     let output = host.query(&Command::new([program, "context", "inspect", context]))?;
     if !output.success() {
-        return Err(host.defer_failure(Failure::new(output.errors().trim())));
+        return Err(host.defer_failure(Failure::new(output.stderr_text().trim())));
     }
-    let inspection: Json = serde_json::from_str(&output.text()).unwrap_or_default();
+    let inspection: Json = serde_json::from_str(&output.stdout_text()).unwrap_or_default();
     let (context, docker) = (&inspection[0], &inspection[0]["Endpoints"]["docker"]);
     let directory = json_at(context, "Storage.TLSPath")
         .as_str()
@@ -182,10 +182,10 @@ fn daemon_flags(args: &Args, engine: &Engine) -> Vec<String> {
     ];
     let tls_flag =
         if engine.validate_certs { Some("--tlsverify") } else { engine.tls.then_some("--tls") };
-    let words = ["--host", &engine.address].into_iter().chain(tls_flag).map(str::to_string);
-    words
-        .chain(files.into_iter().flat_map(|(word, file)| {
-            file.into_iter().flat_map(|file| [word.into(), file.display().to_string()])
+    let flags = ["--host", &engine.address].into_iter().chain(tls_flag).map(str::to_string);
+    flags
+        .chain(files.into_iter().flat_map(|(flag, file)| {
+            file.into_iter().flat_map(|file| [flag.into(), file.display().to_string()])
         }))
         .collect()
 }
@@ -226,21 +226,20 @@ fn dry_run_deploy(
     host: &mut Host,
 ) -> Result<Vec<InterceptedRequest>, ModuleError> {
     let stage = host.files().stage(files)?;
-    let staged_files: Vec<PathBuf> = files.iter().map(|file| stage.place(file)).collect();
-    let (output, requests) = host.rehearse(engine, |address| {
+    let staged_files: Vec<PathBuf> = files.iter().map(|file| stage.readable_path(file)).collect();
+    let (output, requests) = host.dry_run_docker_cli(engine, |address| {
         deploy_command(args, program, &["--host".into(), address.into()], true, &staged_files)
     })?;
     if !output.success() {
         let failure = Failure::new(format!(
             "docker stack up failed: {}",
-            stage.unmasked(output.errors().trim())
+            stage.restore_real_paths(output.stderr_text().trim())
         ));
-        return Err(
-            host.defer_failure(failure.with("rc", output.code).with("stderr", output.errors()))
-        );
+        return Err(host
+            .defer_failure(failure.with("rc", output.code).with("stderr", output.stderr_text())));
     }
     let unmask_request = |request: InterceptedRequest| InterceptedRequest {
-        body: serde_json::from_str(&stage.unmasked(&request.body.to_string()))
+        body: serde_json::from_str(&stage.restore_real_paths(&request.body.to_string()))
             .unwrap_or(Json::Null),
         ..request
     };
@@ -254,14 +253,19 @@ fn inspect_stack(stack: &str, engine: &Engine, host: &mut Host) -> Result<Stack,
         return Ok(Stack::default());
     }
     let filter =
-        escaped(&json!({"label": [format!("com.docker.stack.namespace={stack}")]}).to_string());
+        url_encode(&json!({"label": [format!("com.docker.stack.namespace={stack}")]}).to_string());
     let mut list = |path: String| {
-        let answer = host.docker_read(engine, &Call::new("GET", path))?;
-        if answer.status == 503 {
+        let response = host.docker_read(engine, &DockerRequest::new("GET", path))?;
+        if response.status == 503 {
             let hint = "stacks can only be deployed on a swarm manager: see `docker_swarm`";
-            return Err(host.defer_failure(Failure::new(answer.message()).hint(hint)));
+            return Err(host.defer_failure(Failure::new(response.message()).hint(hint)));
         }
-        Ok(answer.require("cannot list the stack")?.json().as_array().cloned().unwrap_or_default())
+        Ok(response
+            .require_success("cannot list the stack")?
+            .json()
+            .as_array()
+            .cloned()
+            .unwrap_or_default())
     };
     Ok(Stack {
         services: list(format!("/services?filters={filter}"))?,
@@ -277,11 +281,11 @@ fn remove(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Outcome, ModuleError> {
-    let existing = match host.planned_state("stack", &args.name) {
+    let exists = match host.planned_state("stack", &args.name) {
         Some(planned_state) => planned_state.truthy(),
         None => !inspect_stack(&args.name, engine, host)?.is_empty(&args.name),
     };
-    if !existing {
+    if !exists {
         return Ok(Outcome::new());
     }
     let change = Change::new(Action::Delete, "stack", args.name.as_str()).field(
@@ -297,21 +301,21 @@ fn remove(
             .chain(["stack", "rm", &args.name]),
     );
     host.perform_change(change, Value::Bool(false), |host| {
-        let mut command_output = host.perform(&command)?.unwrap_or_default();
+        let mut command_output = host.run_mutating(&command)?.unwrap_or_default();
         for _ in 0..args.absent_retries {
             if inspect_stack(&args.name, engine, host)?.is_empty(&args.name) {
                 return Ok(());
             }
-            host.pause(Duration::from_secs(args.absent_retries_interval))?;
+            host.sleep(Duration::from_secs(args.absent_retries_interval))?;
             // The command fails while an object is already being removed, or is still used by one
             // that is.
-            command_output = host.perform(&command)?.unwrap_or_default();
+            command_output = host.run_mutating(&command)?.unwrap_or_default();
         }
         if args.absent_retries > 0 && inspect_stack(&args.name, engine, host)?.is_empty(&args.name)
         {
             return Ok(());
         }
-        command_output.require("'docker stack down' command failed")?;
+        command_output.require_success("'docker stack down' command failed")?;
         match args.absent_retries {
             0 => Ok(()),
             tries => Err(Failure::new(format!(
@@ -327,7 +331,7 @@ fn remove(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, Server};
+    use contract::test_support::{ModuleHarness, Server};
     use protocol::arguments::Arguments;
 
     fn args(json: Json) -> Args {
@@ -336,7 +340,7 @@ mod tests {
 
     #[test]
     fn cli_receives_the_task_options() {
-        let bench = Bench::new();
+        let bench = ModuleHarness::new();
         let line = |json: Json| {
             let args = args(json);
             let daemon_args = daemon_flags(&args, &args.engine(&bench.host).unwrap());
@@ -378,12 +382,12 @@ mod tests {
             (&configs, "200 OK", "[]"),
             ("/networks", "200 OK", "[]"),
         ]);
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         // A fake CLI that has a context for the mock server and removes nothing.
         let context = json!([{"Endpoints": {"docker": {"Host": server.url}}}]);
-        bench.program("docker", format!("#!/bin/sh\ncase $1 in context) echo '{context}';; *) echo \"$@\" >>\"$0.said\";; esac"));
+        bench.install_program("docker", format!("#!/bin/sh\ncase $1 in context) echo '{context}';; *) echo \"$@\" >>\"$0.said\";; esac"));
         let began = std::time::Instant::now();
-        let output = bench.failure(
+        let output = bench.expect_failure(
             &MODULE,
             json!({"name": "app", "state": "absent", "docker_cli": "/scratch/docker", "cli_context": "far", "absent_retries": 3,
                 "absent_retries_interval": 0}),
@@ -394,9 +398,10 @@ mod tests {
             "three pauses of a second are not asked for"
         );
         assert_eq!(bench.read("docker.said").unwrap(), "--context far stack rm app\n".repeat(4));
-        let checks = server.seen().iter().filter(|request| request.contains("/services?")).count();
+        let checks =
+            server.requests().iter().filter(|request| request.contains("/services?")).count();
         assert_eq!(checks, 5, "one check at the start and one after each removal");
         let both = json!({"name": "app", "state": "absent", "docker_cli": "/scratch/docker", "cli_context": "far", "docker_host": server.url});
-        assert!(bench.failure(&MODULE, both).contains("mutually exclusive"));
+        assert!(bench.expect_failure(&MODULE, both).contains("mutually exclusive"));
     }
 }

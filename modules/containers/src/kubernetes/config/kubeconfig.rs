@@ -7,7 +7,7 @@
 
 mod exec;
 
-use super::{Cluster, Impersonation, base_request, bearer};
+use super::{Cluster, Impersonation, base_request, set_bearer_token};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use host::Host;
@@ -62,7 +62,7 @@ pub(crate) struct Context {
 
 /// A named context, cluster or user. Its paths are relative to the directory of its file.
 struct Entry {
-    title: String,
+    display_name: String,
     fields: Json,
     directory: PathBuf,
 }
@@ -87,14 +87,14 @@ impl Kubeconfig {
                 .into());
         };
         let context = self.entry("context", name, CONTEXT_FIELDS)?;
-        let cluster = context.text("cluster")?.unwrap_or_default();
+        let cluster = context.string_field("cluster")?.unwrap_or_default();
         Ok(Context {
             cluster: self.entry("cluster", &cluster, CLUSTER_FIELDS)?,
             user: context
-                .text("user")?
+                .string_field("user")?
                 .map(|user| self.entry("user", &user, USER_FIELDS))
                 .transpose()?,
-            namespace: context.text("namespace")?,
+            namespace: context.string_field("namespace")?,
         })
     }
 
@@ -133,7 +133,7 @@ impl Kubeconfig {
                     .hint(format!("supported fields: {}", supported_fields.join(", ")))
                     .into());
             }
-            return Ok(Entry { title, fields, directory: directory.clone() });
+            return Ok(Entry { display_name: title, fields, directory: directory.clone() });
         }
         Err(ModuleError::failed(format!("the kubeconfig has no {section} named {name:?}")))
     }
@@ -142,10 +142,13 @@ impl Kubeconfig {
 impl Entry {
     /// Returns the error for a field that is not of the `wanted` form.
     fn invalid_field_error(&self, field: &str, wanted: &str) -> ModuleError {
-        ModuleError::failed(format!("the kubeconfig's {}: `{field}` must be {wanted}", self.title))
+        ModuleError::failed(format!(
+            "the kubeconfig's {}: `{field}` must be {wanted}",
+            self.display_name
+        ))
     }
 
-    fn text(&self, field: &str) -> Result<Option<String>, ModuleError> {
+    fn string_field(&self, field: &str) -> Result<Option<String>, ModuleError> {
         match &self.fields[field] {
             Json::Null => Ok(None),
             Json::String(text) => Ok(Some(text.clone()).filter(|text| !text.is_empty())),
@@ -153,7 +156,7 @@ impl Entry {
         }
     }
 
-    fn texts(&self, field: &str) -> Result<Vec<String>, ModuleError> {
+    fn string_list_field(&self, field: &str) -> Result<Vec<String>, ModuleError> {
         let invalid_list = || self.invalid_field_error(field, "a list of strings");
         match &self.fields[field] {
             Json::Null => Ok(Vec::new()),
@@ -165,7 +168,7 @@ impl Entry {
         }
     }
 
-    fn flag(&self, field: &str) -> Result<bool, ModuleError> {
+    fn bool_field(&self, field: &str) -> Result<bool, ModuleError> {
         match &self.fields[field] {
             Json::Null => Ok(false),
             Json::Bool(flag) => Ok(*flag),
@@ -178,39 +181,37 @@ impl Entry {
         }
     }
 
-    fn path(&self, field: &str) -> Result<Option<PathBuf>, ModuleError> {
-        Ok(self.text(field)?.map(|path| self.directory.join(path)))
+    fn path_field(&self, field: &str) -> Result<Option<PathBuf>, ModuleError> {
+        Ok(self.string_field(field)?.map(|path| self.directory.join(path)))
     }
 
     /// Returns a field decoded from Base64, or `None` if it is unset.
-    fn data(&self, field: &str) -> Result<Option<Vec<u8>>, ModuleError> {
+    fn base64_field(&self, field: &str) -> Result<Option<Vec<u8>>, ModuleError> {
         let decoded = self
-            .text(field)?
+            .string_field(field)?
             .map(|text| STANDARD.decode(text.split_whitespace().collect::<String>()));
-        decoded
-            .transpose()
-            .map_err(|_| self.invalid_field_error(field, "valid Base64"))
+        decoded.transpose().map_err(|_| self.invalid_field_error(field, "valid Base64"))
     }
 }
 
 impl Context {
     /// Returns the context's cluster, without credentials.
     pub(crate) fn cluster(&self) -> Result<Cluster, ModuleError> {
-        let Some(server) = self.cluster.text("server")? else {
+        let Some(server) = self.cluster.string_field("server")? else {
             return Err(ModuleError::failed(format!(
                 "the kubeconfig's {} has no `server`",
-                self.cluster.title
+                self.cluster.display_name
             )));
         };
         let base = Request {
-            validate_certs: !self.cluster.flag("insecure-skip-tls-verify")?,
+            validate_certs: !self.cluster.bool_field("insecure-skip-tls-verify")?,
             pem: Pem {
-                authorities: self.cluster.data("certificate-authority-data")?,
+                authorities: self.cluster.base64_field("certificate-authority-data")?,
                 client: None,
             },
-            ca_path: self.cluster.path("certificate-authority")?,
-            server_name: self.cluster.text("tls-server-name")?,
-            proxy: self.cluster.text("proxy-url")?,
+            ca_path: self.cluster.path_field("certificate-authority")?,
+            server_name: self.cluster.string_field("tls-server-name")?,
+            proxy: self.cluster.string_field("proxy-url")?,
             ..base_request(&server)
         };
         Ok(Cluster {
@@ -222,26 +223,30 @@ impl Context {
 
     /// Adds the credentials of the context's user to the base request. Fails for `auth-provider`,
     /// which is not supported.
-    pub(crate) fn log_in(&self, base: &mut Request, host: &mut Host) -> Result<(), ModuleError> {
+    pub(crate) fn apply_credentials(
+        &self,
+        base: &mut Request,
+        host: &mut Host,
+    ) -> Result<(), ModuleError> {
         let Some(user) = &self.user else { return Ok(()) };
         if !user.fields["auth-provider"].is_null() {
             return Err(Failure::new("the kubeconfig's user has an `auth-provider`, which engine does not support")
                 .hint("use an `exec` credential plugin, or set `api_key` to a token, for example from `kubectl create token`")
                 .into());
         }
-        let token = token(user, host)?;
-        let (name, password) = (user.text("username")?, user.text("password")?);
+        let token = user_token(user, host)?;
+        let (name, password) = (user.string_field("username")?, user.string_field("password")?);
         if name.is_some() || password.is_some() {
             if token.is_some() {
                 return Err(ModuleError::failed(format!(
                     "the kubeconfig's {} has both a token and a password: only one is allowed",
-                    user.title
+                    user.display_name
                 )));
             }
             base.login = Some((name.unwrap_or_default(), password.unwrap_or_default()));
         }
         if let Some(token) = &token {
-            bearer(base, token);
+            set_bearer_token(base, token);
         }
         add_client_certificate(user, base, host)?;
         // As in kubectl, static credentials take precedence over a plugin.
@@ -252,7 +257,7 @@ impl Context {
         if has_credentials || user.fields["exec"].is_null() {
             return Ok(());
         }
-        exec::log_in(user, &self.cluster, base, host)
+        exec::run_credential_plugin(user, &self.cluster, base, host)
     }
 
     /// Returns the impersonation settings (`as`, `as-groups` …) of the context's user.
@@ -263,38 +268,40 @@ impl Context {
             user.fields["as-user-extra"].as_object().into_iter().flatten().map(|(name, _)| name)
         {
             let values = Entry {
-                title: user.title.clone(),
+                display_name: user.display_name.clone(),
                 fields: user.fields["as-user-extra"].clone(),
                 directory: PathBuf::new(),
             };
-            extra.extend(values.texts(name)?.into_iter().map(|value| (name.clone(), value)));
+            extra.extend(
+                values.string_list_field(name)?.into_iter().map(|value| (name.clone(), value)),
+            );
         }
         if !user.fields["as-user-extra"].is_null() && !user.fields["as-user-extra"].is_object() {
             return Err(user.invalid_field_error("as-user-extra", "a dictionary of lists"));
         }
         Ok(Impersonation {
-            user: user.text("as")?,
-            uid: user.text("as-uid")?,
-            groups: user.texts("as-groups")?,
+            user: user.string_field("as")?,
+            uid: user.string_field("as-uid")?,
+            groups: user.string_list_field("as-groups")?,
             extra,
         })
     }
 }
 
 /// Returns the user's token: that in `tokenFile`, else the inline `token`, which may have expired.
-fn token(user: &Entry, host: &mut Host) -> Result<Option<String>, ModuleError> {
-    let inline_token = user.text("token")?;
-    let Some(path) = user.path("tokenFile")? else { return Ok(inline_token) };
-    let read = host
+fn user_token(user: &Entry, host: &mut Host) -> Result<Option<String>, ModuleError> {
+    let inline_token = user.string_field("token")?;
+    let Some(path) = user.path_field("tokenFile")? else { return Ok(inline_token) };
+    let file_token = host
         .files()
         .read(&path)?
         .map(|bytes| String::from_utf8_lossy(&bytes).trim().to_string())
         .filter(|token| !token.is_empty());
-    match read.or(inline_token) {
+    match file_token.or(inline_token) {
         Some(token) => Ok(Some(token)),
         None => Err(host.defer_failure(Failure::new(format!(
             "the kubeconfig's {} has no token: none was found in {}",
-            user.title,
+            user.display_name,
             path.display()
         )))),
     }
@@ -306,8 +313,10 @@ fn add_client_certificate(
     base: &mut Request,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let (certificate, key) = (user.data("client-certificate-data")?, user.data("client-key-data")?);
-    let (certificate_path, key_path) = (user.path("client-certificate")?, user.path("client-key")?);
+    let (certificate, key) =
+        (user.base64_field("client-certificate-data")?, user.base64_field("client-key-data")?);
+    let (certificate_path, key_path) =
+        (user.path_field("client-certificate")?, user.path_field("client-key")?);
     if certificate.is_none() && certificate_path.is_none() {
         let has_key = key.is_some() || key_path.is_some();
         return if has_key {
@@ -316,11 +325,11 @@ fn add_client_certificate(
             Ok(())
         };
     }
-    let mut content = |path: PathBuf| match host.files().read(&path)? {
+    let mut read_file = |path: PathBuf| match host.files().read(&path)? {
         Some(bytes) => Ok(bytes.to_vec()),
         None => Err(host.defer_failure(Failure::new(format!(
             "the kubeconfig's {}: there is no {}",
-            user.title,
+            user.display_name,
             path.display()
         )))),
     };
@@ -328,11 +337,11 @@ fn add_client_certificate(
         (None, None, Some(certificate), key) => base.client_certificate = Some((certificate, key)),
         (certificate, key, certificate_path, key_path) => {
             let certificate = certificate.map_or_else(
-                || certificate_path.map(&mut content).transpose(),
+                || certificate_path.map(&mut read_file).transpose(),
                 |data| Ok(Some(data)),
             )?;
-            let key =
-                key.map_or_else(|| key_path.map(&mut content).transpose(), |data| Ok(Some(data)))?;
+            let key = key
+                .map_or_else(|| key_path.map(&mut read_file).transpose(), |data| Ok(Some(data)))?;
             // Without a separate key, the certificate file must contain it.
             let key = key.or_else(|| certificate.clone());
             base.pem.client = certificate.zip(key);

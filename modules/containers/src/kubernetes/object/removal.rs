@@ -8,12 +8,12 @@ pub(super) fn is_being_deleted(object: &Json) -> bool {
 }
 
 /// Returns true if the object's namespace is being deleted, or would be by this plan.
-pub(super) fn is_deleted_with_namespace(object: &Object, api: &Api, host: &mut Host) -> bool {
+pub(super) fn is_deleted_with_namespace(object: &ObjectRef, api: &Api, host: &mut Host) -> bool {
     if !object.kind.namespaced || namespace_change(object, api, host) == NamespaceChange::Deleted {
         return object.kind.namespaced;
     }
     // Ignore errors: permission to delete objects does not imply permission to read namespaces.
-    api.object(&Object::namespace(&object.namespace), host)
+    api.get_object(&ObjectRef::for_namespace(&object.namespace), host)
         .ok()
         .flatten()
         .is_some_and(|namespace| is_being_deleted(&namespace))
@@ -29,13 +29,14 @@ pub(super) fn remove_all(args: &Args, host: &mut Host) -> Result<Outcome, Module
     else {
         return Ok(Outcome::new().with("result", Value::map::<&str>([])));
     };
-    let live_object = api.objects(&kind, &namespace, &args.label_selectors, &[], host)?;
-    let to_object = |object: &Json| Object {
+    let live_objects = api.list_objects(&kind, &namespace, &args.label_selectors, &[], host)?;
+    let to_object = |object: &Json| ObjectRef {
         kind: kind.clone(),
-        namespace: text(&object["metadata"]["namespace"]).unwrap_or_else(|| namespace.clone()),
-        name: text(&object["metadata"]["name"]).unwrap_or_default(),
+        namespace: non_empty_string(&object["metadata"]["namespace"])
+            .unwrap_or_else(|| namespace.clone()),
+        name: non_empty_string(&object["metadata"]["name"]).unwrap_or_default(),
     };
-    let to_delete: Vec<(Object, &Json)> = live_object
+    let to_delete: Vec<(ObjectRef, &Json)> = live_objects
         .iter()
         .filter(|object| !is_being_deleted(object))
         .map(|live_object| (to_object(live_object), live_object))
@@ -54,7 +55,7 @@ pub(super) fn remove_all(args: &Args, host: &mut Host) -> Result<Outcome, Module
 /// Deletes an object with the task's `delete_options`, and records that for later tasks of a plan.
 pub(super) fn remove(
     args: &Args,
-    object: &Object,
+    object: &ObjectRef,
     live_object: &Json,
     api: &Api,
     host: &mut Host,
@@ -62,18 +63,21 @@ pub(super) fn remove(
     let mut options = args
         .delete_options
         .clone()
-        .map_or_else(|| json!({}), |given| Value::from(given).revealed().to_json());
+        .map_or_else(|| json!({}), |given| Value::from(given).reveal_deep().to_json());
     options["apiVersion"] = json!("v1");
     options["kind"] = json!("DeleteOptions");
     if options["propagationPolicy"].is_null() {
         options["propagationPolicy"] = json!("Background");
     }
     let kind = object.kind.kind.as_str();
-    let change =
-        Change::new(Action::Delete, kind, object.title()).field("state", "present", Value::Null);
+    let change = Change::new(Action::Delete, kind, object.qualified_name()).field(
+        "state",
+        "present",
+        Value::Null,
+    );
     host.perform_change(change, Value::Null, |host| api.remove(object, &options, host))?;
-    if object.kind.defines_kinds() {
-        api.mark_definition_deleted(live_object);
+    if object.kind.is_crd() {
+        api.mark_crd_deleted(live_object);
     }
     planned::record(object, api, host, live_object, &Json::Null);
     Ok(())
@@ -82,15 +86,15 @@ pub(super) fn remove(
 /// Waits until the object is gone, if `wait` is set. Fails on timeout.
 pub(super) fn wait_until_deleted(
     args: &Args,
-    object: &Object,
+    object: &ObjectRef,
     api: &Api,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     if !args.wait {
         return Ok(());
     }
-    let deleted = wait(args, host, "whether the object has been deleted", |host| {
-        Ok(api.object(object, host)?.is_none().then_some(()))
+    let deleted = poll_until(args, host, "whether the object has been deleted", |host| {
+        Ok(api.get_object(object, host)?.is_none().then_some(()))
     })?;
     if deleted {
         return Ok(());
@@ -99,11 +103,11 @@ pub(super) fn wait_until_deleted(
 }
 
 /// Returns the error for a deletion that timed out.
-pub(super) fn deletion_timeout_error(args: &Args, object: &Object) -> ModuleError {
+pub(super) fn deletion_timeout_error(args: &Args, object: &ObjectRef) -> ModuleError {
     let why = format!(
         "{} {}: Resource deletion timed out after {} seconds",
         object.kind.kind,
-        object.title(),
+        object.qualified_name(),
         args.wait_timeout
     );
     Failure::new(why)
@@ -114,14 +118,14 @@ pub(super) fn deletion_timeout_error(args: &Args, object: &Object) -> ModuleErro
 /// Deletes previously applied objects that the task no longer declares.
 pub(super) fn prune(
     args: &Args,
-    declared: &[Object],
+    declared: &[ObjectRef],
     api: &mut Api,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let mut kinds: Vec<_> = declared.iter().map(|object| object.kind.clone()).collect();
-    for given in &args.prune_kinds {
-        let (version, kind) = given.rsplit_once('/').unwrap_or(("v1", given));
-        kinds.extend(api.kind(version, kind, host)?);
+    for qualified_kind in &args.prune_kinds {
+        let (version, kind) = qualified_kind.rsplit_once('/').unwrap_or(("v1", qualified_kind));
+        kinds.extend(api.find_kind(version, kind, host)?);
     }
     let explicit_manager = args
         .server_side_apply
@@ -150,9 +154,11 @@ pub(super) fn prune(
                 continue;
             }
             seen.push((kind.clone(), namespace.clone()));
-            for live_object in api.objects(&kind, &namespace, &args.label_selectors, &[], host)? {
+            for live_object in
+                api.list_objects(&kind, &namespace, &args.label_selectors, &[], host)?
+            {
                 let name = live_object["metadata"]["name"].as_str().unwrap_or_default().to_string();
-                let object = Object { kind: kind.clone(), namespace: namespace.clone(), name };
+                let object = ObjectRef { kind: kind.clone(), namespace: namespace.clone(), name };
                 let mut managers =
                     live_object["metadata"]["managedFields"].as_array().into_iter().flatten();
                 let applied_by_task = managers.any(|entry| {

@@ -4,59 +4,61 @@
 
 use super::super::server::Server;
 use super::*;
-use contract::test_support::{Bench, merged, returned as text_of};
+use contract::test_support::{ModuleHarness, merge_arguments, return_value_text as text_of};
 
-const MAP: &str = "/api/v1/namespaces/shop/configmaps/web";
+const CONFIG_MAP_PATH: &str = "/api/v1/namespaces/shop/configmaps/web";
 
-fn map(server: &Server, data: Json) -> Json {
+fn config_map_args(server: &Server, data: Json) -> Json {
     let definition = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "web", "labels": {"app": "shop"}}, "data": data});
     json!({"host": server.url, "namespace": "shop", "definition": definition})
 }
 
-fn with(mut args: Json, name: &str, value: Json) -> Json {
+fn with_argument(mut args: Json, name: &str, value: Json) -> Json {
     args[name] = value;
     args
 }
 
-fn names(changes: &[Change]) -> Vec<&str> {
+fn changed_fields(changes: &[Change]) -> Vec<&str> {
     changes.iter().flat_map(|c| &c.fields).map(|f| f.name.as_str()).collect()
 }
 
 #[test]
 fn created_changed_and_removed() {
-    let (server, mut bench) = (Server::start(), Bench::new());
+    let (server, mut bench) = (Server::start(), ModuleHarness::new());
     let before = server.paths();
-    bench.run(false, &MODULE, map(&server, json!({"a": "1"}))).result.unwrap();
+    bench.run(false, &MODULE, config_map_args(&server, json!({"a": "1"}))).result.unwrap();
     assert_eq!(server.paths(), before, "a plan changes nothing");
-    let (outcome, changes) =
-        bench.assert_converges_ignoring_result(&MODULE, map(&server, json!({"a": "1", "b": "2"})));
+    let (outcome, changes) = bench.assert_converges_ignoring_result(
+        &MODULE,
+        config_map_args(&server, json!({"a": "1", "b": "2"})),
+    );
     assert_eq!(
         (changes[0].action, changes[0].kind.as_str(), changes[0].name.as_str()),
         (Action::Create, "ConfigMap", "shop/web")
     );
-    assert_eq!(names(&changes), ["metadata.labels", "data"]);
+    assert_eq!(changed_fields(&changes), ["metadata.labels", "data"]);
     assert!(
         text_of(&outcome, "result").contains("'a': '1'")
             && !text_of(&outcome, "result").contains("managedFields")
     );
     // Fields that are no longer declared are removed; fields set by others are kept.
-    let mut there = server.get(MAP).unwrap();
-    there["data"]["theirs"] = json!("x");
-    server.put(MAP, there);
-    let (_, changes) =
-        bench.assert_converges_ignoring_result(&MODULE, map(&server, json!({"a": "3"})));
-    assert_eq!(names(&changes), ["data.a", "data.b"]);
-    assert_eq!(server.get(MAP).unwrap()["data"], json!({"a": "3", "theirs": "x"}));
+    let mut stored = server.get(CONFIG_MAP_PATH).unwrap();
+    stored["data"]["theirs"] = json!("x");
+    server.put(CONFIG_MAP_PATH, stored);
+    let (_, changes) = bench
+        .assert_converges_ignoring_result(&MODULE, config_map_args(&server, json!({"a": "3"})));
+    assert_eq!(changed_fields(&changes), ["data.a", "data.b"]);
+    assert_eq!(server.get(CONFIG_MAP_PATH).unwrap()["data"], json!({"a": "3", "theirs": "x"}));
     let (_, changes) = bench.assert_converges_ignoring_result(
         &MODULE,
-        with(map(&server, json!({})), "state", json!("absent")),
+        with_argument(config_map_args(&server, json!({})), "state", json!("absent")),
     );
-    assert_eq!((changes[0].action, server.get(MAP)), (Action::Delete, None));
+    assert_eq!((changes[0].action, server.get(CONFIG_MAP_PATH)), (Action::Delete, None));
 }
 
 #[test]
 fn yaml_of_many_objects_in_a_namespace_that_is_new() {
-    let (server, mut bench) = (Server::start(), Bench::new());
+    let (server, mut bench) = (Server::start(), ModuleHarness::new());
     bench.write(
         "shop.yaml",
         "apiVersion: v1\nkind: Namespace\nmetadata: {name: new}\n---\napiVersion: v1\nkind: List\nitems:\n\
@@ -75,7 +77,7 @@ fn yaml_of_many_objects_in_a_namespace_that_is_new() {
         text_of(&outcome, "result")
     );
     // A plan takes its own earlier changes into account.
-    bench.host.forget();
+    bench.host.clear_overlay();
     let once = json!({"host": server.url, "definition": {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "b", "namespace": "new"}, "data": {"k": "v"}}});
     assert_eq!(bench.run(false, &MODULE, once.clone()).changes.len(), 1);
     assert_eq!(bench.run(false, &MODULE, once).changes, []);
@@ -90,14 +92,18 @@ fn hashed_and_generated_names() {
         (json!({"kind": "Secret", "type": "x/y"}), "57t58fb78d"),
     ] {
         assert_eq!(
-            digest(definition["kind"].as_str().unwrap_or("ConfigMap"), "web", &definition),
+            name_hash_suffix(
+                definition["kind"].as_str().unwrap_or("ConfigMap"),
+                "web",
+                &definition
+            ),
             wanted
         );
     }
-    let (server, mut bench) = (Server::start(), Bench::new());
+    let (server, mut bench) = (Server::start(), ModuleHarness::new());
     let (_, changes) = bench.assert_converges_ignoring_result(
         &MODULE,
-        with(map(&server, json!({"a": "1"})), "append_hash", json!(true)),
+        with_argument(config_map_args(&server, json!({"a": "1"})), "append_hash", json!(true)),
     );
     assert!(changes[0].name.starts_with("shop/web-"), "{changes:?}");
     let prefixed = json!({"host": server.url, "namespace": "shop", "kind": "ConfigMap", "generate_name": "job-"});
@@ -113,29 +119,29 @@ fn hashed_and_generated_names() {
         text_of(&outcome, "result")
     );
     let all = json!({"host": server.url, "namespace": "shop", "kind": "ConfigMap", "state": "absent", "delete_all": true});
-    let labelled = with(all.clone(), "label_selectors", json!(["app=shop"]));
+    let labelled = with_argument(all.clone(), "label_selectors", json!(["app=shop"]));
     assert_eq!(bench.assert_converges_ignoring_result(&MODULE, labelled).1.len(), 1);
     assert_eq!(bench.assert_converges_ignoring_result(&MODULE, all).1.len(), 1);
 }
 
 #[test]
 fn conflicts_and_invalid_objects_show_in_the_plan() {
-    let (server, mut bench) = (Server::start(), Bench::new());
-    let theirs = with(
-        map(&server, json!({"a": "1"})),
+    let (server, mut bench) = (Server::start(), ModuleHarness::new());
+    let theirs = with_argument(
+        config_map_args(&server, json!({"a": "1"})),
         "server_side_apply",
         json!({"field_manager": "theirs"}),
     );
     bench.apply(&MODULE, theirs);
-    let polite = with(
-        map(&server, json!({"a": "2"})),
+    let ours = with_argument(
+        config_map_args(&server, json!({"a": "2"})),
         "server_side_apply",
         json!({"field_manager": "ours"}),
     );
-    let output = bench.failure(&MODULE, polite);
+    let output = bench.expect_failure(&MODULE, ours);
     assert_eq!(output, "cannot write ConfigMap shop/web: 409 conflict with theirs: .data.a");
-    bench.apply(&MODULE, map(&server, json!({"a": "2"})));
-    assert_eq!(server.get(MAP).unwrap()["data"]["a"], "2");
+    bench.apply(&MODULE, config_map_args(&server, json!({"a": "2"})));
+    assert_eq!(server.get(CONFIG_MAP_PATH).unwrap()["data"]["a"], "2");
     let wrong = json!({"host": server.url, "definition": {"apiVersion": "apps/v1", "kind": "Deployment",
             "metadata": {"name": "web", "namespace": "shop"}, "spec": {"replicas": "two"}}});
     let planned = bench.run(false, &MODULE, wrong.clone()).result;
@@ -145,18 +151,18 @@ fn conflicts_and_invalid_objects_show_in_the_plan() {
     );
     assert!(
         bench
-            .failure(&MODULE, wrong)
+            .expect_failure(&MODULE, wrong)
             .starts_with("cannot write Deployment shop/web: 500 failed to create typed")
     );
 }
 
 #[test]
 fn pruning_removes_only_owned_objects() {
-    let (server, mut bench) = (Server::start(), Bench::new());
-    let one = |name: &str| json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "labels": {"app": "shop"}}, "data": {}});
-    let args = |names: &[&str]| json!({"host": server.url, "namespace": "shop", "definition": names.iter().map(|n| one(n)).collect::<Vec<_>>(), "prune": true, "label_selectors": ["app=shop"]});
+    let (server, mut bench) = (Server::start(), ModuleHarness::new());
+    let config_map = |name: &str| json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "labels": {"app": "shop"}}, "data": {}});
+    let args = |names: &[&str]| json!({"host": server.url, "namespace": "shop", "definition": names.iter().map(|n| config_map(n)).collect::<Vec<_>>(), "prune": true, "label_selectors": ["app=shop"]});
     bench.assert_converges_ignoring_result(&MODULE, args(&["a", "b"]));
-    let mut theirs = one("theirs");
+    let mut theirs = config_map("theirs");
     theirs["metadata"]["managedFields"] = json!([{"manager": "kubectl", "operation": "Update"}]);
     server.put("/api/v1/namespaces/shop/configmaps/theirs", theirs);
     let (_, changes) = bench.assert_converges_ignoring_result(&MODULE, args(&["a"]));
@@ -165,7 +171,7 @@ fn pruning_removes_only_owned_objects() {
         [(Action::Delete, "shop/b")]
     );
     assert!(server.get("/api/v1/namespaces/shop/configmaps/theirs").is_some());
-    let output = bench.failure(
+    let output = bench.expect_failure(
         &MODULE,
         json!({"host": server.url, "kind": "ConfigMap", "name": "a", "prune": true}),
     );
@@ -174,7 +180,7 @@ fn pruning_removes_only_owned_objects() {
 
 #[test]
 fn invalid_input() {
-    let (server, mut bench) = (Server::start(), Bench::new());
+    let (server, mut bench) = (Server::start(), ModuleHarness::new());
     for (args, output) in [
         (json!({"host": server.url}), "no object is defined"),
         (
@@ -209,61 +215,71 @@ fn invalid_input() {
             "Failed to find exact match for v1.Nonsense",
         ),
     ] {
-        let failure = bench.failure(&MODULE, args);
+        let failure = bench.expect_failure(&MODULE, args);
         assert!(failure.to_lowercase().contains(&output.to_lowercase()), "{failure}");
     }
 }
 
 #[test]
 fn patches_and_replacements() {
-    let (server, mut bench) = (Server::start(), Bench::new());
-    let patch = with(map(&server, json!({"a": "9"})), "state", json!("patched"));
+    let (server, mut bench) = (Server::start(), ModuleHarness::new());
+    let patch =
+        with_argument(config_map_args(&server, json!({"a": "9"})), "state", json!("patched"));
     assert_eq!(
         bench.assert_converges_ignoring_result(&MODULE, patch.clone()).1,
         [],
         "what is not there is not patched"
     );
-    bench.apply(&MODULE, map(&server, json!({"a": "1", "b": "2"})));
-    assert_eq!(names(&bench.assert_converges_ignoring_result(&MODULE, patch).1), ["data.a"]);
-    assert_eq!(server.get(MAP).unwrap()["data"], json!({"a": "9", "b": "2"}));
+    bench.apply(&MODULE, config_map_args(&server, json!({"a": "1", "b": "2"})));
+    assert_eq!(
+        changed_fields(&bench.assert_converges_ignoring_result(&MODULE, patch).1),
+        ["data.a"]
+    );
+    assert_eq!(server.get(CONFIG_MAP_PATH).unwrap()["data"], json!({"a": "9", "b": "2"}));
 }
 
 #[test]
 fn patches_use_the_merge_type_of_the_kind() {
-    let (server, mut bench) = (Server::start(), Bench::new());
+    let (server, mut bench) = (Server::start(), ModuleHarness::new());
     let widget = "/apis/example.org/v1/namespaces/shop/widgets/web";
     server.put(widget, json!({"apiVersion": "example.org/v1", "kind": "Widget", "metadata": {"name": "web"}, "spec": {"a": 1}}));
     let definition = |more: Json| json!({"apiVersion": "example.org/v1", "kind": "Widget", "metadata": {"name": "web"}, "spec": more});
     let args = |more: Json| json!({"host": server.url, "namespace": "shop", "state": "patched", "definition": definition(more)});
     bench.apply(&MODULE, args(json!({"b": 2})));
     assert_eq!(server.get(widget).unwrap()["spec"], json!({"a": 1, "b": 2}));
-    let output = bench
-        .failure(&MODULE, with(args(json!({"b": 3})), "merge_type", json!(["strategic-merge"])));
+    let output = bench.expect_failure(
+        &MODULE,
+        with_argument(args(json!({"b": 3})), "merge_type", json!(["strategic-merge"])),
+    );
     assert!(output.contains("415"), "{output}");
-    bench.apply(&MODULE, map(&server, json!({"a": "1"})));
-    let how = |server: &Server| {
-        server.seen().iter().rev().find_map(|seen| {
+    bench.apply(&MODULE, config_map_args(&server, json!({"a": "1"})));
+    let last_content_type = |server: &Server| {
+        server.requests().iter().rev().find_map(|seen| {
             seen.split("content-type: ").nth(1)?.lines().next().map(str::to_string)
         })
     };
-    let patch = |data: Json| with(map(&server, data), "state", json!("patched"));
+    let patch =
+        |data: Json| with_argument(config_map_args(&server, data), "state", json!("patched"));
     bench.apply(&MODULE, patch(json!({"a": "2"})));
-    assert_eq!(how(&server).as_deref(), Some("application/strategic-merge-patch+json"));
-    bench.apply(&MODULE, with(patch(json!({"a": "3"})), "merge_type", json!("merge")));
-    assert_eq!(how(&server).as_deref(), Some("application/merge-patch+json"));
+    assert_eq!(
+        last_content_type(&server).as_deref(),
+        Some("application/strategic-merge-patch+json")
+    );
+    bench.apply(&MODULE, with_argument(patch(json!({"a": "3"})), "merge_type", json!("merge")));
+    assert_eq!(last_content_type(&server).as_deref(), Some("application/merge-patch+json"));
 }
 
 #[test]
 fn impersonation_headers_are_sent() {
-    let (server, mut bench) = (Server::start(), Bench::new());
-    let args = map(&server, json!({"a": "1"}));
+    let (server, mut bench) = (Server::start(), ModuleHarness::new());
+    let args = config_map_args(&server, json!({"a": "1"}));
     let more = json!({
         "api_key": "token", "impersonate_user": "ann", "impersonate_groups": ["ops", "dev"],
         // These have no effect here.
         "apply": true, "validate": {"fail_on_error": true}, "no_proxy": "localhost", "persist_config": false, "proxy_headers": {},
     });
-    bench.apply(&MODULE, merged(args, &more));
-    for seen in server.seen() {
+    bench.apply(&MODULE, merge_arguments(args, &more));
+    for seen in server.requests() {
         for line in [
             "authorization: bearer token",
             "impersonate-user: ann",
@@ -276,7 +292,7 @@ fn impersonation_headers_are_sent() {
     let named = json!({"host": server.url, "username": "ann", "password": "pw", "kind": "ConfigMap", "name": "web", "namespace": "shop", "state": "absent",
             "delete_options": {"gracePeriodSeconds": 5, "propagationPolicy": "Foreground"}});
     bench.apply(&MODULE, named);
-    let last = server.seen().pop().unwrap();
+    let last = server.requests().pop().unwrap();
     assert!(last.contains("authorization: basic yw5uonb3"), "{last}");
     assert!(
         last.contains("\"graceperiodseconds\":5")
@@ -287,20 +303,20 @@ fn impersonation_headers_are_sent() {
 
 #[test]
 fn objects_are_replaced_and_failures_reported_at_the_end() {
-    let (server, mut bench) = (Server::start(), Bench::new());
-    bench.apply(&MODULE, map(&server, json!({"a": "1"})));
-    let mut there = server.get(MAP).unwrap();
-    there["data"]["theirs"] = json!("x");
-    server.put(MAP, there);
+    let (server, mut bench) = (Server::start(), ModuleHarness::new());
+    bench.apply(&MODULE, config_map_args(&server, json!({"a": "1"})));
+    let mut stored = server.get(CONFIG_MAP_PATH).unwrap();
+    stored["data"]["theirs"] = json!("x");
+    server.put(CONFIG_MAP_PATH, stored);
     let (outcome, _) = bench.assert_converges_ignoring_result(
         &MODULE,
-        with(
-            with(map(&server, json!({"a": "2"})), "force", json!(true)),
+        with_argument(
+            with_argument(config_map_args(&server, json!({"a": "2"})), "force", json!(true)),
             "hidden_fields",
             json!(["data"]),
         ),
     );
-    assert_eq!(server.get(MAP).unwrap()["data"], json!({"a": "2"}));
+    assert_eq!(server.get(CONFIG_MAP_PATH).unwrap()["data"], json!({"a": "2"}));
     assert!(
         !text_of(&outcome, "result").contains("'data'")
             && text_of(&outcome, "result").contains("managedFields")
@@ -309,48 +325,48 @@ fn objects_are_replaced_and_failures_reported_at_the_end() {
     let right =
         json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "right"}, "data": {}});
     let both = json!({"host": server.url, "namespace": "shop", "definition": [wrong, right], "continue_on_error": true});
-    assert!(bench.failure(&MODULE, both).contains("expected numeric"));
+    assert!(bench.expect_failure(&MODULE, both).contains("expected numeric"));
     assert!(server.get("/api/v1/namespaces/shop/configmaps/right").is_some());
 }
 
 #[test]
 fn a_condition_is_awaited_and_other_kinds_are_pruned() {
-    let (server, mut bench) = (Server::start(), Bench::new());
+    let (server, mut bench) = (Server::start(), ModuleHarness::new());
     let wait = |kind: &str| {
-        let args = with(
-            map(&server, json!({"a": "1"})),
+        let args = with_argument(
+            config_map_args(&server, json!({"a": "1"})),
             "wait_condition",
             json!({"type": kind, "status": "True"}),
         );
-        with(
-            with(with(args, "wait", json!(true)), "wait_timeout", json!(1)),
+        with_argument(
+            with_argument(with_argument(args, "wait", json!(true)), "wait_timeout", json!(1)),
             "wait_sleep",
             json!(1),
         )
     };
-    assert!(bench.failure(&MODULE, wait("Ready")).contains("not ready after 1 seconds"));
-    let mut there = server.get(MAP).unwrap();
-    there["status"] = json!({"conditions": [{"type": "Ready", "status": "True"}]});
-    server.put(MAP, there);
+    assert!(bench.expect_failure(&MODULE, wait("Ready")).contains("not ready after 1 seconds"));
+    let mut stored = server.get(CONFIG_MAP_PATH).unwrap();
+    stored["status"] = json!({"conditions": [{"type": "Ready", "status": "True"}]});
+    server.put(CONFIG_MAP_PATH, stored);
     bench.apply(&MODULE, wait("Ready"));
     let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "old", "labels": {"app": "shop"}}, "data": {}});
     bench.apply(&MODULE, json!({"host": server.url, "namespace": "shop", "definition": secret}));
-    let pruned = with(
-        with(map(&server, json!({"a": "1"})), "prune", json!(true)),
+    let pruned = with_argument(
+        with_argument(config_map_args(&server, json!({"a": "1"})), "prune", json!(true)),
         "label_selectors",
         json!(["app=shop"]),
     );
     assert_eq!(bench.apply(&MODULE, pruned.clone()).1, []);
     assert_eq!(
-        bench.apply(&MODULE, with(pruned, "prune_kinds", json!(["v1/Secret"]))).1[0].name,
+        bench.apply(&MODULE, with_argument(pruned, "prune_kinds", json!(["v1/Secret"]))).1[0].name,
         "shop/old"
     );
 }
 
 /// Plans the tasks in order, and returns each task's changes.
-fn planned(bench: &mut Bench, tasks: &[Json]) -> Vec<String> {
-    bench.host.forget();
-    let reported = |change: &Change| {
+fn plan_tasks(bench: &mut ModuleHarness, tasks: &[Json]) -> Vec<String> {
+    bench.host.clear_overlay();
+    let describe_change = |change: &Change| {
         let field = |field: &protocol::change::Field| {
             format!("{}: {} -> {}", field.name, field.before, field.after)
         };
@@ -361,21 +377,21 @@ fn planned(bench: &mut Bench, tasks: &[Json]) -> Vec<String> {
             change.fields.iter().map(field).collect::<Vec<_>>().join(", ")
         )
     };
-    let mut one = |task: &Json| {
+    let mut plan_task = |task: &Json| {
         let ran = bench.run(false, &MODULE, task.clone());
         match ran.result {
-            Ok(_) => ran.changes.iter().map(reported).collect::<Vec<_>>().join("; "),
+            Ok(_) => ran.changes.iter().map(describe_change).collect::<Vec<_>>().join("; "),
             Err(halt) => format!("{halt:?}"),
         }
     };
-    tasks.iter().map(&mut one).collect()
+    tasks.iter().map(&mut plan_task).collect()
 }
 
 #[test]
 fn a_plan_changes_an_object_twice() {
-    let (server, mut bench) = (Server::start(), Bench::new());
-    let space = |team: &str| json!({"host": server.url, "definition": {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop", "labels": {"team": team}}}});
-    bench.apply(&MODULE, space("a"));
+    let (server, mut bench) = (Server::start(), ModuleHarness::new());
+    let namespace_args = |team: &str| json!({"host": server.url, "definition": {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop", "labels": {"team": team}}}});
+    bench.apply(&MODULE, namespace_args("a"));
     let containers = json!([{"name": "web", "image": "a:1", "ports": [{"containerPort": 1}]}]);
     let deployment = |spec: Json| json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"}, "spec": spec});
     let patch = |spec: Json| json!({"host": server.url, "namespace": "shop", "state": "patched", "merge_type": "merge", "definition": deployment(spec)});
@@ -385,10 +401,10 @@ fn a_plan_changes_an_object_twice() {
     );
     let wrong =
         json!({"host": server.url, "namespace": "shop", "kind": "ConfigMap", "name": "Bad_Name"});
-    let reported = planned(
+    let reported = plan_tasks(
         &mut bench,
         &[
-            space("b"),
+            namespace_args("b"),
             patch(json!({"replicas": 3})),
             patch(json!({"paused": true})),
             patch(json!({"replicas": 3})),
@@ -411,31 +427,35 @@ fn a_plan_changes_an_object_twice() {
         reported[4]
     );
     // Objects that are deleted and declared again are planned as creations.
-    bench.apply(&MODULE, map(&server, json!({"a": "1"})));
+    bench.apply(&MODULE, config_map_args(&server, json!({"a": "1"})));
     let gone = json!({"host": server.url, "kind": "Namespace", "name": "shop", "state": "absent"});
-    let reported = planned(&mut bench, &[gone, space("a"), map(&server, json!({"a": "1"}))]);
+    let reported = plan_tasks(
+        &mut bench,
+        &[gone, namespace_args("a"), config_map_args(&server, json!({"a": "1"}))],
+    );
     assert!(
         reported[0].starts_with("Delete shop")
             && reported[1].starts_with("Create shop")
             && reported[2].starts_with("Create shop/web"),
         "{reported:?}"
     );
-    let look = json!({"host": server.url, "namespace": "shop", "kind": "ConfigMap", "name": "web"});
+    let info_args =
+        json!({"host": server.url, "namespace": "shop", "kind": "ConfigMap", "name": "web"});
     assert!(matches!(
-        bench.run(false, &super::super::info::MODULE, look).result,
+        bench.run(false, &super::super::info::MODULE, info_args).result,
         Err(ModuleError::Unknown(_))
     ));
 }
 
 #[test]
 fn objects_are_removed_with_their_namespace() {
-    let (server, mut bench) = (Server::start(), Bench::new());
-    let space = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}});
+    let (server, mut bench) = (Server::start(), ModuleHarness::new());
+    let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}});
     let map = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "web", "namespace": "shop"}, "data": {"a": "1"}});
-    let args = json!({"host": server.url, "definition": [space, map]});
+    let args = json!({"host": server.url, "definition": [namespace, map]});
     bench.apply(&MODULE, args.clone());
-    bench.apply(&MODULE, with(args, "state", json!("absent")));
-    let declared = bench.host.take_declared();
+    bench.apply(&MODULE, with_argument(args, "state", json!("absent")));
+    let declared = bench.host.take_declared_resources();
     let gone: Vec<_> = declared
         .iter()
         .filter(|it| it.absent)
@@ -446,7 +466,7 @@ fn objects_are_removed_with_their_namespace() {
 
 #[test]
 fn custom_resource_and_its_definition_in_one_task() {
-    let (server, mut bench) = (Server::start(), Bench::new());
+    let (server, mut bench) = (Server::start(), ModuleHarness::new());
     let definition = json!({"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": "gadgets.example.net"},
             "spec": {"group": "example.net", "scope": "Namespaced", "names": {"plural": "gadgets", "singular": "gadget", "kind": "Gadget"}, "versions": [{"name": "v1", "served": true}]}});
     let gadget = json!({"apiVersion": "example.net/v1", "kind": "Gadget", "metadata": {"name": "one"}, "spec": {"a": 1}});
@@ -459,30 +479,31 @@ fn custom_resource_and_its_definition_in_one_task() {
         changes.iter().map(|change| change.name.as_str()).collect::<Vec<_>>(),
         ["gadgets.example.net", "shop/one", "shop/one"]
     );
-    let (_, changes) =
-        bench.assert_converges_ignoring_result(&MODULE, with(args, "state", json!("absent")));
+    let (_, changes) = bench
+        .assert_converges_ignoring_result(&MODULE, with_argument(args, "state", json!("absent")));
     assert_eq!(changes.len(), 2, "objects go with their kind");
 }
 
 #[test]
 fn terminating_objects_count_as_removed() {
-    let (server, mut bench) = (Server::start(), Bench::new());
-    let mut args = with(map(&server, json!({"a": "1"})), "wait_timeout", json!(1));
+    let (server, mut bench) = (Server::start(), ModuleHarness::new());
+    let mut args =
+        with_argument(config_map_args(&server, json!({"a": "1"})), "wait_timeout", json!(1));
     args["wait_sleep"] = json!(1);
     bench.apply(&MODULE, args.clone());
-    let mut there = server.get(MAP).unwrap();
-    there["metadata"]["finalizers"] = json!(["x.example/y"]);
-    server.put(MAP, there);
-    bench.apply(&MODULE, with(args.clone(), "state", json!("absent")));
+    let mut stored = server.get(CONFIG_MAP_PATH).unwrap();
+    stored["metadata"]["finalizers"] = json!(["x.example/y"]);
+    server.put(CONFIG_MAP_PATH, stored);
+    bench.apply(&MODULE, with_argument(args.clone(), "state", json!("absent")));
     let plan = bench.run(false, &MODULE, args.clone());
     assert_eq!((plan.result.is_ok(), plan.changes[0].action), (true, Action::Create));
     assert!(bench.host.take_warnings()[0].contains("is being removed"));
-    assert!(bench.failure(&MODULE, args).contains("deletion timed out"));
+    assert!(bench.expect_failure(&MODULE, args).contains("deletion timed out"));
 }
 
 #[test]
 fn undeclared_secret_keys_are_removed() {
-    let (server, mut bench) = (Server::start(), Bench::new());
+    let (server, mut bench) = (Server::start(), ModuleHarness::new());
     let secret = |data: Json| {
         let definition = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "sd"}, "stringData": data});
         json!({"host": server.url, "namespace": "shop", "definition": definition})
@@ -496,24 +517,29 @@ fn undeclared_secret_keys_are_removed() {
         server.get("/api/v1/namespaces/shop/secrets/sd").unwrap()["data"],
         json!({"a": "MQ=="})
     );
-    let output = bench.failure(&MODULE, secret(json!({"a": 98_765_432_101_u64})));
+    let output = bench.expect_failure(&MODULE, secret(json!({"a": 98_765_432_101_u64})));
     assert!(
         output.contains("`stringData.a` must be a string") && !output.contains("987"),
         "{output}"
     );
     let number = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "sd"}, "data": {"a": 98_765_432_101_u64}});
-    let output = bench
-        .failure(&MODULE, json!({"host": server.url, "namespace": "shop", "definition": number}));
+    let output = bench.expect_failure(
+        &MODULE,
+        json!({"host": server.url, "namespace": "shop", "definition": number}),
+    );
     assert!(output.contains("expected string") && !output.contains("987"), "{output}");
-    let named = |data: Json| digest("Secret", "hs", &json!({"kind": "Secret", "stringData": data}));
+    let named = |data: Json| {
+        name_hash_suffix("Secret", "hs", &json!({"kind": "Secret", "stringData": data}))
+    };
     assert_ne!(named(json!({"a": "one"})), named(json!({"a": "two"})));
-    let named = |data: &str| digest("ConfigMap", "hb", &json!({"binaryData": {"a": data}}));
+    let named =
+        |data: &str| name_hash_suffix("ConfigMap", "hb", &json!({"binaryData": {"a": data}}));
     assert_ne!(named("AA=="), named("AQ=="));
 }
 
 #[test]
 fn the_servers_warnings_and_lists_of_one_kind() {
-    let (server, mut bench) = (Server::start(), Bench::new());
+    let (server, mut bench) = (Server::start(), ModuleHarness::new());
     let labels = json!({"pod-security.kubernetes.io/enforce": "restricted"});
     server.put("/api/v1/namespaces/shop", json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop", "labels": labels}}));
     let deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"}, "spec": {"replicas": 1}});
@@ -538,10 +564,10 @@ fn the_servers_warnings_and_lists_of_one_kind() {
 
 #[test]
 fn lists_existing_objects() {
-    let (server, mut bench) = (Server::start(), Bench::new());
-    bench.apply(&MODULE, map(&server, json!({"a": "1"})));
-    let look = |more: Json| {
-        super::super::compare::merged(
+    let (server, mut bench) = (Server::start(), ModuleHarness::new());
+    bench.apply(&MODULE, config_map_args(&server, json!({"a": "1"})));
+    let info_args = |more: Json| {
+        super::super::compare::deep_merge(
             &json!({"host": server.url, "kind": "ConfigMap", "namespace": "shop"}),
             &more,
         )
@@ -553,10 +579,10 @@ fn lists_existing_objects() {
         (json!({"label_selectors": ["app=shop"]}), 1),
         (json!({"label_selectors": ["app=x"]}), 0),
     ] {
-        let (outcome, changes) = bench.assert_converges(info, look(more.clone()));
+        let (outcome, changes) = bench.assert_converges(info, info_args(more.clone()));
         let found = outcome.returns["resources"].as_list().unwrap().len();
         assert_eq!((found, changes.len()), (count, 0), "{more}");
     }
-    let (outcome, _) = bench.apply(info, look(json!({"kind": "Nonsense"})));
+    let (outcome, _) = bench.apply(info, info_args(json!({"kind": "Nonsense"})));
     assert_eq!(outcome.returns["api_found"], Value::Bool(false));
 }

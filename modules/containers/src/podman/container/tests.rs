@@ -1,7 +1,7 @@
 //! Tests for `container.rs`.
 
 use super::*;
-use contract::test_support::Bench;
+use contract::test_support::ModuleHarness;
 use serde_json::json;
 
 /// A fake `podman` that stores a single container's create command and running state in files.
@@ -22,8 +22,8 @@ esac
 
 #[test]
 fn containers_are_created_started_changed_and_removed() {
-    let mut bench = Bench::new();
-    bench.program("podman", PODMAN);
+    let mut bench = ModuleHarness::new();
+    bench.install_program("podman", PODMAN);
     let args = |port: &str, value: u8, state: &str| json!({"name": "web", "image": "nginx", "ports": [port], "env": {"A": value}, "state": state, "executable": "/scratch/podman"});
     let fields = |changes: &[Change]| {
         changes[0].fields.iter().map(|field| field.name.clone()).collect::<Vec<_>>().join(" ")
@@ -63,8 +63,12 @@ fn newer_options_use_podman_syntax() {
         "detach": false, "debug": true,
     });
     let args = Args::parse("podman_container", Value::from_json(&given).as_map().unwrap()).unwrap();
-    let mut output: Vec<String> =
-        create(&args, "/srv/root", &[]).argv.iter().skip(4).map(ToString::to_string).collect();
+    let mut output: Vec<String> = create_command(&args, "/srv/root", &[])
+        .argv
+        .iter()
+        .skip(4)
+        .map(ToString::to_string)
+        .collect();
     assert_eq!(output.pop().as_deref(), Some("/srv/root"));
     let expected = "--chrootdirs=/a --conmon-pidfile=/run/c --decryption-key=/key --gpus=all --group-entry=g:x:5: --health-startup-cmd=test -e /up \
             --health-startup-interval=2s --health-startup-retries=3 --health-startup-success=1 --health-startup-timeout=4s --init-path=/init --ip6=fd00::5 \
@@ -75,10 +79,10 @@ fn newer_options_use_podman_syntax() {
 
 #[test]
 fn container_gets_time_to_stop() {
-    let mut bench = Bench::new();
-    bench.program("podman", PODMAN);
+    let mut bench = ModuleHarness::new();
+    bench.install_program("podman", PODMAN);
     let mut output = |args: serde_json::Value| {
-        contract::test_support::returned(&bench.apply(&MODULE, args).0, "podman_actions")
+        contract::test_support::return_value_text(&bench.apply(&MODULE, args).0, "podman_actions")
     };
     output(json!({"name": "web", "image": "nginx"}));
     let restarted = output(

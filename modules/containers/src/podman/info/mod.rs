@@ -14,17 +14,20 @@ fn inspect_objects(
     program: &str,
     kind: &str,
     names: Option<&[String]>,
-    returns: &str,
+    result_key: &str,
     host: &mut Host,
 ) -> Result<Outcome, ModuleError> {
     if !program.contains('/') && !host.has_program(program) {
-        return Err(host.missing_program(program, "install the package `podman`"));
+        return Err(host.missing_program_error(program, "install the package `podman`"));
     }
     let all = match names {
         Some(names) => names.to_vec(),
         None => {
             let list = Command::new([program, kind, "ls", "--all", "--quiet"]);
-            let text = host.query(&list)?.require(&format!("Podman cannot list {kind}s"))?.text();
+            let text = host
+                .query(&list)?
+                .require_success(&format!("Podman cannot list {kind}s"))?
+                .stdout_text();
             let mut ids: Vec<String> = text.lines().map(str::to_string).collect();
             // An image is listed once for each of its names.
             ids.sort();
@@ -35,16 +38,16 @@ fn inspect_objects(
     let mut found = Vec::new();
     for name in all {
         let output = host.query(&Command::new([program, kind, "inspect", &name]))?;
-        let stderr = output.errors().to_lowercase();
+        let stderr = output.stderr_text().to_lowercase();
         // Skip objects that do not exist or were removed after the listing.
         if !output.success() && ["no such", "not known"].iter().any(|words| stderr.contains(words))
         {
             continue;
         }
-        let output = output.require(&format!("Podman cannot inspect the {kind} {name}"))?;
+        let output = output.require_success(&format!("Podman cannot inspect the {kind} {name}"))?;
         let json: Json = serde_json::from_slice(&output.stdout)
             .map_err(|e| ModuleError::failed(format!("Podman's output is not JSON: {e}")))?;
         found.extend(json.as_array().into_iter().flatten().map(Value::from_json));
     }
-    Ok(Outcome::new().with(returns, found))
+    Ok(Outcome::new().with(result_key, found))
 }

@@ -76,7 +76,7 @@ pub(super) fn matches_password(password: &str, stored: &str) -> bool {
     if password.is_empty() || stored.is_empty() {
         return password == stored;
     }
-    let read = || {
+    let verify = || {
         let (rounds, rest) = stored.strip_prefix(PREFIX)?.split_once('$')?;
         let (salt, hash) = rest.as_bytes().split_at_checked(SALT_BYTES)?;
         Some(
@@ -85,7 +85,7 @@ pub(super) fn matches_password(password: &str, stored: &str) -> bool {
                 == hash,
         )
     };
-    read().unwrap_or(false)
+    verify().unwrap_or(false)
 }
 
 #[cfg(test)]

@@ -9,23 +9,23 @@ fn results() {
     let text = format!(
         "x\n{RESULT_SEPARATOR}\nColumn,Type\na,integer\nb,text\n{RESULT_SEPARATOR}\na,b\n1,\"x,\"\"y\"\"\nz\"\n2,{NULL_MARKER}\n{RESULT_SEPARATOR}\n{RESULT_SEPARATOR}\nINSERT 0 3\n{RESULT_SEPARATOR}\nCOMMIT\n"
     );
-    let all = StatementResult::all(&text, &["SELECT a, b".into(), "INSERT".into()]);
+    let all = StatementResult::parse_all(&text, &["SELECT a, b".into(), "INSERT".into()]);
     assert_eq!(all.len(), 2);
     assert_eq!(
         all[0].rows_value().to_string(),
         "[{'a': 1, 'b': 'x,\"y\"\\nz'}, {'a': 2, 'b': None}]"
     );
-    assert_eq!((all[0].count, all[0].status.as_str(), all[0].changes()), (2, "SELECT 2", false));
-    assert_eq!((all[1].count, all[1].status.as_str(), all[1].changes()), (3, "INSERT 0 3", true));
+    assert_eq!((all[0].count, all[0].status.as_str(), all[0].is_change()), (2, "SELECT 2", false));
+    assert_eq!((all[1].count, all[1].status.as_str(), all[1].is_change()), (3, "INSERT 0 3", true));
     assert_eq!(
         (
             all[1].rows_value().to_string(),
-            StatementResult::read("", "a\n", true).rows_value().to_string()
+            StatementResult::parse("", "a\n", true).rows_value().to_string()
         ),
         ("{}".into(), "[]".into())
     );
     assert_eq!(
-        StatementResult::read("", "privilege\nINSERT\n", true).rows_value().to_string(),
+        StatementResult::parse("", "privilege\nINSERT\n", true).rows_value().to_string(),
         "[{'privilege': 'INSERT'}]"
     );
     for (text, kind, shown) in [
@@ -43,8 +43,8 @@ fn results() {
         assert_eq!(typed_value(text, kind).to_string(), shown, "{text}");
     }
     assert!(
-        !StatementResult::read("", "UPDATE 0\n", false).changes()
-            && StatementResult::read("", "CREATE TABLE\n", false).changes()
+        !StatementResult::parse("", "UPDATE 0\n", false).is_change()
+            && StatementResult::parse("", "CREATE TABLE\n", false).is_change()
     );
 }
 
@@ -79,10 +79,10 @@ fn statements() {
     let given =
         args(json!({"query": "x = %s and y = any(%s)", "positional_args": ["it's", [1, 2]]}));
     assert_eq!(
-        with_arguments(&given.query.to_string(), &given).unwrap(),
+        substitute_arguments(&given.query.to_string(), &given).unwrap(),
         "x = 'it''s' and y = any('{1, 2}')"
     );
-    for (query, asks) in [
+    for (query, read_only) in [
         ("select 1", true),
         ("SELECT * FROM pg_database;", true),
         ("SELECT pg_reload_conf()", false),
@@ -91,15 +91,18 @@ fn statements() {
         ("SELECT 1; DROP TABLE x", false),
         ("SELECT 1\nINTO\tx", false),
     ] {
-        assert_eq!(is_read_only(query), asks, "{query}");
+        assert_eq!(is_read_only(query), read_only, "{query}");
     }
-    let typed = |query: &str| {
-        let stdin = Client::none().command(&script(&given, &[query.into()], true)).stdin;
+    let client_input = |query: &str| {
+        let stdin = Client::none().command(&build_script(&given, &[query.into()], true)).stdin;
         String::from_utf8_lossy(&stdin.unwrap_or_default()).into_owned()
     };
-    assert!(typed("SELECT 1").contains("READ ONLY") && typed("SELECT 1").contains("\\gdesc"));
     assert!(
-        !typed("show pool_nodes").contains("\\gdesc"),
+        client_input("SELECT 1").contains("READ ONLY")
+            && client_input("SELECT 1").contains("\\gdesc")
+    );
+    assert!(
+        !client_input("show pool_nodes").contains("\\gdesc"),
         "Pgpool fails where its own statements are to be described"
     );
 }

@@ -1,7 +1,7 @@
 //! Compares a user with the desired state, and selects the tool that changes each attribute.
 
 use super::*;
-use crate::processes::environment::civil;
+use crate::processes::environment::civil_from_days;
 
 /// The program that changes an attribute.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,7 +50,7 @@ impl Accounts<'_> {
             add_difference("uid", before, uid.into(), options);
         }
         if let Some(group) = &desired.group {
-            let (group, gid) = self.group_argument(group)?;
+            let (group, gid) = self.resolve_group(group)?;
             let planned_name = user.planned_group.then(|| self.primary_group_of(user));
             if planned_name.as_ref().map_or(gid != Some(user.entry.gid), |name| *name != group) {
                 let name = if planned_name.is_some() {
@@ -124,8 +124,8 @@ impl Accounts<'_> {
             .map(expiry_in_days)
             .filter(|d| *d != shadow.expires || user.shadow.is_none())
         {
-            let text = days.map(date).unwrap_or_default();
-            let before = shadow.expires.map(date).into();
+            let text = days.map(format_date).unwrap_or_default();
+            let before = shadow.expires.map(format_date).into();
             let (tool, options) = match local {
                 true => {
                     (ChangeTool::Ageing, vec!["-E".to_string(), days.unwrap_or(-1).to_string()])
@@ -140,7 +140,7 @@ impl Accounts<'_> {
                 options,
             });
         }
-        let inactive = (
+        let inactive_option = (
             if local { ChangeTool::Ageing } else { ChangeTool::Account },
             if local { "-I" } else { "-f" },
         );
@@ -148,7 +148,7 @@ impl Accounts<'_> {
             ("password_expire_min", shadow.least, desired.ageing.least, (ChangeTool::Ageing, "-m")),
             ("password_expire_max", shadow.most, desired.ageing.most, (ChangeTool::Ageing, "-M")),
             ("password_expire_warn", shadow.warn, desired.ageing.warn, (ChangeTool::Ageing, "-W")),
-            ("password_expire_account_disable", shadow.inactive, desired.inactive, inactive),
+            ("password_expire_account_disable", shadow.inactive, desired.inactive, inactive_option),
         ] {
             if let Some(days) = wanted.filter(|w| Some(*w).filter(|d| *d >= 0) != current) {
                 let options = vec![flag.to_string(), days.to_string()];
@@ -183,7 +183,7 @@ impl Accounts<'_> {
             .as_deref()
             .filter(|p| !desired.password_on_create_only && hashes_differ(p, hash));
         // An account without a password cannot be unlocked.
-        let unlocks = hash.starts_with('!') && !without_lock_prefix(hash).is_empty();
+        let can_unlock = hash.starts_with('!') && !without_lock_prefix(hash).is_empty();
         if let Some(password) = password {
             let (before, after) =
                 (Value::str(hash).into_secret(), Value::str(password).into_secret());
@@ -195,7 +195,7 @@ impl Accounts<'_> {
                 options: Vec::new(),
             });
         } else if let Some(locked) =
-            desired.locked.filter(|lock| if *lock { !hash.starts_with('!') } else { unlocks })
+            desired.locked.filter(|lock| if *lock { !hash.starts_with('!') } else { can_unlock })
         {
             let options = vec![if locked { "-L" } else { "-U" }.to_string()];
             found.push(Difference {
@@ -218,7 +218,7 @@ impl Accounts<'_> {
     ) -> Result<Vec<String>, ModuleError> {
         let mut wanted = if desired.append { user.groups.clone() } else { Vec::new() };
         for group in groups.iter().filter(|g| !g.is_empty()) {
-            wanted.push(self.group_argument(group)?.0);
+            wanted.push(self.resolve_group(group)?.0);
         }
         wanted.sort();
         wanted.dedup();
@@ -244,7 +244,7 @@ pub(super) fn expiry_in_days(seconds: f64) -> Option<i64> {
 }
 
 /// Formats a number of days since 1970 as a date such as `2026-11-21`.
-pub(super) fn date(days: i64) -> String {
-    let (year, month, day) = civil(days);
+pub(super) fn format_date(days: i64) -> String {
+    let (year, month, day) = civil_from_days(days);
     format!("{year:04}-{month:02}-{day:02}")
 }

@@ -74,7 +74,7 @@ fn planned_users_are_remembered() {
             ..ShadowEntry::default()
         }),
     };
-    assert_eq!(from_value("loom", &to_value(&user, "shop")), Some(user));
-    assert_eq!(from_value("loom", &Value::Null), None);
-    assert_eq!(date(19782), "2024-02-29");
+    assert_eq!(from_overlay_state("loom", &to_overlay_state(&user, "shop")), Some(user));
+    assert_eq!(from_overlay_state("loom", &Value::Null), None);
+    assert_eq!(format_date(19782), "2024-02-29");
 }

@@ -11,7 +11,7 @@ impl Host {
     ///
     /// # Errors
     /// Fails if the directory or a file in it cannot be read.
-    pub fn build_context(
+    pub fn pack_build_context(
         &mut self,
         directory: &Path,
         dockerfile: &str,
@@ -42,7 +42,7 @@ impl Host {
     }
 
     /// Runs `work` in an apply and returns true. In a plan, skips it and returns false.
-    pub fn attempt(
+    pub fn run_if_live(
         &mut self,
         work: impl FnOnce(&mut Host) -> Result<(), ModuleError>,
     ) -> Result<bool, ModuleError> {
@@ -172,7 +172,7 @@ mod tests {
         bench.write("app/bin/run", "x");
         bench.write("app/secret", "y");
         let path = bench.path("app");
-        let packed = bench.host.build_context(&path, "Dockerfile").unwrap();
+        let packed = bench.host.pack_build_context(&path, "Dockerfile").unwrap();
         let mut archive = tar::Archive::new(packed.as_slice());
         let names: Vec<String> = archive
             .entries()
@@ -180,7 +180,7 @@ mod tests {
             .map(|e| e.unwrap().path().unwrap().display().to_string())
             .collect();
         assert_eq!(names, [".dockerignore", "Dockerfile", "bin", "bin/run"]);
-        assert!(bench.host.build_context(&path.join("nothing"), "Dockerfile").is_err());
+        assert!(bench.host.pack_build_context(&path.join("nothing"), "Dockerfile").is_err());
     }
 
     #[test]
@@ -190,11 +190,11 @@ mod tests {
         let (path, ignore_file) = (bench.path("app"), bench.path("app/.dockerignore"));
         for rules in [&b"\xef\xbb\xbfsecret\r\n"[..], b"# caf\xe9\nsecret\n"] {
             fs::write(&ignore_file, rules).unwrap();
-            let packed = bench.host.build_context(&path, "Dockerfile").unwrap();
+            let packed = bench.host.pack_build_context(&path, "Dockerfile").unwrap();
             assert_eq!(tar::Archive::new(packed.as_slice()).entries().unwrap().count(), 1);
         }
         fs::remove_file(&ignore_file).unwrap();
         fs::create_dir(&ignore_file).unwrap();
-        assert!(bench.host.build_context(&path, "Dockerfile").is_err());
+        assert!(bench.host.pack_build_context(&path, "Dockerfile").is_err());
     }
 }

@@ -13,23 +13,23 @@ use std::time::Duration;
 /// A connection to a Docker Engine, over any transport.
 pub(super) trait Connection: Read + Write {
     /// Closes the write half. The engine's response can still be read.
-    fn finish(&mut self) -> io::Result<()>;
+    fn close_write(&mut self) -> io::Result<()>;
 }
 
 impl Connection for UnixStream {
-    fn finish(&mut self) -> io::Result<()> {
+    fn close_write(&mut self) -> io::Result<()> {
         self.shutdown(Shutdown::Write)
     }
 }
 
 impl Connection for TcpStream {
-    fn finish(&mut self) -> io::Result<()> {
+    fn close_write(&mut self) -> io::Result<()> {
         self.shutdown(Shutdown::Write)
     }
 }
 
 impl Connection for StreamOwned<ClientConnection, TcpStream> {
-    fn finish(&mut self) -> io::Result<()> {
+    fn close_write(&mut self) -> io::Result<()> {
         self.conn.send_close_notify();
         self.flush()
     }
@@ -37,15 +37,15 @@ impl Connection for StreamOwned<ClientConnection, TcpStream> {
 
 /// An SSH connection to the Docker CLI on another host, which relays the traffic to its local
 /// engine.
-struct Tunnel {
+struct SshTunnel {
     stream: UnixStream,
     ssh: Child,
     has_responded: bool,
 }
 
-impl Tunnel {
+impl SshTunnel {
     /// Starts `docker system dial-stdio` over ssh on `authority`, which is `[user@]host[:port]`.
-    fn open(authority: &str) -> io::Result<Tunnel> {
+    fn open(authority: &str) -> io::Result<SshTunnel> {
         let authority = format!("ssh://{}", authority.trim_end_matches('/'));
         let (stream, child_end) = UnixStream::pair()?;
         let mut ssh = Command::new("ssh");
@@ -53,16 +53,16 @@ impl Tunnel {
         ssh.stdin(OwnedFd::from(child_end.try_clone()?))
             .stdout(OwnedFd::from(child_end))
             .stderr(Stdio::piped());
-        Ok(Tunnel { stream, ssh: ssh.spawn()?, has_responded: false })
+        Ok(SshTunnel { stream, ssh: ssh.spawn()?, has_responded: false })
     }
 }
 
-impl Read for Tunnel {
+impl Read for SshTunnel {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         let count = self.stream.read(into)?;
-        if let (0, false, Some(errors)) = (count, self.has_responded, &mut self.ssh.stderr) {
+        if let (0, false, Some(stderr)) = (count, self.has_responded, &mut self.ssh.stderr) {
             let mut stderr_text = String::new();
-            errors.read_to_string(&mut stderr_text)?;
+            stderr.read_to_string(&mut stderr_text)?;
             return Err(Error::other(stderr_text.trim().to_owned()));
         }
         self.has_responded = true;
@@ -70,7 +70,7 @@ impl Read for Tunnel {
     }
 }
 
-impl Write for Tunnel {
+impl Write for SshTunnel {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.stream.write(bytes)
     }
@@ -79,13 +79,13 @@ impl Write for Tunnel {
     }
 }
 
-impl Connection for Tunnel {
-    fn finish(&mut self) -> io::Result<()> {
+impl Connection for SshTunnel {
+    fn close_write(&mut self) -> io::Result<()> {
         self.stream.shutdown(Shutdown::Write)
     }
 }
 
-impl Drop for Tunnel {
+impl Drop for SshTunnel {
     fn drop(&mut self) {
         // The process may already have exited.
         let _ = self.ssh.kill();
@@ -110,7 +110,7 @@ pub(super) fn open(
         return Ok(Box::new(stream));
     }
     if let Some(authority) = engine.address.strip_prefix("ssh://") {
-        let tunnel = Tunnel::open(authority).map_err(|error| format!("ssh: {error}"))?;
+        let tunnel = SshTunnel::open(authority).map_err(|error| format!("ssh: {error}"))?;
         tunnel
             .stream
             .set_read_timeout(timeout)

@@ -15,8 +15,8 @@ impl Host {
     ///
     /// # Errors
     /// Fails if the context does not exist, because a fallback would target the wrong engine.
-    pub fn engine_of_context(&self, default_engine: Engine) -> Result<Engine, ModuleError> {
-        let non_empty_variable = |name: &str| self.variable(name).filter(|value| !value.is_empty());
+    pub fn resolve_docker_context(&self, default_engine: Engine) -> Result<Engine, ModuleError> {
+        let non_empty_variable = |name: &str| self.env_var(name).filter(|value| !value.is_empty());
         let Some(name) = non_empty_variable("DOCKER_CONTEXT").filter(|name| name != "default")
         else {
             return Ok(default_engine);

@@ -4,11 +4,11 @@
 pub mod build_context;
 mod connection;
 mod contexts;
+pub mod dry_run;
 mod planned;
-pub mod rehearsal;
 
 use crate::Host;
-use crate::overlay::makers::PossibleEffects;
+use crate::overlay::creators::PossibleEffects;
 use connection::Connection;
 use protocol::change::Change;
 use protocol::outcome::{Failure, ModuleError};
@@ -17,6 +17,9 @@ use serde_json::Value as Json;
 use std::io::{Read, Write};
 use std::path::PathBuf;
 use std::time::Duration;
+
+#[doc(hidden)]
+pub use crate::compat::clients_docker::*;
 
 /// The maximum response size in bytes. Responses are held in memory.
 const MAX_RESPONSE_BYTES: usize = 1 << 30;
@@ -45,7 +48,7 @@ pub struct Engine {
 
 /// A Docker Engine API request.
 #[derive(Debug, Clone, Default)]
-pub struct Call {
+pub struct DockerRequest {
     /// The HTTP method, such as `GET` or `POST`.
     pub method: &'static str,
     /// The path and query, such as `/containers/json?all=1`.
@@ -61,23 +64,23 @@ pub struct Call {
     pub stdin: Option<Vec<u8>>,
 }
 
-impl Call {
+impl DockerRequest {
     /// Creates a request without a body.
-    pub fn new(method: &'static str, path: impl Into<String>) -> Call {
-        Call { method, path: path.into(), ..Call::default() }
+    pub fn new(method: &'static str, path: impl Into<String>) -> DockerRequest {
+        DockerRequest { method, path: path.into(), ..DockerRequest::default() }
     }
     /// Creates a `POST` request with a JSON body.
-    pub fn post(path: impl Into<String>, body: &Json) -> Call {
-        Call {
+    pub fn post(path: impl Into<String>, body: &Json) -> DockerRequest {
+        DockerRequest {
             body: Some((body.to_string().into_bytes(), "application/json")),
-            ..Call::new("POST", path)
+            ..DockerRequest::new("POST", path)
         }
     }
 }
 
 /// A Docker Engine API response.
 #[derive(Debug, Clone, Default)]
-pub struct Answer {
+pub struct DockerResponse {
     /// The HTTP status code.
     pub status: u16,
     /// The response headers, with lowercase names.
@@ -86,7 +89,7 @@ pub struct Answer {
     pub body: Vec<u8>,
 }
 
-impl Answer {
+impl DockerResponse {
     /// Parses the body as JSON. Returns null if it is not JSON.
     pub fn json(&self) -> Json {
         serde_json::from_slice(&self.body).unwrap_or(Json::Null)
@@ -100,7 +103,7 @@ impl Answer {
     }
 
     /// Fails if the status is 400 or above. A request that needed no action counts as a success.
-    pub fn require(self, action: &str) -> Result<Answer, ModuleError> {
+    pub fn require_success(self, action: &str) -> Result<DockerResponse, ModuleError> {
         if self.status < 400 {
             return Ok(self);
         }
@@ -118,17 +121,17 @@ impl Host {
     /// Fails if the engine rejects the request or is unreachable. In a plan, an unreachable engine
     /// or a 503 may give an unknown result instead, since earlier tasks may start the engine.
     pub fn docker_get(&mut self, engine: &Engine, path: &str) -> Result<Option<Json>, ModuleError> {
-        let answer = self.call(engine, &Call::new("GET", path))?;
-        if answer.status == 404 {
+        let response = self.request_docker(engine, &DockerRequest::new("GET", path))?;
+        if response.status == 404 {
             return Ok(None);
         }
-        if answer.status == 503 {
+        if response.status == 503 {
             // The engine is not in a swarm, or is not a manager. Earlier tasks may change that.
-            return Err(self.defer_failure(Failure::new(answer.message())));
+            return Err(self.defer_failure(Failure::new(response.message())));
         }
         Ok(Some(
-            answer
-                .require(&format!(
+            response
+                .require_success(&format!(
                     "the Docker Engine rejected {}",
                     path.split('?').next().unwrap_or(path)
                 ))?
@@ -138,8 +141,12 @@ impl Host {
 
     /// Sends a read-only request to the Docker Engine, in plans too, and returns the response
     /// regardless of its status.
-    pub fn docker_read(&mut self, engine: &Engine, call: &Call) -> Result<Answer, ModuleError> {
-        self.call(engine, call)
+    pub fn docker_read(
+        &mut self,
+        engine: &Engine,
+        request: &DockerRequest,
+    ) -> Result<DockerResponse, ModuleError> {
+        self.request_docker(engine, request)
     }
 
     /// Sends a modifying request to the Docker Engine, as part of a recorded change, and returns
@@ -147,13 +154,13 @@ impl Host {
     pub fn docker_modify(
         &mut self,
         engine: &Engine,
-        call: &Call,
-    ) -> Result<Option<Answer>, ModuleError> {
+        request: &DockerRequest,
+    ) -> Result<Option<DockerResponse>, ModuleError> {
         if !self.is_live() {
             return Ok(None);
         }
         self.require_approval()?;
-        self.call(engine, call).map(Some)
+        self.request_docker(engine, request).map(Some)
     }
 
     /// Records a change and carries it out with `work`. A plan stores `new_state` in the overlay as
@@ -165,7 +172,7 @@ impl Host {
         work: impl FnOnce(&mut Host) -> Result<(), ModuleError>,
     ) -> Result<(), ModuleError> {
         let (kind, name) = (change.kind.clone(), change.name.clone());
-        self.record(change);
+        self.record_change(change);
         if self.is_live() {
             self.require_approval()?;
             return work(self);
@@ -201,12 +208,16 @@ impl Host {
             self.overlay()
                 .add_possible_creator(format!("`{}`", change.name), PossibleEffects::Anything);
         }
-        self.record(change);
+        self.record_change(change);
     }
 
     /// Sends a request to the engine. If that is unreachable, a plan simulates an engine that
     /// earlier tasks install, or may report the result as unknown.
-    fn call(&mut self, engine: &Engine, call: &Call) -> Result<Answer, ModuleError> {
+    fn request_docker(
+        &mut self,
+        engine: &Engine,
+        call: &DockerRequest,
+    ) -> Result<DockerResponse, ModuleError> {
         engine.send_request(call, self.time_left()).or_else(|why| self.simulate_planned_engine(engine, call).ok_or(why)).map_err(|why| {
             let failure =
                 Failure::new(format!("Error connecting: Error while fetching server API version: cannot reach the Docker Engine at {why}"));
@@ -218,35 +229,43 @@ impl Host {
 impl Engine {
     /// Sends a request and returns the response. The timeout is the request's (`patience`) or else
     /// the engine's, capped by `time_left`. The error names the engine's address and the cause.
-    fn send_request(&self, call: &Call, time_left: Option<Duration>) -> Result<Answer, String> {
+    fn send_request(
+        &self,
+        request: &DockerRequest,
+        time_left: Option<Duration>,
+    ) -> Result<DockerResponse, String> {
         let path = match &self.version {
-            Some(version) => format!("/v{version}{}", call.path),
-            None => call.path.clone(),
+            Some(version) => format!("/v{version}{}", request.path),
+            None => request.path.clone(),
         };
-        let request_timeout = call.patience.unwrap_or(self.timeout);
+        let request_timeout = request.patience.unwrap_or(self.timeout);
         let timeout = match (request_timeout.is_zero(), time_left) {
             (true, left) => left,
             (false, left) => Some(left.map_or(request_timeout, |left| request_timeout.min(left))),
         };
-        let shown = self.address.strip_prefix("unix://").unwrap_or(&self.address);
+        let display_address = self.address.strip_prefix("unix://").unwrap_or(&self.address);
         connection::open(self, timeout)
-            .and_then(|stream| exchange(stream, &path, call))
-            .map_err(|why| format!("{shown}: {why}"))
+            .and_then(|stream| exchange(stream, &path, request))
+            .map_err(|why| format!("{display_address}: {why}"))
     }
 }
 
 /// Sends a request and reads the whole response.
-fn exchange(mut stream: Box<dyn Connection>, path: &str, call: &Call) -> Result<Answer, String> {
+fn exchange(
+    mut stream: Box<dyn Connection>,
+    path: &str,
+    request: &DockerRequest,
+) -> Result<DockerResponse, String> {
     let mut head =
-        format!("{} {path} HTTP/1.1\r\nHost: docker\r\nUser-Agent: engine\r\n", call.method);
-    head += if call.stdin.is_some() {
+        format!("{} {path} HTTP/1.1\r\nHost: docker\r\nUser-Agent: engine\r\n", request.method);
+    head += if request.stdin.is_some() {
         "Connection: Upgrade\r\nUpgrade: tcp\r\n"
     } else {
         "Connection: close\r\n"
     };
     let empty = (Vec::new(), "application/json");
-    let body = call.body.as_ref().or((call.method == "POST").then_some(&empty));
-    for (name, value) in &call.headers {
+    let body = request.body.as_ref().or((request.method == "POST").then_some(&empty));
+    for (name, value) in &request.headers {
         head += &format!("{name}: {value}\r\n");
     }
     if let Some((bytes, media)) = body {
@@ -256,12 +275,12 @@ fn exchange(mut stream: Box<dyn Connection>, path: &str, call: &Call) -> Result<
     stream.write_all(head.as_bytes()).map_err(|e| e.to_string())?;
     // The engine may respond and close before reading the whole body. Its response is more
     // informative than the broken pipe error.
-    let sent = body.map_or(Ok(()), |(bytes, _)| stream.write_all(bytes));
+    let write_result = body.map_or(Ok(()), |(bytes, _)| stream.write_all(bytes));
     let mut raw = Vec::new();
-    if let Some(stdin) = &call.stdin {
+    if let Some(stdin) = &request.stdin {
         // Input sent before the engine has upgraded the connection is lost.
         read_headers(&mut *stream, &mut raw).map_err(|e| e.to_string())?;
-        let _ = stream.write_all(stdin).and_then(|()| stream.finish());
+        let _ = stream.write_all(stdin).and_then(|()| stream.close_write());
     }
     match stream.take(MAX_RESPONSE_BYTES as u64).read_to_end(&mut raw) {
         Ok(_) => {}
@@ -273,10 +292,10 @@ fn exchange(mut stream: Box<dyn Connection>, path: &str, call: &Call) -> Result<
         {
             return Err("it did not respond in time (see the argument `timeout`)".into());
         }
-        Err(e) if raw.is_empty() => return Err(sent.err().unwrap_or(e).to_string()),
+        Err(e) if raw.is_empty() => return Err(write_result.err().unwrap_or(e).to_string()),
         Err(_) => {}
     }
-    parse(&raw).ok_or_else(|| "its response is not valid HTTP".into())
+    parse_response(&raw).ok_or_else(|| "its response is not valid HTTP".into())
 }
 
 /// Reads into `raw` until the end of the HTTP headers or of the stream.
@@ -293,7 +312,7 @@ fn read_headers(stream: &mut dyn Connection, raw: &mut Vec<u8>) -> std::io::Resu
 
 /// Parses a raw HTTP response, skipping interim 1xx responses other than 101 and decoding a chunked
 /// body. Returns `None` if it is not HTTP.
-fn parse(raw: &[u8]) -> Option<Answer> {
+fn parse_response(raw: &[u8]) -> Option<DockerResponse> {
     let end = raw.windows(4).position(|w| w == b"\r\n\r\n")?;
     let head = String::from_utf8_lossy(&raw[..end]).into_owned();
     let mut lines = head.lines();
@@ -302,7 +321,7 @@ fn parse(raw: &[u8]) -> Option<Answer> {
     // Interim responses such as `100 Continue` precede the final one. 101 is final: the process's
     // output follows it.
     if (100..200).contains(&status) && status != 101 {
-        return parse(rest);
+        return parse_response(rest);
     }
     let headers: Vec<(String, String)> = lines
         .filter_map(|line| line.split_once(':'))
@@ -311,7 +330,7 @@ fn parse(raw: &[u8]) -> Option<Answer> {
     let chunked = headers
         .iter()
         .any(|(name, value)| name == "transfer-encoding" && value.eq_ignore_ascii_case("chunked"));
-    Some(Answer {
+    Some(DockerResponse {
         status,
         headers,
         body: if chunked { decode_chunked(rest) } else { rest.to_vec() },
@@ -338,12 +357,12 @@ fn decode_chunked(mut rest: &[u8]) -> Vec<u8> {
 }
 
 /// Percent-encodes text for a URL's path segment or query value.
-pub fn escaped(text: &str) -> String {
+pub fn url_encode(text: &str) -> String {
     crate::formats::percent::encode(text)
 }
 
 /// Splits a container's multiplexed output into stdout and stderr.
-pub fn streams(raw: &[u8]) -> (Vec<u8>, Vec<u8>) {
+pub fn demultiplex_output(raw: &[u8]) -> (Vec<u8>, Vec<u8>) {
     let (mut out, mut err, mut rest) = (Vec::new(), Vec::new(), raw);
     while rest.len() >= 8 {
         let size = u32::from_be_bytes([rest[4], rest[5], rest[6], rest[7]]) as usize;
@@ -364,27 +383,30 @@ mod tests {
 
     #[test]
     fn parses_responses() {
-        let plain =
-            parse(b"HTTP/1.1 409 Conflict\r\nContent-Length: 17\r\n\r\n{\"message\":\"no\"}")
-                .unwrap();
+        let plain = parse_response(
+            b"HTTP/1.1 409 Conflict\r\nContent-Length: 17\r\n\r\n{\"message\":\"no\"}",
+        )
+        .unwrap();
         assert_eq!((plain.status, plain.message().as_str()), (409, "no"));
         let chunked = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\n[1,2\r\n1\r\n]\r\n0\r\n\r\n";
-        assert_eq!(parse(chunked).unwrap().json(), serde_json::json!([1, 2]));
+        assert_eq!(parse_response(chunked).unwrap().json(), serde_json::json!([1, 2]));
         assert_eq!(
-            parse(b"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 204 No Content\r\n\r\n").unwrap().status,
+            parse_response(b"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 204 No Content\r\n\r\n")
+                .unwrap()
+                .status,
             204
         );
-        assert!(parse(b"garbage").is_none());
+        assert!(parse_response(b"garbage").is_none());
     }
 
     #[test]
     fn demultiplexes_stdout_and_stderr() {
         let raw = b"\x01\0\0\0\0\0\0\x03out\x02\0\0\0\0\0\0\x02no\x01\0\0\0\0\0\0\x01!";
-        assert_eq!(streams(raw), (b"out!".to_vec(), b"no".to_vec()));
+        assert_eq!(demultiplex_output(raw), (b"out!".to_vec(), b"no".to_vec()));
     }
 
     #[test]
     fn escapes_url_components() {
-        assert_eq!(escaped("a b/c:1"), "a%20b%2Fc%3A1");
+        assert_eq!(url_encode("a b/c:1"), "a%20b%2Fc%3A1");
     }
 }

@@ -1,9 +1,9 @@
 //! Simulates a Docker Engine that an earlier task in the plan installs. It responds like a new,
 //! empty engine.
 
-use super::{Answer, Call, Engine};
+use super::{DockerRequest, DockerResponse, Engine};
 use crate::Host;
-use crate::overlay::makers::HostObject;
+use crate::overlay::creators::HostObject;
 use serde_json::{Value as Json, json};
 use std::path::Path;
 
@@ -16,24 +16,24 @@ impl Host {
     pub(super) fn simulate_planned_engine(
         &mut self,
         engine: &Engine,
-        call: &Call,
-    ) -> Option<Answer> {
+        request: &DockerRequest,
+    ) -> Option<DockerResponse> {
         let is_local_engine = engine
             .address
             .strip_prefix("unix://")
             .is_some_and(|socket| socket.ends_with("/run/docker.sock"));
         let is_new = !self.has_program("dockerd") && !Path::new(DATA_DIRECTORY).exists();
-        if self.is_live() || call.method != "GET" || !is_local_engine || !is_new {
+        if self.is_live() || request.method != "GET" || !is_local_engine || !is_new {
             return None;
         }
         self.overlay().possible_creator_of(HostObject::Program("dockerd"))?;
-        Some(empty_engine_response(call.path.split('?').next().unwrap_or_default()))
+        Some(empty_engine_response(request.path.split('?').next().unwrap_or_default()))
     }
 }
 
 /// Returns a freshly installed engine's response to a `GET` of `path`, according to the Docker
 /// Engine API reference.
-fn empty_engine_response(path: &str) -> Answer {
+fn empty_engine_response(path: &str) -> DockerResponse {
     let default_network = |name: &str, driver: &str| json!({"Name": name, "Driver": driver, "Scope": "local", "Containers": {}});
     let networks = [
         default_network("bridge", "bridge"),
@@ -60,14 +60,18 @@ fn empty_engine_response(path: &str) -> Answer {
             None => return error_response(404, "no such object"),
         },
     };
-    Answer { status: 200, body: response.to_string().into_bytes(), ..Answer::default() }
+    DockerResponse {
+        status: 200,
+        body: response.to_string().into_bytes(),
+        ..DockerResponse::default()
+    }
 }
 
-fn error_response(status: u16, message: &str) -> Answer {
-    Answer {
+fn error_response(status: u16, message: &str) -> DockerResponse {
+    DockerResponse {
         status,
         body: Json::from_iter([("message", message)]).to_string().into_bytes(),
-        ..Answer::default()
+        ..DockerResponse::default()
     }
 }
 

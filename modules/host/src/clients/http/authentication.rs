@@ -65,7 +65,7 @@ fn digest_authorization(
         |name: &str| challenge.iter().find(|(n, _)| n == name).map(|(_, value)| value.as_str());
     let (realm, nonce) = (parameter("realm").unwrap_or_default(), parameter("nonce")?);
     let algorithm_name = parameter("algorithm").unwrap_or("MD5");
-    let session = algorithm_name.to_ascii_lowercase().ends_with("-sess");
+    let is_session_variant = algorithm_name.to_ascii_lowercase().ends_with("-sess");
     let hash = match algorithm_name.to_ascii_lowercase().trim_end_matches("-sess") {
         "md5" => "md5",
         "sha-256" => "sha256",
@@ -79,7 +79,7 @@ fn digest_authorization(
         return None;
     }
     let mut secret = digest(format!("{user}:{realm}:{password}"))?;
-    if session {
+    if is_session_variant {
         secret = digest(format!("{secret}:{nonce}:{cnonce}"))?;
     }
     let request_digest = digest(format!("{method}:{target}"))?;
@@ -87,18 +87,18 @@ fn digest_authorization(
         Some(_) => digest(format!("{secret}:{nonce}:00000001:{cnonce}:auth:{request_digest}"))?,
         None => digest(format!("{secret}:{nonce}:{request_digest}"))?,
     };
-    let quoted = |text: &str| text.replace(['"', '\\', '\r', '\n'], "");
+    let sanitise = |text: &str| text.replace(['"', '\\', '\r', '\n'], "");
     let mut line = format!(
         "Digest username=\"{}\", realm=\"{}\", nonce=\"{}\", uri=\"{}\", response=\"{response}\", algorithm={algorithm_name}",
-        quoted(user),
-        quoted(realm),
-        quoted(nonce),
-        quoted(target)
+        sanitise(user),
+        sanitise(realm),
+        sanitise(nonce),
+        sanitise(target)
     );
     if let Some(opaque) = parameter("opaque") {
-        line += &format!(", opaque=\"{}\"", quoted(opaque));
+        line += &format!(", opaque=\"{}\"", sanitise(opaque));
     }
-    if qop.is_some() || session {
+    if qop.is_some() || is_session_variant {
         line += &format!(", qop=auth, nc=00000001, cnonce=\"{cnonce}\"");
     }
     Some(line)

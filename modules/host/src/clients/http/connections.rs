@@ -19,13 +19,13 @@ const MAX_IDLE_CONNECTIONS: usize = 32;
 /// A pool of reusable connections. Clones share the pool, and the connections close when the last
 /// clone is dropped.
 #[derive(Clone, Default)]
-pub struct Connections {
+pub struct ConnectionPool {
     idle: Arc<Mutex<Vec<(PoolKey, PooledClient)>>>,
     /// The Unix socket that replaces TCP, if any.
     socket: Option<PathBuf>,
 }
 
-impl std::fmt::Debug for Connections {
+impl std::fmt::Debug for ConnectionPool {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Connections")
     }
@@ -42,7 +42,7 @@ pub(super) struct PoolKey {
     pem: Pem,
     server_name: Option<String>,
     idle_timeout: Duration,
-    agent: String,
+    user_agent: String,
 }
 
 impl PoolKey {
@@ -59,22 +59,22 @@ impl PoolKey {
             pem: request.pem.clone(),
             server_name: request.server_name.clone(),
             idle_timeout: request.patience,
-            agent: request.agent.clone(),
+            user_agent: request.agent.clone(),
         }
     }
 }
 
-impl Connections {
+impl ConnectionPool {
     /// Returns connections through a Unix socket. They are not reused, so they suit any request.
-    pub fn through_socket(path: PathBuf) -> Connections {
-        Connections { socket: Some(path), ..Connections::default() }
+    pub fn through_socket(path: PathBuf) -> ConnectionPool {
+        ConnectionPool { socket: Some(path), ..ConnectionPool::default() }
     }
 
     /// Removes and returns an idle connection with the same server and settings from the pool, if
     /// there is one.
     pub(super) fn take(&self, pool_key: &PoolKey) -> Option<PooledClient> {
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-        let index = idle.iter().rposition(|(known, _)| known == pool_key)?;
+        let index = idle.iter().rposition(|(key, _)| key == pool_key)?;
         Some(idle.swap_remove(index).1)
     }
 
@@ -91,7 +91,7 @@ impl Connections {
 pub(super) struct PooledClient {
     agent: ureq::Agent,
     /// Records the reason phrase of the response.
-    pub(super) phrase: ReasonPhraseRecorder,
+    pub(super) reason_phrase: ReasonPhraseRecorder,
 }
 
 impl PooledClient {
@@ -121,7 +121,7 @@ impl PooledClient {
             Some(_) => ureq::Agent::with_parts(config, connector, NoResolver),
             None => ureq::Agent::with_parts(config, connector, DefaultResolver::default()),
         };
-        PooledClient { agent, phrase }
+        PooledClient { agent, reason_phrase: phrase }
     }
 
     /// Sends `http_request` with the body and timeouts of `request`.
@@ -130,7 +130,7 @@ impl PooledClient {
         request: &Request,
         http_request: HttpRequest<()>,
     ) -> Result<Response<Body>, ureq::Error> {
-        self.phrase.clear();
+        self.reason_phrase.clear();
         let (total_timeout, connect_timeout) =
             (Some(request.timeout), Some(request.patience.min(request.timeout)));
         match &request.body {
@@ -160,8 +160,8 @@ impl PooledClient {
 pub(super) fn send_pooled(
     request: &Request,
     http_request: &HttpRequest<()>,
-    pool: Option<&(&Connections, PoolKey)>,
-    new: impl FnOnce() -> PooledClient,
+    pool: Option<&(&ConnectionPool, PoolKey)>,
+    new_client: impl FnOnce() -> PooledClient,
 ) -> Result<(PooledClient, Response<Body>), ureq::Error> {
     if let Some(client) = pool.and_then(|(pool, pool_key)| pool.take(pool_key)) {
         match client.send_once(request, http_request.clone()) {
@@ -171,14 +171,14 @@ pub(super) fn send_pooled(
             Err(_) => {}
         }
     }
-    let client = new();
+    let client = new_client();
     let response = client.send_once(request, http_request.clone())?;
     Ok((client, response))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::ask;
+    use super::super::send_request;
     use super::*;
     use std::io::{BufRead, BufReader, Write};
 
@@ -216,10 +216,10 @@ mod tests {
     fn requests_share_one_connection() {
         for (most, wanted) in [(100, 1), (4, 5)] {
             let (url, connected) = serve(most);
-            let connections = Some(Connections::default());
+            let connections = Some(ConnectionPool::default());
             let request = Request { use_proxy: false, connections, ..Request::get(&url) };
             for number in 0..20 {
-                let answer = ask(&request).unwrap();
+                let answer = send_request(&request).unwrap();
                 assert_eq!(
                     (answer.reason, &answer.body[..]),
                     (format!("Answer {}", number % most), &b"ok"[..])

@@ -6,7 +6,7 @@ use ureq::http::Uri;
 
 /// Returns an environment variable from the request, else from this process. An empty value gives
 /// `None`.
-fn variable(request: &Request, name: &str) -> Option<String> {
+fn env_var(request: &Request, name: &str) -> Option<String> {
     let task_value =
         request.environment.iter().rev().find(|(n, _)| n == name).map(|(_, value)| value.clone());
     task_value.or_else(|| std::env::var(name).ok()).filter(|value| !value.is_empty())
@@ -16,7 +16,7 @@ fn variable(request: &Request, name: &str) -> Option<String> {
 ///
 /// # Errors
 /// Fails if the proxy is invalid, because the request must not bypass it.
-pub(super) fn proxy(request: &Request, uri: &Uri) -> Result<Option<ureq::Proxy>, String> {
+pub(super) fn select_proxy(request: &Request, uri: &Uri) -> Result<Option<ureq::Proxy>, String> {
     let Some(proxy_url) = &request.proxy else {
         return if request.use_proxy { proxy_from_environment(request, uri) } else { Ok(None) };
     };
@@ -24,14 +24,14 @@ pub(super) fn proxy(request: &Request, uri: &Uri) -> Result<Option<ureq::Proxy>,
         .ok()
         .filter(|proxy| proxy.protocol() == ureq::ProxyProtocol::Http);
     proxy.map(Some).ok_or_else(|| {
-        format!("{} is not the URL of an HTTP proxy", super::without_password(proxy_url))
+        format!("{} is not the URL of an HTTP proxy", super::without_credentials(proxy_url))
     })
 }
 
 /// Returns the environment's proxy for the URL's scheme, unless `no_proxy` matches its host.
 fn proxy_from_environment(request: &Request, uri: &Uri) -> Result<Option<ureq::Proxy>, String> {
     let variable_any_case = |name: &str| {
-        variable(request, &name.to_lowercase()).or_else(|| variable(request, &name.to_uppercase()))
+        env_var(request, &name.to_lowercase()).or_else(|| env_var(request, &name.to_uppercase()))
     };
     let Some(scheme) = uri.scheme_str() else { return Ok(None) };
     let port = uri.port_u16().unwrap_or(if scheme == "https" { 443 } else { 80 });
@@ -70,44 +70,44 @@ pub fn matches_no_proxy(list: &str, host: &str, port: u16) -> bool {
 }
 
 /// Returns the credentials for the URL's host from the file that `NETRC` names, or else `~/.netrc`.
-pub(super) fn netrc(request: &Request) -> Option<(String, String)> {
+pub(super) fn netrc_credentials(request: &Request) -> Option<(String, String)> {
     if !request.use_netrc {
         return None;
     }
-    let path = variable(request, "NETRC").map(PathBuf::from);
+    let path = env_var(request, "NETRC").map(PathBuf::from);
     let path =
-        path.or_else(|| variable(request, "HOME").map(|home| Path::new(&home).join(".netrc")))?;
+        path.or_else(|| env_var(request, "HOME").map(|home| Path::new(&home).join(".netrc")))?;
     let text = std::fs::read_to_string(path).ok()?;
     let uri: Uri = request.url.parse().ok()?;
-    login_for(&text, uri.host()?)
+    find_netrc_credentials(&text, uri.host()?)
 }
 
 /// Returns the credentials of the host's `machine` entry, or else those of the `default` entry.
-fn login_for(text: &str, host: &str) -> Option<(String, String)> {
+fn find_netrc_credentials(text: &str, host: &str) -> Option<(String, String)> {
     let mut words = text
         .lines()
         .filter(|line| !line.trim_start().starts_with('#'))
         .flat_map(str::split_whitespace);
-    let (mut found, mut user, mut password): (bool, Option<String>, Option<String>) =
+    let (mut is_matching_entry, mut user, mut password): (bool, Option<String>, Option<String>) =
         (false, None, None);
     while let Some(word) = words.next() {
         match word {
             "machine" | "default" => {
-                if found && password.is_some() {
+                if is_matching_entry && password.is_some() {
                     break;
                 }
-                found = word == "default" || words.next() == Some(host);
+                is_matching_entry = word == "default" || words.next() == Some(host);
                 (user, password) = (None, None);
             }
-            "login" if found => user = words.next().map(str::to_owned),
-            "password" if found => password = words.next().map(str::to_owned),
+            "login" if is_matching_entry => user = words.next().map(str::to_owned),
+            "password" if is_matching_entry => password = words.next().map(str::to_owned),
             // An FTP macro, which runs to the next empty line. No credentials are expected after
             // it.
             "macdef" => break,
             _ => {}
         }
     }
-    found.then_some((user.unwrap_or_default(), password?))
+    is_matching_entry.then_some((user.unwrap_or_default(), password?))
 }
 
 #[cfg(test)]
@@ -117,13 +117,14 @@ mod tests {
     #[test]
     fn netrc_logins() {
         let text = "# mine\nmachine a.example login ann password x\nmachine b.example\n  login bob\n  account q\n  password y\ndefault login any password z\n";
-        let login =
-            |host: &str| login_for(text, host).map(|(user, password)| format!("{user}:{password}"));
+        let login = |host: &str| {
+            find_netrc_credentials(text, host).map(|(user, password)| format!("{user}:{password}"))
+        };
         assert_eq!(login("a.example").as_deref(), Some("ann:x"));
         assert_eq!(login("b.example").as_deref(), Some("bob:y"));
         assert_eq!(login("c.example").as_deref(), Some("any:z"));
-        assert_eq!(login_for("machine a login b\n", "a"), None);
-        assert_eq!(login_for("", "a"), None);
+        assert_eq!(find_netrc_credentials("machine a login b\n", "a"), None);
+        assert_eq!(find_netrc_credentials("", "a"), None);
     }
 
     #[test]
@@ -131,7 +132,7 @@ mod tests {
         let asks = |url: &str, pairs: &[(&str, &str)]| {
             let environment =
                 pairs.iter().map(|(n, v)| ((*n).to_owned(), (*v).to_owned())).collect();
-            proxy(&Request { environment, ..Request::get(url) }, &url.parse().unwrap())
+            select_proxy(&Request { environment, ..Request::get(url) }, &url.parse().unwrap())
                 .unwrap()
                 .map(|proxy| proxy.host().to_owned())
         };
@@ -151,7 +152,7 @@ mod tests {
                 use_proxy: false,
                 ..Request::get("http://h.example/")
             };
-            proxy(&request, &request.url.parse().unwrap())
+            select_proxy(&request, &request.url.parse().unwrap())
                 .map(|proxy| proxy.unwrap().host().to_owned())
         };
         assert_eq!(own("http://q.example:1").as_deref(), Ok("q.example"));
@@ -181,7 +182,7 @@ mod tests {
             let environment =
                 pairs.iter().map(|(n, v)| ((*n).to_owned(), (*v).to_owned())).collect();
             let request = Request { environment, ..Request::get("http://h.example/") };
-            proxy(&request, &request.url.parse().unwrap()).map(|proxy| proxy.is_some())
+            select_proxy(&request, &request.url.parse().unwrap()).map(|proxy| proxy.is_some())
         };
         assert_eq!(
             is_proxied("other.example").unwrap_err(),

@@ -56,7 +56,7 @@ impl<In: Transport> Connector<In> for AbsoluteTargetConnector {
         _: &ConnectionDetails<'_>,
         chained: Option<In>,
     ) -> Result<Option<Self::Out>, Error> {
-        Ok(chained.map(|inner| AbsoluteTargetTransport { inner, start: self.0.clone() }))
+        Ok(chained.map(|inner| AbsoluteTargetTransport { inner, url_prefix: self.0.clone() }))
     }
 }
 
@@ -64,7 +64,7 @@ impl<In: Transport> Connector<In> for AbsoluteTargetConnector {
 #[derive(Debug)]
 pub(super) struct AbsoluteTargetTransport<In> {
     inner: In,
-    start: Option<String>,
+    url_prefix: Option<String>,
 }
 
 impl<In: Transport> Transport for AbsoluteTargetTransport<In> {
@@ -73,12 +73,12 @@ impl<In: Transport> Transport for AbsoluteTargetTransport<In> {
     }
 
     fn transmit_output(&mut self, amount: usize, timeout: NextTimeout) -> Result<(), Error> {
-        let Some(start) = self.start.take() else {
+        let Some(url_prefix) = self.url_prefix.take() else {
             return self.inner.transmit_output(amount, timeout);
         };
-        let all = with_absolute_target(&self.inner.buffers().output()[..amount], &start);
+        let rewritten = with_absolute_target(&self.inner.buffers().output()[..amount], &url_prefix);
         let capacity = self.inner.buffers().output().len();
-        for piece in all.chunks(capacity) {
+        for piece in rewritten.chunks(capacity) {
             self.inner.buffers().output()[..piece.len()].copy_from_slice(piece);
             self.inner.transmit_output(piece.len(), timeout)?;
         }
@@ -100,15 +100,15 @@ impl<In: Transport> Transport for AbsoluteTargetTransport<In> {
 
 /// Inserts `url_prefix` before the path in the request line, turning `GET /x …` into `GET
 /// http://host/x …`.
-fn with_absolute_target(request: &[u8], start: &str) -> Vec<u8> {
-    let method =
+fn with_absolute_target(request: &[u8], url_prefix: &str) -> Vec<u8> {
+    let path_start =
         request.iter().position(|byte| *byte == b' ').map_or(0, |space_index| space_index + 1);
-    [&request[..method], start.as_bytes(), &request[method..]].concat()
+    [&request[..path_start], url_prefix.as_bytes(), &request[path_start..]].concat()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Request, ask};
+    use super::super::{Request, send_request};
     use std::io::{BufRead, BufReader, Write};
 
     /// Requests `url` through a mock proxy that responds itself, and returns the request lines that
@@ -130,7 +130,7 @@ mod tests {
         });
         let environment =
             ["http_proxy", "https_proxy"].map(|name| (name.to_owned(), proxy.clone())).into();
-        let answer = ask(&Request { environment, ..Request::get(url) });
+        let answer = send_request(&Request { environment, ..Request::get(url) });
         assert_eq!(answer.is_ok(), url.starts_with("http:"), "{answer:?}");
         server.join().unwrap()
     }

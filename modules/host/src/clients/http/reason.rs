@@ -9,24 +9,24 @@ use ureq::unversioned::transport::{Buffers, ConnectionDetails, Connector, NextTi
 /// Records the reason phrase from a response's status line.
 #[derive(Debug, Clone)]
 pub(super) struct ReasonPhraseRecorder {
-    line: Arc<Mutex<Option<String>>>,
+    reason_phrase: Arc<Mutex<Option<String>>>,
     timeout: Duration,
 }
 
 impl ReasonPhraseRecorder {
     /// Creates a recorder of the response's reason phrase that also limits each read to `timeout`.
     pub(super) fn with_timeout(timeout: Duration) -> ReasonPhraseRecorder {
-        ReasonPhraseRecorder { line: Arc::default(), timeout }
+        ReasonPhraseRecorder { reason_phrase: Arc::default(), timeout }
     }
 
     /// Returns the reason phrase of the response's status line, if one was seen.
     pub(super) fn recorded(&self) -> Option<String> {
-        self.line.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.reason_phrase.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Clears the recorded reason phrase before the next request.
     pub(super) fn clear(&self) {
-        self.line.lock().unwrap_or_else(PoisonError::into_inner).take();
+        self.reason_phrase.lock().unwrap_or_else(PoisonError::into_inner).take();
     }
 }
 
@@ -38,7 +38,7 @@ impl<In: Transport> Connector<In> for ReasonPhraseRecorder {
         _: &ConnectionDetails<'_>,
         chained: Option<In>,
     ) -> Result<Option<Self::Out>, Error> {
-        Ok(chained.map(|inner| StatusLineTransport { inner, phrase: self.clone() }))
+        Ok(chained.map(|inner| StatusLineTransport { inner, recorder: self.clone() }))
     }
 }
 
@@ -46,7 +46,7 @@ impl<In: Transport> Connector<In> for ReasonPhraseRecorder {
 #[derive(Debug)]
 pub(super) struct StatusLineTransport<In> {
     inner: In,
-    phrase: ReasonPhraseRecorder,
+    recorder: ReasonPhraseRecorder,
 }
 
 impl<In: Transport> Transport for StatusLineTransport<In> {
@@ -59,11 +59,12 @@ impl<In: Transport> Transport for StatusLineTransport<In> {
     }
 
     fn await_input(&mut self, timeout: NextTimeout) -> Result<bool, Error> {
-        let after = (*timeout.after).min(self.phrase.timeout).into();
+        let after = (*timeout.after).min(self.recorder.timeout).into();
         let has_input = self.inner.await_input(NextTimeout { after, ..timeout })?;
-        let mut status_line = self.phrase.line.lock().unwrap_or_else(PoisonError::into_inner);
-        if status_line.is_none() {
-            *status_line = parse_reason_phrase(self.inner.buffers().input());
+        let mut reason_phrase =
+            self.recorder.reason_phrase.lock().unwrap_or_else(PoisonError::into_inner);
+        if reason_phrase.is_none() {
+            *reason_phrase = parse_reason_phrase(self.inner.buffers().input());
         }
         Ok(has_input)
     }

@@ -1,6 +1,6 @@
 //! Follows HTTP redirects, and decides which headers are forwarded.
 
-use super::{Redirects, Request};
+use super::{RedirectPolicy, Request};
 
 /// The maximum number of redirects to follow.
 pub(super) const MAX_REDIRECTS: u32 = 10;
@@ -15,15 +15,15 @@ pub(super) fn next_request(
     let (location, is_get_or_head) =
         (location?, matches!(original.method.as_str(), "GET" | "HEAD"));
     let becomes_get = match (original.redirects, status) {
-        (Redirects::All, 301) => original.method == "POST",
-        (Redirects::All, 302 | 303) => original.method != "HEAD",
-        (Redirects::All, 307 | 308) => false,
+        (RedirectPolicy::All, 301) => original.method == "POST",
+        (RedirectPolicy::All, 302 | 303) => original.method != "HEAD",
+        (RedirectPolicy::All, 307 | 308) => false,
         // As in Python's `urllib`, a followed redirect always uses `GET`.
-        (Redirects::Plain, 301..=303) if is_get_or_head || original.method == "POST" => true,
-        (Redirects::Plain, 307 | 308) if is_get_or_head => true,
+        (RedirectPolicy::Plain, 301..=303) if is_get_or_head || original.method == "POST" => true,
+        (RedirectPolicy::Plain, 307 | 308) if is_get_or_head => true,
         _ => return None,
     };
-    let mut next = Request { url: joined(&original.url, location), ..original.clone() };
+    let mut next = Request { url: join_url(&original.url, location), ..original.clone() };
     if becomes_get && next.method != "GET" {
         next.method = "GET".into();
         next.body = None;
@@ -65,7 +65,7 @@ pub fn may_forward_credentials(first: &str, second: &str) -> bool {
 }
 
 /// Resolves a possibly relative reference against a base URL (RFC 3986, 5.2).
-pub fn joined(base: &str, reference: &str) -> String {
+pub fn join_url(base: &str, reference: &str) -> String {
     let (scheme, rest) = base.split_once("://").unwrap_or(("http", base));
     let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
     let path = path.split(['?', '#']).next().unwrap_or_default();
@@ -115,7 +115,7 @@ mod tests {
             ("//other/z", "https://other/z"),
             ("http://else/", "http://else/"),
         ] {
-            assert_eq!(joined("https://h:1/a/b?c#d", reference), expected, "{reference}");
+            assert_eq!(join_url("https://h:1/a/b?c#d", reference), expected, "{reference}");
         }
     }
 
@@ -158,10 +158,14 @@ mod tests {
                 && next_request(&asked, 302, None).is_none()
         );
         assert!(
-            next_request(&Request { redirects: Redirects::None, ..asked.clone() }, 302, Some("/y"))
-                .is_none()
+            next_request(
+                &Request { redirects: RedirectPolicy::None, ..asked.clone() },
+                302,
+                Some("/y")
+            )
+            .is_none()
         );
-        let plain = Request { redirects: Redirects::Plain, ..asked };
+        let plain = Request { redirects: RedirectPolicy::Plain, ..asked };
         assert_eq!(next_request(&plain, 301, Some("/y")).unwrap().method, "GET");
         assert!(next_request(&plain, 307, Some("/y")).is_none());
         assert_eq!(
@@ -177,7 +181,7 @@ mod tests {
         for method in ["PUT", "DELETE", "PATCH"] {
             let request = Request {
                 method: method.into(),
-                redirects: Redirects::Plain,
+                redirects: RedirectPolicy::Plain,
                 ..Request::get("https://a/x")
             };
             for status in [301, 302, 303, 307, 308] {

@@ -15,7 +15,7 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(60);
 
 /// Returns how long to wait before retrying after this response, from `Retry-After` or exponential
 /// backoff, or `None` if the response is final. `retries` is the number of previous retries.
-pub fn pause(method: &str, response: &Response, tries: u32) -> Option<Duration> {
+pub fn retry_delay(method: &str, response: &Response, retries: u32) -> Option<Duration> {
     let retry_after = response
         .header("retry-after")
         .and_then(|seconds| seconds.trim().parse().ok())
@@ -29,7 +29,7 @@ pub fn pause(method: &str, response: &Response, tries: u32) -> Option<Duration> 
         502 | 504 if !may_have_taken_effect => MAX_RETRIES,
         _ => return None,
     };
-    let pause =
-        retry_after.unwrap_or_else(|| Duration::from_millis(200) * 2_u32.saturating_pow(tries));
-    (tries < max_retries && pause <= MAX_RETRY_DELAY).then_some(pause)
+    let delay =
+        retry_after.unwrap_or_else(|| Duration::from_millis(200) * 2_u32.saturating_pow(retries));
+    (retries < max_retries && delay <= MAX_RETRY_DELAY).then_some(delay)
 }

@@ -4,12 +4,12 @@ use super::*;
 
 #[test]
 fn passwords_are_removed_from_urls() {
-    assert_eq!(without_password("http://me:p%40ss@host:1/x@y"), "http://host:1/x@y");
-    assert_eq!(without_password("http://host/x"), "http://host/x");
-    assert_eq!(server_of("https://me:p@host:6443/api?x=//"), "https://host:6443");
-    assert_eq!(server_of("http://host"), "http://host");
-    assert_eq!(login_in("http://me:p%40ss@host/"), Some(("me".into(), "p@ss".into())));
-    assert_eq!(login_in("http://host/a:b@c"), None);
+    assert_eq!(without_credentials("http://me:p%40ss@host:1/x@y"), "http://host:1/x@y");
+    assert_eq!(without_credentials("http://host/x"), "http://host/x");
+    assert_eq!(url_origin("https://me:p@host:6443/api?x=//"), "https://host:6443");
+    assert_eq!(url_origin("http://host"), "http://host");
+    assert_eq!(url_credentials("http://me:p%40ss@host/"), Some(("me".into(), "p@ss".into())));
+    assert_eq!(url_credentials("http://host/a:b@c"), None);
 }
 
 #[test]
@@ -29,7 +29,7 @@ fn serve(answers: &'static [&'static str]) -> (String, std::thread::JoinHandle<V
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/x?y=1", listener.local_addr().unwrap());
     let server = std::thread::spawn(move || {
-        let one = |answer: &&str| {
+        let serve_request = |answer: &&str| {
             let (mut stream, _) = listener.accept().unwrap();
             let lines = BufReader::new(stream.try_clone().unwrap())
                 .lines()
@@ -48,7 +48,7 @@ fn serve(answers: &'static [&'static str]) -> (String, std::thread::JoinHandle<V
                 .unwrap();
             sent
         };
-        answers.iter().map(one).collect()
+        answers.iter().map(serve_request).collect()
     });
     (url, server)
 }
@@ -56,31 +56,36 @@ fn serve(answers: &'static [&'static str]) -> (String, std::thread::JoinHandle<V
 #[test]
 fn authentication_follows_the_server_challenge() {
     let login = Some(("me".to_owned(), "secret".to_owned()));
-    let ask_as = |url: &str, eager_login| {
-        ask(&Request { use_proxy: false, login: login.clone(), eager_login, ..Request::get(url) })
-            .unwrap()
+    let get_with_login = |url: &str, eager_login| {
+        send_request(&Request {
+            use_proxy: false,
+            login: login.clone(),
+            eager_login,
+            ..Request::get(url)
+        })
+        .unwrap()
     };
     let (url, server) = serve(&[
         "401 No\r\nWWW-Authenticate: Digest realm=\"r\", nonce=\"n\", qop=\"auth\"",
         "200 OK",
     ]);
-    assert_eq!(ask_as(&url, false).status, Some(200));
+    assert_eq!(get_with_login(&url, false).status, Some(200));
     let sent = server.join().unwrap();
     assert!(
         sent[0].is_empty() && sent[1].starts_with("digest ") && sent[1].contains("uri=\"/x?y=1\""),
         "{sent:?}"
     );
     let (url, server) = serve(&["401 No\r\nWWW-Authenticate: Basic realm=\"r\"", "200 OK"]);
-    assert_eq!(ask_as(&url, false).status, Some(200));
+    assert_eq!(get_with_login(&url, false).status, Some(200));
     assert!(server.join().unwrap()[1].starts_with("basic "));
     let (url, server) = serve(&["401 No\r\nWWW-Authenticate: Basic realm=\"r\""]);
-    assert_eq!(ask_as(&url, true).status, Some(401), "a wrong password is not sent twice");
+    assert_eq!(get_with_login(&url, true).status, Some(401), "a wrong password is not sent twice");
     assert!(server.join().unwrap()[0].starts_with("basic "));
 }
 
 #[test]
 fn overloaded_service_is_retried() {
-    let ask = |method: &str, answers: &'static [&'static str]| {
+    let final_status = |method: &str, answers: &'static [&'static str]| {
         let (url, server) = serve(answers);
         let request = Request { method: method.into(), use_proxy: false, ..Request::get(&url) };
         let answer = crate::test_support::TestHost::new().host.send_read_only(&request).unwrap();
@@ -88,16 +93,20 @@ fn overloaded_service_is_retried() {
         answer.status
     };
     assert_eq!(
-        ask("GET", &["500 Oh", "429 Too Many\r\nRetry-After: 0", "503 Later", "200 OK"]),
+        final_status("GET", &["500 Oh", "429 Too Many\r\nRetry-After: 0", "503 Later", "200 OK"]),
         Some(200)
     );
     assert_eq!(
-        ask("POST", &["429 Too Many\r\nRetry-After: 0", "500 Oh"]),
+        final_status("POST", &["429 Too Many\r\nRetry-After: 0", "500 Oh"]),
         Some(500),
         "it may have been done"
     );
-    assert_eq!(ask("GET", &["404 No"]), Some(404));
-    assert_eq!(ask("PATCH", &["500 Oh", "500 Oh", "500 Oh"]), Some(500), "that does not pass");
+    assert_eq!(final_status("GET", &["404 No"]), Some(404));
+    assert_eq!(
+        final_status("PATCH", &["500 Oh", "500 Oh", "500 Oh"]),
+        Some(500),
+        "that does not pass"
+    );
 }
 
 #[test]
@@ -114,11 +123,12 @@ fn truncated_response_is_an_error() {
             let _ = stream.read(&mut [0; 4096]).unwrap();
             stream.write_all(answer.as_bytes()).unwrap();
         });
-        let trouble =
-            ask(&Request { use_proxy: false, ..Request::get(&url) }).unwrap_err().to_string();
+        let error = send_request(&Request { use_proxy: false, ..Request::get(&url) })
+            .unwrap_err()
+            .to_string();
         assert!(
-            trouble.starts_with(&format!("HTTP Error while fetching {url}: Incomplete read, ")),
-            "{trouble}"
+            error.starts_with(&format!("HTTP Error while fetching {url}: Incomplete read, ")),
+            "{error}"
         );
         server.join().unwrap();
     }

@@ -49,12 +49,12 @@ pub(super) enum TlsSetupError {
 pub(super) struct TlsConnector {
     validate: bool,
     ca_path: Option<PathBuf>,
-    client: Option<(PathBuf, Option<PathBuf>)>,
+    client_certificate: Option<(PathBuf, Option<PathBuf>)>,
     pem: Pem,
     /// The name expected in the server's certificate, if it differs from the URL's host.
     server_name: Option<String>,
     /// Initialised lazily, because reading the CA bundle is slow.
-    settings: OnceLock<Arc<ClientConfig>>,
+    client_config: OnceLock<Arc<ClientConfig>>,
 }
 
 impl TlsConnector {
@@ -67,20 +67,20 @@ impl TlsConnector {
         TlsConnector {
             validate: request.validate_certs,
             ca_path,
-            client: request.client_certificate.clone(),
+            client_certificate: request.client_certificate.clone(),
             pem: request.pem.clone(),
             server_name: request.server_name.clone(),
-            settings: OnceLock::new(),
+            client_config: OnceLock::new(),
         }
     }
 
     /// Returns the rustls configuration, building it on first use.
-    fn settings(&self) -> Result<Arc<ClientConfig>, Error> {
-        if let Some(settings) = self.settings.get() {
+    fn client_config(&self) -> Result<Arc<ClientConfig>, Error> {
+        if let Some(settings) = self.client_config.get() {
             return Ok(settings.clone());
         }
         let provider = Arc::new(ring::default_provider());
-        let trust = CertificateVerifier::new(
+        let verifier = CertificateVerifier::new(
             self.validate,
             self.ca_path.as_deref(),
             self.pem.authorities.clone(),
@@ -89,26 +89,26 @@ impl TlsConnector {
         let builder = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .map_err(tls_error)?;
-        let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(trust));
-        let settings = match (&self.pem.client, &self.client) {
+        let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier));
+        let settings = match (&self.pem.client, &self.client_certificate) {
             (Some((certificate, key)), _) => {
-                let private = PrivateKeyDer::from_pem_slice(key)
+                let private_key = PrivateKeyDer::from_pem_slice(key)
                     .map_err(|e| file_error(Path::new("the client's key"), &e))?;
                 builder
-                    .with_client_auth_cert(certificates(certificate), private)
+                    .with_client_auth_cert(parse_certificates(certificate), private_key)
                     .map_err(tls_error)?
             }
             (None, Some((certificate, key))) => {
                 let key = key.as_ref().unwrap_or(certificate);
-                let private =
+                let private_key =
                     PrivateKeyDer::from_pem_slice(&read(key)?).map_err(|e| file_error(key, &e))?;
                 builder
-                    .with_client_auth_cert(certificates(&read(certificate)?), private)
+                    .with_client_auth_cert(parse_certificates(&read(certificate)?), private_key)
                     .map_err(tls_error)?
             }
             (None, None) => builder.with_no_client_auth(),
         };
-        Ok(self.settings.get_or_init(|| Arc::new(settings)).clone())
+        Ok(self.client_config.get_or_init(|| Arc::new(settings)).clone())
     }
 
     /// Performs a TLS handshake, expecting a certificate for the name `server`.
@@ -120,7 +120,7 @@ impl TlsConnector {
         let hostname = server.trim_start_matches('[').trim_end_matches(']').to_owned();
         let name = ServerName::try_from(hostname.clone())
             .map_err(|_| Error::Other(TlsSetupError::Name(hostname).into()))?;
-        let mut conn = ClientConnection::new(self.settings()?, name).map_err(tls_error)?;
+        let mut conn = ClientConnection::new(self.client_config()?, name).map_err(tls_error)?;
         conn.complete_io(&mut sock)?;
         Ok(StreamOwned { conn, sock })
     }
@@ -157,9 +157,10 @@ pub fn verify_certificate_chain(
     let (leaf, intermediates) = chain.split_first().ok_or("the server sent no certificate")?;
     let TlsConnector { validate, ca_path, pem, .. } = TlsConnector::of(request);
     let provider = Arc::new(ring::default_provider());
-    let trust = CertificateVerifier::new(validate, ca_path.as_deref(), pem.authorities, &provider)
-        .map_err(super::error_message)?;
-    trust
+    let verifier =
+        CertificateVerifier::new(validate, ca_path.as_deref(), pem.authorities, &provider)
+            .map_err(super::error_message)?;
+    verifier
         .verify_server_cert(leaf, intermediates, &name, &[], UnixTime::now())
         .map(drop)
         .map_err(|error| error.to_string())
@@ -179,7 +180,7 @@ fn read(path: &Path) -> Result<Vec<u8>, Error> {
     fs::read(path).map_err(|e| file_error(path, &e))
 }
 
-fn certificates(pem: &[u8]) -> Vec<CertificateDer<'static>> {
+fn parse_certificates(pem: &[u8]) -> Vec<CertificateDer<'static>> {
     CertificateDer::pem_slice_iter(pem).filter_map(Result::ok).collect()
 }
 
@@ -273,7 +274,7 @@ impl CertificateVerifier {
             (None, None) => CA_BUNDLE_PATHS.iter().find_map(|path| fs::read(path).ok()),
         };
         let mut store = RootCertStore::empty();
-        let roots = bundle.as_deref().map(certificates).unwrap_or_default();
+        let roots = bundle.as_deref().map(parse_certificates).unwrap_or_default();
         store.add_parsable_certificates(roots.iter().cloned());
         if bundle.is_none() {
             // Fall back to Mozilla's root certificates, embedded at build time.
@@ -357,7 +358,7 @@ impl ServerCertVerifier for CertificateVerifier {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Request, ask};
+    use super::super::{Request, send_request};
     use super::*;
     use rcgen::{BasicConstraints, CertificateParams, IsCa, KeyPair};
     use rustls::{ServerConfig, ServerConnection};
@@ -411,7 +412,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let ca_path = dir.path().join("trusted.pem");
         fs::write(&ca_path, trusted.pem()).unwrap();
-        let answer = ask(&Request {
+        let answer = send_request(&Request {
             use_proxy: false,
             ca_path: Some(ca_path),
             server_name: name.map(str::to_owned),

@@ -4,15 +4,15 @@ use super::*;
 
 /// A mock server that reports two children for every node.
 #[derive(Default)]
-struct Forest(std::collections::VecDeque<u8>);
+struct DeepTreeServer(std::collections::VecDeque<u8>);
 
-impl Read for Forest {
+impl Read for DeepTreeServer {
     fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
         self.0.read(buffer)
     }
 }
 
-impl Write for Forest {
+impl Write for DeepTreeServer {
     fn write(&mut self, request: &[u8]) -> std::io::Result<usize> {
         let mut fields = RecordReader(&request[4..]);
         let (xid, kind) = (fields.int().expect("a number"), fields.int().expect("a kind"));
@@ -34,13 +34,14 @@ impl Write for Forest {
     }
 }
 
-impl Stream for Forest {
+impl Stream for DeepTreeServer {
     fn begin(&mut self, _: Duration) {}
 }
 
 #[test]
 fn removal_terminates_for_any_server_response() {
-    let Err(ModuleError::Failed(failure)) = Session::over(Forest::default()).remove("/a", true)
+    let Err(ModuleError::Failed(failure)) =
+        Session::from_stream(DeepTreeServer::default()).remove("/a", true)
     else {
         panic!("removed")
     };
@@ -49,7 +50,7 @@ fn removal_terminates_for_any_server_response() {
 
 /// Starts a mock server with the nodes `/apps` and `/apps/shop`. The client may create nodes only
 /// below `/apps/shop`.
-fn server() -> u16 {
+fn start_server() -> u16 {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let port = listener.local_addr().expect("bound").port();
     std::thread::spawn(move || {
@@ -71,13 +72,13 @@ fn server() -> u16 {
                     return;
                 }
                 let path = String::from_utf8(fields.buffer().expect("a path")).expect("text");
-                let above = path.rsplit_once('/').expect("a path").0;
+                let parent = path.rsplit_once('/').expect("a path").0;
                 // Check in the same order as a real server: the parent's existence, permission,
                 // then the node's existence.
-                let code = match above {
+                let code = match parent {
                     above if !above.is_empty() && !nodes.contains(&above.to_string()) => NO_NODE,
                     above if !above.starts_with("/apps/shop") => -102,
-                    _ if nodes.contains(&path) => EXISTS,
+                    _ if nodes.contains(&path) => NODE_EXISTS,
                     _ => 0,
                 };
                 nodes.extend((code == 0).then_some(path));
@@ -93,7 +94,7 @@ fn server() -> u16 {
 
 #[test]
 fn nodes_are_made_below_those_that_others_own() {
-    let mut session = Session::open("127.0.0.1", server(), None)
+    let mut session = Session::open("127.0.0.1", start_server(), None)
         .map_err(|trouble| trouble.to_string())
         .expect("a session");
     session.create("/apps/shop/web/port", b"80").expect("it may make both");
@@ -106,14 +107,14 @@ fn nodes_are_made_below_those_that_others_own() {
     assert!(refused.contains("permission denied"), "{refused}");
 }
 
-/// Starts a mock server that writes `says` repeatedly, with `pause` in between, until the client
+/// Starts a mock server that writes `reply` repeatedly, with `pause` in between, until the client
 /// disconnects.
-fn repeating_server(says: &'static [u8], pause: Duration) -> u16 {
+fn repeating_server(reply: &'static [u8], pause: Duration) -> u16 {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let port = listener.local_addr().expect("bound").port();
     std::thread::spawn(move || {
         let (mut stream, _) = listener.accept().expect("a client");
-        while stream.write_all(says).is_ok() {
+        while stream.write_all(reply).is_ok() {
             std::thread::sleep(pause);
         }
     });
@@ -133,7 +134,7 @@ fn stalling_server_is_abandoned() {
     let stream =
         TcpStream::connect(("127.0.0.1", repeating_server(b"\0", Duration::from_millis(50))))
             .expect("a connection");
-    let mut slow = Connection { stream, end: Instant::now() + Duration::from_millis(400) };
+    let mut slow = Connection { stream, deadline: Instant::now() + Duration::from_millis(400) };
     let error = slow.read_exact(&mut [0; 1000]).expect_err("it takes too long");
     assert!(
         matches!(error.kind(), std::io::ErrorKind::TimedOut | std::io::ErrorKind::WouldBlock),

@@ -3,7 +3,7 @@
 use super::*;
 
 fn facts(os_release: &str, debian: Option<&str>) -> HashMap<&'static str, String> {
-    distribution(&parse_os_release(os_release), debian)
+    distribution_facts(&parse_os_release(os_release), debian)
         .into_iter()
         .map(|(k, v)| (k, v.to_string()))
         .collect()
@@ -63,7 +63,7 @@ fn names_and_parameters() {
     assert_eq!(fqdn_from_hosts_file("a", "10.0.0.1 b.example.org\n10.0.0.2 a\n"), "a");
     assert_eq!(fqdn_from_hosts_file("a.b", ""), "a.b");
     assert_eq!(
-        Value::from(command_line("ro a=1 a=2 quiet\n", true)).to_string(),
+        Value::from(parse_kernel_cmdline("ro a=1 a=2 quiet\n", true)).to_string(),
         "{'ro': True, 'a': ['1', '2'], 'quiet': True}"
     );
 }
@@ -100,7 +100,7 @@ fn architectures() {
 fn capability_names() {
     let output = |mask: &str| {
         let mut facts = Facts::default();
-        capabilities(&mut facts, &format!("Name:\tx\nCapEff:\t{mask}\n"));
+        capability_facts(&mut facts, &format!("Name:\tx\nCapEff:\t{mask}\n"));
         let text = |name: &str| facts.get(name).map(Value::to_string).unwrap_or_default();
         format!("{} {}", text("system_capabilities"), text("system_capabilities_enforced"))
     };
@@ -116,7 +116,7 @@ fn capability_names() {
 
 #[test]
 fn clock() {
-    let map = Value::from(date_time(Duration::new(1_709_210_096, 5000), -90, "X"));
+    let map = Value::from(date_time_fact(Duration::new(1_709_210_096, 5000), -90, "X"));
     for (name, value) in [
         ("date", "2024-02-29"),
         ("time", "11:04:56"),

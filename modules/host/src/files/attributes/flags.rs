@@ -3,7 +3,7 @@
 use crate::calls;
 use crate::files::{FileKind, Files, Stat, system};
 use crate::overlay::OverlayEntry;
-use protocol::arguments::{FromValue, Kind};
+use protocol::arguments::{ArgumentType, FromValue};
 use protocol::change::Change;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
@@ -11,8 +11,11 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 
+#[doc(hidden)]
+pub use crate::compat::files_attributes_flags::*;
+
 /// Each attribute's letter, kernel bit and name in task results, in `lsattr` order.
-const LETTERS: [(char, u32, &str); 21] = [
+const ATTRIBUTES: [(char, u32, &str); 21] = [
     ('s', 0x1, "zero"),
     ('u', 0x2, "undelete"),
     ('S', 0x8, "synchronous"),
@@ -45,13 +48,13 @@ const READ_ONLY_LETTERS: &str = "EIN";
 
 /// A task's `attributes` value: letters after `+`, `-` or `=`. Without an operator, `=` is implied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Flags {
-    sign: char,
+pub struct ChattrFlags {
+    operator: char,
     bits: u32,
 }
 
-impl FromValue for Flags {
-    const KIND: Kind = Kind::of("string");
+impl FromValue for ChattrFlags {
+    const KIND: ArgumentType = ArgumentType::of("string");
 
     fn from_value(value: &Value) -> Result<Self, String> {
         let text = value.reveal().to_string();
@@ -61,7 +64,7 @@ impl FromValue for Flags {
             Some(_) => ('=', text.as_str()),
         };
         let bit = |letter| {
-            LETTERS
+            ATTRIBUTES
                 .iter()
                 .find(|(known, ..)| *known == letter && !READ_ONLY_LETTERS.contains(letter))
                 .map(|(_, bit, _)| *bit)
@@ -70,21 +73,21 @@ impl FromValue for Flags {
         let bits = bits.ok_or_else(|| {
             format!("must be letters that `chattr` sets, such as \"+i\", not {text:?}")
         })?;
-        Ok(Flags { sign, bits })
+        Ok(ChattrFlags { operator: sign, bits })
     }
     fn blank() -> Self {
-        Flags { sign: '+', bits: 0 }
+        ChattrFlags { operator: '+', bits: 0 }
     }
 }
 
-impl Flags {
+impl ChattrFlags {
     /// Returns the attribute bits that result from applying these flags to `current`.
     pub fn apply(self, current: u32) -> u32 {
-        match self.sign {
+        match self.operator {
             '+' => current | self.bits,
             '-' => current & !self.bits,
             _ => {
-                let preserved_bits = LETTERS
+                let preserved_bits = ATTRIBUTES
                     .iter()
                     .filter(|(letter, ..)| READ_ONLY_LETTERS.contains(*letter))
                     .fold(EXTENTS, |all, (_, bit, _)| all | bit);
@@ -95,7 +98,7 @@ impl Flags {
 
     /// Applies these flags to a file or directory, as `chattr` does. Fails for anything else,
     /// symlinks included.
-    pub fn set(self, path: &Path) -> io::Result<()> {
+    pub fn apply_to_path(self, path: &Path) -> io::Result<()> {
         let file = open(path)?;
         let current = calls::flags(&file)?;
         let new_flags = self.apply(current);
@@ -116,58 +119,59 @@ fn open(path: &Path) -> io::Result<File> {
 }
 
 /// Converts attribute bits to letters.
-fn letters(bits: u32) -> String {
-    LETTERS.iter().filter(|(_, bit, _)| bits & bit != 0).map(|(letter, ..)| *letter).collect()
+fn bits_to_letters(bits: u32) -> String {
+    ATTRIBUTES.iter().filter(|(_, bit, _)| bits & bit != 0).map(|(letter, ..)| *letter).collect()
 }
 
 /// Converts attribute letters to names, skipping letters that have none.
-pub fn names(letters: &str) -> Vec<&'static str> {
-    let known = letters.chars().filter_map(|c| LETTERS.iter().find(|(letter, ..)| *letter == c));
-    known.map(|(.., name)| *name).filter(|name| !name.is_empty()).collect()
+pub fn letters_to_names(letters: &str) -> Vec<&'static str> {
+    let attributes =
+        letters.chars().filter_map(|c| ATTRIBUTES.iter().find(|(letter, ..)| *letter == c));
+    attributes.map(|(.., name)| *name).filter(|name| !name.is_empty()).collect()
 }
 
 impl Files<'_> {
     /// Returns the attributes of `path` as letters, or `None` if its file system does not support
     /// them.
     pub fn attribute_letters(&mut self, path: &Path, stat: &Stat) -> Option<String> {
-        let at = self.followed(path).ok()?;
-        self.flags(&at, stat).map(letters)
+        let resolved = self.resolve_symlinks(path).ok()?;
+        self.attribute_bits(&resolved, stat).map(bits_to_letters)
     }
 
     /// Returns the SELinux user, role, type and level of `path`, or `None` on a host without
     /// SELinux.
     pub fn selinux_context(&mut self, path: &Path) -> Option<Vec<String>> {
-        let at = self.followed(path).ok()?;
+        let resolved = self.resolve_symlinks(path).ok()?;
         // The level may itself contain colons.
-        Some(system::read_selinux_label(&at)?.splitn(4, ':').map(str::to_owned).collect())
+        Some(system::read_selinux_label(&resolved)?.splitn(4, ':').map(str::to_owned).collect())
     }
 
     /// Returns the inode's generation number, or `None` if the file system has none.
-    pub fn generation(&mut self, path: &Path, stat: &Stat) -> Option<u32> {
+    pub fn inode_generation(&mut self, path: &Path, stat: &Stat) -> Option<u32> {
         /// `FS_IOC_GETVERSION` from `linux/fs.h`.
         const GET_VERSION: rustix::ioctl::Opcode =
             rustix::ioctl::opcode::read::<std::ffi::c_long>(b'v', 1);
         if stat.inode == 0 {
             return None;
         }
-        let file = open(&self.followed(path).ok()?).ok()?;
+        let file = open(&self.resolve_symlinks(path).ok()?).ok()?;
         // SAFETY: File systems write an `int`, regardless of the size encoded in the opcode.
         unsafe { rustix::ioctl::ioctl(file, rustix::ioctl::Getter::<GET_VERSION, u32>::new()).ok() }
     }
 
     /// Returns the `chattr` attribute bits of the entry that `stat` describes. `resolved` must
     /// contain no symlinks.
-    pub fn flags(&self, at: &Path, stat: &Stat) -> Option<u32> {
+    pub fn attribute_bits(&self, resolved: &Path, stat: &Stat) -> Option<u32> {
         if !matches!(stat.kind, FileKind::File | FileKind::Directory) {
             return None;
         }
         if !self.host.live
-            && let OverlayEntry::Present(node) = self.host.overlay.lookup(at)
+            && let OverlayEntry::Present(node) = self.host.overlay.lookup(resolved)
             && (node.flags.is_some() || stat.inode == 0)
         {
             return node.flags;
         }
-        calls::flags(&open(at).ok()?).ok()
+        calls::flags(&open(resolved).ok()?).ok()
     }
 
     /// Adds an `attributes` field to `change` if `wanted` would alter the path's `chattr`
@@ -175,15 +179,15 @@ impl Files<'_> {
     pub fn with_flags(
         &self,
         change: Change,
-        at: &Path,
+        resolved: &Path,
         before: Option<&Stat>,
-        wanted: Flags,
+        wanted: ChattrFlags,
     ) -> Result<Change, ModuleError> {
-        let previous = before.and_then(|before| self.flags(at, before));
+        let previous = before.and_then(|before| self.attribute_bits(resolved, before));
         if before.is_some_and(|before| before.inode != 0) && previous.is_none() {
             return Err(ModuleError::failed(format!(
                 "cannot set attributes of {}: its file system does not support them",
-                at.display()
+                resolved.display()
             )));
         }
         let (old_flags, new_flags) =
@@ -191,7 +195,7 @@ impl Files<'_> {
         Ok(if new_flags == old_flags {
             change
         } else {
-            change.field("attributes", previous.map(letters), letters(new_flags))
+            change.field("attributes", previous.map(bits_to_letters), bits_to_letters(new_flags))
         })
     }
 }
@@ -202,7 +206,7 @@ mod tests {
 
     #[test]
     fn attribute_names() {
-        assert_eq!(names("iex"), ["immutable", "extents"]);
+        assert_eq!(letters_to_names("iex"), ["immutable", "extents"]);
     }
 
     #[test]
@@ -215,18 +219,18 @@ mod tests {
             ("", "de", "de"),
             ("i", "Ie", "iIe"),
         ] {
-            let bits = LETTERS
+            let bits = ATTRIBUTES
                 .iter()
                 .filter(|(letter, ..)| before.contains(*letter))
                 .fold(0, |all, (_, bit, _)| all | bit);
             assert_eq!(
-                letters(Flags::from_value(&Value::str(given)).unwrap().apply(bits)),
+                bits_to_letters(ChattrFlags::from_value(&Value::str(given)).unwrap().apply(bits)),
                 after,
                 "{given} {before}"
             );
         }
         for wrong in ["+z", "I", "+A-d", "----e----"] {
-            assert!(Flags::from_value(&Value::str(wrong)).is_err(), "{wrong}");
+            assert!(ChattrFlags::from_value(&Value::str(wrong)).is_err(), "{wrong}");
         }
     }
 }

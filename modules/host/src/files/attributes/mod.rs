@@ -1,6 +1,9 @@
 //! File ownership, permissions and attributes.
 
-pub mod described;
 pub mod flags;
 pub mod mode;
 pub mod ownership;
+pub mod path_info;
+
+#[doc(hidden)]
+pub use crate::compat::files_attributes::*;

@@ -1,11 +1,11 @@
 //! Parses and applies octal and symbolic file modes as Ansible does.
 
 use crate::files::Mode;
-use protocol::arguments::{FromValue, Kind};
+use protocol::arguments::{ArgumentType, FromValue};
 use protocol::value::Value;
 
 impl FromValue for Mode {
-    const KIND: Kind = Kind::of("mode");
+    const KIND: ArgumentType = ArgumentType::of("mode");
 
     fn from_value(value: &Value) -> Result<Self, String> {
         let value = value.reveal();
@@ -18,7 +18,7 @@ impl FromValue for Mode {
                 if octal.starts_with(|c: char| c.is_ascii_digit()) {
                     i64::from_str_radix(octal, 8).ok().and_then(bits)
                 } else {
-                    clauses(text).map(|_| Mode::Symbolic(text.to_string()))
+                    parse_clauses(text).map(|_| Mode::Symbolic(text.to_string()))
                 }
             }
             _ => None,
@@ -49,7 +49,7 @@ impl Mode {
             Mode::Bits(bits) => *bits,
             Mode::Symbolic(text) => {
                 let apply = |mode, clause: &Clause<'_>| clause.apply(mode, is_directory, umask);
-                clauses(text).unwrap_or_default().iter().fold(current & 0o7777, apply)
+                parse_clauses(text).unwrap_or_default().iter().fold(current & 0o7777, apply)
             }
         }
     }
@@ -57,28 +57,28 @@ impl Mode {
 
 /// One clause of a symbolic mode, such as `u+x`, `go-w` or `=r`.
 struct Clause<'a> {
-    who: &'a str,
+    classes: &'a str,
     operator: char,
-    what: &'a str,
+    permissions: &'a str,
 }
 
 /// Parses a symbolic mode such as `u=rw,go-w` into its clauses. Returns `None` if it is invalid.
-fn clauses(text: &str) -> Option<Vec<Clause<'_>>> {
+fn parse_clauses(text: &str) -> Option<Vec<Clause<'_>>> {
     let mut all = Vec::new();
     for part in text.split(',') {
         let start = part.find(['+', '-', '='])?;
-        let (who, mut rest) = part.split_at(start);
-        if !who.chars().all(|c| "ugoa".contains(c)) {
+        let (classes, mut rest) = part.split_at(start);
+        if !classes.chars().all(|c| "ugoa".contains(c)) {
             return None;
         }
         while let Some(operator) = rest.chars().next() {
             let end = rest[1..].find(['+', '-', '=']).map_or(rest.len(), |at| at + 1);
-            let what = &rest[1..end];
-            let copies = matches!(what, "u" | "g" | "o");
-            if !copies && !what.chars().all(|c| "rwxXst".contains(c)) {
+            let permissions = &rest[1..end];
+            let copies_class = matches!(permissions, "u" | "g" | "o");
+            if !copies_class && !permissions.chars().all(|c| "rwxXst".contains(c)) {
                 return None;
             }
-            all.push(Clause { who, operator, what });
+            all.push(Clause { classes, operator, permissions });
             rest = &rest[end..];
         }
     }
@@ -88,10 +88,10 @@ fn clauses(text: &str) -> Option<Vec<Clause<'_>>> {
 impl Clause<'_> {
     fn apply(&self, mode: u32, is_directory: bool, umask: u32) -> u32 {
         // As with `chmod`, omitting the class means all classes, subject to the umask.
-        let (who, mask) =
-            if self.who.is_empty() { ("a", 0o7777 & !umask) } else { (self.who, 0o7777) };
-        let who = if who.contains('a') { "ugo" } else { who };
-        who.chars().fold(mode, |new_mode, class| {
+        let (classes, mask) =
+            if self.classes.is_empty() { ("a", 0o7777 & !umask) } else { (self.classes, 0o7777) };
+        let classes = if classes.contains('a') { "ugo" } else { classes };
+        classes.chars().fold(mode, |new_mode, class| {
             let (shift, special) = match class {
                 'u' => (6, 0o4000),
                 'g' => (3, 0o2000),
@@ -110,7 +110,7 @@ impl Clause<'_> {
     /// whose setuid, setgid or sticky bit is `special`.
     fn bits(&self, mode: u32, shift: u32, special: u32, is_directory: bool) -> u32 {
         let executable = is_directory || mode & 0o111 != 0;
-        self.what.chars().fold(0, |bits, c| {
+        self.permissions.chars().fold(0, |bits, c| {
             bits | match c {
                 'r' => 0o4 << shift,
                 'w' => 0o2 << shift,

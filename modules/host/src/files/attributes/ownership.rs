@@ -1,6 +1,6 @@
 //! Resolves the owner and group that a task specifies for a file.
 
-use crate::files::{Desired, Files};
+use crate::files::{DesiredPath, Files};
 use protocol::outcome::ModuleError;
 
 /// The result of looking up a UID or GID.
@@ -9,9 +9,14 @@ type IdLookup = Result<u32, ModuleError>;
 impl Files<'_> {
     /// Looks up the desired owner's UID and the desired group's GID; each is `None` if unspecified.
     /// In check mode, warns about accounts that do not exist.
-    pub fn accounts(&mut self, desired: &Desired) -> (Option<IdLookup>, Option<IdLookup>) {
-        let owner = desired.owner.as_ref().map(|owner| self.host.names().owner(owner));
-        let group = desired.group.as_ref().map(|group| self.host.names().owning_group(group));
+    pub fn resolve_owner_and_group(
+        &mut self,
+        desired: &DesiredPath,
+    ) -> (Option<IdLookup>, Option<IdLookup>) {
+        let owner =
+            desired.owner.as_ref().map(|owner| self.host.account_lookup().require_uid(owner));
+        let group =
+            desired.group.as_ref().map(|group| self.host.account_lookup().require_gid(group));
         if self.host.task.is_check_only {
             for (account_kind, id_label, name, found) in
                 [("user", "uid", &desired.owner, &owner), ("group", "gid", &desired.group, &group)]
@@ -45,8 +50,8 @@ impl Files<'_> {
     ///
     /// # Errors
     /// Returns only `ModuleError::Unknown`, if an account is not yet known to the plan.
-    pub fn look_up_accounts(&mut self, desired: &Desired) -> Result<(), ModuleError> {
-        match self.accounts(desired) {
+    pub fn check_owner_and_group(&mut self, desired: &DesiredPath) -> Result<(), ModuleError> {
+        match self.resolve_owner_and_group(desired) {
             (Some(Err(unknown @ ModuleError::Unknown(_))), _)
             | (_, Some(Err(unknown @ ModuleError::Unknown(_)))) => Err(unknown),
             _ => Ok(()),

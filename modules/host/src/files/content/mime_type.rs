@@ -1,6 +1,6 @@
 //! Detects a file's MIME type and character set from its first bytes, like `file`.
 
-use crate::files::system::failed;
+use crate::files::system::io_failure;
 use crate::files::{FileKind, Files, Stat};
 use protocol::outcome::ModuleError;
 use std::path::Path;
@@ -49,32 +49,37 @@ impl Files<'_> {
         path: &Path,
         stat: &Stat,
     ) -> Result<Option<(&'static str, &'static str)>, ModuleError> {
-        let plain = |mimetype| Ok(Some((mimetype, "binary")));
+        let as_binary = |mimetype| Ok(Some((mimetype, "binary")));
         match stat.kind {
             FileKind::File => {}
-            FileKind::Directory => return plain("inode/directory"),
-            FileKind::Link => return plain("inode/symlink"),
-            FileKind::CharDevice => return plain("inode/chardevice"),
-            FileKind::BlockDevice => return plain("inode/blockdevice"),
-            FileKind::Fifo => return plain("inode/fifo"),
-            FileKind::Socket => return plain("inode/socket"),
+            FileKind::Directory => return as_binary("inode/directory"),
+            FileKind::Link => return as_binary("inode/symlink"),
+            FileKind::CharDevice => return as_binary("inode/chardevice"),
+            FileKind::BlockDevice => return as_binary("inode/blockdevice"),
+            FileKind::Fifo => return as_binary("inode/fifo"),
+            FileKind::Socket => return as_binary("inode/socket"),
         }
         if stat.inode == 0 {
             return Ok(self.read(path)?.map(|bytes| detect_mime_type(&bytes)));
         }
-        let at = self.followed(path)?;
-        match self.host.memory.agent.of::<crate::files::ReadCache>().read_prefix(&at, SAMPLE_BYTES)
+        let resolved = self.resolve_symlinks(path)?;
+        match self
+            .host
+            .memory
+            .agent
+            .get_or_default::<crate::files::ReadCache>()
+            .read_prefix(&resolved, SAMPLE_BYTES)
         {
             Ok(bytes) => Ok(Some(detect_mime_type(&bytes))),
             Err(error) if error.kind() == std::io::ErrorKind::PermissionDenied => Ok(None),
-            Err(error) => Err(failed("read", path, &error)),
+            Err(error) => Err(io_failure("read", path, &error)),
         }
     }
 }
 
 /// Detects the MIME type and character set from the first bytes of a file.
 fn detect_mime_type(bytes: &[u8]) -> (&'static str, &'static str) {
-    let charset = charset(bytes);
+    let charset = detect_charset(bytes);
     if bytes.is_empty() {
         return ("inode/x-empty", charset);
     }
@@ -98,7 +103,7 @@ fn detect_mime_type(bytes: &[u8]) -> (&'static str, &'static str) {
     }
 }
 
-fn charset(bytes: &[u8]) -> &'static str {
+fn detect_charset(bytes: &[u8]) -> &'static str {
     let is_text = |byte: &u8| matches!(byte, 7..=13 | 27 | 32..=126 | 128..=255);
     // The sample may end in the middle of a character.
     let utf8 = std::str::from_utf8(bytes)

@@ -1,11 +1,14 @@
 //! File contents: desired content, read caching, staging and type detection.
 
-pub mod fingerprint;
+pub mod desired;
 pub mod mime_type;
 pub mod read_cache;
 mod redaction;
 pub mod staging;
-pub mod wanted;
+pub mod stamp;
 
 pub use crate::large_content;
 pub(super) use redaction::RedactedText;
+
+#[doc(hidden)]
+pub use crate::compat::files_content::*;

@@ -1,7 +1,7 @@
 //! Caches file contents and digests until the files change, because consecutive tasks often read
 //! the same files.
 
-use crate::files::content::fingerprint::Stamp;
+use crate::files::content::stamp::FileStamp;
 use crate::files::system::open;
 use crate::formats::digest;
 use std::collections::HashMap;
@@ -24,7 +24,7 @@ pub(crate) struct ReadCache {
 
 #[derive(Debug)]
 struct CacheEntry {
-    stamp: Stamp,
+    stamp: FileStamp,
     content: Option<Vec<u8>>,
     digests: Vec<(String, String)>,
 }
@@ -33,7 +33,7 @@ impl ReadCache {
     /// Reads a whole file, from the cache if it has not changed.
     pub(crate) fn read(&mut self, path: &Path) -> io::Result<Vec<u8>> {
         let mut file = open(path)?;
-        let stamp = Stamp::of(&file)?;
+        let stamp = FileStamp::of(&file)?;
         if let Some(CacheEntry { content: Some(content), .. }) =
             stamp.and_then(|stamp| self.fresh_entry(stamp))
         {
@@ -51,7 +51,7 @@ impl ReadCache {
     /// read whole and cached.
     pub(super) fn read_prefix(&mut self, path: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
         let file = open(path)?;
-        let stamp = Stamp::of(&file)?;
+        let stamp = FileStamp::of(&file)?;
         if let Some(CacheEntry { content: Some(content), .. }) =
             stamp.and_then(|stamp| self.fresh_entry(stamp))
         {
@@ -69,8 +69,10 @@ impl ReadCache {
     /// does not change.
     pub(crate) fn digests(&mut self, path: &Path, algorithms: &[&str]) -> io::Result<Vec<String>> {
         let file = open(path)?;
-        let Some(stamp) = Stamp::of(&file)? else { return digest::side_by_side(file, algorithms) };
-        let found = |cached: &mut CacheEntry| {
+        let Some(stamp) = FileStamp::of(&file)? else {
+            return digest::compute_in_parallel(file, algorithms);
+        };
+        let cached_digests = |cached: &mut CacheEntry| {
             let digest = |name: &&str| {
                 cached
                     .digests
@@ -80,12 +82,12 @@ impl ReadCache {
             };
             algorithms.iter().map(digest).collect::<Option<Vec<String>>>()
         };
-        if let Some(all) = self.fresh_entry(stamp).and_then(found) {
+        if let Some(all) = self.fresh_entry(stamp).and_then(cached_digests) {
             return Ok(all);
         }
         let digests = match stamp.size {
-            ..=MAX_CACHED_FILE_BYTES => digest::of(self.read(path)?.as_slice(), algorithms)?,
-            _ => digest::side_by_side(file, algorithms)?,
+            ..=MAX_CACHED_FILE_BYTES => digest::compute(self.read(path)?.as_slice(), algorithms)?,
+            _ => digest::compute_in_parallel(file, algorithms)?,
         };
         let cached = self.entry(stamp);
         cached
@@ -95,12 +97,12 @@ impl ReadCache {
     }
 
     /// Returns the cache entry for a file's device and inode (`stamp.place`), unless it is stale.
-    fn fresh_entry(&mut self, stamp: Stamp) -> Option<&mut CacheEntry> {
+    fn fresh_entry(&mut self, stamp: FileStamp) -> Option<&mut CacheEntry> {
         self.files.get_mut(&stamp.place).filter(|cached| cached.stamp == stamp)
     }
 
     /// Returns the cache entry for a file, replacing a stale one. Clears the cache if it is full.
-    fn entry(&mut self, stamp: Stamp) -> &mut CacheEntry {
+    fn entry(&mut self, stamp: FileStamp) -> &mut CacheEntry {
         if self.fresh_entry(stamp).is_none() {
             if self.files.len() >= MAX_CACHED_FILES {
                 *self = ReadCache::default();
@@ -117,7 +119,7 @@ impl ReadCache {
 
     /// Caches a small file's content, dropping all other cached contents if they would exceed
     /// `MAX_CACHE_BYTES`.
-    fn cache_content(&mut self, stamp: Stamp, content: &[u8]) {
+    fn cache_content(&mut self, stamp: FileStamp, content: &[u8]) {
         // The file may have grown since it was stamped.
         if content.len() as u64 > MAX_CACHED_FILE_BYTES {
             return;
@@ -135,7 +137,7 @@ impl ReadCache {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::files::content::fingerprint::TIMESTAMP_GRANULARITY_SECS;
+    use crate::files::content::stamp::TIMESTAMP_GRANULARITY_SECS;
     use std::time::Duration;
 
     #[test]
@@ -169,7 +171,7 @@ mod tests {
     #[test]
     fn cache_size_is_bounded() {
         let (mut seen, most) = (ReadCache::default(), vec![0; MAX_CACHED_FILE_BYTES as usize]);
-        let stamp = |inode, size| Stamp { place: (0, inode), size, changed: (0, 0) };
+        let stamp = |inode, size| FileStamp { place: (0, inode), size, changed: (0, 0) };
         for inode in 1..=5 {
             seen.cache_content(stamp(inode, 1), &most);
         }

@@ -1,8 +1,8 @@
 //! Redacts secrets in the file contents that a change displays.
 
-use super::wanted::MAX_DISPLAYED_BYTES;
+use super::desired::MAX_DISPLAYED_BYTES;
 use crate::Host;
-use crate::files::encoding::readable;
+use crate::files::encoding::display_if_text;
 use protocol::value::SECRET_PLACEHOLDER;
 use std::collections::HashMap;
 
@@ -28,7 +28,7 @@ impl RedactedText {
         if before.len() as u64 > MAX_DISPLAYED_BYTES || after.len() as u64 > MAX_DISPLAYED_BYTES {
             return None;
         }
-        let (before, after) = (readable(before)?, readable(after)?);
+        let (before, after) = (display_if_text(before)?, display_if_text(after)?);
         let (lines, redacted): (Vec<&str>, Vec<&str>) =
             (after.split('\n').collect(), self.0.split('\n').collect());
         if lines.len() != redacted.len()
@@ -36,16 +36,16 @@ impl RedactedText {
         {
             return None;
         }
-        let mut shown: HashMap<&str, &str> = HashMap::new();
+        let mut redacted_by_line: HashMap<&str, &str> = HashMap::new();
         for (line, redacted) in lines.into_iter().zip(redacted) {
-            let known = shown.entry(line).or_insert(redacted);
+            let entry = redacted_by_line.entry(line).or_insert(redacted);
             // The same line may be a secret in one place but not in another. Redact it everywhere.
             if redacted.contains(SECRET_PLACEHOLDER) {
-                *known = redacted;
+                *entry = redacted;
             }
         }
         let redact = |line: &str| {
-            shown
+            redacted_by_line
                 .get(line)
                 .copied()
                 .unwrap_or(if line.is_empty() { line } else { SECRET_PLACEHOLDER })

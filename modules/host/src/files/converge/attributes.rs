@@ -1,9 +1,9 @@
 //! Computes the final owner, mode, times and flags of an entry, and how they differ from the
 //! current ones.
 
-use crate::files::attributes::described::mode_text;
+use crate::files::attributes::path_info::format_mode;
 use crate::files::system::Attributes;
-use crate::files::{Desired, FileKind, Files, Mode, Stat, system};
+use crate::files::{DesiredPath, FileKind, Files, Mode, Stat, system};
 use protocol::arguments::FromValue;
 use protocol::change::Change;
 use protocol::outcome::ModuleError;
@@ -13,20 +13,20 @@ use std::path::Path;
 impl Files<'_> {
     /// Returns the final attributes. Desired values take precedence over existing ones, and those
     /// over the system defaults.
-    pub(in crate::files) fn attributes(
+    pub(in crate::files) fn final_attributes(
         &mut self,
-        at: &Path,
-        desired: &Desired,
+        resolved: &Path,
+        desired: &DesiredPath,
         before: Option<&Stat>,
         kind: FileKind,
     ) -> Result<Attributes, ModuleError> {
         let is_directory = kind == FileKind::Directory;
         let umask = system::umask();
-        let base =
+        let base_mode =
             before.map_or(if is_directory { 0o777 } else { 0o666 } & !umask, |stat| stat.mode);
         let (effective_uid, effective_gid) =
             (rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());
-        let (owner, group) = self.accounts(desired);
+        let (owner, group) = self.resolve_owner_and_group(desired);
         let id_or_fallback = |found: Result<u32, ModuleError>, fallback| match found {
             // In check mode, an earlier task that creates the account has not really run. A warning
             // was already issued.
@@ -45,11 +45,14 @@ impl Files<'_> {
             (None, Some(stat)) => stat.gid,
             (None, None) => effective_gid,
         };
-        let mode = desired.mode.as_ref().map_or(base, |mode| mode.apply(base, is_directory, umask));
+        let mode = desired
+            .mode
+            .as_ref()
+            .map_or(base_mode, |mode| mode.apply(base_mode, is_directory, umask));
         let flags = desired.flags.filter(|_| kind != FileKind::Link);
         let unsafe_writes_default = || {
             self.host
-                .variable("ANSIBLE_UNSAFE_WRITES")
+                .env_var("ANSIBLE_UNSAFE_WRITES")
                 .is_some_and(|setting| bool::from_value(&Value::from(setting)).unwrap_or(false))
         };
         let in_place = desired.in_place.unwrap_or_else(unsafe_writes_default);
@@ -57,7 +60,7 @@ impl Files<'_> {
         // New entries in a setgid directory inherit its group.
         if before.is_none()
             && let Some(parent_stat) =
-                at.parent().and_then(|p| self.stat_resolved(p).ok().flatten())
+                resolved.parent().and_then(|p| self.stat_resolved(p).ok().flatten())
             && parent_stat.mode & 0o2000 != 0
         {
             let inherited =
@@ -73,9 +76,9 @@ impl Files<'_> {
     /// used, with no more permissions than others have.
     pub(in crate::files) fn adjust_for_unprivileged_user(
         &self,
-        at: &Path,
+        resolved: &Path,
         attributes: &mut Attributes,
-        desired: &Desired,
+        desired: &DesiredPath,
     ) {
         let (user, group) = (rustix::process::geteuid(), rustix::process::getegid().as_raw());
         if user.is_root() {
@@ -86,7 +89,7 @@ impl Files<'_> {
         }
         if desired.group.is_none()
             && attributes.gid != group
-            && !self.can_assign_group(at, attributes.gid)
+            && !self.can_assign_group(resolved, attributes.gid)
         {
             attributes.gid = group;
             if desired.mode.is_none() {
@@ -97,29 +100,29 @@ impl Files<'_> {
 
     /// Returns true if this user can create a file with group `gid`, through membership or a setgid
     /// parent directory.
-    fn can_assign_group(&self, at: &Path, gid: u32) -> bool {
-        let parent = at.parent().and_then(|parent| self.stat_resolved(parent).ok().flatten());
+    fn can_assign_group(&self, resolved: &Path, gid: u32) -> bool {
+        let parent = resolved.parent().and_then(|parent| self.stat_resolved(parent).ok().flatten());
         parent.is_some_and(|parent| parent.mode & 0o2000 != 0 && parent.gid == gid)
             || rustix::process::getgroups()
                 .is_ok_and(|all| all.iter().any(|group| group.as_raw() == gid))
     }
 
     /// Adds the attributes that differ to a change, or all of them for a new entry.
-    pub(super) fn with_attributes(
+    pub(super) fn with_attribute_fields(
         &mut self,
         change: Change,
-        at: &Path,
+        resolved: &Path,
         before: Option<&Stat>,
         after: &Attributes,
         kind: FileKind,
-        desired: &Desired,
+        desired: &DesiredPath,
     ) -> Result<Change, ModuleError> {
         let mut change = change;
         // If an attribute's current value is only assumed, show it whenever the task declares it.
-        let assumed = before.and_then(|_| self.assumed_attributes(at)).unwrap_or_default();
+        let assumed = before.and_then(|_| self.assumed_attributes(resolved)).unwrap_or_default();
         let old_value = |is_assumed: bool, value: Value| {
             if is_assumed {
-                Value::unknown(format!("{} may be created by {}", at.display(), assumed.by))
+                Value::unknown(format!("{} may be created by {}", resolved.display(), assumed.by))
             } else {
                 value
             }
@@ -135,11 +138,11 @@ impl Files<'_> {
         {
             let new_value = match &desired.mode {
                 Some(Mode::Symbolic(_)) if assumed.mode => old_value(true, Value::Null),
-                _ => mode_text(after.mode).into(),
+                _ => format_mode(after.mode).into(),
             };
             change = change.field(
                 "mode",
-                old_value(assumed.mode, before.map(|b| mode_text(b.mode)).into()),
+                old_value(assumed.mode, before.map(|b| format_mode(b.mode)).into()),
                 new_value,
             );
         }
@@ -148,20 +151,22 @@ impl Files<'_> {
             desired.owner.is_some(),
             before.is_none_or(|b| b.uid != after.uid),
         ) {
-            let found = before.map(|b| self.host.names().user_name(b.uid)).transpose()?;
-            let new_value = self.host.names().user_name(after.uid)?;
-            change = change.field("owner", old_value(assumed.owner, found.into()), new_value);
+            let old_name =
+                before.map(|b| self.host.account_lookup().user_name(b.uid)).transpose()?;
+            let new_value = self.host.account_lookup().user_name(after.uid)?;
+            change = change.field("owner", old_value(assumed.owner, old_name.into()), new_value);
         }
         if differs(
             assumed.group,
             desired.group.is_some(),
             before.is_none_or(|b| b.gid != after.gid),
         ) {
-            let found = before.map(|b| self.host.names().group_name(b.gid)).transpose()?;
-            let new_value = self.host.names().group_name(after.gid)?;
-            change = change.field("group", old_value(assumed.group, found.into()), new_value);
+            let old_name =
+                before.map(|b| self.host.account_lookup().group_name(b.gid)).transpose()?;
+            let new_value = self.host.account_lookup().group_name(after.gid)?;
+            change = change.field("group", old_value(assumed.group, old_name.into()), new_value);
         }
-        if before.is_none() && self.may_inherit_group(at) {
+        if before.is_none() && self.may_inherit_group(resolved) {
             let inherits_mode = kind == FileKind::Directory && desired.mode.is_none();
             change.fields.retain(|field| {
                 !(field.name == "group" && desired.group.is_none()
@@ -181,7 +186,7 @@ impl Files<'_> {
             }
         }
         match after.flags {
-            Some(flags) => self.with_flags(change, at, before, flags),
+            Some(flags) => self.with_flags(change, resolved, before, flags),
             None => Ok(change),
         }
     }
@@ -192,7 +197,7 @@ impl Files<'_> {
 pub(super) fn inherit_setgid(
     (gid, mode): (u32, u32),
     child: Attributes,
-    desired: &Desired,
+    desired: &DesiredPath,
 ) -> (u32, u32) {
     let gid = if desired.group.is_some() { child.gid } else { gid };
     (gid, if desired.mode.is_some() { child.mode } else { child.mode | (mode & 0o2000) })

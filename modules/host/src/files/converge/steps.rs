@@ -1,10 +1,10 @@
 //! Computes the steps that converge a path, for each kind of desired entry.
 
 use super::attributes::inherit_setgid;
-use crate::files::content::wanted::shown_path;
-use crate::files::perform::{Step, StepAction};
+use crate::files::content::desired::display_path;
+use crate::files::perform::{FileStep, StepAction};
 use crate::files::system::Attributes;
-use crate::files::{Desired, Entry, FileKind, Files, Stat};
+use crate::files::{DesiredPath, Entry, FileKind, Files, Stat};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
@@ -12,11 +12,11 @@ use std::path::Path;
 
 impl Files<'_> {
     /// Returns the steps that converge `path`, in execution order.
-    pub(super) fn steps(
+    pub(super) fn steps_to_converge(
         &mut self,
         path: &Path,
-        desired: &Desired,
-    ) -> Result<Vec<Step>, ModuleError> {
+        desired: &DesiredPath,
+    ) -> Result<Vec<FileStep>, ModuleError> {
         match &desired.entry {
             None => self.attribute_steps(path, desired),
             Some(Entry::File(content)) => self.file_steps(path, content, desired),
@@ -31,24 +31,30 @@ impl Files<'_> {
     fn attribute_steps(
         &mut self,
         path: &Path,
-        desired: &Desired,
-    ) -> Result<Vec<Step>, ModuleError> {
-        let at = self.resolve(path, desired.follow)?;
-        let Some(before) = self.stat_resolved_or_unknown(&at)? else {
+        desired: &DesiredPath,
+    ) -> Result<Vec<FileStep>, ModuleError> {
+        let resolved = self.resolve(path, desired.follow)?;
+        let Some(before) = self.stat_resolved_or_unknown(&resolved)? else {
             return Err(ModuleError::failed(format!(
                 "cannot set attributes of {}: it does not exist",
                 path.display()
             )));
         };
-        let attributes = self.attributes(&at, desired, Some(&before), before.kind)?;
-        let change = Change::new(Action::Update, change_kind(before.kind), shown_path(path));
-        let change =
-            self.with_attributes(change, &at, Some(&before), &attributes, before.kind, desired)?;
+        let attributes = self.final_attributes(&resolved, desired, Some(&before), before.kind)?;
+        let change = Change::new(Action::Update, change_kind(before.kind), display_path(path));
+        let change = self.with_attribute_fields(
+            change,
+            &resolved,
+            Some(&before),
+            &attributes,
+            before.kind,
+            desired,
+        )?;
         let operation = StepAction::SetAttributes { is_link: before.kind == FileKind::Link };
         Ok(if change.fields.is_empty() {
             Vec::new()
         } else {
-            vec![Step { at, change, operation, attributes }]
+            vec![FileStep { resolved, change, operation, attributes }]
         })
     }
 
@@ -57,10 +63,10 @@ impl Files<'_> {
     fn directory_steps(
         &mut self,
         path: &Path,
-        desired: &Desired,
-    ) -> Result<Vec<Step>, ModuleError> {
-        let at = self.resolve(path, desired.follow)?;
-        match self.stat_resolved_or_unknown(&at)? {
+        desired: &DesiredPath,
+    ) -> Result<Vec<FileStep>, ModuleError> {
+        let resolved = self.resolve(path, desired.follow)?;
+        match self.stat_resolved_or_unknown(&resolved)? {
             Some(stat) if stat.kind == FileKind::Directory => {
                 return self.attribute_steps(path, desired);
             }
@@ -77,13 +83,13 @@ impl Files<'_> {
                 return Err(ModuleError::failed(format!(
                     "cannot create the directory {}: it exists as a {}",
                     path.display(),
-                    other.kind.word()
+                    other.kind.as_str()
                 )));
             }
             None => {}
         }
-        let mut missing = vec![at.clone()];
-        for ancestor in at.ancestors().skip(1) {
+        let mut missing = vec![resolved.clone()];
+        for ancestor in resolved.ancestors().skip(1) {
             match self.stat_resolved_or_unknown(ancestor)? {
                 None => missing.push(ancestor.to_path_buf()),
                 // The apply creates it, unless an earlier task has.
@@ -92,7 +98,7 @@ impl Files<'_> {
                 }
                 Some(stat) if stat.kind == FileKind::Directory => break,
                 Some(other) => {
-                    let why = format!("{} is a {}", ancestor.display(), other.kind.word());
+                    let why = format!("{} is a {}", ancestor.display(), other.kind.as_str());
                     return Err(ModuleError::failed(format!(
                         "cannot create the directory {}: {why}",
                         path.display()
@@ -102,21 +108,33 @@ impl Files<'_> {
         }
         let mut steps = Vec::new();
         let mut ancestor: Option<Attributes> = None;
-        for at in missing.into_iter().rev() {
-            let mut attributes = self.attributes(&at, desired, None, FileKind::Directory)?;
+        for resolved in missing.into_iter().rev() {
+            let mut attributes =
+                self.final_attributes(&resolved, desired, None, FileKind::Directory)?;
             if let Some(ancestor) = ancestor.filter(|a| a.mode & 0o2000 != 0) {
                 (attributes.gid, attributes.mode) =
                     inherit_setgid((ancestor.gid, ancestor.mode), attributes, desired);
             }
             ancestor = Some(attributes);
-            let change = Change::new(Action::Create, "directory", shown_path(&at)).field(
+            let change = Change::new(Action::Create, "directory", display_path(&resolved)).field(
                 "state",
                 "absent",
                 "directory",
             );
-            let change =
-                self.with_attributes(change, &at, None, &attributes, FileKind::Directory, desired)?;
-            steps.push(Step { at, change, operation: StepAction::MakeDirectory, attributes });
+            let change = self.with_attribute_fields(
+                change,
+                &resolved,
+                None,
+                &attributes,
+                FileKind::Directory,
+                desired,
+            )?;
+            steps.push(FileStep {
+                resolved,
+                change,
+                operation: StepAction::MakeDirectory,
+                attributes,
+            });
         }
         Ok(steps)
     }
@@ -127,39 +145,44 @@ impl Files<'_> {
         &mut self,
         path: &Path,
         target: &Path,
-        desired: &Desired,
-    ) -> Result<Vec<Step>, ModuleError> {
-        let at = self.resolve(path, false)?;
-        let before = self.stat_resolved_or_unknown(&at)?;
-        self.require_replaceable(path, &at, before.as_ref())?;
+        desired: &DesiredPath,
+    ) -> Result<Vec<FileStep>, ModuleError> {
+        let resolved = self.resolve(path, false)?;
+        let before = self.stat_resolved_or_unknown(&resolved)?;
+        self.require_replaceable(path, &resolved, before.as_ref())?;
         let old = before.as_ref().filter(|stat| stat.kind == FileKind::Link);
         let mut steps = Vec::new();
         if old.and_then(|stat| stat.target.as_deref()) != Some(target) {
-            let without_attributes =
-                Desired { owner: None, group: None, mode: None, flags: None, ..desired.clone() };
-            let attributes = self.attributes(
-                &at,
+            let without_attributes = DesiredPath {
+                owner: None,
+                group: None,
+                mode: None,
+                flags: None,
+                ..desired.clone()
+            };
+            let attributes = self.final_attributes(
+                &resolved,
                 if desired.follow { &without_attributes } else { desired },
                 old,
                 FileKind::Link,
             )?;
             let action = if before.is_some() { Action::Update } else { Action::Create };
-            let mut change = Change::new(action, "link", shown_path(path));
+            let mut change = Change::new(action, "link", display_path(path));
             if old.is_none() {
                 change = change.field("state", state_name(before.as_ref()), "link");
             }
             let old_target =
                 old.and_then(|stat| stat.target.as_ref()).map(|t| t.display().to_string());
             let change = change.field("target", old_target, target.display().to_string());
-            steps.push(Step {
-                at: at.clone(),
+            steps.push(FileStep {
+                resolved: resolved.clone(),
                 change,
                 operation: StepAction::MakeLink(target.to_path_buf()),
                 attributes,
             });
         }
         if desired.follow {
-            let target_path = at.parent().unwrap_or(Path::new("/")).join(target);
+            let target_path = resolved.parent().unwrap_or(Path::new("/")).join(target);
             if has_attributes(desired) && self.stat_followed(&target_path)?.is_some() {
                 steps.extend(self.attribute_steps(&target_path, desired)?);
             }
@@ -174,34 +197,38 @@ impl Files<'_> {
         &mut self,
         path: &Path,
         source: &Path,
-        desired: &Desired,
-    ) -> Result<Vec<Step>, ModuleError> {
-        let (at, from) = (self.resolve(path, false)?, self.resolve(source, true)?);
-        let Some(source_stat) = self.stat_resolved_or_unknown(&from)? else {
+        desired: &DesiredPath,
+    ) -> Result<Vec<FileStep>, ModuleError> {
+        let (resolved, resolved_source) = (self.resolve(path, false)?, self.resolve(source, true)?);
+        let Some(source_stat) = self.stat_resolved_or_unknown(&resolved_source)? else {
             return Err(ModuleError::failed(format!(
                 "cannot link {} to {}: that file does not exist",
                 path.display(),
                 source.display()
             )));
         };
-        let before = self.stat_resolved_or_unknown(&at)?;
-        self.require_replaceable(path, &at, before.as_ref())?;
-        if before.as_ref().is_some_and(|stat| self.is_same_file(&at, stat, &from, &source_stat)) {
+        let before = self.stat_resolved_or_unknown(&resolved)?;
+        self.require_replaceable(path, &resolved, before.as_ref())?;
+        if before
+            .as_ref()
+            .is_some_and(|stat| self.is_same_file(&resolved, stat, &resolved_source, &source_stat))
+        {
             return if has_attributes(desired) {
                 self.attribute_steps(path, desired)
             } else {
                 Ok(Vec::new())
             };
         }
-        let attributes = self.attributes(&from, desired, Some(&source_stat), FileKind::File)?;
+        let attributes =
+            self.final_attributes(&resolved_source, desired, Some(&source_stat), FileKind::File)?;
         let action = if before.is_some() { Action::Update } else { Action::Create };
-        let change = Change::new(action, "link", shown_path(path))
+        let change = Change::new(action, "link", display_path(path))
             .field("state", state_name(before.as_ref()), "hard")
             .field("target", Value::Null, source.display().to_string());
         let change = if has_attributes(desired) {
-            self.with_attributes(
+            self.with_attribute_fields(
                 change,
-                &from,
+                &resolved_source,
                 Some(&source_stat),
                 &attributes,
                 FileKind::File,
@@ -210,23 +237,25 @@ impl Files<'_> {
         } else {
             change
         };
-        Ok(vec![Step { at, change, operation: StepAction::MakeHardLink(from), attributes }])
+        Ok(vec![FileStep {
+            resolved,
+            change,
+            operation: StepAction::MakeHardLink(resolved_source),
+            attributes,
+        }])
     }
 
     /// Returns the step that removes `path` if it exists. Refuses `/` and trees that contain
     /// mounts.
-    fn absent_steps(&mut self, path: &Path) -> Result<Vec<Step>, ModuleError> {
-        let at = self.resolve(path, false)?;
-        let Some(before) = self.stat_resolved_or_unknown(&at)? else { return Ok(Vec::new()) };
-        if at == Path::new("/") {
+    fn absent_steps(&mut self, path: &Path) -> Result<Vec<FileStep>, ModuleError> {
+        let resolved = self.resolve(path, false)?;
+        let Some(before) = self.stat_resolved_or_unknown(&resolved)? else { return Ok(Vec::new()) };
+        if resolved == Path::new("/") {
             return Err(ModuleError::failed("will not remove /, the root directory"));
         }
         self.require_no_mounts(path)?;
-        let change = Change::new(Action::Delete, change_kind(before.kind), shown_path(path)).field(
-            "state",
-            before.kind.word(),
-            "absent",
-        );
+        let change = Change::new(Action::Delete, change_kind(before.kind), display_path(path))
+            .field("state", before.kind.as_str(), "absent");
         let attributes = Attributes {
             uid: before.uid,
             gid: before.gid,
@@ -235,19 +264,23 @@ impl Files<'_> {
             in_place: false,
             flags: None,
         };
-        Ok(vec![Step { at, change, operation: StepAction::Remove, attributes }])
+        Ok(vec![FileStep { resolved, change, operation: StepAction::Remove, attributes }])
     }
 
     /// Fails unless the parent of `resolved` is a directory; `path` is the name for messages.
-    pub(super) fn require_directory(&mut self, path: &Path, at: &Path) -> Result<(), ModuleError> {
-        let Some(directory) = at.parent() else { return Ok(()) };
+    pub(super) fn require_parent_directory(
+        &mut self,
+        path: &Path,
+        resolved: &Path,
+    ) -> Result<(), ModuleError> {
+        let Some(directory) = resolved.parent() else { return Ok(()) };
         match self.stat_resolved_or_unknown(directory)? {
             Some(stat) if stat.kind == FileKind::Directory => Ok(()),
             Some(other) => Err(ModuleError::failed(format!(
                 "cannot write {}: {} is a {}",
                 path.display(),
                 directory.display(),
-                other.kind.word()
+                other.kind.as_str()
             ))),
             None => Err(Failure::new(format!(
                 "cannot write {}: the directory {} does not exist",
@@ -264,13 +297,15 @@ impl Files<'_> {
     fn require_replaceable(
         &mut self,
         path: &Path,
-        at: &Path,
+        resolved: &Path,
         before: Option<&Stat>,
     ) -> Result<(), ModuleError> {
         match before.map(|stat| stat.kind) {
-            None => self.require_directory(path, at),
+            None => self.require_parent_directory(path, resolved),
             Some(FileKind::Link | FileKind::File) => Ok(()),
-            Some(FileKind::Directory) if self.list(at)?.is_none_or(|names| names.is_empty()) => {
+            Some(FileKind::Directory)
+                if self.list(resolved)?.is_none_or(|names| names.is_empty()) =>
+            {
                 Ok(())
             }
             Some(FileKind::Directory) => Err(ModuleError::failed(format!(
@@ -280,25 +315,31 @@ impl Files<'_> {
             Some(other) => Err(ModuleError::failed(format!(
                 "cannot create a link at {}: it is a {}",
                 path.display(),
-                other.word()
+                other.as_str()
             ))),
         }
     }
 
-    fn is_same_file(&mut self, at: &Path, stat: &Stat, from: &Path, source_stat: &Stat) -> bool {
+    fn is_same_file(
+        &mut self,
+        resolved: &Path,
+        stat: &Stat,
+        resolved_source: &Path,
+        source_stat: &Stat,
+    ) -> bool {
         let same_inode =
             (stat.inode, stat.device) == (source_stat.inode, source_stat.device) && stat.inode != 0;
         // Entries that exist only in the plan have no inode, and the overlay models a hard link as
         // a copy.
-        let planned = stat.inode == 0
+        let is_planned_copy = stat.inode == 0
             && stat.kind == FileKind::File
-            && self.read(at).ok() == self.read(from).ok();
-        same_inode || planned || at == from
+            && self.read(resolved).ok() == self.read(resolved_source).ok();
+        same_inode || is_planned_copy || resolved == resolved_source
     }
 }
 
-fn has_attributes(desired: &Desired) -> bool {
-    let Desired { owner, group, mode, times, flags, .. } = desired;
+fn has_attributes(desired: &DesiredPath) -> bool {
+    let DesiredPath { owner, group, mode, times, flags, .. } = desired;
     owner.is_some()
         || group.is_some()
         || mode.is_some()
@@ -316,5 +357,5 @@ fn change_kind(kind: FileKind) -> &'static str {
 }
 
 pub(super) fn state_name(before: Option<&Stat>) -> &'static str {
-    before.map_or("absent", |stat| stat.kind.word())
+    before.map_or("absent", |stat| stat.kind.as_str())
 }

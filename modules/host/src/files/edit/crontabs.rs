@@ -2,8 +2,8 @@
 //! `/etc/cron.d`.
 
 use crate::files::encoding;
-use crate::files::{Content, Desired, Entry, Mode};
-use crate::overlay::makers::HostObject;
+use crate::files::{Content, DesiredPath, Entry, Mode};
+use crate::overlay::creators::HostObject;
 use crate::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
@@ -27,32 +27,34 @@ impl Crontab {
         Command::new(["crontab"].into_iter().chain(user).chain([option]))
     }
 
-    pub(crate) fn name(user: Option<&str>) -> String {
+    pub(crate) fn resource_name(user: Option<&str>) -> String {
         user.map_or_else(|| format!("uid {}", rustix::process::geteuid().as_raw()), str::to_string)
     }
 }
 
 impl Host {
-    /// Returns the text of a crontab, decoded with [`encoding::lossless`]. Returns an empty string
-    /// if the crontab does not exist.
-    pub fn crontab(&mut self, table: &Crontab) -> Result<String, ModuleError> {
+    /// Returns the text of a crontab, decoded with [`encoding::decode_lossless`]. Returns an empty
+    /// string if the crontab does not exist.
+    pub fn read_crontab(&mut self, table: &Crontab) -> Result<String, ModuleError> {
         match table {
             Crontab::File(path) => {
                 let bytes = self.files().read(path)?.unwrap_or_default();
-                Ok(encoding::lossless(&bytes))
+                Ok(encoding::decode_lossless(&bytes))
             }
             Crontab::User(user) => {
-                if let Some(text) = self.planned_state(KIND, &Crontab::name(user.as_deref())) {
+                if let Some(text) =
+                    self.planned_state(KIND, &Crontab::resource_name(user.as_deref()))
+                {
                     return Ok(text.to_string());
                 }
                 match self.query(&Crontab::command(user.as_deref(), "-l")) {
                     Ok(output) if output.success() => {
-                        Ok(without_header(&encoding::lossless(&output.stdout)))
+                        Ok(without_header(&encoding::decode_lossless(&output.stdout)))
                     }
                     // `crontab -l` exits with 1 if the user has no crontab.
                     Ok(output) if output.code == 1 => Ok(String::new()),
                     Ok(output) => Err(output
-                        .require("cannot read the crontab")
+                        .require_success("cannot read the crontab")
                         .err()
                         .unwrap_or_else(|| ModuleError::failed("no crontab"))),
                     Err(error) => match self.pending_creator(HostObject::Program("crontab")) {
@@ -72,7 +74,7 @@ impl Host {
         text: &str,
         backup: bool,
     ) -> Result<Option<PathBuf>, ModuleError> {
-        let before = self.crontab(table)?;
+        let before = self.read_crontab(table)?;
         if before == text {
             return Ok(None);
         }
@@ -81,13 +83,18 @@ impl Host {
             Crontab::File(path) => {
                 let entry = match text.trim().is_empty() {
                     true => Entry::Absent,
-                    false => Entry::File(Content::of(encoding::restored(text))),
+                    false => Entry::File(Content::of(encoding::to_raw_bytes(text))),
                 };
                 let is_new = self.files().stat_followed(path)?.is_none() && !text.trim().is_empty();
                 let mode = is_new.then_some(Mode::Bits(0o644));
                 self.files().converge(
                     path,
-                    &Desired { entry: Some(entry), mode, follow: true, ..Desired::default() },
+                    &DesiredPath {
+                        entry: Some(entry),
+                        mode,
+                        follow: true,
+                        ..DesiredPath::default()
+                    },
                 )?;
             }
             Crontab::User(user) => self.install_crontab(user.as_deref(), &before, text)?,
@@ -100,7 +107,8 @@ impl Host {
     pub(crate) fn remove_empty_crontab(&mut self, table: &Crontab) -> Result<(), ModuleError> {
         let Crontab::User(user) = table else { return Ok(()) };
         // The command fails if there is no crontab, which is harmless.
-        self.unrestricted(|host| host.perform(&Crontab::command(user.as_deref(), "-r"))).map(drop)
+        self.without_review(|host| host.run_mutating(&Crontab::command(user.as_deref(), "-r")))
+            .map(drop)
     }
 
     fn install_crontab(
@@ -110,33 +118,35 @@ impl Host {
         text: &str,
     ) -> Result<(), ModuleError> {
         if let Some(user) = user
-            && self.names().owner(user)? != rustix::process::geteuid().as_raw()
+            && self.account_lookup().require_uid(user)? != rustix::process::geteuid().as_raw()
         {
-            self.needs_root(|| format!("change the crontab of {user}"));
+            self.record_root_required(|| format!("change the crontab of {user}"));
         }
-        let name = Crontab::name(user);
+        let name = Crontab::resource_name(user);
         let action = if before.is_empty() { Action::Create } else { Action::Update };
-        self.record(Change::new(action, KIND, &*name).field(
+        self.record_change(Change::new(action, KIND, &*name).field(
             "content",
-            encoding::legible(before),
-            encoding::legible(text),
+            encoding::escape_for_display(before),
+            encoding::escape_for_display(text),
         ));
         if !self.is_live() {
             self.overlay().set_state(KIND, &name, Value::str(text));
             return Ok(());
         }
         let command =
-            Command { stdin: Some(encoding::restored(text)), ..Crontab::command(user, "-") };
-        if let Some(output) = self.perform(&command)?.filter(|o| !o.success()) {
-            let failure =
-                Failure::new(format!("Failed to install new cronfile: {}", output.errors().trim()));
+            Command { stdin: Some(encoding::to_raw_bytes(text)), ..Crontab::command(user, "-") };
+        if let Some(output) = self.run_mutating(&command)?.filter(|o| !o.success()) {
+            let failure = Failure::new(format!(
+                "Failed to install new cronfile: {}",
+                output.stderr_text().trim()
+            ));
             let failure = failure
                 .with("rc", output.code)
-                .with("stdout", output.text())
-                .with("stderr", output.errors());
+                .with("stdout", output.stdout_text())
+                .with("stderr", output.stderr_text());
             return Err(failure.into());
         }
-        if self.crontab(&Crontab::User(user.map(str::to_string)))? != text {
+        if self.read_crontab(&Crontab::User(user.map(str::to_string)))? != text {
             return Err(ModuleError::failed(format!(
                 "the crontab of {name} did not converge, though crontab reported no error"
             )));
@@ -152,11 +162,12 @@ impl Host {
         }
         let recorded = self.changes.pending.len();
         self.require_approval()?;
-        let path =
-            self.unrestricted(|host| host.temporary(&std::env::temp_dir(), "crontab", "", false))?;
+        let path = self.without_review(|host| {
+            host.create_temporary(&std::env::temp_dir(), "crontab", "", false)
+        })?;
         self.changes.pending.truncate(recorded);
         if let Some(path) = &path {
-            std::fs::write(path, encoding::restored(text)).map_err(|e| {
+            std::fs::write(path, encoding::to_raw_bytes(text)).map_err(|e| {
                 ModuleError::failed(format!("cannot write {}: {e}", path.display()))
             })?;
         }
@@ -166,14 +177,14 @@ impl Host {
 
 /// Strips the header lines that some versions of cron prepend, which would otherwise accumulate.
 fn without_header(text: &str) -> String {
-    let header = |line: &str| {
+    let is_header = |line: &str| {
         line.starts_with("# DO NOT EDIT THIS FILE - edit the master and reinstall.")
             || (line.starts_with("# (/tmp/") && line.contains(" installed on "))
             || (line.starts_with("# (") && line.contains("Cron version"))
     };
     text.split_inclusive('\n')
         .enumerate()
-        .filter(|(at, line)| *at > 2 || !header(line))
+        .filter(|(at, line)| *at > 2 || !is_header(line))
         .map(|(_, line)| line)
         .collect()
 }

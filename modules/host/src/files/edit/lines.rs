@@ -3,7 +3,7 @@
 
 use crate::Host;
 use crate::files::encoding;
-use protocol::outcome::{Failure, ModuleError, Refused};
+use protocol::outcome::{Failure, ModuleError, RejectedValue};
 use protocol::value::{Map, Value};
 use std::path::Path;
 
@@ -14,51 +14,51 @@ pub use crate::compat::files_edit_lines::*;
 /// prevailing line ending.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Lines {
-    /// The lines with their endings, as decoded by [`encoding::lossless`].
-    all: Vec<String>,
-    end: &'static str,
+    /// The lines with their endings, as decoded by [`encoding::decode_lossless`].
+    lines: Vec<String>,
+    line_ending: &'static str,
     /// If true, written lines always end in `line_ending`, even if they replace a line with another
     /// ending.
-    strict: bool,
+    forces_line_ending: bool,
 }
 
 impl Lines {
     /// Splits a file's bytes into lines, losslessly.
-    pub fn of(bytes: &[u8]) -> Lines {
-        Lines::read(&encoding::lossless(bytes))
+    pub fn from_bytes(bytes: &[u8]) -> Lines {
+        Lines::parse(&encoding::decode_lossless(bytes))
     }
 
-    /// Splits text from `encoding::lossless` into lines. New lines get the text's most common line
-    /// ending.
-    pub fn read(text: &str) -> Lines {
-        let all: Vec<String> = text.split_inclusive('\n').map(str::to_string).collect();
-        Lines { end: end_of(text), all, strict: false }
+    /// Splits text from `encoding::decode_lossless` into lines. New lines get the text's most
+    /// common line ending.
+    pub fn parse(text: &str) -> Lines {
+        let lines: Vec<String> = text.split_inclusive('\n').map(str::to_string).collect();
+        Lines { line_ending: detect_line_ending(text), lines, forces_line_ending: false }
     }
 
     /// Like `parse`, but every written line ends in a plain `\n`. Use this for files whose parser
     /// treats a carriage return as part of the line.
-    pub fn read_strictly(text: &str) -> Lines {
-        Lines { end: "\n", strict: true, ..Lines::read(text) }
+    pub fn parse_with_lf_endings(text: &str) -> Lines {
+        Lines { line_ending: "\n", forces_line_ending: true, ..Lines::parse(text) }
     }
 
     /// Returns the lines without their endings.
     pub fn texts(&self) -> impl DoubleEndedIterator<Item = &str> + ExactSizeIterator {
-        self.all.iter().map(|line| bare(line))
+        self.lines.iter().map(|line| strip_line_ending(line))
     }
 
     /// Returns the number of lines.
     pub fn len(&self) -> usize {
-        self.all.len()
+        self.lines.len()
     }
 
     /// Returns true if there are no lines.
     pub fn is_empty(&self) -> bool {
-        self.all.is_empty()
+        self.lines.is_empty()
     }
 
     /// Returns one line without its ending.
     pub fn text(&self, at: usize) -> Option<&str> {
-        self.all.get(at).map(|line| bare(line))
+        self.lines.get(at).map(|line| strip_line_ending(line))
     }
 
     /// Replaces a line, keeping its line ending.
@@ -66,12 +66,18 @@ impl Lines {
     /// # Errors
     /// Fails if `text` is more than one line.
     pub fn set(&mut self, at: usize, text: &str) -> Result<(), ModuleError> {
-        let (text, default_ending, strict) = (one(text)?, self.end, self.strict);
-        if let Some(old) =
-            self.all.get_mut(at).filter(|old| bare(old) != text || strict && old.ends_with("\r\n"))
+        let (text, default_ending, strict) =
+            (require_single_line(text)?, self.line_ending, self.forces_line_ending);
+        if let Some(old) = self
+            .lines
+            .get_mut(at)
+            .filter(|old| strip_line_ending(old) != text || strict && old.ends_with("\r\n"))
         {
-            let end = &old[bare(old).len()..];
-            *old = format!("{text}{}", if end.is_empty() || strict { default_ending } else { end });
+            let old_ending = &old[strip_line_ending(old).len()..];
+            *old = format!(
+                "{text}{}",
+                if old_ending.is_empty() || strict { default_ending } else { old_ending }
+            );
         }
         Ok(())
     }
@@ -81,13 +87,13 @@ impl Lines {
     /// # Errors
     /// Fails if `text` is more than one line.
     pub fn insert(&mut self, at: usize, text: &str) -> Result<(), ModuleError> {
-        let line = format!("{}{}", one(text)?, self.end);
-        if at >= self.all.len()
-            && let Some(last) = self.all.last_mut().filter(|last| !last.ends_with('\n'))
+        let line = format!("{}{}", require_single_line(text)?, self.line_ending);
+        if at >= self.lines.len()
+            && let Some(last) = self.lines.last_mut().filter(|last| !last.ends_with('\n'))
         {
-            last.push_str(self.end);
+            last.push_str(self.line_ending);
         }
-        self.all.insert(at.min(self.all.len()), line);
+        self.lines.insert(at.min(self.lines.len()), line);
         Ok(())
     }
 
@@ -96,38 +102,39 @@ impl Lines {
     /// # Errors
     /// Fails if `text` is more than one line.
     pub fn push(&mut self, text: &str) -> Result<(), ModuleError> {
-        self.insert(self.all.len(), text)
+        self.insert(self.lines.len(), text)
     }
 
     /// Removes a line.
     pub fn remove(&mut self, at: usize) {
-        if at < self.all.len() {
-            self.all.remove(at);
+        if at < self.lines.len() {
+            self.lines.remove(at);
         }
     }
 
     /// Keeps only the lines for which `predicate` returns true.
     pub fn retain(&mut self, mut predicate: impl FnMut(&str) -> bool) {
-        self.all.retain(|line| predicate(bare(line)));
+        self.lines.retain(|line| predicate(strip_line_ending(line)));
     }
 
-    /// Joins the lines, with their endings, into one text in the form of `encoding::lossless`.
-    pub fn whole(&self) -> String {
-        self.all.concat()
+    /// Joins the lines, with their endings, into one text in the form of
+    /// `encoding::decode_lossless`.
+    pub fn to_text(&self) -> String {
+        self.lines.concat()
     }
 
     /// Returns the lines as the bytes to write to the file.
-    pub fn bytes(&self) -> Vec<u8> {
-        encoding::restored(&self.whole())
+    pub fn to_bytes(&self) -> Vec<u8> {
+        encoding::to_raw_bytes(&self.to_text())
     }
 }
 
 impl Host {
     /// Reads the lines of a text file. A missing file has no lines.
-    pub fn lines(&mut self, path: &Path) -> Result<Lines, ModuleError> {
+    pub fn read_lines(&mut self, path: &Path) -> Result<Lines, ModuleError> {
         let bytes = self.files().read(path)?.unwrap_or_default();
         refuse_utf16(path, &bytes)?;
-        Ok(Lines::of(&bytes))
+        Ok(Lines::from_bytes(&bytes))
     }
 }
 
@@ -146,13 +153,13 @@ pub fn refuse_utf16(path: &Path, bytes: &[u8]) -> Result<(), ModuleError> {
 }
 
 /// Returns the most common line ending in a text.
-pub fn end_of(text: &str) -> &'static str {
+pub fn detect_line_ending(text: &str) -> &'static str {
     let (newline_count, crlf_count) = (text.matches('\n').count(), text.matches("\r\n").count());
     if crlf_count * 2 > newline_count { "\r\n" } else { "\n" }
 }
 
 /// Strips the line ending from a line.
-pub fn bare(line: &str) -> &str {
+pub fn strip_line_ending(line: &str) -> &str {
     line.strip_suffix('\n').map_or(line, |text| text.strip_suffix('\r').unwrap_or(text))
 }
 
@@ -161,10 +168,10 @@ pub fn bare(line: &str) -> &str {
 ///
 /// # Errors
 /// Fails if it contains another line break or a NUL, which would inject a line.
-pub fn one(text: &str) -> Result<&str, ModuleError> {
-    let line = bare(text);
+pub fn require_single_line(text: &str) -> Result<&str, ModuleError> {
+    let line = strip_line_ending(text);
     match line.contains(['\n', '\r', '\0']) {
-        true => Err(refused(
+        true => Err(invalid_value_error(
             text,
             "must be one line: text after a line break would become a separate entry",
         )),
@@ -177,10 +184,13 @@ pub fn one(text: &str) -> Result<&str, ModuleError> {
 ///
 /// # Errors
 /// Fails if it contains a field separator or more than one line.
-pub fn field(text: &str, is_separator: impl Fn(char) -> bool) -> Result<&str, ModuleError> {
-    let line = one(text)?;
+pub fn require_single_field(
+    text: &str,
+    is_separator: impl Fn(char) -> bool,
+) -> Result<&str, ModuleError> {
+    let line = require_single_line(text)?;
     match line.chars().find(|c| is_separator(*c)) {
-        Some(c) => Err(refused(
+        Some(c) => Err(invalid_value_error(
             text,
             &format!("must not contain {c:?}, which separates the fields of a line"),
         )),
@@ -193,19 +203,19 @@ pub fn field(text: &str, is_separator: impl Fn(char) -> bool) -> Result<&str, Mo
 ///
 /// # Errors
 /// Fails if it is empty, contains more than one word, or starts a comment.
-pub fn word(text: &str) -> Result<&str, ModuleError> {
-    let word = field(text, char::is_whitespace)?;
+pub fn require_single_word(text: &str) -> Result<&str, ModuleError> {
+    let word = require_single_field(text, char::is_whitespace)?;
     match word.is_empty() || word.starts_with('#') {
-        true => Err(refused(text, "must be a word, and must not be a comment")),
+        true => Err(invalid_value_error(text, "must be a word, and must not be a comment")),
         false => Ok(word),
     }
 }
 
 /// Returns the failure `a value <why>` for text that cannot be written. `with_argument_name` later
 /// replaces `a value` with the argument's name.
-pub fn refused(text: &str, why: &str) -> ModuleError {
+pub fn invalid_value_error(text: &str, why: &str) -> ModuleError {
     Failure {
-        refused: Some(Box::new(Refused(text.to_string()))),
+        refused: Some(Box::new(RejectedValue(text.to_string()))),
         ..Failure::new(format!("a value {why}"))
     }
     .into()
@@ -215,7 +225,7 @@ pub fn refused(text: &str, why: &str) -> ModuleError {
 /// Returns other errors unchanged.
 pub fn with_argument_name(error: ModuleError, module: &str, arguments: &Map) -> ModuleError {
     let ModuleError::Failed(mut failure) = error else { return error };
-    if let Some(Refused(text)) = failure.refused.take().map(|refused| *refused)
+    if let Some(RejectedValue(text)) = failure.refused.take().map(|refused| *refused)
         && let Some(name) = source_argument(&text, arguments)
     {
         failure.message =
@@ -227,17 +237,19 @@ pub fn with_argument_name(error: ModuleError, module: &str, arguments: &Map) -> 
 /// Finds the argument that a rejected text came from: one that equals the text, or that contributed
 /// its line break.
 fn source_argument(text: &str, arguments: &Map) -> Option<String> {
-    let has_line_break = |part: &str| bare(part).contains(['\n', '\r', '\0']);
+    let has_line_break = |part: &str| strip_line_ending(part).contains(['\n', '\r', '\0']);
     let find_argument = |predicate: &dyn Fn(&str) -> bool| {
         arguments
             .iter()
             .find(|(_, value)| any_string(value, predicate))
             .map(|(name, _)| name.to_string())
     };
-    find_argument(&|part| bare(part) == bare(text))
-        .or_else(|| find_argument(&|part| has_line_break(part) && text.contains(bare(part))))
+    find_argument(&|part| strip_line_ending(part) == strip_line_ending(text))
+        .or_else(|| {
+            find_argument(&|part| has_line_break(part) && text.contains(strip_line_ending(part)))
+        })
         .or_else(|| find_argument(&|part| has_line_break(part)))
-        .or_else(|| find_argument(&|part| part.len() > 1 && text.contains(bare(part))))
+        .or_else(|| find_argument(&|part| part.len() > 1 && text.contains(strip_line_ending(part))))
 }
 
 /// Returns true if any string in a value, at any depth and keys included, satisfies `predicate`.
@@ -260,7 +272,7 @@ pub fn without_final_newlines(arguments: &Map) -> Map {
 
 fn without_line_ending(value: &Value) -> Value {
     match value {
-        Value::Str(text) if text.ends_with('\n') => Value::str(bare(text)),
+        Value::Str(text) if text.ends_with('\n') => Value::str(strip_line_ending(text)),
         Value::List(items) => Value::list(items.iter().map(without_line_ending)),
         Value::Map(pairs) => Value::Map(without_final_newlines(pairs).into()),
         Value::Secret(hidden) => without_line_ending(hidden).into_secret(),
@@ -281,38 +293,42 @@ mod tests {
 
     #[test]
     fn new_lines_use_the_existing_line_ending() {
-        let mut lines = Lines::of(b"a\xe9\r\nb\r\nc");
+        let mut lines = Lines::from_bytes(b"a\xe9\r\nb\r\nc");
         lines.set(1, "B\n").unwrap();
         lines.push("d").unwrap();
-        assert_eq!(lines.bytes(), b"a\xe9\r\nB\r\nc\r\nd\r\n");
+        assert_eq!(lines.to_bytes(), b"a\xe9\r\nB\r\nc\r\nd\r\n");
         lines.remove(0);
         lines.retain(|line| line != "c");
         assert_eq!(lines.texts().collect::<Vec<_>>(), ["B", "d"]);
-        let mut empty = Lines::of(b"");
+        let mut empty = Lines::from_bytes(b"");
         empty.push("x").unwrap();
-        assert_eq!(empty.bytes(), b"x\n");
-        let mut strict = Lines::read_strictly("a\r\nb\r\n");
+        assert_eq!(empty.to_bytes(), b"x\n");
+        let mut strict = Lines::parse_with_lf_endings("a\r\nb\r\n");
         strict.set(0, "a").unwrap();
         strict.push("c").unwrap();
-        assert_eq!(strict.bytes(), b"a\nb\r\nc\n");
-        let mut unfinished = Lines::of(b"x\ny");
+        assert_eq!(strict.to_bytes(), b"a\nb\r\nc\n");
+        let mut unfinished = Lines::from_bytes(b"x\ny");
         unfinished.set(0, "z").unwrap();
-        assert_eq!(unfinished.bytes(), b"z\ny");
+        assert_eq!(unfinished.to_bytes(), b"z\ny");
     }
 
     #[test]
     fn a_value_is_one_line_and_one_field() {
         assert_eq!(
-            (one("a\n").unwrap(), one("a\r\n").unwrap(), word("a").unwrap()),
+            (
+                require_single_line("a\n").unwrap(),
+                require_single_line("a\r\n").unwrap(),
+                require_single_word("a").unwrap()
+            ),
             ("a", "a", "a")
         );
         for text in ["a\nb", "a\n\n", "a\rb", "a\0b"] {
-            assert!(why(one(text)).contains("must be one line"), "{text:?}");
+            assert!(why(require_single_line(text)).contains("must be one line"), "{text:?}");
         }
-        assert!(why(field("a:b", |c| c == ':')).contains("must not contain ':'"));
+        assert!(why(require_single_field("a:b", |c| c == ':')).contains("must not contain ':'"));
         assert!(
-            why(word("#a")).contains("must not be a comment")
-                && why(word("a b")).contains("must not contain")
+            why(require_single_word("#a")).contains("must not be a comment")
+                && why(require_single_word("a b")).contains("must not contain")
         );
     }
 
@@ -322,9 +338,11 @@ mod tests {
             &serde_json::json!({"key": "k", "options": ["x", "a\nb"], "name": "n"}),
         );
         for (text, name) in [("a\nb", "options"), ("a\nb k", "options"), ("k", "key")] {
-            let ModuleError::Failed(failure) =
-                with_argument_name(refused(text, "is wrong"), "m", arguments.as_map().unwrap())
-            else {
+            let ModuleError::Failed(failure) = with_argument_name(
+                invalid_value_error(text, "is wrong"),
+                "m",
+                arguments.as_map().unwrap(),
+            ) else {
                 panic!()
             };
             assert_eq!(failure.message, format!("argument `{name}` of `m` is wrong"));

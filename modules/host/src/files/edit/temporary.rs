@@ -9,22 +9,25 @@ use std::io::ErrorKind;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
+#[doc(hidden)]
+pub use crate::compat::files_edit_temporary::*;
+
 /// The maximum number of random names to try.
 const MAX_NAME_ATTEMPTS: usize = 100;
 
 impl Host {
     /// Creates a private temporary file or directory. Returns `None` in a plan, because the name is
     /// not known yet.
-    pub fn temporary(
+    pub fn create_temporary(
         &mut self,
         parent: &Path,
         prefix: &str,
         suffix: &str,
-        directory: bool,
+        is_directory: bool,
     ) -> Result<Option<PathBuf>, ModuleError> {
         let pattern = parent.join(format!("{prefix}XXXXXXXX{suffix}"));
-        let kind = if directory { "directory" } else { "file" };
-        self.record(Change::new(Action::Create, kind, pattern.display().to_string()));
+        let kind = if is_directory { "directory" } else { "file" };
+        self.record_change(Change::new(Action::Create, kind, pattern.display().to_string()));
         if !self.is_live() {
             return Ok(None);
         }
@@ -33,7 +36,7 @@ impl Host {
             // Each `RandomState` has its own random keys.
             let random = RandomState::new().build_hasher().finish() as u32;
             let path = parent.join(format!("{prefix}{random:08x}{suffix}"));
-            let created = match directory {
+            let created = match is_directory {
                 true => DirBuilder::new().mode(0o700).create(&path),
                 false => OpenOptions::new()
                     .write(true)
@@ -44,7 +47,7 @@ impl Host {
             };
             match created {
                 Ok(()) => {
-                    self.after_temporary_path(&path);
+                    self.record_temporary_path(&path);
                     return Ok(Some(path));
                 }
                 Err(e) if e.kind() == ErrorKind::AlreadyExists => {}
@@ -65,27 +68,27 @@ impl Host {
 
 /// Returns a shell script that pipes the output of the program `"$@"` through the filter
 /// `compressor` into the file `$0`. The file is replaced atomically, and keeps its owner and mode.
-pub fn into_file(compressor: &str) -> String {
+pub fn dump_to_file_script(compressor: &str) -> String {
     let copy_attributes = r#"[ ! -f "$0" ] || { chown "$(stat -c %u:%g -- "$0")" "$new"; chmod "$(stat -c %a -- "$0")" "$new"; } 2>/dev/null"#;
     // Write to a device directly instead of replacing it. Use `mktemp`, because a predictable name
     // could be replaced by a symlink.
-    let new =
+    let create_temporary =
         r#"new=$0; if [ ! -e "$0" ] || [ -f "$0" ]; then new=$(mktemp -- "$0.XXXXXX") || exit; fi"#;
     // The first status is the program's. A second one means that its output could not be filtered
     // or written.
     let run = format!(
         r#"s=$( {{ {{ "$@" 3>&-; echo $? >&3; }} | {{ {compressor} >"$new" 3>&- || echo 1 >&3; }}; }} 3>&1 )"#
     );
-    let failed = r#"for s in $s; do [ "$s" = 0 ] || { [ "$new" = "$0" ] || rm -f -- "$new"; exit "$s"; }; done"#;
+    let exit_on_failure = r#"for s in $s; do [ "$s" = 0 ] || { [ "$new" = "$0" ] || rm -f -- "$new"; exit "$s"; }; done"#;
     format!(
-        r#"umask 077; {new}; {run}; {failed}; [ "$new" = "$0" ] || {{ {copy_attributes}; mv -f -- "$new" "$0"; }}"#
+        r#"umask 077; {create_temporary}; {run}; {exit_on_failure}; [ "$new" = "$0" ] || {{ {copy_attributes}; mv -f -- "$new" "$0"; }}"#
     )
 }
 
 /// Returns a shell script that has the program `"$@"` fill the directory `$0` through `--file`,
 /// either completely or not at all. An existing directory is replaced if it contains the file
 /// `marker`, which identifies earlier output.
-pub fn into_folder(marker: &str) -> String {
+pub fn dump_to_directory_script(marker: &str) -> String {
     format!(
         r#"new=$(mktemp -d -- "$0.XXXXXX") || exit; "$@" --file="$new" || {{ s=$?; rm -rf -- "$new"; exit "$s"; }}
 old=; if [ -e "$0/{marker}" ]; then old=$new.old; mv -- "$0" "$old" || exit; elif [ -e "$0" ]; then rmdir -- "$0" || {{ rm -rf -- "$new"; exit 1; }}; fi
@@ -102,7 +105,7 @@ pub fn write(path: &Path, content: &[u8]) -> Result<(), ModuleError> {
 
 #[cfg(test)]
 mod tests {
-    use super::{into_file, into_folder};
+    use super::{dump_to_directory_script, dump_to_file_script};
     use crate::Command;
     use crate::test_support::TestHost;
     use std::os::unix::fs::PermissionsExt;
@@ -112,7 +115,7 @@ mod tests {
         let mut bench = TestHost::new();
         bench.write("f", "old");
         std::fs::set_permissions(bench.path("f"), PermissionsExt::from_mode(0o640)).unwrap();
-        let (line, old, new) = (into_file("cat"), bench.path("f"), bench.path("new"));
+        let (line, old, new) = (dump_to_file_script("cat"), bench.path("f"), bench.path("new"));
         let mut run = |to: &std::path::Path, program: &str| {
             bench
                 .host
@@ -139,15 +142,16 @@ mod tests {
     #[test]
     fn directory_is_filled_atomically() {
         let mut bench = TestHost::new();
-        let (line, folder) = (into_folder("toc"), bench.path("dump"));
+        let (line, directory) = (dump_to_directory_script("toc"), bench.path("dump"));
         let mut run = |program: &str| {
             let program = format!("for to; do :; done; to=${{to#--file=}}; {program}");
-            let words = ["sh", "-c", &line, &folder.to_string_lossy(), "sh", "-c", &program, "sh"];
+            let words =
+                ["sh", "-c", &line, &directory.to_string_lossy(), "sh", "-c", &program, "sh"];
             bench.host.query(&Command::new(words)).expect("an answer").success()
         };
         assert!(run("echo 1 >$to/toc") && run("echo 2 >$to/toc") && !run("echo 3 >$to/toc; false"));
-        assert_eq!(std::fs::read(folder.join("toc")).unwrap(), b"2\n");
-        std::fs::rename(folder.join("toc"), folder.join("notes")).unwrap();
+        assert_eq!(std::fs::read(directory.join("toc")).unwrap(), b"2\n");
+        std::fs::rename(directory.join("toc"), directory.join("notes")).unwrap();
         assert!(!run("echo 4 >$to/toc"), "a folder of something else stays");
         assert_eq!(std::fs::read_dir(bench.path("")).unwrap().count(), 1, "nothing else is left");
     }

@@ -1,7 +1,7 @@
 //! Rewrites whole files, with validation, backups and symlink resolution.
 
 use crate::Host;
-use crate::files::{Content, Desired, Entry, FileKind};
+use crate::files::{Content, DesiredPath, Entry, FileKind};
 use crate::formats::digest;
 use crate::large_content::LargeContent;
 use protocol::change::{Action, Field};
@@ -9,14 +9,17 @@ use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::path::{Component, Path, PathBuf};
 
+#[doc(hidden)]
+pub use crate::compat::files_edit_whole_file::*;
+
 const ATTRIBUTES_CHANGED_MESSAGE: &str = "ownership, perms or SE linux context changed";
 
 impl Host {
     /// Follows `path` if its last component is a symlink, even a dangling one.
-    pub fn resolve(&mut self, path: &Path) -> Result<PathBuf, ModuleError> {
+    pub fn follow_symlink(&mut self, path: &Path) -> Result<PathBuf, ModuleError> {
         match self.files().stat(path)? {
             Some(stat) if stat.kind == FileKind::Link => {
-                let target = self.files().followed(path)?;
+                let target = self.files().resolve_symlinks(path)?;
                 self.task.requested_paths.insert(target.clone(), path.to_path_buf());
                 Ok(target)
             }
@@ -27,19 +30,21 @@ impl Host {
     /// Writes `content` to the file at `path`, with the attributes of `desired`. If the content
     /// differs, it is validated first and, if `backup` is true, the old file is backed up. Returns
     /// the backup's path.
-    pub fn edit(
+    pub fn write_file(
         &mut self,
         path: &Path,
         content: Content,
-        desired: Desired,
+        desired: DesiredPath,
         backup: bool,
         validate: Option<&str>,
     ) -> Result<Option<PathBuf>, ModuleError> {
-        let backup_path = match (backup || validate.is_some()) && self.differs(path, &content)? {
-            true => self.validate_and_back_up(path, &content, backup, validate)?,
-            false => None,
-        };
-        self.files().converge(path, &Desired { entry: Some(Entry::File(content)), ..desired })?;
+        let backup_path =
+            match (backup || validate.is_some()) && self.content_differs(path, &content)? {
+                true => self.validate_and_back_up(path, &content, backup, validate)?,
+                false => None,
+            };
+        self.files()
+            .converge(path, &DesiredPath { entry: Some(Entry::File(content)), ..desired })?;
         Ok(backup_path)
     }
 
@@ -49,13 +54,13 @@ impl Host {
     pub fn write_generated(
         &mut self,
         path: &Path,
-        desired: Desired,
+        desired: DesiredPath,
         backup: bool,
         generator: &str,
         generate: impl FnOnce(&mut Host) -> Result<Vec<u8>, ModuleError>,
     ) -> Result<Option<PathBuf>, ModuleError> {
         let mut content = LargeContent::default();
-        let has_run = self.attempt(|host| {
+        let has_run = self.run_if_live(|host| {
             content = generate(host)?.into();
             Ok(())
         })?;
@@ -64,7 +69,7 @@ impl Host {
             self.set_planned_state("made file", &path.display().to_string(), Value::Bool(true));
         }
         self.with_hidden_content(&format!("(made by {generator})"), |host| {
-            host.edit(path, Content::of(content), desired, backup, None)
+            host.write_file(path, Content::of(content), desired, backup, None)
         })
     }
 
@@ -75,11 +80,11 @@ impl Host {
         placeholder: &str,
         write: impl FnOnce(&mut Host) -> T,
     ) -> T {
-        let from = self.changes().len();
+        let first_change = self.changes().len();
         self.set_content_placeholder(Some(placeholder.to_owned()));
         let result = write(self);
         self.set_content_placeholder(None);
-        self.redact_content_from(from, placeholder);
+        self.redact_content_from(first_change, placeholder);
         result
     }
 
@@ -92,10 +97,10 @@ impl Host {
     ) -> Result<(), ModuleError> {
         let entry = before.map_or(Entry::Absent, |content| Entry::File(Content::of(content)));
         if self.is_live() {
-            self.unrestricted(|host| {
+            self.without_review(|host| {
                 host.files().converge(
                     path,
-                    &Desired { entry: Some(entry), follow: true, ..Desired::default() },
+                    &DesiredPath { entry: Some(entry), follow: true, ..DesiredPath::default() },
                 )
             })?;
         }
@@ -111,14 +116,13 @@ impl Host {
 
     /// Appends Ansible's `ownership, perms or SE linux context changed` to an edit's message if a
     /// recorded update changes mode, owner, group or attributes.
-    pub fn with_attributes(&self, message: String) -> String {
-        let attribute = |field: &Field| {
+    pub fn append_attributes_message(&self, message: String) -> String {
+        let is_attribute = |field: &Field| {
             matches!(field.name.as_str(), "mode" | "owner" | "group" | "attributes")
         };
-        let changed = self
-            .changes()
-            .iter()
-            .any(|change| change.action == Action::Update && change.fields.iter().any(attribute));
+        let changed = self.changes().iter().any(|change| {
+            change.action == Action::Update && change.fields.iter().any(is_attribute)
+        });
         match (changed, message.is_empty()) {
             (false, _) => message,
             (true, true) => ATTRIBUTES_CHANGED_MESSAGE.to_string(),
@@ -127,14 +131,14 @@ impl Host {
     }
 
     /// Returns true unless `path` is a regular file with this content.
-    fn differs(&mut self, path: &Path, content: &Content) -> Result<bool, ModuleError> {
+    fn content_differs(&mut self, path: &Path, content: &Content) -> Result<bool, ModuleError> {
         if self.files().stat_followed(path)?.is_none_or(|stat| stat.kind != FileKind::File) {
             return Ok(true);
         }
         Ok(match content {
             Content::Bytes(bytes) => self.files().read_large(path)?.as_ref() != Some(bytes),
             Content::Blob(hash) => {
-                self.files().digest(path, digest::CONTENT)?.as_ref() != Some(hash)
+                self.files().digest(path, digest::CONTENT_ALGORITHM)?.as_ref() != Some(hash)
             }
         })
     }
@@ -151,7 +155,7 @@ impl Host {
         if let Some(validate) = validate {
             let bytes = match content {
                 Content::Bytes(bytes) => bytes.clone(),
-                Content::Blob(hash) => self.content(hash)?,
+                Content::Blob(hash) => self.fetch_content(hash)?,
             };
             self.files().validate(&bytes, validate)?;
         }
@@ -163,7 +167,7 @@ impl Host {
 }
 
 /// Normalises a path lexically, removing `.` and `..` without resolving symlinks.
-pub fn normal(path: &Path) -> PathBuf {
+pub fn normalise_path(path: &Path) -> PathBuf {
     let mut out = PathBuf::new();
     for part in path.components() {
         match part {
@@ -184,7 +188,7 @@ mod tests {
     #[test]
     fn normal_paths() {
         for (path, expected) in [("/a/../b/./c", "/b/c"), ("/..", "/"), ("/a/b/", "/a/b")] {
-            assert_eq!(normal(Path::new(path)), Path::new(expected));
+            assert_eq!(normalise_path(Path::new(path)), Path::new(expected));
         }
     }
 }

@@ -2,12 +2,12 @@
 //! create.
 
 use crate::Host;
-use crate::files::{Assumption, Content, Desired, Entry, Guesses, shown_path};
-use crate::overlay::makers::{HostObject, PossibleEffects};
-use crate::overlay::{Node, NodeKind, Supposed};
-use protocol::change::{Action, BELOW, Change};
+use crate::files::{Assumption, AssumptionLog, Content, DesiredPath, Entry, display_path};
+use crate::overlay::creators::{HostObject, PossibleEffects};
+use crate::overlay::{AssumedAttributes, Node, NodeKind};
+use protocol::change::{Action, Change, DIRECTORY_CONTENTS_FIELD};
 use protocol::outcome::ModuleError;
-use protocol::value::{GAP, Value};
+use protocol::value::{UNKNOWN_PLACEHOLDER, Value};
 use std::path::Path;
 
 impl Host {
@@ -20,11 +20,11 @@ impl Host {
         };
         let path = self.expand_home(raw_path);
         // Use the path as written if it cannot be resolved.
-        let at = self.files().followed(&path).unwrap_or(path);
+        let resolved = self.files().resolve_symlinks(&path).unwrap_or(path);
         if raw_path.ends_with('/') {
-            self.overlay.add_possible_creator(cause, PossibleEffects::Within(at.clone()));
+            self.overlay.add_possible_creator(cause, PossibleEffects::Within(resolved.clone()));
         }
-        self.overlay.open.insert(at, cause.to_owned());
+        self.overlay.unknown_content.insert(resolved, cause.to_owned());
     }
 
     /// In a plan, creates a file whose content is unknown until apply, for the reason `why`.
@@ -34,13 +34,13 @@ impl Host {
     pub fn plan_unknown_file(
         &mut self,
         path: &Path,
-        desired: Desired,
+        desired: DesiredPath,
         why: &str,
     ) -> Result<(), ModuleError> {
         let first_change = self.changes.pending.len();
-        let entry = Some(Entry::File(Content::of(format!("{GAP}\n"))));
-        self.files().converge(path, &Desired { entry, ..desired })?;
-        let at = self.files().followed(path)?;
+        let entry = Some(Entry::File(Content::of(format!("{UNKNOWN_PLACEHOLDER}\n"))));
+        self.files().converge(path, &DesiredPath { entry, ..desired })?;
+        let resolved = self.files().resolve_symlinks(path)?;
         for field in self
             .changes
             .pending
@@ -51,7 +51,7 @@ impl Host {
         {
             field.after = Value::unknown(why);
         }
-        self.overlay.open.insert(at, why.to_owned());
+        self.overlay.unknown_content.insert(resolved, why.to_owned());
         Ok(())
     }
 
@@ -66,18 +66,18 @@ impl Host {
         path: &Path,
         description: &str,
     ) -> Result<(), ModuleError> {
-        let at = self.files().followed(path)?;
+        let resolved = self.files().resolve_symlinks(path)?;
         let Some(creator) = self
             .overlay
-            .possible_creator_of(HostObject::Path(&at.join("*")))
+            .possible_creator_of(HostObject::Path(&resolved.join("*")))
             .map(str::to_owned)
-            .filter(|_| self.is_guessing())
+            .filter(|_| self.allows_assumptions())
         else {
             return Ok(());
         };
-        let change = Change::new(Action::Update, "directory", shown_path(path));
-        self.record(change.field(
-            BELOW,
+        let change = Change::new(Action::Update, "directory", display_path(path));
+        self.record_change(change.field(
+            DIRECTORY_CONTENTS_FIELD,
             Value::unknown(format!("the files that {creator} creates")),
             description,
         ));
@@ -92,20 +92,20 @@ impl Host {
         path: &Path,
         filled_by: Option<&str>,
     ) -> Result<(), ModuleError> {
-        let at = self.files().followed(path)?;
-        let (mode, uid, gid, times) = match self.files().stat_resolved(&at)? {
+        let resolved = self.files().resolve_symlinks(path)?;
+        let (mode, uid, gid, times) = match self.files().stat_resolved(&resolved)? {
             Some(stat) => (stat.mode, stat.uid, stat.gid, (stat.times.0, stat.times.1)),
             None => (0o755, 0, 0, (0.0, 0.0)),
         };
-        let assumed = filled_by.map(|creator| Supposed {
+        let assumed = filled_by.map(|creator| AssumedAttributes {
             by: creator.to_owned(),
             mode: true,
             owner: true,
             group: true,
         });
-        self.overlay.remove(&at);
-        self.overlay.put(
-            at.clone(),
+        self.overlay.remove(&resolved);
+        self.overlay.insert(
+            resolved.clone(),
             Node {
                 kind: NodeKind::Directory,
                 mode,
@@ -117,7 +117,7 @@ impl Host {
             },
         );
         if let Some(creator) = filled_by {
-            self.overlay.add_possible_creator(creator, PossibleEffects::Within(at));
+            self.overlay.add_possible_creator(creator, PossibleEffects::Within(resolved));
         }
         Ok(())
     }
@@ -131,13 +131,13 @@ impl Host {
         work: impl FnOnce(&mut Host) -> Result<T, ModuleError>,
     ) -> Result<T, ModuleError> {
         let before = self.overlay.clone();
-        self.drop_changes();
-        self.guesses = Some(Guesses::new(assumption));
+        self.discard_changes();
+        self.assumptions = Some(AssumptionLog::new(assumption));
         let result = work(self);
-        let guesses = self.guesses.take();
+        let guesses = self.assumptions.take();
         match &result {
             Ok(_) => {
-                self.overlay.presume_new_since(&before.certain);
+                self.overlay.presume_new_since(&before.emptied_paths);
                 // Partly known content may have been copied to another file.
                 if let Some(creator) =
                     guesses.and_then(|guesses| guesses.partly_known_files.into_values().next())
@@ -149,7 +149,7 @@ impl Host {
             }
             Err(_) => {
                 self.overlay = before;
-                self.drop_changes();
+                self.discard_changes();
             }
         }
         result
@@ -157,8 +157,8 @@ impl Host {
 
     /// Returns true if the module runs under `with_assumption`, and so makes assumptions about what
     /// earlier tasks may create instead of failing as unknown.
-    pub fn is_guessing(&self) -> bool {
-        self.guesses.is_some()
+    pub fn allows_assumptions(&self) -> bool {
+        self.assumptions.is_some()
     }
 
     /// While a plan runs the module on assumptions ([`Host::with_assumption`]), treats everything
@@ -166,7 +166,7 @@ impl Host {
     /// not installed yet, and may come with resources of its own.
     pub fn assume_nothing_exists(&mut self) {
         let creator = self.pending_prerequisite().unwrap_or_else(|| "an earlier task".to_owned());
-        if let Some(guesses) = &mut self.guesses {
+        if let Some(guesses) = &mut self.assumptions {
             guesses.prerequisite = Some(creator);
         }
     }
@@ -190,7 +190,7 @@ impl Host {
     /// Returns how many assumptions this module run has made about uncertain things, or `None` if
     /// it may not make any (see [`Host::with_assumption`]).
     pub fn assumption_count(&self) -> Option<usize> {
-        self.guesses.as_ref().map(|guesses| guesses.assumption_count)
+        self.assumptions.as_ref().map(|guesses| guesses.assumption_count)
     }
 
     /// In a plan, returns a noun phrase for an earlier task that may create things that the plan
@@ -205,7 +205,7 @@ impl Host {
     /// While a plan runs the module on assumptions ([`Host::with_assumption`]), switches to
     /// assuming that a path which earlier tasks may create is a file with partly known content.
     pub fn assume_file_exists(&mut self) {
-        if let Some(guesses) = &mut self.guesses {
+        if let Some(guesses) = &mut self.assumptions {
             guesses.assumption = Assumption::There;
         }
     }
@@ -213,9 +213,9 @@ impl Host {
     /// While a plan runs the module on assumptions ([`Host::with_assumption`]), assumes that `path`
     /// is a directory if earlier tasks may create it.
     pub fn assume_directory(&mut self, path: &Path) {
-        let at = self.files().followed(path).unwrap_or_else(|_| path.to_path_buf());
-        if let Some(guesses) = &mut self.guesses {
-            guesses.directories.insert(at);
+        let resolved = self.files().resolve_symlinks(path).unwrap_or_else(|_| path.to_path_buf());
+        if let Some(guesses) = &mut self.assumptions {
+            guesses.directories.insert(resolved);
         }
     }
 
@@ -223,7 +223,7 @@ impl Host {
     /// of the edit, which the plan shows if it does not know enough of the file's content for a
     /// diff.
     pub fn describe_edit(&mut self, describe: impl FnOnce() -> String) {
-        if let Some(guesses) = &mut self.guesses {
+        if let Some(guesses) = &mut self.assumptions {
             guesses.edit_description = Some(describe());
         }
     }
@@ -231,18 +231,19 @@ impl Host {
     /// Retries a failed `work` in a plan, allowing for earlier tasks having populated directories
     /// that were assumed empty, and for started services having created files. Returns the reason
     /// if the result is then unknown, and otherwise `None`. The overlay is restored afterwards.
-    pub fn may_succeed<T>(
+    pub fn reason_failure_is_uncertain<T>(
         &mut self,
         work: impl FnOnce(&mut Host) -> Result<T, ModuleError>,
     ) -> Option<String> {
-        if self.live || self.overlay.presumed.is_empty() && !self.overlay.starts_any_service() {
+        if self.live || self.overlay.presumed_empty.is_empty() && !self.overlay.starts_any_service()
+        {
             return None;
         }
         let overlay = self.overlay.clone();
-        let presumed = &overlay.presumed;
-        self.overlay.certain.retain(|path, _| !presumed.contains(path));
+        let presumed = &overlay.presumed_empty;
+        self.overlay.emptied_paths.retain(|path, _| !presumed.contains(path));
         self.overlay.includes_service_files = true;
-        let result = self.without_changes(work);
+        let result = self.with_changes_discarded(work);
         self.overlay = overlay;
         match result {
             Err(ModuleError::Unknown(why)) => Some(why),

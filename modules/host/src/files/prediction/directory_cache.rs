@@ -15,7 +15,7 @@ const ACCOUNT_DATABASE_FILES: [&str; 3] = ["passwd", "group", "nsswitch.conf"];
 #[derive(Debug, Default)]
 pub(crate) struct TraversalCache {
     /// The most recent directory and its resolved path.
-    folder: RefCell<Option<(PathBuf, PathBuf)>>,
+    last_directory: RefCell<Option<(PathBuf, PathBuf)>>,
     /// User and group names, keyed by database and ID.
     names: HashMap<(&'static str, u32), String>,
 }
@@ -24,7 +24,7 @@ impl Host {
     /// Runs `work`, which visits many files, with caches for the last resolved directory and for
     /// account names. Only plans use the caches, because other users may create symlinks during an
     /// apply.
-    pub fn pass_through<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
+    pub fn with_traversal_cache<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
         if !self.live {
             self.memory.module_run.set(TraversalCache::default());
         }
@@ -68,22 +68,24 @@ impl Files<'_> {
         &self,
         path: &'p Path,
     ) -> Option<(PathBuf, &'p std::ffi::OsStr)> {
-        let cached = self.host.memory.module_run.get::<TraversalCache>()?.folder.borrow();
-        let (directory, at) = cached.as_ref()?;
-        (path.parent()? == directory).then(|| Some((at.clone(), path.file_name()?)))?
+        let cached = self.host.memory.module_run.get::<TraversalCache>()?.last_directory.borrow();
+        let (directory, resolved) = cached.as_ref()?;
+        (path.parent()? == directory).then(|| Some((resolved.clone(), path.file_name()?)))?
     }
 
     /// Caches the parent of `resolved` as the resolved parent of the absolute `path` during a
     /// directory traversal (`with_traversal_cache`).
-    pub(in crate::files) fn cache_parent(&self, path: &Path, at: &Path) {
+    pub(in crate::files) fn cache_parent(&self, path: &Path, resolved: &Path) {
         let Some(cache) =
             self.host.memory.module_run.get::<TraversalCache>().filter(|_| path.is_absolute())
         else {
             return;
         };
-        if let (Some(directory), Some(at), Some(_)) = (path.parent(), at.parent(), path.file_name())
+        if let (Some(directory), Some(resolved_parent), Some(_)) =
+            (path.parent(), resolved.parent(), path.file_name())
         {
-            *cache.folder.borrow_mut() = Some((directory.to_owned(), at.to_owned()));
+            *cache.last_directory.borrow_mut() =
+                Some((directory.to_owned(), resolved_parent.to_owned()));
         }
     }
 }
@@ -91,26 +93,29 @@ impl Files<'_> {
 #[cfg(test)]
 mod tests {
     use super::TraversalCache;
-    use crate::files::{Content, Desired, Entry};
+    use crate::files::{Content, DesiredPath, Entry};
     use crate::test_support::TestHost;
 
     #[test]
     fn path_traversal_sees_planned_changes() {
         let mut bench = TestHost::new();
-        let (folder, other) = (bench.path("folder"), bench.path("other"));
+        let (directory, other) = (bench.path("folder"), bench.path("other"));
         std::fs::create_dir(&other).unwrap();
-        std::fs::create_dir(&folder).unwrap();
-        let put = |entry| Desired { entry: Some(entry), ..Desired::default() };
-        bench.host.pass_through(|host| {
+        std::fs::create_dir(&directory).unwrap();
+        let put = |entry| DesiredPath { entry: Some(entry), ..DesiredPath::default() };
+        bench.host.with_traversal_cache(|host| {
             let text = || put(Entry::File(Content::of("x")));
-            host.files().converge(&folder.join("a"), &text()).unwrap();
-            host.files().converge(&folder.join("b"), &text()).unwrap();
-            host.files().converge(&folder, &put(Entry::Absent)).unwrap();
-            host.files().converge(&folder, &put(Entry::Link(other.clone()))).unwrap();
-            host.files().converge(&folder.join("c"), &text()).unwrap();
-            assert_eq!(host.files().followed(&folder.join("c")).unwrap(), other.join("c"));
+            host.files().converge(&directory.join("a"), &text()).unwrap();
+            host.files().converge(&directory.join("b"), &text()).unwrap();
+            host.files().converge(&directory, &put(Entry::Absent)).unwrap();
+            host.files().converge(&directory, &put(Entry::Link(other.clone()))).unwrap();
+            host.files().converge(&directory.join("c"), &text()).unwrap();
+            assert_eq!(
+                host.files().resolve_symlinks(&directory.join("c")).unwrap(),
+                other.join("c")
+            );
             assert!(
-                host.files().stat(&folder.join("a")).unwrap().is_none()
+                host.files().stat(&directory.join("a")).unwrap().is_none()
                     && host.files().stat(&other.join("c")).unwrap().is_some()
             );
         });
@@ -120,16 +125,18 @@ mod tests {
     #[test]
     fn owner_names_reflect_the_plan() {
         let mut bench = TestHost::new();
-        let folder = bench.path("etc");
-        std::fs::create_dir(&folder).unwrap();
-        bench.host.pass_through(|host| {
-            let name = host.names().user_name(0).unwrap();
+        let directory = bench.path("etc");
+        std::fs::create_dir(&directory).unwrap();
+        bench.host.with_traversal_cache(|host| {
+            let name = host.account_lookup().user_name(0).unwrap();
             assert_eq!(host.cached_account_name("passwd", 0), Some(name.clone()));
-            let desired =
-                Desired { entry: Some(Entry::File(Content::of("x"))), ..Desired::default() };
-            host.files().converge(&folder.join("file"), &desired).unwrap();
+            let desired = DesiredPath {
+                entry: Some(Entry::File(Content::of("x"))),
+                ..DesiredPath::default()
+            };
+            host.files().converge(&directory.join("file"), &desired).unwrap();
             assert_eq!(host.cached_account_name("passwd", 0), Some(name));
-            host.files().converge(&folder.join("passwd"), &desired).unwrap();
+            host.files().converge(&directory.join("passwd"), &desired).unwrap();
             assert_eq!(
                 host.cached_account_name("passwd", 0),
                 None,

@@ -1,7 +1,7 @@
 //! Replacement templates of Python's `re.sub`: `\1`, `\g<name>`, octal escapes and control
 //! characters.
 
-use super::{Captures, control_character, octal};
+use super::{Captures, control_character, parse_octal_prefix};
 
 #[derive(Debug)]
 enum Part {
@@ -31,7 +31,7 @@ impl Replacement {
         let (mut parts, mut rest) = (Vec::new(), template);
         while let Some((before, escape)) = rest.split_once('\\') {
             parts.extend(before.chars().map(Part::Literal));
-            let (code, octal_digits) = octal(escape);
+            let (code, octal_digits) = parse_octal_prefix(escape);
             let (part, length) = match escape.chars().next().ok_or("bad escape (end of pattern)")? {
                 'g' => {
                     let (name, _) = escape

@@ -4,7 +4,7 @@
 //! that only fancy-regex has. Four extensions are accepted where Python fails: `\p{…}`, `\z`,
 //! `(?<name>…)`, and global flags after the start of the pattern.
 
-use super::{Flags, control_character, octal};
+use super::{Flags, control_character, parse_octal_prefix};
 
 /// Python treats the ASCII separator characters as whitespace, but Unicode does not.
 const SPACE: &str = r"\s\x1c-\x1f";
@@ -58,11 +58,11 @@ struct Translator<'s> {
     mode: Mode,
     global_mode: Mode,
     previous: Previous,
-    open: Vec<OpenGroup>,
+    open_groups: Vec<OpenGroup>,
     /// The name, if any, of each capturing group opened up to this point.
-    names: Vec<Option<&'s str>>,
+    group_names: Vec<Option<&'s str>>,
     /// The number of atoms that have been read, without those in finished lookarounds.
-    atoms: usize,
+    atom_count: usize,
     /// The highest group number that a conditional tests. The group may follow the conditional.
     max_tested_group: usize,
 }
@@ -83,9 +83,9 @@ pub(super) fn translate(source: &str, flags: Flags) -> Result<String, String> {
             mode,
             global_mode: mode,
             previous: Previous::Nothing,
-            open: Vec::new(),
-            names: Vec::new(),
-            atoms: 0,
+            open_groups: Vec::new(),
+            group_names: Vec::new(),
+            atom_count: 0,
             max_tested_group: 0,
         };
         // A global flag also applies to what precedes it, so a new one restarts the translation.
@@ -101,10 +101,10 @@ pub(super) fn translate(source: &str, flags: Flags) -> Result<String, String> {
 
 impl<'s> Translator<'s> {
     fn finish(self) -> Result<String, String> {
-        if !self.open.is_empty() {
+        if !self.open_groups.is_empty() {
             return Err("missing ), unterminated subpattern".into());
         }
-        if self.max_tested_group > self.names.len() {
+        if self.max_tested_group > self.group_names.len() {
             return Err(format!("invalid group reference {}", self.max_tested_group));
         }
         Ok(self.out)
@@ -121,7 +121,7 @@ impl<'s> Translator<'s> {
     }
 
     /// Consumes the text up to and including `end`, and returns it without `end`.
-    fn until(&mut self, end: char) -> Result<&'s str, String> {
+    fn take_until(&mut self, end: char) -> Result<&'s str, String> {
         let (text, rest) = self.rest.split_once(end).ok_or_else(|| format!("missing {end}"))?;
         self.rest = rest;
         Ok(text)
@@ -130,7 +130,7 @@ impl<'s> Translator<'s> {
     fn push(&mut self, text: &str, previous: Previous) {
         self.out.push_str(text);
         self.previous = previous;
-        self.atoms += usize::from(matches!(previous, Previous::Atom));
+        self.atom_count += usize::from(matches!(previous, Previous::Atom));
     }
 
     /// Translates the token that starts with `c`.
@@ -145,7 +145,7 @@ impl<'s> Translator<'s> {
             '(' => self.open_group()?,
             ')' => self.close_group()?,
             '|' => {
-                if let Some(group) = self.open.last_mut() {
+                if let Some(group) = self.open_groups.last_mut() {
                     group.lacks_else = false;
                 }
                 self.push("|", Previous::Nothing);
@@ -233,7 +233,7 @@ impl<'s> Translator<'s> {
                 format!("(?:(?<={word})(?={word})|(?<!{word})(?!{word}))")
             }
             Some(c @ ('b' | 'B')) => format!(r"\{c}"),
-            Some('1'..='9') if octal(self.rest).1 < 3 => {
+            Some('1'..='9') if parse_octal_prefix(self.rest).1 < 3 => {
                 let (digits, rest) = self
                     .rest
                     .split_at(self.rest.bytes().take(2).take_while(u8::is_ascii_digit).count());
@@ -249,7 +249,7 @@ impl<'s> Translator<'s> {
 
     /// Reads an escape that means the same inside and outside a class.
     fn escaped_member(&mut self) -> Result<Member, String> {
-        if let (code, length @ 1..) = octal(self.rest) {
+        if let (code, length @ 1..) = parse_octal_prefix(self.rest) {
             self.rest = &self.rest[length..];
             return if code > 0o377 {
                 Err("octal escape value outside of range 0-0o377".into())
@@ -277,7 +277,7 @@ impl<'s> Translator<'s> {
                     .into(),
             ),
             'p' | 'P' if self.eat("{") => {
-                Ok(Member::Class(format!(r"\{c}{{{}}}", self.until('}')?)))
+                Ok(Member::Class(format!(r"\{c}{{{}}}", self.take_until('}')?)))
             }
             c if let Some(control) = control_character(c) => Ok(Member::Literal(control.into())),
             c if c.is_ascii_alphanumeric() => Err(format!(r"bad escape \{c}")),
@@ -301,7 +301,7 @@ impl<'s> Translator<'s> {
     /// Resolves a group reference, which is a name or a decimal number, to the group's number.
     fn group_number(&self, group: &str) -> Result<usize, String> {
         let by_name =
-            || self.names.iter().position(|name| *name == Some(group)).map(|index| index + 1);
+            || self.group_names.iter().position(|name| *name == Some(group)).map(|index| index + 1);
         group
             .parse()
             .ok()
@@ -312,10 +312,10 @@ impl<'s> Translator<'s> {
 
     fn backreference(&mut self, group: &str) -> Result<(), String> {
         let number = self.group_number(group)?;
-        if number > self.names.len() {
+        if number > self.group_names.len() {
             return Err(format!("invalid group reference {number}"));
         }
-        if self.open.iter().any(|open| open.number == Some(number)) {
+        if self.open_groups.iter().any(|open| open.number == Some(number)) {
             return Err("cannot refer to an open group".into());
         }
         self.push(&format!(r"(?:\{number})"), Previous::Atom);
@@ -356,23 +356,23 @@ impl<'s> Translator<'s> {
 
     /// Translates what follows a `(`, up to the body of the group.
     fn open_group(&mut self) -> Result<(), String> {
-        let (outer_mode, groups_before) = (self.mode, self.names.len());
+        let (outer_mode, groups_before) = (self.mode, self.group_names.len());
         let lookaround = ["?=", "?!", "?<=", "?<!"].into_iter().find(|kind| self.eat(kind));
         let is_conditional = lookaround.is_none() && self.eat("?(");
         let kind = if let Some(kind) = lookaround {
             kind.into()
         } else if is_conditional {
-            let group = self.until(')')?;
+            let group = self.take_until(')')?;
             let number = self.group_number(group)?;
             self.max_tested_group = self.max_tested_group.max(number);
             format!("?({number})")
         } else if !self.eat("?") {
-            self.names.push(None);
+            self.group_names.push(None);
             String::new()
         } else if self.eat("#") {
-            return self.until(')').map(drop);
+            return self.take_until(')').map(drop);
         } else if self.eat("P=") {
-            let name = self.until(')')?;
+            let name = self.take_until(')')?;
             return self.backreference(name);
         } else if self.eat("P<") || self.eat("<") {
             format!("?P<{}>", self.group_name()?)
@@ -384,11 +384,11 @@ impl<'s> Translator<'s> {
         };
         let start = self.out.len();
         self.push(&format!("({kind}"), Previous::Nothing);
-        self.open.push(OpenGroup {
+        self.open_groups.push(OpenGroup {
             outer_mode,
             start,
-            atoms_before: self.atoms,
-            number: Some(self.names.len()).filter(|number| *number > groups_before),
+            atoms_before: self.atom_count,
+            number: Some(self.group_names.len()).filter(|number| *number > groups_before),
             is_lookaround: lookaround.is_some(),
             lacks_else: is_conditional,
         });
@@ -396,16 +396,16 @@ impl<'s> Translator<'s> {
     }
 
     fn group_name(&mut self) -> Result<&'s str, String> {
-        let name = self.until('>')?;
+        let name = self.take_until('>')?;
         if !name.starts_with(|c: char| !c.is_numeric())
             || !name.chars().all(|c| c.is_alphanumeric() || c == '_')
         {
             return Err(format!("bad character in group name '{name}'"));
         }
-        if self.names.contains(&Some(name)) {
+        if self.group_names.contains(&Some(name)) {
             return Err(format!("redefinition of group name '{name}'"));
         }
-        self.names.push(Some(name));
+        self.group_names.push(Some(name));
         Ok(name)
     }
 
@@ -444,12 +444,12 @@ impl<'s> Translator<'s> {
     }
 
     fn close_group(&mut self) -> Result<(), String> {
-        let group = self.open.pop().ok_or("unbalanced parenthesis")?;
+        let group = self.open_groups.pop().ok_or("unbalanced parenthesis")?;
         self.mode = group.outer_mode;
         if group.is_lookaround {
-            self.atoms = group.atoms_before;
+            self.atom_count = group.atoms_before;
         }
-        let previous = if self.atoms == group.atoms_before {
+        let previous = if self.atom_count == group.atoms_before {
             Previous::ZeroWidth(group.start)
         } else {
             Previous::Atom

@@ -1,9 +1,9 @@
 //! Edits the parts of an XML document that an XPath expression selects, creating missing nodes if
 //! needed.
 
-use super::evaluate::{Found, Item, Namespaces, evaluate, namespace_of};
-use super::tree::{Id, Kind, Name, ParseOptions, Tree, is_name};
-use super::xpath::{Axis, Expression, Path, Step, Test};
+use super::evaluate::{Item, Namespaces, XPathValue, evaluate, namespace_of};
+use super::tree::{Kind, Name, NodeId, ParseOptions, Tree, is_valid_name};
+use super::xpath::{Axis, Expression, NodeTest, Path, Step};
 use protocol::value::Value;
 
 /// A document being edited, with the namespace prefixes that names may use.
@@ -19,25 +19,25 @@ pub struct Editor<'a> {
 impl Editor<'_> {
     /// Returns the nodes and attributes that an XPath expression selects. Fails if it evaluates to
     /// a string, number or boolean.
-    pub fn items(&self, expression: &Expression) -> Result<Vec<Item>, String> {
+    pub fn select(&self, expression: &Expression) -> Result<Vec<Item>, String> {
         match self.evaluate_at(expression, self.tree.root())? {
-            Found::Items(items) => Ok(items),
+            XPathValue::Items(items) => Ok(items),
             _ => Err(format!("Xpath {} does not reference a node!", self.shown)),
         }
     }
 
     /// Evaluates an XPath expression with `from` as the context node.
-    fn evaluate_at(&self, expression: &Expression, from: Id) -> Result<Found, String> {
+    fn evaluate_at(&self, expression: &Expression, from: NodeId) -> Result<XPathValue, String> {
         let syntax_error =
             |why| format!("Syntax error in xpath expression: {} ({why})", self.shown);
         evaluate(&self.tree, self.spaces, expression, from).map_err(syntax_error)
     }
 
     /// Returns the elements that an XPath expression selects. Fails if it selects anything else.
-    pub fn elements(&self, expression: &Expression) -> Result<Vec<Id>, String> {
+    pub fn select_elements(&self, expression: &Expression) -> Result<Vec<NodeId>, String> {
         let is_element =
             |item: &Item| item.attribute.is_none() && self.tree.name(item.node).is_some();
-        let items = self.items(expression)?;
+        let items = self.select(expression)?;
         match items.iter().all(is_element) {
             true => Ok(items.into_iter().map(|item| item.node).collect()),
             false => Err(format!("Xpath {} does not reference a node!", self.shown)),
@@ -47,7 +47,7 @@ impl Editor<'_> {
     /// Deletes the nodes and attributes that an XPath expression selects. Fails for the root
     /// element.
     pub fn delete(&mut self, expression: &Expression) -> Result<(), String> {
-        let items = self.items(expression)?;
+        let items = self.select(expression)?;
         // Delete in reverse order, so that the attribute indices stay valid.
         for Item { node, attribute } in items.into_iter().rev() {
             match attribute {
@@ -75,7 +75,7 @@ impl Editor<'_> {
 
     /// Creates the missing elements and attributes that an XPath expression needs in order to
     /// match.
-    pub fn ensure(&mut self, expression: &Expression) -> Result<(), String> {
+    pub fn create_missing(&mut self, expression: &Expression) -> Result<(), String> {
         self.satisfy(expression, self.tree.root())
     }
 
@@ -86,19 +86,21 @@ impl Editor<'_> {
 
     /// Creates nodes and sets values until an expression is true at the element `context_node`.
     /// Supports only paths, `and` and `path = literal`.
-    fn satisfy(&mut self, expression: &Expression, at: Id) -> Result<(), String> {
-        match (expression, self.evaluate_at(expression, at)?) {
-            (_, Found::Bool(true)) => Ok(()),
-            (_, Found::Items(items)) if !items.is_empty() => Ok(()),
-            (Expression::Path(path), _) => self.find_or_create(path, at).map(|_| ()),
+    fn satisfy(&mut self, expression: &Expression, context_node: NodeId) -> Result<(), String> {
+        match (expression, self.evaluate_at(expression, context_node)?) {
+            (_, XPathValue::Bool(true)) => Ok(()),
+            (_, XPathValue::Items(items)) if !items.is_empty() => Ok(()),
+            (Expression::Path(path), _) => self.find_or_create(path, context_node).map(|_| ()),
             (Expression::Binary("and", left, right), _) => {
-                self.satisfy(left, at)?;
-                self.satisfy(right, at)
+                self.satisfy(left, context_node)?;
+                self.satisfy(right, context_node)
             }
             (Expression::Binary("=", path, value), _) => match (&**path, &**value) {
-                (Expression::Path(path), Expression::Text(value)) => self.assign(path, value, at),
+                (Expression::Path(path), Expression::Text(value)) => {
+                    self.assign(path, value, context_node)
+                }
                 (Expression::Path(path), Expression::Number(value)) => {
-                    self.assign(path, &value.to_string(), at)
+                    self.assign(path, &value.to_string(), context_node)
                 }
                 _ => Err(self.cannot_create_message()),
             },
@@ -108,21 +110,21 @@ impl Editor<'_> {
 
     /// Sets the elements' text or the attributes that `path` selects to `value`, creating them if
     /// missing. A path of the form `name/text()` appends a new element instead.
-    fn assign(&mut self, path: &Path, value: &str, at: Id) -> Result<(), String> {
+    fn assign(&mut self, path: &Path, value: &str, context_node: NodeId) -> Result<(), String> {
         let mut path = path.clone();
         let is_text = path
             .steps
             .last()
-            .is_some_and(|step| step.test == Test::Text && step.predicates.is_empty());
+            .is_some_and(|step| step.test == NodeTest::Text && step.predicates.is_empty());
         if is_text {
             path.steps.pop();
         }
         // No element has this text, so add a new element instead of overwriting an existing one.
         if let Some(last) = if is_text { path.steps.pop() } else { None } {
             let parents = if path.steps.is_empty() && !path.absolute {
-                vec![Item { node: at, attribute: None }]
+                vec![Item { node: context_node, attribute: None }]
             } else {
-                self.find_or_create(&path, at)?
+                self.find_or_create(&path, context_node)?
             };
             for parent in
                 parents.iter().filter(|item| item.attribute.is_none()).map(|item| item.node)
@@ -133,8 +135,8 @@ impl Editor<'_> {
             return Ok(());
         }
         let targets = match path.steps.is_empty() && !path.absolute {
-            true => vec![Item { node: at, attribute: None }],
-            false => self.find_or_create(&path, at)?,
+            true => vec![Item { node: context_node, attribute: None }],
+            false => self.find_or_create(&path, context_node)?,
         };
         for Item { node, attribute } in targets {
             match attribute.and_then(|at| self.tree.attributes_mut(node)?.get_mut(at)) {
@@ -147,26 +149,26 @@ impl Editor<'_> {
 
     /// Returns the nodes that `path` selects from `context_node`, after creating them and their
     /// ancestors if there are none.
-    fn find_or_create(&mut self, path: &Path, at: Id) -> Result<Vec<Item>, String> {
+    fn find_or_create(&mut self, path: &Path, context_node: NodeId) -> Result<Vec<Item>, String> {
         let expression = Expression::Path(path.clone());
-        if let Found::Items(items) = self.evaluate_at(&expression, at)?
+        if let XPathValue::Items(items) = self.evaluate_at(&expression, context_node)?
             && !items.is_empty()
         {
             return Ok(items);
         }
         let mut parent_path = path.clone();
         let Some(step) = parent_path.steps.pop() else { return Err(self.cannot_create_message()) };
-        let Test::Name(_, local) = &step.test else { return Err(self.cannot_create_message()) };
+        let NodeTest::Name(_, local) = &step.test else { return Err(self.cannot_create_message()) };
         // `//name` does not identify a parent.
         let has_no_parent = parent_path.steps.last().map_or(parent_path.absolute, |last| {
-            last.axis == Axis::DescendantOrSelf && last.test == Test::Node
+            last.axis == Axis::DescendantOrSelf && last.test == NodeTest::Node
         });
         if local == "*" || has_no_parent || !matches!(step.axis, Axis::Child | Axis::Attribute) {
             return Err(self.cannot_create_message());
         }
         let parents = match parent_path.steps.is_empty() {
-            true => vec![Item { node: at, attribute: None }],
-            false => self.find_or_create(&parent_path, at)?,
+            true => vec![Item { node: context_node, attribute: None }],
+            false => self.find_or_create(&parent_path, context_node)?,
         };
         for parent in parents.iter().filter(|item| item.attribute.is_none()).map(|item| item.node) {
             if step.axis == Axis::Attribute {
@@ -176,15 +178,15 @@ impl Editor<'_> {
                 self.create_element(parent, &step)?;
             }
         }
-        match self.evaluate_at(&expression, at)? {
-            Found::Items(items) if !items.is_empty() => Ok(items),
+        match self.evaluate_at(&expression, context_node)? {
+            XPathValue::Items(items) if !items.is_empty() => Ok(items),
             _ => Err(self.cannot_create_message()),
         }
     }
 
     /// Returns the name in a step's node test, with its prefix resolved to a namespace URI.
     fn name_of(&self, step: &Step) -> Result<Name, String> {
-        let Test::Name(prefix, local) = &step.test else {
+        let NodeTest::Name(prefix, local) = &step.test else {
             return Err(self.cannot_create_message());
         };
         let namespace = namespace_of(self.spaces, prefix)?.map(str::to_string);
@@ -193,7 +195,7 @@ impl Editor<'_> {
 
     /// Appends the element that a step names to `parent`, makes it satisfy the step's predicates,
     /// and returns it.
-    fn create_element(&mut self, parent: Id, step: &Step) -> Result<Id, String> {
+    fn create_element(&mut self, parent: NodeId, step: &Step) -> Result<NodeId, String> {
         let child = self.name_of(step)?;
         let child = self.tree.add_element(child);
         self.tree.append(parent, child);
@@ -203,9 +205,9 @@ impl Editor<'_> {
 
     /// Returns unattached deep copies of `children`, in which elements without a namespace take the
     /// default namespace of `destination`.
-    fn deep_copies(&mut self, children: &[Id], destination: Id) -> Vec<Id> {
+    fn deep_copies(&mut self, children: &[NodeId], destination: NodeId) -> Vec<NodeId> {
         let source = self.tree.clone();
-        let copies: Vec<Id> =
+        let copies: Vec<NodeId> =
             children.iter().map(|child| self.tree.import_node(&source, *child)).collect();
         copies.iter().for_each(|copy| self.tree.inherit_default_namespace(*copy, destination));
         copies
@@ -213,15 +215,15 @@ impl Editor<'_> {
 
     /// Adds copies of `children` at each selected element: as its last children if `insert_after`
     /// is `None`, after it if `Some(true)`, before it if `Some(false)`.
-    pub fn add(
+    pub fn add_children(
         &mut self,
         expression: &Expression,
-        children: &[Id],
-        beside: Option<bool>,
+        children: &[NodeId],
+        insert_after: Option<bool>,
     ) -> Result<(), String> {
-        for target in self.elements(expression)? {
+        for target in self.select_elements(expression)? {
             let copies = self.deep_copies(children, target);
-            let (parent, at) = match beside {
+            let (parent, at) = match insert_after {
                 None => (target, self.tree.nodes[target].children.len()),
                 Some(after) => {
                     let parent = self.tree.nodes[target].parent.filter(|parent| *parent != 0);
@@ -231,7 +233,7 @@ impl Editor<'_> {
                     let siblings = &self.tree.nodes[parent].children;
                     let at = siblings.iter().position(|child| *child == target).unwrap_or(0);
                     // Text that follows an element is its tail and stays with it.
-                    let is_text = |id: &&Id| {
+                    let is_text = |id: &&NodeId| {
                         matches!(self.tree.nodes[**id].kind, Kind::Text(_) | Kind::Cdata(_))
                     };
                     (
@@ -253,11 +255,15 @@ impl Editor<'_> {
 
     /// Replaces the children of each selected element with copies of `children`, unless they are
     /// equal already.
-    pub fn set(&mut self, expression: &Expression, children: &[Id]) -> Result<(), String> {
-        for target in self.elements(expression)? {
+    pub fn set_children(
+        &mut self,
+        expression: &Expression,
+        children: &[NodeId],
+    ) -> Result<(), String> {
+        for target in self.select_elements(expression)? {
             let is_markup =
-                |id: &Id| !matches!(self.tree.nodes[*id].kind, Kind::Text(_) | Kind::Cdata(_));
-            let old: Vec<Id> =
+                |id: &NodeId| !matches!(self.tree.nodes[*id].kind, Kind::Text(_) | Kind::Cdata(_));
+            let old: Vec<NodeId> =
                 self.tree.nodes[target].children.iter().copied().filter(is_markup).collect();
             let children = self.deep_copies(children, target);
             if old.len() == children.len()
@@ -276,8 +282,8 @@ impl Editor<'_> {
 
     /// Returns true if two elements have equal names, attributes, leading text and child elements.
     /// Content between child elements is ignored.
-    fn elements_equal(&self, first: Id, second: Id) -> bool {
-        let elements = |id: Id| -> Vec<Id> {
+    fn elements_equal(&self, first: NodeId, second: NodeId) -> bool {
+        let elements = |id: NodeId| -> Vec<NodeId> {
             self.tree.nodes[id]
                 .children
                 .iter()
@@ -291,12 +297,12 @@ impl Editor<'_> {
         let (actual_attributes, wanted_attributes) =
             (self.tree.attributes(first), self.tree.attributes(second));
         let (actual_children, wanted_children) = (elements(first), elements(second));
-        let text = |id: Id| self.tree.text(id).unwrap_or_default();
-        name.same(wanted)
+        let text = |id: NodeId| self.tree.text(id).unwrap_or_default();
+        name.is_equivalent(wanted)
             && actual_attributes.len() == wanted_attributes.len()
             && wanted_attributes.iter().all(|(name, value)| {
                 actual_attributes.iter().any(|(actual_name, actual_value)| {
-                    actual_name.same(name) && actual_value == value
+                    actual_name.is_equivalent(name) && actual_value == value
                 })
             })
             && (text(first) == text(second)
@@ -310,21 +316,21 @@ impl Editor<'_> {
 
     /// Builds an unattached element from a task's value: a name, `{name: text}` or
     /// `{name: attributes}`. Among the attributes, `_` lists the children and `+value` is the text.
-    pub fn child(&mut self, spec: &Value) -> Result<Id, String> {
+    pub fn build_element(&mut self, spec: &Value) -> Result<NodeId, String> {
         match spec.reveal() {
             Value::Str(name) => {
-                let name = self.named(name)?;
+                let name = self.parse_name(name)?;
                 Ok(self.tree.add_element(name))
             }
             Value::Map(map) => {
                 let [(name, inner)] = map.iter().collect::<Vec<_>>()[..] else {
                     return Err("Can only create children from hashes with one key".into());
                 };
-                let name = self.named(&name.to_string())?;
+                let name = self.parse_name(&name.to_string())?;
                 let id = self.tree.add_element(name);
                 match inner.reveal() {
                     Value::Null => {}
-                    Value::Map(parts) => self.fill(id, parts)?,
+                    Value::Map(parts) => self.populate_element(id, parts)?,
                     text => self.tree.set_text(id, &text.to_string()),
                 }
                 Ok(id)
@@ -338,13 +344,17 @@ impl Editor<'_> {
 
     /// Sets an element's attributes, children (key `_`) and text (key `+value`) from a task's
     /// mapping.
-    fn fill(&mut self, id: Id, parts: &protocol::value::Map) -> Result<(), String> {
-        for (key, value) in parts {
+    fn populate_element(
+        &mut self,
+        id: NodeId,
+        entries: &protocol::value::Map,
+    ) -> Result<(), String> {
+        for (key, value) in entries {
             let key = key.to_string();
             match (key.as_str(), value.reveal()) {
                 ("_", Value::List(children)) => {
                     for child in children.iter() {
-                        let child = self.child(child)?;
+                        let child = self.build_element(child)?;
                         self.tree.append(id, child);
                     }
                 }
@@ -353,7 +363,7 @@ impl Editor<'_> {
                     return Err("Invalid children type: the value of `_` must be a list".into());
                 }
                 (key, value) => {
-                    let name = self.named(key)?;
+                    let name = self.parse_name(key)?;
                     self.tree.set_attribute(id, name, &value.to_string());
                 }
             }
@@ -362,18 +372,18 @@ impl Editor<'_> {
     }
 
     /// Parses XML text and returns its root element as an unattached node of this document.
-    pub fn literal(&mut self, text: &str) -> Result<Id, String> {
+    pub fn parse_element(&mut self, text: &str) -> Result<NodeId, String> {
         let other = Tree::parse(text, ParseOptions::default())
             .map_err(|why| format!("Error while parsing child element: {why}"))?;
         Ok(self.tree.import_node(&other, other.root()))
     }
 
     /// Parses `prefix:local` or `local` into a name and resolves its namespace prefix.
-    pub fn named(&self, word: &str) -> Result<Name, String> {
-        if !is_name(word) {
-            return Err(format!("Invalid name '{word}'"));
+    pub fn parse_name(&self, text: &str) -> Result<Name, String> {
+        if !is_valid_name(text) {
+            return Err(format!("Invalid name '{text}'"));
         }
-        let (prefix, local) = word.split_once(':').unwrap_or(("", word));
+        let (prefix, local) = text.split_once(':').unwrap_or(("", text));
         let namespace = namespace_of(self.spaces, prefix)?.map(str::to_string);
         Ok(Name { prefix: prefix.to_string(), local: local.to_string(), space: namespace })
     }

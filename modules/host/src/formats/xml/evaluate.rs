@@ -1,27 +1,30 @@
 //! Evaluates XPath expressions against a document.
 
-use super::tree::{Id, Kind, Name, Tree};
-use super::xpath::{Axis, Expression, Path, Step, Test};
+use super::tree::{Kind, Name, NodeId, Tree};
+use super::xpath::{Axis, Expression, NodeTest, Path, Step};
 use std::cmp::Ordering;
+
+#[doc(hidden)]
+pub use crate::compat::formats_xml_evaluate::*;
 
 /// A node or one of its attributes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Item {
     /// The node.
-    pub node: Id,
+    pub node: NodeId,
     /// The attribute's index, if this item is an attribute.
     pub attribute: Option<usize>,
 }
 
 impl Item {
-    fn of(node: Id) -> Item {
+    fn of(node: NodeId) -> Item {
         Item { node, attribute: None }
     }
 }
 
 /// The value of an XPath expression.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Found {
+pub enum XPathValue {
     /// A node set, in document order.
     Items(Vec<Item>),
     /// A string.
@@ -44,20 +47,23 @@ pub fn evaluate(
     tree: &Tree,
     namespaces: &Namespaces,
     expression: &Expression,
-    from: Id,
-) -> Result<Found, String> {
+    from: NodeId,
+) -> Result<XPathValue, String> {
     let mut order = vec![0; tree.nodes.len()];
-    number(tree, 0, &mut 0, &mut order);
-    Evaluator { tree, spaces: namespaces, order }
-        .value(expression, &Context { item: Item::of(from), position: 1, size: 1 })
+    assign_document_order(tree, 0, &mut 0, &mut order);
+    Evaluator { tree, namespaces, order }
+        .evaluate(expression, &Context { item: Item::of(from), position: 1, size: 1 })
 }
 
 /// Stores the document-order positions of a node and its descendants in `order`, starting at
 /// `next`.
-fn number(tree: &Tree, id: Id, next: &mut usize, order: &mut [usize]) {
+fn assign_document_order(tree: &Tree, id: NodeId, next: &mut usize, order: &mut [usize]) {
     order[id] = *next;
     *next += 1;
-    tree.nodes[id].children.iter().for_each(|child| number(tree, *child, next, order));
+    tree.nodes[id]
+        .children
+        .iter()
+        .for_each(|child| assign_document_order(tree, *child, next, order));
 }
 
 /// Resolves a prefix to its namespace URI.
@@ -70,7 +76,7 @@ pub(crate) fn namespace_of<'a>(
         "xml" => Ok(Some("http://www.w3.org/XML/1998/namespace")),
         prefix => namespaces
             .iter()
-            .find(|(known, _)| known == prefix)
+            .find(|(declared_prefix, _)| declared_prefix == prefix)
             .map(|(_, namespace)| Some(namespace.as_str()))
             .ok_or_else(|| format!("Undefined namespace prefix {prefix}")),
     }
@@ -84,50 +90,54 @@ struct Context {
 
 struct Evaluator<'a> {
     tree: &'a Tree,
-    spaces: &'a Namespaces,
+    namespaces: &'a Namespaces,
     /// The document-order position of each node.
     order: Vec<usize>,
 }
 
 impl Evaluator<'_> {
     /// Evaluates an expression in a context.
-    fn value(&self, expression: &Expression, context: &Context) -> Result<Found, String> {
+    fn evaluate(&self, expression: &Expression, context: &Context) -> Result<XPathValue, String> {
         Ok(match expression {
-            Expression::Text(text) => Found::Text(text.clone()),
-            Expression::Number(number) => Found::Number(*number),
-            Expression::Minus(inner) => Found::Number(-self.number(&self.value(inner, context)?)),
+            Expression::Text(text) => XPathValue::Text(text.clone()),
+            Expression::Number(number) => XPathValue::Number(*number),
+            Expression::Minus(inner) => {
+                XPathValue::Number(-self.to_number(&self.evaluate(inner, context)?))
+            }
             Expression::Path(path) => {
                 let start = if path.absolute { Item::of(0) } else { context.item };
-                Found::Items(self.walk(path, vec![start])?)
+                XPathValue::Items(self.walk(path, vec![start])?)
             }
             Expression::Filter(inner, predicates, relative_path) => {
-                let mut items = self.items(inner, context)?;
+                let mut items = self.evaluate_node_set(inner, context)?;
                 for predicate in predicates {
-                    items = self.filtered(items, predicate)?;
+                    items = self.apply_predicate(items, predicate)?;
                 }
-                Found::Items(self.walk(relative_path, items)?)
+                XPathValue::Items(self.walk(relative_path, items)?)
             }
             Expression::Call(name, arguments) => self.call(name, arguments, context)?,
-            Expression::Binary("or", left, right) => Found::Bool(
-                to_boolean(&self.value(left, context)?) || to_boolean(&self.value(right, context)?),
+            Expression::Binary("or", left, right) => XPathValue::Bool(
+                to_boolean(&self.evaluate(left, context)?)
+                    || to_boolean(&self.evaluate(right, context)?),
             ),
-            Expression::Binary("and", left, right) => Found::Bool(
-                to_boolean(&self.value(left, context)?) && to_boolean(&self.value(right, context)?),
+            Expression::Binary("and", left, right) => XPathValue::Bool(
+                to_boolean(&self.evaluate(left, context)?)
+                    && to_boolean(&self.evaluate(right, context)?),
             ),
             Expression::Binary("|", left, right) => {
-                let mut items = self.items(left, context)?;
-                items.extend(self.items(right, context)?);
-                Found::Items(self.sorted(items))
+                let mut items = self.evaluate_node_set(left, context)?;
+                items.extend(self.evaluate_node_set(right, context)?);
+                XPathValue::Items(self.sorted(items))
             }
             Expression::Binary(operator, left, right) => {
-                let (left, right) = (self.value(left, context)?, self.value(right, context)?);
+                let (left, right) = (self.evaluate(left, context)?, self.evaluate(right, context)?);
                 match *operator {
                     "=" | "!=" | "<" | "<=" | ">" | ">=" => {
-                        Found::Bool(self.compare(operator, &left, &right))
+                        XPathValue::Bool(self.compare(operator, &left, &right))
                     }
                     operator => {
-                        let (left, right) = (self.number(&left), self.number(&right));
-                        Found::Number(match operator {
+                        let (left, right) = (self.to_number(&left), self.to_number(&right));
+                        XPathValue::Number(match operator {
                             "+" => left + right,
                             "-" => left - right,
                             "*" => left * right,
@@ -141,9 +151,13 @@ impl Evaluator<'_> {
     }
 
     /// Evaluates an expression that must yield a node set.
-    fn items(&self, expression: &Expression, context: &Context) -> Result<Vec<Item>, String> {
-        match self.value(expression, context)? {
-            Found::Items(items) => Ok(items),
+    fn evaluate_node_set(
+        &self,
+        expression: &Expression,
+        context: &Context,
+    ) -> Result<Vec<Item>, String> {
+        match self.evaluate(expression, context)? {
+            XPathValue::Items(items) => Ok(items),
             _ => Err("Invalid expression: expected a node set".into()),
         }
     }
@@ -161,7 +175,7 @@ impl Evaluator<'_> {
         for step in &path.steps {
             let mut next = Vec::new();
             for item in items {
-                next.extend(self.step(step, item)?);
+                next.extend(self.evaluate_step(step, item)?);
             }
             items = self.sorted(next);
         }
@@ -169,25 +183,29 @@ impl Evaluator<'_> {
     }
 
     /// Returns the nodes on a step's axis from `from` that pass its node test and predicates.
-    fn step(&self, step: &Step, from: Item) -> Result<Vec<Item>, String> {
+    fn evaluate_step(&self, step: &Step, from: Item) -> Result<Vec<Item>, String> {
         let mut found = Vec::new();
-        for item in self.axis(step.axis, from) {
+        for item in self.nodes_on_axis(step.axis, from) {
             if self.passes_node_test(&step.test, item)? {
                 found.push(item);
             }
         }
         for predicate in &step.predicates {
-            found = self.filtered(found, predicate)?;
+            found = self.apply_predicate(found, predicate)?;
         }
         Ok(found)
     }
 
-    fn filtered(&self, items: Vec<Item>, predicate: &Expression) -> Result<Vec<Item>, String> {
+    fn apply_predicate(
+        &self,
+        items: Vec<Item>,
+        predicate: &Expression,
+    ) -> Result<Vec<Item>, String> {
         let (size, mut kept) = (items.len(), Vec::new());
         for (at, item) in items.into_iter().enumerate() {
             let is_selected =
-                match self.value(predicate, &Context { item, position: at + 1, size })? {
-                    Found::Number(number) => number == (at + 1) as f64,
+                match self.evaluate(predicate, &Context { item, position: at + 1, size })? {
+                    XPathValue::Number(number) => number == (at + 1) as f64,
                     other => to_boolean(&other),
                 };
             kept.extend(is_selected.then_some(item));
@@ -196,12 +214,12 @@ impl Evaluator<'_> {
     }
 
     /// Returns the nodes on an axis, nearest first. `Axis::Own` is XPath's `self` axis.
-    fn axis(&self, axis: Axis, from: Item) -> Vec<Item> {
+    fn nodes_on_axis(&self, axis: Axis, from: Item) -> Vec<Item> {
         let node = from.node;
         let parent =
             if from.attribute.is_some() { Some(node) } else { self.tree.nodes[node].parent };
-        let children = |id: Id| self.tree.nodes[id].children.clone();
-        let siblings = |after: bool| -> Vec<Id> {
+        let children = |id: NodeId| self.tree.nodes[id].children.clone();
+        let siblings = |after: bool| -> Vec<NodeId> {
             let all = parent.filter(|_| from.attribute.is_none()).map(children).unwrap_or_default();
             let at = all.iter().position(|id| *id == node).unwrap_or(0);
             if after {
@@ -213,7 +231,7 @@ impl Evaluator<'_> {
         let ancestors = || std::iter::successors(parent, |id| self.tree.nodes[*id].parent);
         let all = || self.descendants(0);
         let is_attribute = from.attribute.is_some();
-        let ids: Vec<Id> = match axis {
+        let ids: Vec<NodeId> = match axis {
             Axis::Own => return vec![from],
             Axis::Attribute if !is_attribute => {
                 return (0..self.tree.attributes(node).len())
@@ -252,7 +270,7 @@ impl Evaluator<'_> {
                     .collect()
             }
             Axis::Preceding => {
-                let ancestor_ids: Vec<Id> = ancestors().collect();
+                let ancestor_ids: Vec<NodeId> = ancestors().collect();
                 all()
                     .into_iter()
                     .rev()
@@ -264,7 +282,7 @@ impl Evaluator<'_> {
     }
 
     /// Returns all descendants of a node in document order.
-    fn descendants(&self, id: Id) -> Vec<Id> {
+    fn descendants(&self, id: NodeId) -> Vec<NodeId> {
         let mut all = Vec::new();
         for child in &self.tree.nodes[id].children {
             all.push(*child);
@@ -274,23 +292,23 @@ impl Evaluator<'_> {
     }
 
     /// Returns true if a node or attribute passes an XPath node test.
-    fn passes_node_test(&self, test: &Test, item: Item) -> Result<bool, String> {
+    fn passes_node_test(&self, test: &NodeTest, item: Item) -> Result<bool, String> {
         let kind = &self.tree.nodes[item.node].kind;
         let is_node = item.attribute.is_none();
         Ok(match test {
-            Test::Node => true,
-            Test::Text => is_node && matches!(kind, Kind::Text(_) | Kind::Cdata(_)),
-            Test::Comment => is_node && matches!(kind, Kind::Comment(_)),
-            Test::Instruction(target) => match kind {
+            NodeTest::Node => true,
+            NodeTest::Text => is_node && matches!(kind, Kind::Text(_) | Kind::Cdata(_)),
+            NodeTest::Comment => is_node && matches!(kind, Kind::Comment(_)),
+            NodeTest::Instruction(target) => match kind {
                 Kind::Instruction(text) if is_node => {
                     target.as_ref().is_none_or(|t| text.split_whitespace().next() == Some(t))
                 }
                 _ => false,
             },
-            Test::Name(prefix, local) => {
+            NodeTest::Name(prefix, local) => {
                 let Some(name) = self.name(item) else { return Ok(false) };
                 let namespace =
-                    if prefix == "*" { None } else { namespace_of(self.spaces, prefix)? };
+                    if prefix == "*" { None } else { namespace_of(self.namespaces, prefix)? };
                 (prefix == "*" || name.space.as_deref() == namespace)
                     && (local == "*" || name.local == *local)
             }
@@ -304,7 +322,7 @@ impl Evaluator<'_> {
         }
     }
 
-    fn string_of(&self, item: Item) -> String {
+    fn string_value(&self, item: Item) -> String {
         match item.attribute {
             Some(at) => self
                 .tree
@@ -312,63 +330,67 @@ impl Evaluator<'_> {
                 .get(at)
                 .map(|(_, value)| value.clone())
                 .unwrap_or_default(),
-            None => self.tree.string(item.node),
+            None => self.tree.string_value(item.node),
         }
     }
 
     /// Converts a value to a string, as XPath's `string()` does.
-    fn text(&self, found: &Found) -> String {
-        match found {
-            Found::Items(items) => {
-                items.first().map(|item| self.string_of(*item)).unwrap_or_default()
+    fn to_text(&self, value: &XPathValue) -> String {
+        match value {
+            XPathValue::Items(items) => {
+                items.first().map(|item| self.string_value(*item)).unwrap_or_default()
             }
-            Found::Text(text) => text.clone(),
-            Found::Bool(truth) => truth.to_string(),
-            Found::Number(number) if number.is_infinite() => {
+            XPathValue::Text(text) => text.clone(),
+            XPathValue::Bool(truth) => truth.to_string(),
+            XPathValue::Number(number) if number.is_infinite() => {
                 if *number > 0.0 { "Infinity" } else { "-Infinity" }.to_string()
             }
-            Found::Number(number) => number.to_string(),
+            XPathValue::Number(number) => number.to_string(),
         }
     }
 
     /// Converts a value to a number, as XPath's `number()` does; NaN if it is not numeric.
-    fn number(&self, found: &Found) -> f64 {
-        match found {
-            Found::Number(number) => *number,
-            Found::Bool(truth) => f64::from(u8::from(*truth)),
+    fn to_number(&self, value: &XPathValue) -> f64 {
+        match value {
+            XPathValue::Number(number) => *number,
+            XPathValue::Bool(truth) => f64::from(u8::from(*truth)),
             other => {
-                let text = self.text(other);
+                let text = self.to_text(other);
                 let text = text.trim();
-                let plain = text
+                let is_decimal = text
                     .strip_prefix('-')
                     .unwrap_or(text)
                     .chars()
                     .all(|c| c.is_ascii_digit() || c == '.');
-                text.parse().ok().filter(|_| plain).unwrap_or(f64::NAN)
+                text.parse().ok().filter(|_| is_decimal).unwrap_or(f64::NAN)
             }
         }
     }
 
-    fn compare(&self, operator: &str, left: &Found, right: &Found) -> bool {
+    fn compare(&self, operator: &str, left: &XPathValue, right: &XPathValue) -> bool {
         match (left, right) {
             // A comparison with a node set is true if it is true for any node.
-            (Found::Items(items), other) if !matches!(other, Found::Bool(_)) => items
-                .iter()
-                .any(|item| self.compare(operator, &Found::Text(self.string_of(*item)), other)),
-            (other, Found::Items(items)) if !matches!(other, Found::Bool(_)) => items
-                .iter()
-                .any(|item| self.compare(operator, other, &Found::Text(self.string_of(*item)))),
+            (XPathValue::Items(items), other) if !matches!(other, XPathValue::Bool(_)) => {
+                items.iter().any(|item| {
+                    self.compare(operator, &XPathValue::Text(self.string_value(*item)), other)
+                })
+            }
+            (other, XPathValue::Items(items)) if !matches!(other, XPathValue::Bool(_)) => {
+                items.iter().any(|item| {
+                    self.compare(operator, other, &XPathValue::Text(self.string_value(*item)))
+                })
+            }
             _ => {
                 let equal = || match (left, right) {
-                    (Found::Bool(_), _) | (_, Found::Bool(_)) => {
+                    (XPathValue::Bool(_), _) | (_, XPathValue::Bool(_)) => {
                         to_boolean(left) == to_boolean(right)
                     }
-                    (Found::Number(_), _) | (_, Found::Number(_)) => {
-                        self.number(left) == self.number(right)
+                    (XPathValue::Number(_), _) | (_, XPathValue::Number(_)) => {
+                        self.to_number(left) == self.to_number(right)
                     }
-                    _ => self.text(left) == self.text(right),
+                    _ => self.to_text(left) == self.to_text(right),
                 };
-                let order = || self.number(left).partial_cmp(&self.number(right));
+                let order = || self.to_number(left).partial_cmp(&self.to_number(right));
                 match operator {
                     "=" => equal(),
                     "!=" => !equal(),
@@ -387,16 +409,16 @@ impl Evaluator<'_> {
         name: &str,
         arguments: &[Expression],
         context: &Context,
-    ) -> Result<Found, String> {
+    ) -> Result<XPathValue, String> {
         let values = arguments
             .iter()
-            .map(|argument| self.value(argument, context))
+            .map(|argument| self.evaluate(argument, context))
             .collect::<Result<Vec<_>, _>>()?;
-        let context_node = Found::Items(vec![context.item]);
-        let text = |at: usize| self.text(values.get(at).unwrap_or(&context_node));
+        let context_node = XPathValue::Items(vec![context.item]);
+        let text = |at: usize| self.to_text(values.get(at).unwrap_or(&context_node));
         let first = || values.first().unwrap_or(&context_node);
         let first_node_name = || match first() {
-            Found::Items(items) => Ok(items.first().and_then(|item| self.name(*item))),
+            XPathValue::Items(items) => Ok(items.first().and_then(|item| self.name(*item))),
             _ => Err("Invalid type".to_string()),
         };
         let (min_args, max_args) = match name {
@@ -414,38 +436,45 @@ impl Evaluator<'_> {
             return Err(format!("Invalid number of arguments of {name}"));
         }
         Ok(match (name, first()) {
-            ("last", _) => Found::Number(context.size as f64),
-            ("position", _) => Found::Number(context.position as f64),
-            ("true" | "false", _) => Found::Bool(name == "true"),
-            ("count", Found::Items(items)) => Found::Number(items.len() as f64),
-            ("sum", Found::Items(items)) => Found::Number(
-                items.iter().map(|item| self.number(&Found::Text(self.string_of(*item)))).sum(),
+            ("last", _) => XPathValue::Number(context.size as f64),
+            ("position", _) => XPathValue::Number(context.position as f64),
+            ("true" | "false", _) => XPathValue::Bool(name == "true"),
+            ("count", XPathValue::Items(items)) => XPathValue::Number(items.len() as f64),
+            ("sum", XPathValue::Items(items)) => XPathValue::Number(
+                items
+                    .iter()
+                    .map(|item| self.to_number(&XPathValue::Text(self.string_value(*item))))
+                    .sum(),
             ),
             ("count" | "sum", _) => return Err("Invalid type".to_string()),
-            ("name", _) => Found::Text(first_node_name()?.map(Name::written).unwrap_or_default()),
-            ("local-name", _) => {
-                Found::Text(first_node_name()?.map(|name| name.local.clone()).unwrap_or_default())
+            ("name", _) => {
+                XPathValue::Text(first_node_name()?.map(Name::qualified_name).unwrap_or_default())
             }
-            ("namespace-uri", _) => Found::Text(
+            ("local-name", _) => XPathValue::Text(
+                first_node_name()?.map(|name| name.local.clone()).unwrap_or_default(),
+            ),
+            ("namespace-uri", _) => XPathValue::Text(
                 first_node_name()?.and_then(|name| name.space.clone()).unwrap_or_default(),
             ),
-            ("string", found) => Found::Text(self.text(found)),
-            ("concat", _) => Found::Text(values.iter().map(|value| self.text(value)).collect()),
-            ("starts-with", _) => Found::Bool(text(0).starts_with(&text(1))),
-            ("contains", _) => Found::Bool(text(0).contains(&text(1))),
-            ("substring-before", _) => Found::Text(
+            ("string", found) => XPathValue::Text(self.to_text(found)),
+            ("concat", _) => {
+                XPathValue::Text(values.iter().map(|value| self.to_text(value)).collect())
+            }
+            ("starts-with", _) => XPathValue::Bool(text(0).starts_with(&text(1))),
+            ("contains", _) => XPathValue::Bool(text(0).contains(&text(1))),
+            ("substring-before", _) => XPathValue::Text(
                 text(0).split_once(&text(1)).map_or("", |(before, _)| before).to_string(),
             ),
-            ("substring-after", _) => {
-                Found::Text(text(0).split_once(&text(1)).map_or("", |(_, after)| after).to_string())
-            }
+            ("substring-after", _) => XPathValue::Text(
+                text(0).split_once(&text(1)).map_or("", |(_, after)| after).to_string(),
+            ),
             ("substring", _) => {
-                let from = (self.number(&values[1]) + 0.5).floor();
+                let from = (self.to_number(&values[1]) + 0.5).floor();
                 let to = values
                     .get(2)
-                    .map_or(f64::INFINITY, |length| from + (self.number(length) + 0.5).floor());
+                    .map_or(f64::INFINITY, |length| from + (self.to_number(length) + 0.5).floor());
                 let is_in_range = |at: usize| ((at + 1) as f64) >= from && ((at + 1) as f64) < to;
-                Found::Text(
+                XPathValue::Text(
                     text(0)
                         .chars()
                         .enumerate()
@@ -454,35 +483,37 @@ impl Evaluator<'_> {
                         .collect(),
                 )
             }
-            ("string-length", _) => Found::Number(text(0).chars().count() as f64),
+            ("string-length", _) => XPathValue::Number(text(0).chars().count() as f64),
             ("normalize-space", _) => {
-                Found::Text(text(0).split_whitespace().collect::<Vec<_>>().join(" "))
+                XPathValue::Text(text(0).split_whitespace().collect::<Vec<_>>().join(" "))
             }
             ("translate", _) => {
                 let (from, to): (Vec<char>, Vec<char>) =
                     (text(1).chars().collect(), text(2).chars().collect());
                 let translate = |c: char| {
                     from.iter()
-                        .position(|known| *known == c)
+                        .position(|candidate| *candidate == c)
                         .map_or(Some(c), |at| to.get(at).copied())
                 };
-                Found::Text(text(0).chars().filter_map(translate).collect())
+                XPathValue::Text(text(0).chars().filter_map(translate).collect())
             }
-            ("boolean" | "not", found) => Found::Bool(to_boolean(found) == (name == "boolean")),
-            ("floor", found) => Found::Number(self.number(found).floor()),
-            ("ceiling", found) => Found::Number(self.number(found).ceil()),
-            ("round", found) => Found::Number((self.number(found) + 0.5).floor()),
-            (_, found) => Found::Number(self.number(found)),
+            ("boolean" | "not", found) => {
+                XPathValue::Bool(to_boolean(found) == (name == "boolean"))
+            }
+            ("floor", found) => XPathValue::Number(self.to_number(found).floor()),
+            ("ceiling", found) => XPathValue::Number(self.to_number(found).ceil()),
+            ("round", found) => XPathValue::Number((self.to_number(found) + 0.5).floor()),
+            (_, found) => XPathValue::Number(self.to_number(found)),
         })
     }
 }
 
 /// Converts a value to a boolean, as XPath's `boolean()` does.
-fn to_boolean(found: &Found) -> bool {
-    match found {
-        Found::Items(items) => !items.is_empty(),
-        Found::Text(text) => !text.is_empty(),
-        Found::Number(number) => *number != 0.0 && !number.is_nan(),
-        Found::Bool(truth) => *truth,
+fn to_boolean(value: &XPathValue) -> bool {
+    match value {
+        XPathValue::Items(items) => !items.is_empty(),
+        XPathValue::Text(text) => !text.is_empty(),
+        XPathValue::Number(number) => *number != 0.0 && !number.is_nan(),
+        XPathValue::Bool(truth) => *truth,
     }
 }

@@ -3,7 +3,10 @@
 //!
 //! Source: <https://www.w3.org/TR/1999/REC-xpath-19991116/>.
 
-use super::tree::is_name;
+use super::tree::is_valid_name;
+
+#[doc(hidden)]
+pub use crate::compat::formats_xml_xpath::*;
 
 /// The maximum nesting depth of expressions.
 const MAX_DEPTH: usize = 60;
@@ -37,7 +40,7 @@ pub struct Step {
     /// The axis to search.
     pub axis: Axis,
     /// The node test.
-    pub test: Test,
+    pub test: NodeTest,
     /// The predicates that selected nodes must satisfy.
     pub predicates: Vec<Expression>,
 }
@@ -45,7 +48,7 @@ pub struct Step {
 /// A node test.
 #[derive(Debug, Clone, PartialEq)]
 #[expect(missing_docs, reason = "these are standard XPath terms")]
-pub enum Test {
+pub enum NodeTest {
     /// Matches elements or attributes by prefix and local name. `*` matches any.
     Name(String, String),
     Node,
@@ -89,7 +92,7 @@ const AXES: [(&str, Axis); 12] = [
 ];
 
 impl Step {
-    fn plain(axis: Axis, test: Test) -> Step {
+    fn without_predicates(axis: Axis, test: NodeTest) -> Step {
         Step { axis, test, predicates: Vec::new() }
     }
 }
@@ -123,7 +126,7 @@ enum Token {
 /// # Errors
 /// Returns a description of the syntax error.
 pub fn parse(text: &str) -> Result<Expression, String> {
-    let mut parser = Parser { tokens: tokens(text)?, at: 0, depth: 0 };
+    let mut parser = Parser { tokens: tokenise(text)?, position: 0, depth: 0 };
     let found = parser.binary(0)?;
     match parser.peek() {
         None => Ok(found),
@@ -131,7 +134,7 @@ pub fn parse(text: &str) -> Result<Expression, String> {
     }
 }
 
-fn tokens(text: &str) -> Result<Vec<Token>, String> {
+fn tokenise(text: &str) -> Result<Vec<Token>, String> {
     let mut out = Vec::new();
     let mut rest = text.trim_start();
     while let Some(first) = rest.chars().next() {
@@ -179,29 +182,29 @@ fn name_length(text: &str) -> usize {
 
 struct Parser {
     tokens: Vec<Token>,
-    at: usize,
+    position: usize,
     depth: usize,
 }
 
 impl Parser {
     fn peek(&self) -> Option<&Token> {
-        self.tokens.get(self.at)
+        self.tokens.get(self.position)
     }
 
     /// Returns true if the next token is `symbol`.
-    fn is(&self, symbol: &str) -> bool {
+    fn next_is(&self, symbol: &str) -> bool {
         matches!(self.peek(), Some(Token::Symbol(found)) if *found == symbol)
     }
 
     /// Consumes the next token if it is `symbol`, and returns whether it did.
-    fn take(&mut self, symbol: &str) -> bool {
-        let found = self.is(symbol);
-        self.at += usize::from(found);
+    fn eat(&mut self, symbol: &str) -> bool {
+        let found = self.next_is(symbol);
+        self.position += usize::from(found);
         found
     }
 
     fn expect(&mut self, symbol: &str) -> Result<(), String> {
-        if self.take(symbol) { Ok(()) } else { Err("Invalid expression".to_string()) }
+        if self.eat(symbol) { Ok(()) } else { Err("Invalid expression".to_string()) }
     }
 
     /// Parses an expression whose binary operators have at least the precedence `level`, an index
@@ -209,7 +212,7 @@ impl Parser {
     fn binary(&mut self, level: usize) -> Result<Expression, String> {
         let Some(operators) = OPERATORS.get(level) else { return self.operand() };
         // Only `|` binds tighter than unary minus.
-        if level + 1 == OPERATORS.len() && self.take("-") {
+        if level + 1 == OPERATORS.len() && self.eat("-") {
             self.depth += 1;
             self.check_depth()?;
             let operand = self.binary(level)?;
@@ -226,7 +229,7 @@ impl Parser {
                 _ => None,
             };
             let Some(operator) = found.copied() else { break };
-            self.at += 1;
+            self.position += 1;
             left = Expression::Binary(operator, Box::new(left), Box::new(self.binary(level + 1)?));
         }
         self.depth -= usize::from(level == 0);
@@ -241,14 +244,14 @@ impl Parser {
     }
 
     fn operand(&mut self) -> Result<Expression, String> {
-        let next = self.tokens.get(self.at + 1);
+        let next = self.tokens.get(self.position + 1);
         let primary = match self.peek() {
             Some(Token::Text(text)) => Expression::Text(text.clone()),
             Some(Token::Number(number)) => Expression::Number(*number),
             Some(Token::Symbol("(")) => {
-                self.at += 1;
+                self.position += 1;
                 let inner = self.binary(0)?;
-                if !self.is(")") {
+                if !self.next_is(")") {
                     return Err("Invalid expression".into());
                 }
                 inner
@@ -256,9 +259,9 @@ impl Parser {
             Some(Token::Symbol("$")) => return Err("variables are not supported".into()),
             Some(Token::Word(name)) if next == Some(&Token::Symbol("(")) && !is_node_type(name) => {
                 let name = name.clone();
-                self.at += 2;
+                self.position += 2;
                 let mut arguments = Vec::new();
-                while !self.is(")") {
+                while !self.next_is(")") {
                     if !arguments.is_empty() {
                         self.expect(",")?;
                     }
@@ -268,10 +271,10 @@ impl Parser {
             }
             _ => return Ok(Expression::Path(self.path()?)),
         };
-        self.at += 1;
+        self.position += 1;
         let predicates = self.predicates()?;
         let mut relative_path = Path::default();
-        if self.is("/") || self.is("//") {
+        if self.next_is("/") || self.next_is("//") {
             self.steps(&mut relative_path)?;
         }
         Ok(match predicates.is_empty() && relative_path.steps.is_empty() {
@@ -281,9 +284,10 @@ impl Parser {
     }
 
     fn path(&mut self) -> Result<Path, String> {
-        let mut path = Path { absolute: self.is("/") || self.is("//"), steps: Vec::new() };
-        if self.is("/") && !self.starts_step(1) {
-            self.at += 1;
+        let mut path =
+            Path { absolute: self.next_is("/") || self.next_is("//"), steps: Vec::new() };
+        if self.next_is("/") && !self.starts_step(1) {
+            self.position += 1;
             return Ok(path);
         }
         if !path.absolute {
@@ -295,7 +299,7 @@ impl Parser {
 
     fn starts_step(&self, ahead: usize) -> bool {
         matches!(
-            self.tokens.get(self.at + ahead),
+            self.tokens.get(self.position + ahead),
             Some(Token::Word(_) | Token::Symbol("*" | "@" | "." | ".."))
         )
     }
@@ -303,9 +307,9 @@ impl Parser {
     /// Parses the remaining steps of a path, each introduced by `/` or `//`.
     fn steps(&mut self, path: &mut Path) -> Result<(), String> {
         loop {
-            if self.take("//") {
-                path.steps.push(Step::plain(Axis::DescendantOrSelf, Test::Node));
-            } else if !self.take("/") {
+            if self.eat("//") {
+                path.steps.push(Step::without_predicates(Axis::DescendantOrSelf, NodeTest::Node));
+            } else if !self.eat("/") {
                 return Ok(());
             }
             path.steps.push(self.step()?);
@@ -313,63 +317,63 @@ impl Parser {
     }
 
     fn step(&mut self) -> Result<Step, String> {
-        if self.take(".") {
-            return Ok(Step::plain(Axis::Own, Test::Node));
+        if self.eat(".") {
+            return Ok(Step::without_predicates(Axis::Own, NodeTest::Node));
         }
-        if self.take("..") {
-            return Ok(Step::plain(Axis::Parent, Test::Node));
+        if self.eat("..") {
+            return Ok(Step::without_predicates(Axis::Parent, NodeTest::Node));
         }
-        let mut axis = if self.take("@") { Axis::Attribute } else { Axis::Child };
+        let mut axis = if self.eat("@") { Axis::Attribute } else { Axis::Child };
         if let (Some(Token::Word(word)), Some(Token::Symbol("::"))) =
-            (self.peek(), self.tokens.get(self.at + 1))
+            (self.peek(), self.tokens.get(self.position + 1))
         {
             axis = AXES
                 .iter()
                 .find(|(name, _)| name == word)
                 .ok_or_else(|| format!("there is no axis {word}"))?
                 .1;
-            self.at += 2;
+            self.position += 2;
         }
-        let test = self.test()?;
+        let test = self.node_test()?;
         Ok(Step { axis, test, predicates: self.predicates()? })
     }
 
     /// Parses a node test: a name, `*`, or a node type such as `text()`.
-    fn test(&mut self) -> Result<Test, String> {
+    fn node_test(&mut self) -> Result<NodeTest, String> {
         let found = self.peek().cloned();
-        self.at += 1;
+        self.position += 1;
         let word = match found {
-            Some(Token::Symbol("*")) => return Ok(Test::Name("*".into(), "*".into())),
+            Some(Token::Symbol("*")) => return Ok(NodeTest::Name("*".into(), "*".into())),
             Some(Token::Word(word)) => word,
             _ => return Err("Invalid expression".into()),
         };
-        if self.is("(") && is_node_type(&word) {
-            self.at += 1;
+        if self.next_is("(") && is_node_type(&word) {
+            self.position += 1;
             let target = match self.peek().cloned() {
                 Some(Token::Text(target)) => {
-                    self.at += 1;
+                    self.position += 1;
                     Some(target)
                 }
                 _ => None,
             };
             self.expect(")")?;
             return Ok(match word.as_str() {
-                "text" => Test::Text,
-                "comment" => Test::Comment,
-                "node" => Test::Node,
-                _ => Test::Instruction(target),
+                "text" => NodeTest::Text,
+                "comment" => NodeTest::Comment,
+                "node" => NodeTest::Node,
+                _ => NodeTest::Instruction(target),
             });
         }
         let (prefix, local) = word.split_once(':').unwrap_or(("", &word));
-        if local != "*" && !is_name(&word) {
+        if local != "*" && !is_valid_name(&word) {
             return Err("Invalid expression".into());
         }
-        Ok(Test::Name(prefix.to_string(), local.to_string()))
+        Ok(NodeTest::Name(prefix.to_string(), local.to_string()))
     }
 
     fn predicates(&mut self) -> Result<Vec<Expression>, String> {
         let mut all = Vec::new();
-        while self.take("[") {
+        while self.eat("[") {
             all.push(self.binary(0)?);
             self.expect("]")?;
         }

@@ -1,10 +1,10 @@
 //! Records what a live request changes. Nothing here fails a task, and nothing touches the disk
 //! before the first change.
 
-use super::messages::{FAILURE_RETURN, Recording};
-use super::model::{CONTENT, Fields, Record, Resource, ServiceManager, State, field, fields};
-use super::observe::{Detail, MAX_FILE_BYTES, Observation, observe};
-use super::store::Writer;
+use super::messages::{FAILURE_RETURN, UndoRecording};
+use super::model::{CONTENT_FIELD, Fields, Record, Resource, ServiceManager, State, field, fields};
+use super::observe::{MAX_FILE_BYTES, Observation, ObserveOptions, observe};
+use super::store::UndoLogWriter;
 use crate::accounts::parse_group;
 use crate::files::encoding;
 use crate::firewall::{Backend, OpenPorts};
@@ -40,10 +40,11 @@ const UFW_FILES: [&str; 8] = [
     "/etc/ufw/after6.rules",
 ];
 
-const UNSUPPORTED: &str = "undo does not support this kind of change";
-const OVER_LIMIT: &str = "the previous content exceeded the size limit of the undo data";
-const GENERATED_KEY: &str = "a generated key cannot be created again";
-const SECRET: &str = "the previous content may be secret, and was not kept (see `undo_secrets`)";
+const UNSUPPORTED_REASON: &str = "undo does not support this kind of change";
+const OVER_LIMIT_REASON: &str = "the previous content exceeded the size limit of the undo data";
+const GENERATED_KEY_REASON: &str = "a generated key cannot be created again";
+const SECRET_REASON: &str =
+    "the previous content may be secret, and was not kept (see `undo_secrets`)";
 
 /// The recording of one request.
 struct Capture {
@@ -65,7 +66,7 @@ struct Capture {
 /// A resource whose old state is recorded, and whose new state is not yet.
 struct Watched {
     resource: Resource,
-    detail: Detail,
+    detail: ObserveOptions,
     before: State,
     /// True if a module has reported a change to it.
     must_differ: bool,
@@ -75,7 +76,7 @@ struct Watched {
 struct Recorder<'a> {
     host: &'a mut Host,
     capture: &'a mut Capture,
-    writer: &'a mut Writer,
+    writer: &'a mut UndoLogWriter,
 }
 
 impl Host {
@@ -87,7 +88,7 @@ impl Host {
         secrets: &TaskSecrets,
         traits: &ModuleTraits,
     ) {
-        if let Some(argument) = request.args.shift_remove(Recording::ARGUMENT) {
+        if let Some(argument) = request.args.shift_remove(UndoRecording::ARGUMENT) {
             self.memory.agent.set(Capture {
                 argument,
                 secrets: secrets.clone(),
@@ -107,7 +108,7 @@ impl Host {
         if self.memory.agent.get::<Capture>().is_some_and(|capture| !capture.watched.is_empty()) {
             // Switch back to live mode: a module that failed may have been run again as a plan,
             // with a timeout.
-            self.begin(true, Vec::new());
+            self.begin_module_run(true, Vec::new());
             self.after_path_change(0);
         }
         let Some(capture) = self.memory.agent.take::<Capture>() else { return };
@@ -139,29 +140,36 @@ impl Host {
 
     /// Takes the cached undo log writer if it belongs to this run, and otherwise opens the run's
     /// log.
-    fn take_writer(&mut self, argument: &Value) -> Result<Option<Writer>, String> {
-        let recording: Recording = decode(Some(argument))?;
-        match self.memory.agent.take::<Writer>() {
+    fn take_writer(&mut self, argument: &Value) -> Result<Option<UndoLogWriter>, String> {
+        let recording: UndoRecording = decode(Some(argument))?;
+        match self.memory.agent.take::<UndoLogWriter>() {
             Some(writer) if writer.recording == recording => Ok(Some(writer)),
-            _ => Writer::open(recording),
+            _ => UndoLogWriter::open(recording),
         }
     }
 
     /// Records the state of a resolved path before a change. `content` and `flags` are true if its
     /// content or its `chattr` attributes may change; content includes everything below a
     /// directory. Returns the index to pass to `after_path_change`.
-    pub(crate) fn before_path_change(&mut self, at: &Path, content: bool, flags: bool) -> usize {
+    pub(crate) fn before_path_change(
+        &mut self,
+        resolved: &Path,
+        content: bool,
+        flags: bool,
+    ) -> usize {
         let first = self.memory.agent.get::<Capture>().map_or(0, |capture| capture.watched.len());
-        self.with_recorder(&mut |recorder| recorder.watch_path(at, Detail { content, flags }));
+        self.with_recorder(&mut |recorder| {
+            recorder.watch_path(resolved, ObserveOptions { content, flags })
+        });
         first
     }
 
     /// Records the new state of the watched resources from index `first_index` on. Without this
     /// call, that happens when the request ends.
-    pub(crate) fn after_path_change(&mut self, first: usize) {
+    pub(crate) fn after_path_change(&mut self, first_index: usize) {
         self.with_recorder(&mut |recorder| {
             let watched = &mut recorder.capture.watched;
-            let watched = watched.split_off(first.min(watched.len()));
+            let watched = watched.split_off(first_index.min(watched.len()));
             watched.into_iter().for_each(|watched| recorder.record_new_state(watched));
         });
     }
@@ -173,9 +181,9 @@ impl Host {
         }
         self.with_recorder(&mut |recorder| {
             let (path, first) = (Path::new(&change.name), recorder.capture.watched.len());
-            let Some(at) = recorder.resolve(path) else { return };
-            let content = change.action == Action::Delete || !at.is_dir();
-            recorder.watch_path(&at, Detail { content, flags: false });
+            let Some(resolved) = recorder.resolve(path) else { return };
+            let content = change.action == Action::Delete || !resolved.is_dir();
+            recorder.watch_path(&resolved, ObserveOptions { content, flags: false });
             if let Some(watched) = recorder.capture.watched.get_mut(first) {
                 // The name of a temporary file is only a pattern.
                 watched.must_differ = change.action != Action::Create || watched.before.is_some();
@@ -184,10 +192,10 @@ impl Host {
     }
 
     /// Records a temporary path that has just been created.
-    pub(crate) fn after_temporary_path(&mut self, path: &Path) {
+    pub(crate) fn record_temporary_path(&mut self, path: &Path) {
         self.with_recorder(&mut |recorder| {
-            if let Some(at) = recorder.resolve(path) {
-                recorder.add_created(&at);
+            if let Some(resolved) = recorder.resolve(path) {
+                recorder.add_created(&resolved);
             }
         });
     }
@@ -195,7 +203,7 @@ impl Host {
     /// Records a change to anything but a path.
     pub(crate) fn before_change(&mut self, change: &Change) {
         // The controller lists commands, because only it evaluates `changed_when`.
-        if !is_path_kind(&change.kind) && !change.may_be_none() {
+        if !is_path_kind(&change.kind) && !change.may_be_no_op() {
             self.with_recorder(&mut |recorder| recorder.add_change(change));
         }
     }
@@ -203,7 +211,7 @@ impl Host {
     /// Records a kernel parameter that is about to be set, even if no change reports that.
     pub(crate) fn before_parameter_change(&mut self, name: &str) {
         self.with_recorder(&mut |recorder| {
-            recorder.watch(Resource::Parameter(name.to_owned()), Detail::CONTENT);
+            recorder.watch(Resource::Parameter(name.to_owned()), ObserveOptions::CONTENT);
         });
     }
 
@@ -231,8 +239,13 @@ impl Host {
 
     /// Lets `engine undo` revert a setting that is about to be turned on or off. The commands query
     /// it by their exit code, turn it on, and turn it off.
-    pub fn before_flag_change(&mut self, setting: Setting<'_>, was_on: bool, all: [Command; 3]) {
-        let commands = all.map(|command| command.argv);
+    pub fn before_flag_change(
+        &mut self,
+        setting: Setting<'_>,
+        was_on: bool,
+        query_on_off: [Command; 3],
+    ) {
+        let commands = query_on_off.map(|command| command.argv);
         self.with_recorder(&mut |recorder| {
             let (kind, name) = (setting.kind.to_owned(), setting.name.to_owned());
             recorder.capture.detailed_change = Some((kind.clone(), name.clone()));
@@ -268,8 +281,8 @@ impl Capture {
     }
 }
 
-fn path_resource(at: &Path) -> Resource {
-    Resource::Path(encoding::lossless(at.as_os_str().as_encoded_bytes()))
+fn path_resource(resolved: &Path) -> Resource {
+    Resource::Path(encoding::decode_lossless(resolved.as_os_str().as_encoded_bytes()))
 }
 
 fn has_private_key(content: &[u8]) -> bool {
@@ -321,7 +334,7 @@ impl Recorder<'_> {
 
     /// Returns false, and records the resource as irreversible, if its name or state would put one
     /// of the task's secrets into the log.
-    fn is_public(&mut self, resource: &Resource, state: &State) -> bool {
+    fn check_no_secrets(&mut self, resource: &Resource, state: &State) -> bool {
         let label = resource.label();
         let secrets = &self.capture.secrets;
         let is_secret = |text: &String| secrets.mask(text) != *text;
@@ -343,7 +356,7 @@ impl Recorder<'_> {
 
     /// Logs a change whose old and new states are both known already.
     fn add_transition(&mut self, resource: Resource, before: State, after: State) {
-        if self.is_public(&resource, &after) {
+        if self.check_no_secrets(&resource, &after) {
             let (is_secret, unsaved) = (false, None);
             let owned_resource = resource.clone();
             self.append(&Record::Before {
@@ -363,49 +376,49 @@ impl Recorder<'_> {
     }
 
     fn add_restart(&mut self, resource: &Resource, is_reload: bool) {
-        if self.is_public(resource, &None) {
+        if self.check_no_secrets(resource, &None) {
             self.append(&Record::Restart { resource: resource.clone(), is_reload });
         }
     }
 
     /// Records a path's state before a change, with everything below it if the content may change.
-    fn watch_path(&mut self, at: &Path, detail: Detail) {
-        let resource = path_resource(at);
-        if detail.content && at.symlink_metadata().is_ok_and(|metadata| metadata.is_dir()) {
-            let Some(descendant_paths) = descendants(at, self.writer.bytes_left()) else {
-                return self.add_irreversible(&resource.label(), OVER_LIMIT);
+    fn watch_path(&mut self, resolved: &Path, detail: ObserveOptions) {
+        let resource = path_resource(resolved);
+        if detail.content && resolved.symlink_metadata().is_ok_and(|metadata| metadata.is_dir()) {
+            let Some(descendant_paths) = descendants(resolved, self.writer.bytes_left()) else {
+                return self.add_irreversible(&resource.label(), OVER_LIMIT_REASON);
             };
             self.watch(resource, detail);
             descendant_paths
                 .iter()
-                .for_each(|path| self.watch(path_resource(path), Detail::CONTENT));
+                .for_each(|path| self.watch(path_resource(path), ObserveOptions::CONTENT));
         } else {
             self.watch(resource, detail);
         }
     }
 
     /// Records a resource's current state and keeps its content.
-    fn watch(&mut self, resource: Resource, detail: Detail) {
+    fn watch(&mut self, resource: Resource, detail: ObserveOptions) {
         let Observation { state, content } = match observe(self.host, &resource, detail) {
             Ok(observation) => observation,
             Err(error) => return self.add_error(&resource.label(), &error),
         };
-        if !self.is_public(&resource, &state) {
+        if !self.check_no_secrets(&resource, &state) {
             return;
         }
-        let hash = state.as_ref().and_then(|state| state.get(CONTENT));
+        let hash = state.as_ref().and_then(|state| state.get(CONTENT_FIELD));
         let is_secret = hash.is_some() && self.is_secret(&resource, content.as_deref());
         let unsaved = match (hash, content) {
             (None, _) => None,
             _ if is_secret && !self.writer.recording.limits.keeps_secrets => {
-                Some(SECRET.to_owned())
+                Some(SECRET_REASON.to_owned())
             }
             (Some(_), None) => Some(format!(
                 "the previous content was unreadable or larger than {} MiB",
                 MAX_FILE_BYTES >> 20
             )),
             (Some(_), Some(content)) if content.len() as u64 > self.writer.bytes_left() => {
-                Some(OVER_LIMIT.to_owned())
+                Some(OVER_LIMIT_REASON.to_owned())
             }
             (Some(hash), Some(content)) => {
                 self.writer.save(hash, &content).err().inspect(|why| self.capture.warn(why))
@@ -448,7 +461,7 @@ impl Recorder<'_> {
         if must_differ && state == before {
             self.add_irreversible(&label, "a program changed it before its state was recorded");
         }
-        if !self.is_public(&resource, &state) {
+        if !self.check_no_secrets(&resource, &state) {
             return;
         }
         let mut is_new_directory = false;
@@ -458,7 +471,7 @@ impl Recorder<'_> {
                 let is_generated = !self.capture.owns_files && !self.writer.recording.is_undo;
                 if is_generated && content.is_some_and(|new| has_private_key(&new)) {
                     // Without the record of its new state, an undo leaves it alone.
-                    return self.add_irreversible(&label, GENERATED_KEY);
+                    return self.add_irreversible(&label, GENERATED_KEY_REASON);
                 }
             }
             (Resource::User(_), Some(before), Some(after)) if has_moved_home(before, after) => {
@@ -476,11 +489,11 @@ impl Recorder<'_> {
     }
 
     /// Records a path that did not exist before this request.
-    fn add_created(&mut self, at: &Path) {
-        let resource = path_resource(at);
-        match observe(self.host, &resource, Detail::CONTENT) {
+    fn add_created(&mut self, resolved: &Path) {
+        let resource = path_resource(resolved);
+        match observe(self.host, &resource, ObserveOptions::CONTENT) {
             Ok(Observation { content: Some(content), .. }) if has_private_key(&content) => {
-                self.add_irreversible(&resource.label(), GENERATED_KEY);
+                self.add_irreversible(&resource.label(), GENERATED_KEY_REASON);
             }
             Ok(observation) => self.add_transition(resource, None, observation.state),
             Err(error) => self.add_error(&resource.label(), &error),
@@ -504,7 +517,7 @@ impl Recorder<'_> {
                 Some(manager) => {
                     self.add_service(Resource::Service(manager, full_name(name)), change)
                 }
-                None => self.add_irreversible(&label, UNSUPPORTED),
+                None => self.add_irreversible(&label, UNSUPPORTED_REASON),
             },
             // On macOS, this is the kind of launchd's services.
             "service" if cfg!(target_os = "linux") => {
@@ -517,16 +530,17 @@ impl Recorder<'_> {
             "group" => self.watch_group(change),
             "crontab" => {
                 // Tasks may name the agent's user or leave it out.
-                let current_user = self.host.names().user_name(rustix::process::geteuid().as_raw());
+                let current_user =
+                    self.host.account_lookup().user_name(rustix::process::geteuid().as_raw());
                 let is_current_user = name.starts_with("uid ")
                     || current_user.is_ok_and(|current_user| current_user == *name);
                 let user = (!is_current_user).then(|| name.clone());
-                self.watch(Resource::Crontab(user), Detail::CONTENT);
+                self.watch(Resource::Crontab(user), ObserveOptions::CONTENT);
                 self.writer.has_secret_cron_entry |= self.host.secret;
             }
             // `before_parameter_change` records it.
             "parameter" => {}
-            "mount" => self.watch(Resource::Mount(name.clone()), Detail::CONTENT),
+            "mount" => self.watch(Resource::Mount(name.clone()), ObserveOptions::CONTENT),
             "package" => match change.fields.iter().find(|field| field.name == "version") {
                 Some(version) => {
                     let state = |value: &Value| {
@@ -535,17 +549,17 @@ impl Recorder<'_> {
                     let (before, after) = (state(&version.before), state(&version.after));
                     self.add_transition(Resource::Package(name.clone()), before, after);
                 }
-                None => self.add_irreversible(&format!("the mark of {label}"), UNSUPPORTED),
+                None => self.add_irreversible(&format!("the mark of {label}"), UNSUPPORTED_REASON),
             },
             "rule" | "chain" => {
                 for program in ["iptables", "ip6tables"] {
                     if program == "iptables" || self.host.has_program("ip6tables-save") {
-                        self.watch(Resource::Iptables(program.to_owned()), Detail::CONTENT);
+                        self.watch(Resource::Iptables(program.to_owned()), ObserveOptions::CONTENT);
                     }
                 }
             }
             "firewall" | "firewall rule" => self.watch_ufw(),
-            _ => self.add_irreversible(&label, UNSUPPORTED),
+            _ => self.add_irreversible(&label, UNSUPPORTED_REASON),
         }
     }
 
@@ -568,45 +582,45 @@ impl Recorder<'_> {
                 ("state", Some("started")) if is_recovery => self.add_restart(&service, false),
                 ("state", Some("stopped")) if !was_running => {}
                 ("state", _) => self.add_flag(service.clone(), "running", was_running),
-                _ => self.add_irreversible(&service.label(), UNSUPPORTED),
+                _ => self.add_irreversible(&service.label(), UNSUPPORTED_REASON),
             }
         }
     }
 
     fn watch_ufw(&mut self) {
-        UFW_FILES.iter().for_each(|file| self.watch_path(Path::new(file), Detail::CONTENT));
+        UFW_FILES.iter().for_each(|file| self.watch_path(Path::new(file), ObserveOptions::CONTENT));
         self.add_restart(&Resource::Ufw, true);
     }
 
     /// Records a user's state before a change. For a creation or removal, this includes the user's
     /// group, home directory and mailbox.
     fn watch_user(&mut self, change: &Change) {
-        self.watch(Resource::User(change.name.clone()), Detail::CONTENT);
+        self.watch(Resource::User(change.name.clone()), ObserveOptions::CONTENT);
         if change.action == Action::Update {
             return;
         }
         // The account tools create and remove these along with the user.
-        self.watch(Resource::Group(change.name.clone()), Detail::CONTENT);
+        self.watch(Resource::Group(change.name.clone()), ObserveOptions::CONTENT);
         let new_home = change.fields.iter().find(|field| field.name == "home");
         let home = removed_home(change).or_else(|| new_home?.after.as_str());
         let mailbox = Path::new("/var/mail").join(&change.name);
         for path in home.map(PathBuf::from).into_iter().chain(home.map(|_| mailbox)) {
             let may_change = change.action == Action::Delete || path.symlink_metadata().is_err();
-            if may_change && let Some(at) = self.resolve(&path) {
-                self.watch_path(&at, Detail::CONTENT);
+            if may_change && let Some(resolved) = self.resolve(&path) {
+                self.watch_path(&resolved, ObserveOptions::CONTENT);
             }
         }
     }
 
     /// Records a group's state before a change and, for a removal, the state of its members.
     fn watch_group(&mut self, change: &Change) {
-        self.watch(Resource::Group(change.name.clone()), Detail::CONTENT);
+        self.watch(Resource::Group(change.name.clone()), ObserveOptions::CONTENT);
         if change.action == Action::Delete {
             // A group that is not in this file has no local members.
             let groups = parse_group(&std::fs::read_to_string("/etc/group").unwrap_or_default());
             let matching = groups.into_iter().filter(|group| group.name == change.name);
             for member in matching.flat_map(|group| group.members) {
-                self.watch(Resource::User(member), Detail::CONTENT);
+                self.watch(Resource::User(member), ObserveOptions::CONTENT);
             }
         }
     }

@@ -4,7 +4,7 @@ use super::model::{Fields, Record, Resource, State, fields};
 use super::store;
 use crate::formats::shell::io_error_message;
 use indexmap::IndexMap;
-use protocol::ledger::Name;
+use protocol::ledger::TaskOwner;
 use std::collections::HashSet;
 use std::path::PathBuf;
 
@@ -18,7 +18,7 @@ pub(super) struct History {
     /// The label and reason of each change that cannot be undone.
     pub(super) irreversible: Vec<(String, String)>,
     /// The directories that hold the runs' logs and saved contents.
-    pub(super) directories: Vec<PathBuf>,
+    pub(super) run_directories: Vec<PathBuf>,
     /// The paths that did not exist before the oldest run, including temporary ones.
     new_paths: HashSet<String>,
 }
@@ -29,12 +29,12 @@ pub(super) struct ResourceHistory {
     transitions: Vec<Transition>,
     pub(super) is_secret: bool,
     /// Why a previous content was not kept.
-    pub(super) unsaved: Option<String>,
+    pub(super) unsaved_reason: Option<String>,
 }
 
 /// The net change of a resource in one run.
 struct Transition {
-    run: usize,
+    run_index: usize,
     before: State,
     /// `None` if the new state was never recorded.
     after: Option<State>,
@@ -44,14 +44,14 @@ struct Transition {
 }
 
 /// The state to restore.
-pub(super) struct Target {
+pub(super) struct RestoreTarget {
     pub(super) state: State,
     /// Why that is not the state before the oldest run.
     pub(super) obstacle: Option<&'static str>,
 }
 
 /// Returns true if a state has all fields of a recorded one.
-fn matches(state: &State, recorded: &State) -> bool {
+fn matches_recorded(state: &State, recorded: &State) -> bool {
     match (state, recorded) {
         (Some(state), Some(recorded)) => {
             recorded.iter().all(|(name, value)| state.get(name) == Some(value))
@@ -73,11 +73,11 @@ fn merge_states(state: State, recorded: &State) -> State {
 impl History {
     /// Reads the logs of these runs, which are in chronological order. Skips runs in which this
     /// user made no changes, and expired runs, which the controller reports.
-    pub(super) fn read(owner: &Name, runs: &[String]) -> History {
+    pub(super) fn read(owner: &TaskOwner, runs: &[String]) -> History {
         let mut history = History::default();
-        for (number, id) in runs.iter().enumerate() {
+        for (run_index, id) in runs.iter().enumerate() {
             let Some(directory) = store::run_directory(owner, id) else { continue };
-            let run = store::description(&directory);
+            let run = store::read_description(&directory);
             if !run.has_changes || run.is_expired {
                 continue;
             }
@@ -87,7 +87,7 @@ impl History {
                     let damage = is_damaged.then(|| (label, "their record is damaged".to_owned()));
                     history.irreversible.extend(damage);
                     for record in records {
-                        history.add(number, run.is_unfinished_undo(), record);
+                        history.add_record(run_index, run.is_unfinished_undo(), record);
                     }
                 }
                 Err(error) => {
@@ -96,9 +96,9 @@ impl History {
                     history.irreversible.push((label, reason));
                 }
             }
-            history.directories.push(directory);
+            history.run_directories.push(directory);
         }
-        history.add_restarts_in_two_steps();
+        history.treat_stop_start_as_restart();
         history.remove_unchanged();
         history
     }
@@ -109,16 +109,17 @@ impl History {
     }
 
     /// Merges one log record into the history. `run` is the index of its run, oldest first.
-    fn add(&mut self, run: usize, is_unfinished_undo: bool, record: Record) {
+    fn add_record(&mut self, run: usize, is_unfinished_undo: bool, record: Record) {
         match record {
             Record::Before { resource, state, is_secret, unsaved } => {
                 let resource_history = self.resources.entry(resource).or_default();
                 resource_history.is_secret |= is_secret;
-                resource_history.unsaved = resource_history.unsaved.take().or(unsaved);
-                match resource_history.transitions.last_mut().filter(|last| last.run == run) {
+                resource_history.unsaved_reason =
+                    resource_history.unsaved_reason.take().or(unsaved);
+                match resource_history.transitions.last_mut().filter(|last| last.run_index == run) {
                     Some(last) => last.add_earlier_fields(state),
                     None => resource_history.transitions.push(Transition {
-                        run,
+                        run_index: run,
                         was_absent: state.is_none(),
                         before: state,
                         after: None,
@@ -143,12 +144,15 @@ impl History {
     }
 
     /// Treats a service that a run has stopped and started again as restarted.
-    fn add_restarts_in_two_steps(&mut self) {
+    fn treat_stop_start_as_restart(&mut self) {
         let running = Some(fields([("running", true.to_string())]));
         for (resource, resource_history) in &self.resources {
             if resource_history.transitions.iter().any(|transition| {
-                matches(&transition.before, &running)
-                    && transition.after.as_ref().is_some_and(|after| matches(after, &running))
+                matches_recorded(&transition.before, &running)
+                    && transition
+                        .after
+                        .as_ref()
+                        .is_some_and(|after| matches_recorded(after, &running))
             }) {
                 self.restarts.insert(resource.clone(), false);
             }
@@ -159,7 +163,7 @@ impl History {
     fn remove_unchanged(&mut self) {
         self.resources.retain(|resource, resource_history| {
             if let Resource::Path(path) = resource
-                && resource_history.original().is_none()
+                && resource_history.original_state().is_none()
             {
                 self.new_paths.insert(path.clone());
             }
@@ -204,7 +208,7 @@ impl ResourceHistory {
     }
 
     /// Returns the recorded state before the oldest run.
-    pub(super) fn original(&self) -> State {
+    pub(super) fn original_state(&self) -> State {
         let newest_first = self.transitions.iter().rev();
         newest_first.fold(None, |state, transition| merge_states(state, &transition.before))
     }
@@ -212,15 +216,15 @@ impl ResourceHistory {
     /// Computes the state to restore by reverting the runs from newest to oldest, starting from
     /// `current`. Stops at a state that no run produced, so that an outside change is not
     /// overwritten.
-    pub(super) fn target(&self, current: &State) -> Target {
+    pub(super) fn restore_target(&self, current: &State) -> RestoreTarget {
         let mut state = current.clone();
-        if matches(current, &self.original()) {
-            return Target { state, obstacle: None };
+        if matches_recorded(current, &self.original_state()) {
+            return RestoreTarget { state, obstacle: None };
         }
         for transition in self.transitions.iter().rev() {
-            if transition.after.as_ref().is_some_and(|after| matches(&state, after)) {
+            if transition.after.as_ref().is_some_and(|after| matches_recorded(&state, after)) {
                 state = merge_states(state, &transition.before);
-            } else if !matches(&state, &transition.before) {
+            } else if !matches_recorded(&state, &transition.before) {
                 let obstacle = match transition.after {
                     None => "the run did not record its final state",
                     Some(_) if state == *current => "it was changed since the run",
@@ -228,16 +232,16 @@ impl ResourceHistory {
                         "it was changed between the runs, and only the later ones are undone"
                     }
                 };
-                return Target { state, obstacle: Some(obstacle) };
+                return RestoreTarget { state, obstacle: Some(obstacle) };
             }
         }
-        Target { state, obstacle: None }
+        RestoreTarget { state, obstacle: None }
     }
 
     /// For a resource whose fields are all booleans: returns the original values of those that the
     /// runs have left changed. If one was changed since, it already has its original value.
     pub(super) fn flags_to_restore(&self) -> Fields {
-        let mut original = self.original().unwrap_or_default();
+        let mut original = self.original_state().unwrap_or_default();
         original.retain(|name, value| {
             let last = self.transitions.iter().rev().find_map(|transition| {
                 Some((transition, transition.after.as_ref()?.as_ref()?.get(name)?))
@@ -265,10 +269,14 @@ mod tests {
         for (run, state, after) in changes.iter().cloned() {
             let (is_secret, unsaved) = (false, None);
             let before = Record::Before { resource: resource.clone(), state, is_secret, unsaved };
-            history.add(run, false, before);
-            history.add(run, false, Record::After { resource: resource.clone(), state: after });
+            history.add_record(run, false, before);
+            history.add_record(
+                run,
+                false,
+                Record::After { resource: resource.clone(), state: after },
+            );
         }
-        let target = history.resources[&resource].target(&current);
+        let target = history.resources[&resource].restore_target(&current);
         (target.state, target.obstacle.is_some())
     }
 

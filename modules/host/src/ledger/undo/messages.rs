@@ -1,7 +1,7 @@
 //! What the controller and an agent exchange about undo data.
 
 use crate::ledger::queries::encode;
-use protocol::ledger::Name;
+use protocol::ledger::TaskOwner;
 use protocol::messages::{Request, Response};
 use protocol::protection::Protection;
 use serde::{Deserialize, Serialize};
@@ -30,34 +30,34 @@ impl Default for UndoLimits {
 
 /// The run under which an agent keeps the undo data of a request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Recording {
-    pub(super) owner: Name,
+pub struct UndoRecording {
+    pub(super) owner: TaskOwner,
     pub(super) run: String,
     pub(super) started: u64,
     pub(super) is_undo: bool,
     pub(super) limits: UndoLimits,
 }
 
-impl Recording {
+impl UndoRecording {
     /// The reserved argument that carries it. `Request` is a released struct and cannot get another
     /// field.
     pub const ARGUMENT: &str = "_undo";
 
     /// Describes a run by its ID and its start in microseconds since 1970.
     pub fn new(
-        owner: Name,
+        owner: TaskOwner,
         run: String,
         started: u64,
         is_undo: bool,
         limits: UndoLimits,
-    ) -> Recording {
-        Recording { owner, run, started, is_undo, limits }
+    ) -> UndoRecording {
+        UndoRecording { owner, run, started, is_undo, limits }
     }
 
     /// Makes the agent keep undo data for a request, unless undo data is turned off.
     pub fn attach_to(&self, request: &mut Request) {
         if self.limits.runs > 0 {
-            request.args.insert(Recording::ARGUMENT.into(), encode(self));
+            request.args.insert(UndoRecording::ARGUMENT.into(), encode(self));
         }
     }
 
@@ -183,7 +183,7 @@ pub enum UndoStep {
 /// A request to plan or perform one step of an undo.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct StepRequest {
-    pub(super) owner: Name,
+    pub(super) owner: TaskOwner,
     pub(super) runs: Vec<String>,
     pub(super) step: UndoStep,
     pub(super) protection: Protection,
@@ -192,7 +192,7 @@ pub struct StepRequest {
 impl StepRequest {
     /// Creates the request for reverting `runs`, which are IDs from the oldest to the newest.
     pub fn new(
-        owner: Name,
+        owner: TaskOwner,
         runs: Vec<String>,
         step: UndoStep,
         protection: Protection,
@@ -206,7 +206,7 @@ impl StepRequest {
 #[non_exhaustive]
 pub struct StepAnswer {
     /// The resources that are not restored, each with the reason.
-    pub remains: Vec<(String, String)>,
+    pub unrestored: Vec<(String, String)>,
     /// From `RestoreAccounts`: the users to remove.
     pub new_users: Vec<String>,
 }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// The field that holds the digest of a file, crontab, password hash or set of firewall rules.
-pub(super) const CONTENT: &str = "content";
+pub(super) const CONTENT_FIELD: &str = "content";
 
 /// The observed attributes of a resource. Those that a change cannot affect may be left out.
 pub(super) type Fields = BTreeMap<String, String>;
@@ -85,7 +85,7 @@ impl Resource {
     /// Returns the resource's name in messages.
     pub(super) fn label(&self) -> String {
         match self {
-            Resource::Path(path) => protocol::byte_text::legible(path),
+            Resource::Path(path) => protocol::byte_text::escape_for_display(path),
             Resource::User(name) => format!("user {name}"),
             Resource::Group(name) => format!("group {name}"),
             Resource::Crontab(Some(user)) => format!("crontab {user}"),

@@ -1,12 +1,12 @@
 //! Reads the state of a resource, in the same form when a change is recorded and when it is undone.
 
-use super::model::{CONTENT, Fields, Resource, State, fields};
+use super::model::{CONTENT_FIELD, Fields, Resource, State, fields};
 use crate::files::edit::crontabs::Crontab;
 use crate::files::{FileKind, encoding};
 use crate::formats::digest;
 use crate::formats::shell::io_error_message;
 use crate::ledger::model::to_path;
-use crate::ledger::tracker::mark;
+use crate::ledger::tracker::size_and_mtime;
 use crate::{Command, Host};
 use protocol::outcome::ModuleError;
 use std::io::Read;
@@ -19,13 +19,13 @@ const AUTOMATIC_FLAGS: [char; 4] = ['e', 'E', 'I', 'N'];
 
 /// Which expensive attributes of a path to read.
 #[derive(Clone, Copy)]
-pub(super) struct Detail {
+pub(super) struct ObserveOptions {
     pub(super) content: bool,
     pub(super) flags: bool,
 }
 
-impl Detail {
-    pub(super) const CONTENT: Detail = Detail { content: true, flags: false };
+impl ObserveOptions {
+    pub(super) const CONTENT: ObserveOptions = ObserveOptions { content: true, flags: false };
 }
 
 /// A resource's state, and the bytes of its `content` field if they were read.
@@ -41,7 +41,7 @@ impl Observation {
     }
 
     fn with_content(mut fields: Fields, content: Vec<u8>) -> Observation {
-        fields.insert(CONTENT.to_owned(), digest::content(&content));
+        fields.insert(CONTENT_FIELD.to_owned(), digest::content_hash(&content));
         Observation { state: Some(fields), content: Some(content) }
     }
 }
@@ -51,7 +51,7 @@ impl Observation {
 pub(super) fn observe(
     host: &mut Host,
     resource: &Resource,
-    detail: Detail,
+    detail: ObserveOptions,
 ) -> Result<Observation, ModuleError> {
     match resource {
         Resource::Path(path) => observe_path(host, &to_path(path), detail),
@@ -61,10 +61,12 @@ pub(super) fn observe(
             let state = group.map(|group| fields([("gid", optional_number(group.gid))]));
             Ok(Observation { state, content: None })
         }
-        Resource::Crontab(user) => Ok(text(&host.crontab(&Crontab::User(user.clone()))?)),
+        Resource::Crontab(user) => {
+            Ok(text_observation(&host.read_crontab(&Crontab::User(user.clone()))?))
+        }
         Resource::Parameter(name) => observe_parameter(name),
         Resource::Mount(path) => {
-            let state = host.mounts().mounted(Path::new(path))?.map(|mount| {
+            let state = host.mounts().active_mount_at(Path::new(path))?.map(|mount| {
                 fields([
                     ("source", mount.source),
                     ("type", mount.fstype),
@@ -75,59 +77,70 @@ pub(super) fn observe(
         }
         Resource::Iptables(program) => {
             let saved = host.query(&Command::new([format!("{program}-save")]))?;
-            Ok(text(&normalize_rules(&saved.require("cannot read the firewall rules")?.text())))
+            Ok(text_observation(&normalize_rules(
+                &saved.require_success("cannot read the firewall rules")?.stdout_text(),
+            )))
         }
         _ => Err(ModuleError::failed(format!("cannot read the state of {}", resource.label()))),
     }
 }
 
 /// Returns the state of a resource that consists of text, and does not exist if that is empty.
-fn text(text: &str) -> Observation {
+fn text_observation(text: &str) -> Observation {
     if text.is_empty() {
         return Observation::default();
     }
-    Observation::with_content(Fields::new(), encoding::restored(text))
+    Observation::with_content(Fields::new(), encoding::to_raw_bytes(text))
 }
 
 fn optional_number(number: Option<impl ToString>) -> String {
     number.map(|number| number.to_string()).unwrap_or_default()
 }
 
-fn observe_path(host: &mut Host, at: &Path, detail: Detail) -> Result<Observation, ModuleError> {
-    let Some(stat) = host.files().stat_resolved(at)? else { return Ok(Observation::default()) };
+fn observe_path(
+    host: &mut Host,
+    resolved: &Path,
+    detail: ObserveOptions,
+) -> Result<Observation, ModuleError> {
+    let Some(stat) = host.files().stat_resolved(resolved)? else {
+        return Ok(Observation::default());
+    };
     let mut state = fields([
-        ("kind", stat.kind.word().to_owned()),
+        ("kind", stat.kind.as_str().to_owned()),
         ("uid", stat.uid.to_string()),
         ("gid", stat.gid.to_string()),
     ]);
     if let Some(target) = &stat.target {
-        state.insert("target".into(), encoding::lossless(target.as_os_str().as_encoded_bytes()));
+        state.insert(
+            "target".into(),
+            encoding::decode_lossless(target.as_os_str().as_encoded_bytes()),
+        );
         return Ok(Observation::of(state));
     }
     state.insert("mode".into(), format!("{:o}", stat.mode));
     if detail.flags {
-        let letters = host.files().attribute_letters(at, &stat).unwrap_or_default();
+        let letters = host.files().attribute_letters(resolved, &stat).unwrap_or_default();
         state.insert("flags".into(), letters.replace(AUTOMATIC_FLAGS, ""));
     }
     if !detail.content || stat.kind != FileKind::File {
         return Ok(Observation::of(state));
     }
-    match read_small_file(at, stat.size) {
+    match read_small_file(resolved, stat.size) {
         Some(content) => Ok(Observation::with_content(state, content)),
         None => {
-            state.insert(CONTENT.into(), mark(at).unwrap_or_default());
+            state.insert(CONTENT_FIELD.into(), size_and_mtime(resolved).unwrap_or_default());
             Ok(Observation::of(state))
         }
     }
 }
 
 /// Reads a file without changing its access time. Returns `None` if it is too large or unreadable.
-fn read_small_file(at: &Path, size: u64) -> Option<Vec<u8>> {
+fn read_small_file(resolved: &Path, size: u64) -> Option<Vec<u8>> {
     if size > MAX_FILE_BYTES {
         return None;
     }
     let mut content = Vec::with_capacity(size as usize);
-    let file = crate::files::open_for_reading(at).ok()?;
+    let file = crate::files::open_for_reading(resolved).ok()?;
     file.take(MAX_FILE_BYTES + 1).read_to_end(&mut content).ok()?;
     (content.len() as u64 <= MAX_FILE_BYTES).then_some(content)
 }

@@ -7,10 +7,10 @@ mod paths;
 mod services;
 mod settings;
 
-use super::history::{History, ResourceHistory, Target};
+use super::history::{History, ResourceHistory, RestoreTarget};
 use super::messages::{StepAnswer, StepRequest, UndoStep};
-use super::model::{CONTENT, Fields, Resource, State, field};
-use super::observe::{Detail, observe};
+use super::model::{CONTENT_FIELD, Fields, Resource, State, field};
+use super::observe::{ObserveOptions, observe};
 use super::store;
 use crate::Host;
 use crate::ledger::replay::ModuleRegistry;
@@ -39,10 +39,10 @@ impl From<&str> for Obstacle {
     }
 }
 
-type Restored = Result<(), Obstacle>;
+type RestoreResult = Result<(), Obstacle>;
 
 /// One step of an undo, with everything that has to be read before its module run starts.
-pub(in crate::ledger) struct Restore<'a> {
+pub(in crate::ledger) struct PreparedUndoStep<'a> {
     request: StepRequest,
     modules: ModuleRegistry<'a>,
     history: History,
@@ -51,7 +51,7 @@ pub(in crate::ledger) struct Restore<'a> {
 
 /// One execution of an undo step. If the step's changes need approval, it may run as a plan before
 /// it runs live.
-struct Attempt<'a> {
+struct Restorer<'a> {
     host: &'a mut Host,
     history: &'a History,
     protection: &'a Protection,
@@ -60,17 +60,17 @@ struct Attempt<'a> {
     error: Option<ModuleError>,
 }
 
-impl<'a> Restore<'a> {
+impl<'a> PreparedUndoStep<'a> {
     /// Reads the undo data. This may plan modules, so it must be called before the step's module
     /// run starts.
     pub(in crate::ledger) fn prepare(
         host: &mut Host,
         modules: ModuleRegistry<'a>,
         request: StepRequest,
-    ) -> Restore<'a> {
+    ) -> PreparedUndoStep<'a> {
         let history = History::read(&request.owner, &request.runs);
         let packages = PackagePlan::of(host, modules, &history, &request);
-        Restore { request, modules, history, packages }
+        PreparedUndoStep { request, modules, history, packages }
     }
 
     /// Restores the step's resources, and lists in `answer` those that it does not restore.
@@ -81,49 +81,49 @@ impl<'a> Restore<'a> {
     ) -> Result<Outcome, ModuleError> {
         *answer = StepAnswer::default();
         let (history, protection) = (&self.history, &self.request.protection);
-        let mut attempt = Attempt { host, history, protection, answer, error: None };
+        let mut restorer = Restorer { host, history, protection, answer, error: None };
         match &self.request.step {
             UndoStep::StopServices => {
-                attempt.note_rollback();
-                attempt.list_irreversible();
-                attempt.restore_each(&mut Attempt::stop_service)?;
+                restorer.record_rollback_time();
+                restorer.list_irreversible();
+                restorer.restore_each(&mut Restorer::stop_service)?;
             }
             UndoStep::RemovePaths => {
-                attempt.restore_each(&mut Attempt::remove_crontab)?;
-                attempt.remove_paths()?;
+                restorer.restore_each(&mut Restorer::remove_crontab)?;
+                restorer.remove_paths()?;
             }
             UndoStep::RestoreAccounts => {
-                attempt.restore_each(&mut Attempt::restore_group)?;
-                attempt.restore_each(&mut Attempt::restore_user)?;
+                restorer.restore_each(&mut Restorer::restore_group)?;
+                restorer.restore_each(&mut Restorer::restore_user)?;
             }
-            UndoStep::RestorePaths => attempt.restore_paths()?,
+            UndoStep::RestorePaths => restorer.restore_paths()?,
             UndoStep::RestoreSettings => {
-                attempt.restore_each(&mut |attempt, resource, history| match resource {
+                restorer.restore_each(&mut |restorer, resource, history| match resource {
                     // Mounts are restored before the paths in them.
                     Resource::Mount(_) => Ok(()),
-                    _ => attempt.restore_setting(resource, history),
+                    _ => restorer.restore_setting(resource, history),
                 })?;
             }
             UndoStep::RestorePackages | UndoStep::RemovePackages(_) => {
-                attempt.change_packages(self.modules, &self.packages)?;
+                restorer.change_packages(self.modules, &self.packages)?;
             }
-            UndoStep::StartServices(restarts) => attempt.start_services(*restarts)?,
-            UndoStep::RestoreFirewall(reloads) => attempt.restore_firewall(*reloads)?,
+            UndoStep::StartServices(restarts) => restorer.start_services(*restarts)?,
+            UndoStep::RestoreFirewall(reloads) => restorer.restore_firewall(*reloads)?,
             UndoStep::RemoveUser(name) => {
-                let result = attempt.remove_user(name);
-                attempt.report_result(&Resource::User(name.clone()).label(), result)?;
+                let result = restorer.remove_user(name);
+                restorer.report_result(&Resource::User(name.clone()).label(), result)?;
             }
-            UndoStep::RemoveGroups => attempt.restore_each(&mut Attempt::remove_group)?,
+            UndoStep::RemoveGroups => restorer.restore_each(&mut Restorer::remove_group)?,
         }
-        attempt.error.map_or_else(|| Ok(Outcome::new()), Err)
+        restorer.error.map_or_else(|| Ok(Outcome::new()), Err)
     }
 }
 
-impl Attempt<'_> {
+impl Restorer<'_> {
     /// Calls `restore` for each resource, from the last changed to the first.
     fn restore_each(
         &mut self,
-        restore: &mut dyn FnMut(&mut Self, &Resource, &ResourceHistory) -> Restored,
+        restore: &mut dyn FnMut(&mut Self, &Resource, &ResourceHistory) -> RestoreResult,
     ) -> Result<(), ModuleError> {
         let history = self.history;
         history.resources.iter().rev().try_for_each(|(resource, resource_history)| {
@@ -136,7 +136,7 @@ impl Attempt<'_> {
     ///
     /// # Errors
     /// A change was refused because the reviewed plan does not have it.
-    fn report_result(&mut self, label: &str, result: Restored) -> Result<(), ModuleError> {
+    fn report_result(&mut self, label: &str, result: RestoreResult) -> Result<(), ModuleError> {
         self.host.require_not_refused()?;
         let reason = match result {
             Ok(()) => return Ok(()),
@@ -154,18 +154,18 @@ impl Attempt<'_> {
                 return Ok(());
             }
         };
-        self.answer.remains.push((label.to_owned(), reason));
+        self.answer.unrestored.push((label.to_owned(), reason));
         Ok(())
     }
 
     fn list_irreversible(&mut self) {
-        self.answer.remains.extend(self.history.irreversible.iter().cloned());
+        self.answer.unrestored.extend(self.history.irreversible.iter().cloned());
     }
 
     /// Makes `apply --resume` check the tasks that an interrupted run had finished.
-    fn note_rollback(&mut self) {
-        let mark = state_file_path(LAST_ROLLBACK_FILE).filter(|_| self.host.is_live());
-        if let Some(Err(error)) = mark.map(std::fs::File::create) {
+    fn record_rollback_time(&mut self) {
+        let marker_file = state_file_path(LAST_ROLLBACK_FILE).filter(|_| self.host.is_live());
+        if let Some(Err(error)) = marker_file.map(std::fs::File::create) {
             tracing::debug!(%error, "cannot record the time of the undo");
         }
     }
@@ -175,29 +175,44 @@ impl Attempt<'_> {
         &mut self,
         resource: &Resource,
         history: &ResourceHistory,
-    ) -> Result<(State, Target), ModuleError> {
-        let detail =
-            Detail { content: history.has_field(CONTENT), flags: history.has_field("flags") };
+    ) -> Result<(State, RestoreTarget), ModuleError> {
+        let detail = ObserveOptions {
+            content: history.has_field(CONTENT_FIELD),
+            flags: history.has_field("flags"),
+        };
         let current = observe(self.host, resource, detail)?.state;
-        let target = history.target(&current);
+        let target = history.restore_target(&current);
         Ok((current, target))
     }
 
     /// Returns the content of a state from the store.
-    fn content(&self, state: &Fields, history: &ResourceHistory) -> Result<Vec<u8>, Obstacle> {
-        store::read_content(&self.history.directories, field(state, CONTENT)).ok_or_else(|| {
-            history.unsaved.as_deref().unwrap_or("its saved content is missing or damaged").into()
-        })
+    fn saved_content(
+        &self,
+        state: &Fields,
+        history: &ResourceHistory,
+    ) -> Result<Vec<u8>, Obstacle> {
+        store::read_content(&self.history.run_directories, field(state, CONTENT_FIELD)).ok_or_else(
+            || {
+                history
+                    .unsaved_reason
+                    .as_deref()
+                    .unwrap_or("its saved content is missing or damaged")
+                    .into()
+            },
+        )
     }
 
     /// Fails if `engine_protect` forbids removing a resource.
-    fn require_removable(&self, kind: &str, name: &str) -> Restored {
+    fn require_removable(&self, kind: &str, name: &str) -> RestoreResult {
         require_removable(self.protection, kind, name)
     }
 }
 
-fn require_removable(protection: &Protection, kind: &str, name: &str) -> Restored {
-    match crate::protection::refusal(protection, &Change::new(Action::Delete, kind, name)) {
+fn require_removable(protection: &Protection, kind: &str, name: &str) -> RestoreResult {
+    match crate::protection::protection_failure(
+        protection,
+        &Change::new(Action::Delete, kind, name),
+    ) {
         Some(_) => Err("`engine_protect` forbids removing it".into()),
         None => Ok(()),
     }
@@ -205,7 +220,7 @@ fn require_removable(protection: &Protection, kind: &str, name: &str) -> Restore
 
 /// Fails with the reason if the target is not the state before the oldest run. Call it after
 /// restoring as much as possible.
-fn require_original(target: &Target) -> Restored {
+fn require_fully_restored(target: &RestoreTarget) -> RestoreResult {
     target.obstacle.map_or(Ok(()), |reason| Err(reason.into()))
 }
 

@@ -1,22 +1,22 @@
 //! The undo data on disk: `undo/OWNER/RUN/` holds `run.json`, `changes.jsonl`, and previous
 //! contents in files named by their digests.
 
-use super::messages::{Recording, RunEnd, StoredRun};
+use super::messages::{RunEnd, StoredRun, UndoRecording};
 use super::model::Record;
 use crate::formats::digest;
 use crate::formats::shell::io_error_message;
 use crate::ledger::model::digest as short_digest;
 use crate::ledger::queries::RunReport;
 use crate::state_files::store;
-use protocol::ledger::Name;
+use protocol::ledger::TaskOwner;
 use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
 use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 const VERSION: u32 = 1;
-const DESCRIPTION: &str = "run.json";
-const LOG: &str = "changes.jsonl";
+const DESCRIPTION_FILE: &str = "run.json";
+const LOG_FILE: &str = "changes.jsonl";
 /// The number of runs whose description is kept, as in the ledger's history.
 const MAX_DESCRIBED_RUNS: usize = 100;
 /// The store takes at most this fraction of the free space, so that tasks do not run out of it.
@@ -28,13 +28,13 @@ const LOG_RESERVE_BYTES: u64 = 64 << 10;
 
 const LOW_DISK_SPACE: &str = "the disk was too full to keep the previous content";
 
-fn owner_directory(owner: &Name) -> Option<PathBuf> {
+fn owner_directory(owner: &TaskOwner) -> Option<PathBuf> {
     let name = short_digest(format!("{}\n{}", owner.project, owner.host));
     Some(store::state_file_path("undo")?.join(name))
 }
 
 /// Returns the directory of a run; `None` without a home directory or for an invalid ID.
-pub(super) fn run_directory(owner: &Name, run: &str) -> Option<PathBuf> {
+pub(super) fn run_directory(owner: &TaskOwner, run: &str) -> Option<PathBuf> {
     let is_valid = !run.is_empty() && run.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
     Some(owner_directory(owner).filter(|_| is_valid)?.join(run))
 }
@@ -51,7 +51,7 @@ fn create_directory(directory: &Path) -> io::Result<()> {
 /// Applies `change` to a run's `run.json`, creating the file and its directory if necessary.
 fn update_description(
     directory: &Path,
-    recording: &Recording,
+    recording: &UndoRecording,
     change: impl FnOnce(&mut StoredRun),
 ) -> Result<(), String> {
     create_directory(directory).map_err(|error| cannot_write(directory, &error))?;
@@ -62,7 +62,7 @@ fn update_description(
         }
         change(run);
     };
-    store::change_volatile(&directory.join(DESCRIPTION), update, |_| false)
+    store::edit_volatile(&directory.join(DESCRIPTION_FILE), update, |_| false)
 }
 
 fn cannot_write(path: &Path, error: &io::Error) -> String {
@@ -71,9 +71,9 @@ fn cannot_write(path: &Path, error: &io::Error) -> String {
 
 /// Reads the description of a run. If it is unreadable or from a later release, the run is
 /// described as expired, so that it is reported instead of skipped.
-pub(super) fn description(directory: &Path) -> StoredRun {
+pub(super) fn read_description(directory: &Path) -> StoredRun {
     let id = directory.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    match store::read::<StoredRun>(&directory.join(DESCRIPTION)) {
+    match store::read::<StoredRun>(&directory.join(DESCRIPTION_FILE)) {
         Ok(run) if run.version == VERSION => StoredRun { id, ..run },
         _ => StoredRun { id, has_changes: true, is_expired: true, ..StoredRun::default() },
     }
@@ -84,25 +84,25 @@ fn entries(directory: &Path) -> impl Iterator<Item = fs::DirEntry> + use<> {
 }
 
 /// Returns an owner's runs, oldest first.
-pub(in crate::ledger) fn stored_runs(owner: &Name) -> Vec<StoredRun> {
+pub(in crate::ledger) fn stored_runs(owner: &TaskOwner) -> Vec<StoredRun> {
     let Some(directory) = owner_directory(owner) else { return Vec::new() };
     let mut runs: Vec<StoredRun> =
-        entries(&directory).map(|entry| description(&entry.path())).collect();
+        entries(&directory).map(|entry| read_description(&entry.path())).collect();
     runs.sort_by_key(|run| run.started);
     runs
 }
 
 fn data_bytes(directory: &Path) -> u64 {
-    let files = entries(directory).filter(|entry| entry.file_name() != DESCRIPTION);
+    let files = entries(directory).filter(|entry| entry.file_name() != DESCRIPTION_FILE);
     files.filter_map(|entry| entry.metadata().ok()).map(|file| file.len()).sum()
 }
 
 /// Deletes a run's changes. Its description stays, so that an undo can report what is missing.
 fn expire(directory: &Path) -> Result<(), String> {
     let mark = |run: &mut StoredRun| run.is_expired = true;
-    store::change_volatile(&directory.join(DESCRIPTION), mark, |_| false)?;
+    store::edit_volatile(&directory.join(DESCRIPTION_FILE), mark, |_| false)?;
     entries(directory)
-        .filter(|entry| entry.file_name() != DESCRIPTION)
+        .filter(|entry| entry.file_name() != DESCRIPTION_FILE)
         .try_for_each(|entry| fs::remove_file(entry.path()))
         .map_err(|error| cannot_write(directory, &error))
 }
@@ -129,7 +129,7 @@ pub(in crate::ledger) fn finish_run(report: &RunReport) -> Result<(), String> {
         };
     }
     // After a power failure, a run that is marked as ended must have its whole log.
-    if let Ok(log) = File::open(directory.join(LOG)) {
+    if let Ok(log) = File::open(directory.join(LOG_FILE)) {
         log.sync_data().map_err(|error| cannot_write(&directory, &error))?;
     }
     let end = RunEnd {
@@ -141,7 +141,7 @@ pub(in crate::ledger) fn finish_run(report: &RunReport) -> Result<(), String> {
         users: report.users.clone(),
     };
     update_description(&directory, recording, |run| {
-        run.ends.retain(|known| known.run != end.run);
+        run.ends.retain(|existing| existing.run != end.run);
         run.ends.push(end);
     })?;
     // An undo may be repeated, and then needs the runs that it reverts.
@@ -165,7 +165,7 @@ pub(in crate::ledger) fn finish_run(report: &RunReport) -> Result<(), String> {
 
 /// Reads a run's log. Returns its records, and whether any line was unreadable.
 pub(super) fn read_log(directory: &Path) -> io::Result<(Vec<Record>, bool)> {
-    let bytes = fs::read(directory.join(LOG))?;
+    let bytes = fs::read(directory.join(LOG_FILE))?;
     let (mut records, mut is_damaged) = (Vec::new(), false);
     for line in bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()) {
         match serde_json::from_slice(line) {
@@ -182,12 +182,12 @@ pub(super) fn read_content(directories: &[PathBuf], hash: &str) -> Option<Vec<u8
         return None;
     }
     let mut copies = directories.iter().filter_map(|directory| fs::read(directory.join(hash)).ok());
-    copies.find(|bytes| digest::content(bytes) == hash)
+    copies.find(|bytes| digest::content_hash(bytes) == hash)
 }
 
 /// Appends to the undo data of one run.
-pub(super) struct Writer {
-    pub(super) recording: Recording,
+pub(super) struct UndoLogWriter {
+    pub(super) recording: UndoRecording,
     /// True if this run has written a secret into a crontab. The ledger records that only when the
     /// run ends.
     pub(super) has_secret_cron_entry: bool,
@@ -196,12 +196,12 @@ pub(super) struct Writer {
     /// The size of this run's data.
     run_bytes: u64,
     /// The sizes and directories of the earlier runs that may be deleted, newest first.
-    earlier: Vec<(u64, PathBuf)>,
+    earlier_runs: Vec<(u64, PathBuf)>,
 }
 
-impl Writer {
+impl UndoLogWriter {
     /// Opens a run's log. Returns `None` for a user without a home directory, who keeps no state.
-    pub(super) fn open(recording: Recording) -> Result<Option<Writer>, String> {
+    pub(super) fn open(recording: UndoRecording) -> Result<Option<UndoLogWriter>, String> {
         let Some(directory) = run_directory(&recording.owner, &recording.run) else {
             return Ok(None);
         };
@@ -209,12 +209,12 @@ impl Writer {
             return Err("the disk of the state directory is full".to_owned());
         }
         update_description(&directory, &recording, |run| run.has_changes = true)?;
-        let path = directory.join(LOG);
+        let path = directory.join(LOG_FILE);
         let log = OpenOptions::new().append(true).create(true).mode(0o600).open(&path);
         let log = log.map_err(|error| cannot_write(&path, &error))?;
         // An undo must not delete the runs that it is reverting.
         let runs = if recording.is_undo { Vec::new() } else { stored_runs(&recording.owner) };
-        let earlier = runs
+        let earlier_runs = runs
             .iter()
             .rev()
             .filter(|run| run.has_changes && !run.is_expired && run.id != recording.run)
@@ -223,7 +223,14 @@ impl Writer {
             .collect();
         let run_bytes = data_bytes(&directory);
         let has_secret_cron_entry = false;
-        Ok(Some(Writer { recording, has_secret_cron_entry, directory, log, run_bytes, earlier }))
+        Ok(Some(UndoLogWriter {
+            recording,
+            has_secret_cron_entry,
+            directory,
+            log,
+            run_bytes,
+            earlier_runs,
+        }))
     }
 
     /// Returns the number of bytes that this run's contents may still take.
@@ -232,13 +239,13 @@ impl Writer {
     }
 
     fn total_bytes(&self) -> u64 {
-        self.run_bytes + self.earlier.iter().map(|(size, _)| size).sum::<u64>()
+        self.run_bytes + self.earlier_runs.iter().map(|(size, _)| size).sum::<u64>()
     }
 
     /// Deletes the oldest runs until `size` more bytes fit within the limit.
     fn evict_to_fit(&mut self, size: u64) -> Result<(), String> {
         while self.total_bytes() + size > self.recording.limits.bytes {
-            let Some((_, oldest)) = self.earlier.pop() else {
+            let Some((_, oldest)) = self.earlier_runs.pop() else {
                 return Err("the undo data has reached its size limit".to_owned());
             };
             expire(&oldest)?;

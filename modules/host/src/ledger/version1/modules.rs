@@ -19,7 +19,7 @@ pub(super) fn owns_files(module: &str) -> bool {
 
 /// Returns true if the module manages only part of a file. Format 1 recorded such a file as created
 /// whenever a task changed it.
-pub(super) fn adds_parts(module: &str) -> bool {
+pub(super) fn edits_part_of_file(module: &str) -> bool {
     matches!(
         module,
         "apt_repository"
@@ -35,7 +35,8 @@ pub(super) fn adds_parts(module: &str) -> bool {
 /// Returns true if the module's tasks may create paths as a side effect, such as a user's home
 /// directory or the file that holds a managed line.
 pub(super) fn writes_companion_files(module: &str) -> bool {
-    adds_parts(module) || matches!(module, "ini_file" | "sysctl" | "user" | "yum_repository")
+    edits_part_of_file(module)
+        || matches!(module, "ini_file" | "sysctl" | "user" | "yum_repository")
 }
 
 /// Returns true if the module has no state to compare.

@@ -5,13 +5,15 @@ mod package_file;
 mod transaction;
 mod upgrade;
 
-pub(super) use transaction::{is_missing, is_refused};
+pub(super) use transaction::{reports_missing_package, reports_rejected_package};
 
-use crate::packages::dpkg::{Policy, parse_policy};
+use crate::packages::dpkg::{AptPolicy, parse_policy};
 use crate::packages::failure;
-use crate::packages::lists::{LISTS, STAMP};
-use crate::packages::spec::Spec;
-use crate::packages::{KIND, Packages, Step, Wanted, did_not_converge, no_such_package};
+use crate::packages::lists::{APT_LISTS_DIR, APT_UPDATE_STAMP};
+use crate::packages::spec::PackageSpec;
+use crate::packages::{
+    PACKAGE_KIND, PackageState, PackageStep, Packages, no_such_package, not_converged_error,
+};
 use crate::{Command, Output};
 use protocol::change::PACKAGE_LISTS;
 use protocol::outcome::{Failure, ModuleError};
@@ -44,65 +46,65 @@ pub struct AptOptions {
 
 /// The retry policy for updating the package lists.
 #[derive(Debug, Clone, Copy)]
-pub struct Retries {
+pub struct RetryPolicy {
     /// The maximum number of retries.
     pub times: u64,
     /// The maximum delay between attempts, in seconds.
     pub longest: u64,
 }
 
-impl Default for Retries {
-    fn default() -> Retries {
-        Retries { times: 5, longest: 12 }
+impl Default for RetryPolicy {
+    fn default() -> RetryPolicy {
+        RetryPolicy { times: 5, longest: 12 }
     }
 }
 
 /// The kind of upgrade.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Upgrade {
+pub enum UpgradeMode {
     /// Never removes packages.
     Safe,
     /// Removes packages if the upgrade requires it.
     Full,
 }
 
-pub(in crate::packages) const STATUS: &str = "/var/lib/dpkg/status";
+pub(in crate::packages) const DPKG_STATUS_FILE: &str = "/var/lib/dpkg/status";
 
 impl Packages<'_> {
     /// Runs `apt-get update`, with retries, unless the lists are newer than `valid_for` seconds.
     /// Returns true if it ran or, in a plan, would run. `report_change` reports the update as a
     /// change, for tasks that request nothing else.
-    pub fn fetch_lists(
+    pub fn update_apt_cache(
         &mut self,
         valid_for: u64,
-        retries: Retries,
+        retries: RetryPolicy,
         options: &AptOptions,
-        record: bool,
+        report_change: bool,
     ) -> Result<bool, ModuleError> {
         let now =
             SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
-        if valid_for > 0 && self.lists_fetched() + valid_for > now {
+        if valid_for > 0 && self.lists_fetched_at() + valid_for > now {
             return Ok(false);
         }
-        if record {
+        if report_change {
             let change = protocol::change::Change::new(
                 protocol::change::Action::Update,
                 PACKAGE_LISTS,
-                LISTS,
+                APT_LISTS_DIR,
             );
-            let fetched = self.lists_fetched();
-            self.host.record(change.field(
+            let fetched = self.lists_fetched_at();
+            self.host.record_change(change.field(
                 "fetched",
                 fetched,
                 protocol::value::Value::unknown("when the lists are fetched"),
             ));
         }
         self.record_list_update();
-        let command = self.apt_get(options, &["update"]);
+        let command = self.apt_get_command(options, &["update"]);
         let mut tries = 0;
         loop {
-            let Some(output) = self.host.perform(&command)? else { return Ok(true) };
-            let stderr = output.errors();
+            let Some(output) = self.host.run_mutating(&command)? else { return Ok(true) };
+            let stderr = output.stderr_text();
             // apt-get update exits 0 when some lists could not be fetched, with lines that start
             // with W: or E:.
             if output.success()
@@ -122,7 +124,7 @@ impl Packages<'_> {
             .create(true)
             .truncate(true)
             .write(true)
-            .open(STAMP)
+            .open(APT_UPDATE_STAMP)
             .and_then(|f| f.set_modified(SystemTime::now()));
         Ok(true)
     }
@@ -134,50 +136,56 @@ impl Packages<'_> {
     pub fn converge_apt(
         &mut self,
         names: &[String],
-        wanted: Wanted,
+        wanted: PackageState,
         options: &AptOptions,
         is_list_update_planned: bool,
     ) -> Result<Option<Output>, ModuleError> {
         self.repair_dpkg(&options.dpkg_options, options.lock_timeout)?;
-        let mut specs = self.specs(names, wanted)?;
-        self.name_architectures(&mut specs, options)?;
-        specs
-            .iter()
-            .for_each(|spec| self.host.declare(KIND, &*spec.name, wanted == Wanted::Absent));
+        let mut specs = self.expand_specs(names, wanted)?;
+        self.qualify_foreign_names(&mut specs, options)?;
+        specs.iter().for_each(|spec| {
+            self.host.declare_resource(PACKAGE_KIND, &*spec.name, wanted == PackageState::Absent)
+        });
         let pending = self.packages_to_change(&specs, wanted, options)?;
-        if wanted != Wanted::Absent {
+        if wanted != PackageState::Absent {
             self.mark_requested_as_manual(&specs)?;
         }
         if pending.is_empty() {
             return Ok(None);
         }
         let mut args =
-            vec![if wanted == Wanted::Absent { "remove" } else { "install" }.to_string()];
-        args.extend((wanted == Wanted::Absent && options.purge).then(|| "--purge".to_string()));
+            vec![if wanted == PackageState::Absent { "remove" } else { "install" }.to_string()];
         args.extend(
-            (options.autoremove && wanted == Wanted::Absent).then(|| "--auto-remove".to_string()),
+            (wanted == PackageState::Absent && options.purge).then(|| "--purge".to_string()),
         );
         args.extend(
-            (options.only_upgrade && wanted != Wanted::Absent)
+            (options.autoremove && wanted == PackageState::Absent)
+                .then(|| "--auto-remove".to_string()),
+        );
+        args.extend(
+            (options.only_upgrade && wanted != PackageState::Absent)
                 .then(|| "--only-upgrade".to_string()),
         );
         args.push("--".into());
-        args.extend(pending.iter().map(|s| s.argument()));
-        let output = self.transaction(&args, options, &pending, names, is_list_update_planned)?;
+        args.extend(pending.iter().map(|s| s.apt_argument()));
+        let output =
+            self.run_apt_transaction(&args, options, &pending, names, is_list_update_planned)?;
         if output.is_some() && self.host.is_live() {
-            let installed = self.dpkg()?;
-            let is_satisfied_indirectly =
-                |s: &Spec| s.is_provided(&installed) || installed.foreign.contains(&s.name);
-            let is_installed = |s: &Spec| {
-                s.installed(&installed).is_some()
-                    || wanted != Wanted::Absent && is_satisfied_indirectly(s)
+            let installed = self.dpkg_database()?;
+            let is_satisfied_indirectly = |s: &PackageSpec| {
+                s.is_provided(&installed) || installed.foreign_packages.contains(&s.name)
             };
-            let held_back =
-                |s: &&Spec| is_installed(s) == (wanted == Wanted::Absent) && !options.only_upgrade;
+            let is_installed = |s: &PackageSpec| {
+                s.installed_version(&installed).is_some()
+                    || wanted != PackageState::Absent && is_satisfied_indirectly(s)
+            };
+            let is_unconverged = |s: &&PackageSpec| {
+                is_installed(s) == (wanted == PackageState::Absent) && !options.only_upgrade
+            };
             let unconverged: Vec<String> =
-                pending.iter().filter(held_back).map(|s| s.name.clone()).collect();
+                pending.iter().filter(is_unconverged).map(|s| s.name.clone()).collect();
             if !unconverged.is_empty() {
-                return Err(did_not_converge(&unconverged, wanted));
+                return Err(not_converged_error(&unconverged, wanted));
             }
         }
         Ok(output)
@@ -185,20 +193,27 @@ impl Packages<'_> {
 
     /// Parses package names into specs, expanding wildcards such as `hel?o` to all matching
     /// available packages, or installed ones for a removal.
-    fn specs(&mut self, names: &[String], wanted: Wanted) -> Result<Vec<Spec>, ModuleError> {
-        let mut specs: Vec<Spec> = Vec::new();
-        let installed = self.dpkg()?;
-        for spec in names.iter().map(|n| Spec::parse(n)) {
+    fn expand_specs(
+        &mut self,
+        names: &[String],
+        wanted: PackageState,
+    ) -> Result<Vec<PackageSpec>, ModuleError> {
+        let mut specs: Vec<PackageSpec> = Vec::new();
+        let installed = self.dpkg_database()?;
+        for spec in names.iter().map(|n| PackageSpec::parse(n)) {
             if !spec.name.contains(['*', '?', '[']) {
-                specs.push(Spec { name: installed.name_of(&spec.name).to_owned(), ..spec });
+                specs.push(PackageSpec {
+                    name: installed.canonical_name(&spec.name).to_owned(),
+                    ..spec
+                });
                 continue;
             }
-            let known: Vec<String> = match wanted {
-                Wanted::Absent => {
+            let candidates: Vec<String> = match wanted {
+                PackageState::Absent => {
                     // A pattern matches foreign-architecture packages only if it includes an
                     // architecture.
                     let is_candidate = |name: &&String| {
-                        installed.name_of(name) == *name
+                        installed.canonical_name(name) == *name
                             && (spec.name.contains(':') || !name.contains(':'))
                     };
                     installed.versions.keys().filter(is_candidate).cloned().collect()
@@ -213,16 +228,18 @@ impl Packages<'_> {
                             environment: untranslated_locale(),
                             ..Command::new(argv)
                         })?
-                        .text()
+                        .stdout_text()
                         .lines()
                         .map(str::to_string)
                         .collect()
                 }
             };
-            let mut matching: Vec<String> =
-                known.into_iter().filter(|n| protocol::wildcard::matches(&spec.name, n)).collect();
+            let mut matching: Vec<String> = candidates
+                .into_iter()
+                .filter(|n| protocol::wildcard::matches(&spec.name, n))
+                .collect();
             matching.sort();
-            if matching.is_empty() && wanted != Wanted::Absent {
+            if matching.is_empty() && wanted != PackageState::Absent {
                 return Err(no_such_package(&spec.name).into());
             }
             let additional = matching
@@ -230,7 +247,9 @@ impl Packages<'_> {
                 .filter(|name| !specs.iter().any(|s| s.name == *name))
                 .collect::<Vec<_>>();
             specs.extend(
-                additional.into_iter().map(|name| Spec { name, version: spec.version.clone() }),
+                additional
+                    .into_iter()
+                    .map(|name| PackageSpec { name, version: spec.version.clone() }),
             );
         }
         Ok(specs)
@@ -239,45 +258,50 @@ impl Packages<'_> {
     /// Returns the packages that are not in the desired state.
     fn packages_to_change(
         &mut self,
-        specs: &[Spec],
-        wanted: Wanted,
+        specs: &[PackageSpec],
+        wanted: PackageState,
         options: &AptOptions,
-    ) -> Result<Vec<Spec>, ModuleError> {
-        let installed = self.dpkg()?;
+    ) -> Result<Vec<PackageSpec>, ModuleError> {
+        let installed = self.dpkg_database()?;
         // Earlier tasks of the plan may install a package that provides the name.
-        let is_unresolved = |spec: &Spec| {
-            spec.installed(&installed).is_none() && self.planned(&spec.name).is_none()
+        let is_unresolved = |spec: &PackageSpec| {
+            spec.installed_version(&installed).is_none()
+                && self.planned_version(&spec.name).is_none()
         };
         let installed =
             if specs.iter().any(is_unresolved) { self.predicted_database()? } else { installed };
-        let mut pending: Vec<Spec> = Vec::new();
+        let mut pending: Vec<PackageSpec> = Vec::new();
         let mut to_check = Vec::new();
-        let provided: Vec<&Spec> = specs
+        let provided: Vec<&PackageSpec> = specs
             .iter()
-            .filter(|spec| wanted != Wanted::Absent && spec.is_provided(&installed))
+            .filter(|spec| wanted != PackageState::Absent && spec.is_provided(&installed))
             .collect();
-        let policies =
-            if provided.is_empty() { HashMap::new() } else { self.policy(&provided, options)? };
-        let is_virtual =
-            |spec: &Spec| policies.get(&spec.name).is_none_or(|policy| policy.candidate.is_none());
+        let policies = if provided.is_empty() {
+            HashMap::new()
+        } else {
+            self.query_apt_policy(&provided, options)?
+        };
+        let is_virtual = |spec: &PackageSpec| {
+            policies.get(&spec.name).is_none_or(|policy| policy.candidate.is_none())
+        };
         for spec in specs {
-            let current_version = match self.planned(&spec.name) {
+            let current_version = match self.planned_version(&spec.name) {
                 Some(planned) => planned,
                 None if provided.contains(&spec) && is_virtual(spec) => Some(String::new()),
-                None => spec.installed(&installed),
+                None => spec.installed_version(&installed),
             };
             // An empty version is known only after apply: the package was just installed, or the
             // name is provided by another package.
             match (wanted, &current_version) {
-                (Wanted::Absent, None)
-                    if !(options.purge && installed.configured.contains(&spec.name)) => {}
-                (Wanted::Absent, _) => pending.push(spec.clone()),
+                (PackageState::Absent, None)
+                    if !(options.purge && installed.config_files_only.contains(&spec.name)) => {}
+                (PackageState::Absent, _) => pending.push(spec.clone()),
                 (_, None) if options.only_upgrade => {}
                 (_, None) if !spec.needs_version_lookup() => pending.push(spec.clone()),
                 (_, None) => to_check.push((spec.clone(), None)),
                 (_, Some(version)) if version.is_empty() => {}
-                (Wanted::Present, Some(version)) if spec.accepts(version) => {}
-                (Wanted::Present, Some(_)) if !spec.needs_version_lookup() => {
+                (PackageState::Present, Some(version)) if spec.accepts(version) => {}
+                (PackageState::Present, Some(_)) if !spec.needs_version_lookup() => {
                     pending.push(spec.clone())
                 }
                 (_, Some(version)) => to_check.push((spec.clone(), Some(version.clone()))),
@@ -293,23 +317,25 @@ impl Packages<'_> {
     /// matching version. Fails if that version does not satisfy the spec.
     fn outdated_packages(
         &mut self,
-        to_check: Vec<(Spec, Option<String>)>,
+        to_check: Vec<(PackageSpec, Option<String>)>,
         options: &AptOptions,
-    ) -> Result<Vec<Spec>, ModuleError> {
-        let policy =
-            self.policy(&to_check.iter().map(|(spec, _)| spec).collect::<Vec<_>>(), options)?;
+    ) -> Result<Vec<PackageSpec>, ModuleError> {
+        let policy = self.query_apt_policy(
+            &to_check.iter().map(|(spec, _)| spec).collect::<Vec<_>>(),
+            options,
+        )?;
         let mut newer = Vec::new();
         for (spec, version) in to_check {
-            let known = policy.get(&spec.name).cloned().unwrap_or_default();
+            let available = policy.get(&spec.name).cloned().unwrap_or_default();
             let candidate = match &spec.version {
                 // Use the highest matching version, regardless of apt's own candidate.
-                Some((true, _)) => known
+                Some((true, _)) => available
                     .versions
                     .iter()
                     .filter(|v| spec.accepts(v))
-                    .max_by(|a, b| crate::packages::other_managers::compare(a, b))
+                    .max_by(|a, b| crate::packages::other_managers::compare_debian_versions(a, b))
                     .cloned(),
-                _ => known.candidate,
+                _ => available.candidate,
             };
             let Some(candidate) = candidate else {
                 // A pending list update may provide it; otherwise apt-get reports the missing
@@ -320,12 +346,12 @@ impl Packages<'_> {
                 continue;
             };
             if !spec.accepts(&candidate) {
-                return Err(no_candidate(&spec).into());
+                return Err(no_candidate_error(&spec).into());
             }
             if version.as_ref() != Some(&candidate) {
                 let exact = spec.version.as_ref().is_some_and(|(exact, _)| *exact);
                 newer.push(if exact {
-                    Spec { version: Some((true, candidate)), ..spec }
+                    PackageSpec { version: Some((true, candidate)), ..spec }
                 } else {
                     spec
                 });
@@ -335,11 +361,11 @@ impl Packages<'_> {
     }
 
     /// Runs `apt-cache policy` and returns each package's candidate and available versions by name.
-    fn policy(
+    fn query_apt_policy(
         &mut self,
-        specs: &[&Spec],
+        specs: &[&PackageSpec],
         options: &AptOptions,
-    ) -> Result<HashMap<String, Policy>, ModuleError> {
+    ) -> Result<HashMap<String, AptPolicy>, ModuleError> {
         let mut argv = vec!["apt-cache".to_string()];
         argv.extend(self.private_apt_list_options()?);
         argv.extend(
@@ -354,7 +380,7 @@ impl Packages<'_> {
             &self
                 .host
                 .query(&Command { environment: untranslated_locale(), ..Command::new(argv) })?
-                .text(),
+                .stdout_text(),
         ))
     }
 
@@ -365,13 +391,17 @@ impl Packages<'_> {
     ) {
         self.host.warn(format!(
             "an unrelated package on this host is broken: {}: {}",
-            broken.package, broken.why
+            broken.package, broken.reason
         ));
     }
 
     /// Builds the command that simulates an apt-get run.
-    fn simulation(&mut self, options: &AptOptions, args: &[&str]) -> Result<Command, ModuleError> {
-        let mut simulation = self.apt_get(options, args);
+    fn simulation_command(
+        &mut self,
+        options: &AptOptions,
+        args: &[&str],
+    ) -> Result<Command, ModuleError> {
+        let mut simulation = self.apt_get_command(options, args);
         simulation.argv.splice(
             1..1,
             ["--simulate".to_string()].into_iter().chain(self.private_apt_list_options()?),
@@ -380,15 +410,15 @@ impl Packages<'_> {
     }
 
     /// Drops the steps that earlier tasks of the same plan would already have performed.
-    fn not_planned_yet(&mut self, steps: Vec<Step>) -> Vec<Step> {
+    fn without_planned_steps(&mut self, steps: Vec<PackageStep>) -> Vec<PackageStep> {
         steps
             .into_iter()
-            .filter(|step| !self.is_planned(&step.name, step.after.as_deref()))
+            .filter(|step| !self.is_planned_at_version(&step.name, step.after.as_deref()))
             .collect()
     }
 
     /// Builds a non-interactive apt-get command with untranslated output.
-    fn apt_get(&self, options: &AptOptions, args: &[&str]) -> Command {
+    fn apt_get_command(&self, options: &AptOptions, args: &[&str]) -> Command {
         let mut argv: Vec<String> = ["apt-get", "-y", "-q"].map(String::from).to_vec();
         argv.extend(["-o".into(), format!("DPkg::Lock::Timeout={}", options.lock_timeout)]);
         for option in &options.dpkg_options {
@@ -422,20 +452,20 @@ pub(in crate::packages) fn untranslated_locale() -> Vec<(String, String)> {
 }
 
 /// Builds the error for a failed apt-get run, naming the packages that failed.
-fn apt_failed(verb: &str, output: &Output) -> ModuleError {
+fn apt_error(verb: &str, output: &Output) -> ModuleError {
     let failure = Failure::new(format!(
         "apt-get {verb} failed: {}",
         failure::dpkg_failure_messages(output).join("\n")
     ));
     failure
         .with("rc", output.code)
-        .with("stdout", output.text())
-        .with("stderr", output.errors())
+        .with("stdout", output.stdout_text())
+        .with("stderr", output.stderr_text())
         .into()
 }
 
 /// Builds the error for a package that has no matching version.
-fn no_candidate(spec: &Spec) -> Failure {
+fn no_candidate_error(spec: &PackageSpec) -> Failure {
     Failure::new(format!("no available installation candidate for {}", spec.as_written()))
         .hint("`apt-cache policy` on the host lists the available versions")
 }

@@ -8,11 +8,11 @@
 mod choices;
 
 use super::apt::untranslated_locale;
-use super::control::{Control, Dependency, Relation};
-use super::dpkg::{Installed, parse_simulation};
+use super::control::{Dependency, PackageMetadata, Relation};
+use super::dpkg::{DpkgDatabase, parse_simulation};
 use crate::Command;
-use crate::packages::other_managers::compare;
-use crate::packages::{Packages, Step};
+use crate::packages::other_managers::compare_debian_versions;
+use crate::packages::{PackageStep, Packages};
 use protocol::outcome::ModuleError;
 use std::collections::{BTreeSet, HashMap, HashSet};
 
@@ -38,23 +38,23 @@ pub(super) struct BatchTransaction {
     /// after the transaction.
     by_name: HashMap<String, Vec<usize>>,
     /// True if recommended packages are installed too.
-    recommends: bool,
+    installs_recommends: bool,
     /// The package that apt picks for each name by default. Only filled in if a plan needs it.
-    offers: HashMap<String, choices::Offer>,
+    candidates: HashMap<String, choices::Candidates>,
 }
 
 /// A package that is installed, upgraded or removed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct AffectedPackage {
     name: String,
-    before: Option<Control>,
-    after: Option<Control>,
+    before: Option<PackageMetadata>,
+    after: Option<PackageMetadata>,
     /// The simulation's output lines for this package.
     lines: Vec<String>,
 }
 
 /// A set of indexes in [`BatchTransaction::affected`], such as one task's share.
-pub(super) type Share = BTreeSet<usize>;
+pub(super) type PackageIndexes = BTreeSet<usize>;
 
 /// Returns true for a bare package name, without a version, architecture or pattern (Debian Policy
 /// 5.6.1).
@@ -66,7 +66,7 @@ pub(super) fn is_bare_name(name: &str) -> bool {
 }
 
 /// Returns the "not upgraded" count from apt's output.
-pub(super) fn not_upgraded(apt_output: &str) -> usize {
+pub(super) fn parse_not_upgraded_count(apt_output: &str) -> usize {
     let count = |line: &str| line.strip_suffix(" not upgraded.")?.rsplit(' ').next()?.parse().ok();
     apt_output.lines().find_map(count).unwrap_or_default()
 }
@@ -74,7 +74,7 @@ pub(super) fn not_upgraded(apt_output: &str) -> usize {
 impl BatchTransaction {
     /// Parses steps in the format of `apt-get --simulate`. A transaction with a downgrade or a
     /// foreign architecture cannot be split into shares.
-    fn parse(apt_output: &str, requested: &[&str], installed: &Installed) -> BatchTransaction {
+    fn parse(apt_output: &str, requested: &[&str], installed: &DpkgDatabase) -> BatchTransaction {
         let mut lines: HashMap<&str, Vec<String>> = HashMap::new();
         for line in apt_output.lines() {
             if let ["Inst" | "Conf" | "Remv" | "Purg", name, ..] =
@@ -83,14 +83,15 @@ impl BatchTransaction {
                 lines.entry(name).or_default().push(line.into());
             }
         }
-        let to_affected = |step: Step| {
+        let to_affected = |step: PackageStep| {
             let is_downgrade = step
                 .before
                 .as_ref()
                 .zip(step.after.as_ref())
-                .is_some_and(|(before, after)| compare(before, after).is_gt());
-            let [before, after] = [&step.before, &step.after]
-                .map(|version| Some(Control::bare(&step.name, version.as_ref()?)));
+                .is_some_and(|(before, after)| compare_debian_versions(before, after).is_gt());
+            let [before, after] = [&step.before, &step.after].map(|version| {
+                Some(PackageMetadata::without_relations(&step.name, version.as_ref()?))
+            });
             Some(AffectedPackage {
                 lines: lines.get(step.name.as_str())?.clone(),
                 name: step.name,
@@ -109,7 +110,7 @@ impl BatchTransaction {
         let requested = requested.iter().map(ToString::to_string).collect();
         BatchTransaction {
             requested,
-            installed: installed.with_unfinished(),
+            installed: installed.versions_including_unfinished(),
             provided: installed.provided.clone(),
             affected,
             ..BatchTransaction::default()
@@ -117,26 +118,28 @@ impl BatchTransaction {
     }
 
     /// Returns the versions that are installed or removed.
-    fn versions(&self) -> impl Iterator<Item = &Control> {
+    fn versions(&self) -> impl Iterator<Item = &PackageMetadata> {
         self.affected.iter().flat_map(|affected| affected.before.iter().chain(&affected.after))
     }
 
     /// Fills in the relationships of these versions from their control paragraphs.
     fn load_relationships<'a>(&mut self, paragraphs: impl Iterator<Item = &'a str>) {
-        let controls = paragraphs.map(Control::parse);
+        let controls = paragraphs.map(PackageMetadata::parse);
         let mut controls: HashMap<_, _> = controls
             .map(|control| ((control.name.clone(), control.version.clone()), control))
             .collect();
-        for known in self
+        for placeholder in self
             .affected
             .iter_mut()
             .flat_map(|affected| affected.before.iter_mut().chain(&mut affected.after))
         {
-            if let Some(control) = controls.remove(&(known.name.clone(), known.version.clone())) {
-                *known = control;
+            if let Some(control) =
+                controls.remove(&(placeholder.name.clone(), placeholder.version.clone()))
+            {
+                *placeholder = control;
             }
         }
-        for (at, affected) in self.affected.iter().enumerate() {
+        for (index, affected) in self.affected.iter().enumerate() {
             let provided = affected
                 .before
                 .iter()
@@ -144,7 +147,7 @@ impl BatchTransaction {
                 .flat_map(|control| &control.provides)
                 .map(|provision| &provision.name);
             for name in provided.chain([&affected.name]).collect::<HashSet<_>>() {
-                self.by_name.entry(name.clone()).or_default().push(at);
+                self.by_name.entry(name.clone()).or_default().push(index);
             }
         }
     }
@@ -162,8 +165,11 @@ impl BatchTransaction {
             .iter()
             .flat_map(|affected| self.dependencies_of(affected))
             .filter(|dependency| !self.is_satisfied(dependency, &|_| false));
-        let wanted: Share = requested
-            .chain(dependencies.flat_map(|dependency| self.indexes_satisfying(&dependency.any)))
+        let wanted: PackageIndexes = requested
+            .chain(
+                dependencies
+                    .flat_map(|dependency| self.indexes_satisfying(&dependency.alternatives)),
+            )
             .collect();
         let is_displaced = |other: &AffectedPackage| {
             let is_done = |name: &str| name != other.name && self.index_of(name).is_some();
@@ -224,11 +230,12 @@ impl BatchTransaction {
     }
 
     /// Returns the indexes of the incoming packages that satisfy one of these relations.
-    fn indexes_satisfying(&self, any: &[Relation]) -> Share {
+    fn indexes_satisfying(&self, alternatives: &[Relation]) -> PackageIndexes {
         let satisfies = |at: usize, relation: &Relation| {
             self.affected[at].after.as_ref().is_some_and(|after| after.satisfies(relation))
         };
-        any.iter()
+        alternatives
+            .iter()
             .flat_map(|relation| {
                 self.indexes_providing(&relation.name).filter(move |at| satisfies(*at, relation))
             })
@@ -250,8 +257,8 @@ impl BatchTransaction {
     /// Returns true if a dependency is satisfied once the transaction has processed the packages
     /// for which `is_done` is true.
     fn is_satisfied(&self, dependency: &Dependency, is_done: &dyn Fn(&str) -> bool) -> bool {
-        dependency.any.iter().any(|relation| {
-            let satisfies = |control: &Option<Control>| {
+        dependency.alternatives.iter().any(|relation| {
+            let satisfies = |control: &Option<PackageMetadata>| {
                 control.as_ref().is_some_and(|control| control.satisfies(relation))
             };
             let providers = || self.indexes_providing(&relation.name).map(|at| &self.affected[at]);
@@ -274,7 +281,7 @@ impl BatchTransaction {
             };
             let is_provided = self.provided.contains(name) && !providers().any(was_provider);
             if self.index_of(name).is_some() {
-                is_provided && relation.bound.is_none()
+                is_provided && relation.constraint.is_none()
             } else {
                 is_provided || remains_installed()
             }
@@ -286,12 +293,16 @@ impl BatchTransaction {
     fn apt_tries_to_satisfy(&self, dependency: &Dependency, affected: &AffectedPackage) -> bool {
         let is_same = |old: &&Dependency| {
             old.recommended
-                && old.any.iter().any(|old| dependency.any.iter().any(|new| new.name == old.name))
+                && old
+                    .alternatives
+                    .iter()
+                    .any(|old| dependency.alternatives.iter().any(|new| new.name == old.name))
         };
         let mut old_dependencies =
             affected.before.iter().flat_map(|before| &before.dependencies).filter(is_same);
         !dependency.recommended
-            || (self.recommends && old_dependencies.all(|old| self.is_satisfied(old, &|_| false)))
+            || (self.installs_recommends
+                && old_dependencies.all(|old| self.is_satisfied(old, &|_| false)))
     }
 
     /// Returns the index of the package that apt chose for a dependency, or `Some(None)` for an
@@ -302,7 +313,7 @@ impl BatchTransaction {
             self.indexes_satisfying(std::slice::from_ref(relation)).into_iter().collect::<Vec<_>>()
         };
         let Some((rank, found)) = dependency
-            .any
+            .alternatives
             .iter()
             .map(providers_of)
             .enumerate()
@@ -310,7 +321,8 @@ impl BatchTransaction {
         else {
             return dependency.recommended.then_some(None);
         };
-        let direct = self.index_of(&dependency.any[rank].name).filter(|at| found.contains(at));
+        let direct =
+            self.index_of(&dependency.alternatives[rank].name).filter(|at| found.contains(at));
         let chosen = direct.or(if let [only] = found[..] { Some(only) } else { None })?;
         // Without the task that requests it by name, apt might have chosen another package.
         let is_preferred = rank == 0 && direct.is_some();
@@ -330,7 +342,7 @@ impl BatchTransaction {
         let conflicts = cause.after.as_ref().is_some_and(|after| after.conflicts_with(installed));
         let was_satisfied = |dependency: &&Dependency| {
             cause.before.as_ref().is_some_and(|before| {
-                dependency.any.iter().any(|relation| before.satisfies(relation))
+                dependency.alternatives.iter().any(|relation| before.satisfies(relation))
             })
         };
         let loses_dependency = installed
@@ -347,23 +359,22 @@ impl BatchTransaction {
         conflicts
             || loses_dependency
             || (is_sibling
-                && self
-                    .installed
-                    .get("apt")
-                    .is_some_and(|apt| compare(apt, UPGRADES_BY_SOURCE_SINCE).is_ge()))
+                && self.installed.get("apt").is_some_and(|apt| {
+                    compare_debian_versions(apt, UPGRADES_BY_SOURCE_SINCE).is_ge()
+                }))
     }
 
     /// Returns the share of a task that requests the new packages `task_packages`: those packages,
     /// and everything that must be installed or removed with them. `is_done` identifies the
     /// packages that earlier tasks have processed. Returns `None` if the transaction does not show
     /// what apt would do for the task alone.
-    pub(super) fn share_of(
+    pub(super) fn packages_for_task(
         &self,
         task_packages: &[&str],
         is_done: impl Fn(&str) -> bool,
-    ) -> Option<Share> {
+    ) -> Option<PackageIndexes> {
         let is_new = |at: &usize| self.affected[*at].before.is_none();
-        let mut share: Share = task_packages
+        let mut share: PackageIndexes = task_packages
             .iter()
             .map(|name| self.index_of(name).filter(is_new))
             .collect::<Option<_>>()?;
@@ -374,8 +385,8 @@ impl BatchTransaction {
         let (mut unvisited, mut causes): (Vec<usize>, Vec<usize>) =
             (share.iter().copied().collect(), Vec::new());
         loop {
-            while let Some(at) = unvisited.pop() {
-                for dependency in self.dependencies_of(&self.affected[at]) {
+            while let Some(index) = unvisited.pop() {
+                for dependency in self.dependencies_of(&self.affected[index]) {
                     if !self.is_satisfied(dependency, &|name| names.contains(name) || is_done(name))
                         && let Some(chosen) = self.chosen_provider(dependency)?
                         && share.insert(chosen)
@@ -384,17 +395,17 @@ impl BatchTransaction {
                         unvisited.push(chosen);
                     }
                 }
-                causes.push(at);
+                causes.push(index);
             }
             let Some(cause) = causes.pop() else { break };
-            for (at, other) in
+            for (index, other) in
                 self.affected.iter().enumerate().filter(|(_, other)| other.before.is_some())
             {
                 let is_done = |name: &str| names.contains(name) || is_done(name);
                 if !is_done(&other.name) && self.displaces(&self.affected[cause], other, &is_done) {
-                    share.insert(at);
+                    share.insert(index);
                     names.insert(&other.name);
-                    unvisited.push(at);
+                    unvisited.push(index);
                 }
             }
         }
@@ -406,7 +417,7 @@ impl BatchTransaction {
     /// for the whole transaction.
     pub(super) fn simulation_output(
         &self,
-        share: &Share,
+        share: &PackageIndexes,
         task_packages: &[&str],
         not_upgraded: usize,
     ) -> String {
@@ -479,24 +490,24 @@ impl Packages<'_> {
             .map(|control| format!("{}={}", control.name, control.version))
             .collect();
         transaction.load_relationships(
-            self.paragraphs(&versions)?.iter().flatten().map(|paragraph| &**paragraph),
+            self.status_paragraphs(&versions)?.iter().flatten().map(|paragraph| &**paragraph),
         );
         let are_recommended = transaction
             .versions()
             .flat_map(|control| &control.dependencies)
             .any(|dependency| dependency.recommended);
-        transaction.recommends = are_recommended && self.installs_recommends(command)?;
+        transaction.installs_recommends = are_recommended && self.installs_recommends(command)?;
         transaction.discard_if_unexplained();
         Ok(transaction)
     }
 
     /// Returns true if recommended packages are installed too. The command's options override the
     /// host's configuration.
-    fn installs_recommends(&mut self, words: &[String]) -> Result<bool, ModuleError> {
-        if words.iter().any(|word| word == "--no-install-recommends") {
+    fn installs_recommends(&mut self, argv: &[String]) -> Result<bool, ModuleError> {
+        if argv.iter().any(|word| word == "--no-install-recommends") {
             return Ok(false);
         }
-        if words.iter().any(|word| word == "APT::Install-Recommends=yes") {
+        if argv.iter().any(|word| word == "APT::Install-Recommends=yes") {
             return Ok(true);
         }
         let command =
@@ -505,7 +516,7 @@ impl Packages<'_> {
         Ok(!self
             .host
             .query(&Command { environment: untranslated_locale(), ..command })?
-            .text()
+            .stdout_text()
             .contains("'false'"))
     }
 }

@@ -1,7 +1,7 @@
 //! The relationships that a package version declares. See deb-control(5) and chapter 7 of the
 //! Debian Policy.
 
-use crate::packages::other_managers::compare;
+use crate::packages::other_managers::compare_debian_versions;
 use std::cmp::Ordering;
 
 /// The sections of metapackages (`APT::Never-MarkAuto-Sections`, as set by Debian and Ubuntu).
@@ -12,26 +12,26 @@ const METAPACKAGE_SECTIONS: [&str; 2] = ["metapackages", "tasks"];
 pub(super) struct Relation {
     pub(super) name: String,
     /// The version constraint, if any: an operator and a version.
-    pub(super) bound: Option<(String, String)>,
+    pub(super) constraint: Option<(String, String)>,
 }
 
 /// A dependency with its alternatives, in order of preference.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Dependency {
-    pub(super) any: Vec<Relation>,
+    pub(super) alternatives: Vec<Relation>,
     /// True if it is only a recommendation.
     pub(super) recommended: bool,
 }
 
 /// One version of a package.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Control {
+pub(super) struct PackageMetadata {
     pub(super) name: String,
     pub(super) version: String,
     pub(super) dependencies: Vec<Dependency>,
     pub(super) provides: Vec<Relation>,
     /// Its `Conflicts` and `Breaks` relations.
-    excludes: Vec<Relation>,
+    conflicts: Vec<Relation>,
     /// The name and the version of its source package.
     pub(super) source: (String, String),
     /// True if it is a metapackage.
@@ -39,7 +39,7 @@ pub(super) struct Control {
 }
 
 /// Returns the value of a paragraph's field, with its lines joined; empty if there is none.
-pub(super) fn field(paragraph: &str, name: &str) -> String {
+pub(super) fn control_field(paragraph: &str, name: &str) -> String {
     let mut lines = paragraph.lines();
     let first = lines
         .find_map(|line| line.split_once(':').filter(|(key, _)| key.eq_ignore_ascii_case(name)));
@@ -57,14 +57,17 @@ impl Relation {
             let version = bound.trim_start_matches(['<', '=', '>']);
             (bound[..bound.len() - version.len()].to_owned(), version.trim().to_owned())
         });
-        Relation { name: name.trim().split(':').next().unwrap_or_default().to_owned(), bound }
+        Relation {
+            name: name.trim().split(':').next().unwrap_or_default().to_owned(),
+            constraint: bound,
+        }
     }
 
     /// Returns true if this version of the named package satisfies the constraint.
     pub(super) fn accepts(&self, version: &str) -> bool {
-        let Some((operator, bound)) = &self.bound else { return true };
+        let Some((operator, bound)) = &self.constraint else { return true };
         // `<` and `>` are obsolete spellings of `<=` and `>=`.
-        match compare(version, bound) {
+        match compare_debian_versions(version, bound) {
             Ordering::Less => operator.starts_with('<'),
             Ordering::Equal => !matches!(operator.as_str(), "<<" | ">>"),
             Ordering::Greater => operator.starts_with('>'),
@@ -72,20 +75,20 @@ impl Relation {
     }
 }
 
-impl Control {
+impl PackageMetadata {
     /// Creates an entry with only a name and a version.
-    pub(super) fn bare(name: &str, version: &str) -> Control {
-        Control {
+    pub(super) fn without_relations(name: &str, version: &str) -> PackageMetadata {
+        PackageMetadata {
             name: name.into(),
             version: version.into(),
             source: (name.into(), version.into()),
-            ..Control::default()
+            ..PackageMetadata::default()
         }
     }
 
     /// Parses one paragraph of `apt-cache show`.
-    pub(super) fn parse(paragraph: &str) -> Control {
-        let field = |name: &str| field(paragraph, name);
+    pub(super) fn parse(paragraph: &str) -> PackageMetadata {
+        let field = |name: &str| control_field(paragraph, name);
         let entries = |name: &str| {
             field(name)
                 .split(',')
@@ -96,19 +99,19 @@ impl Control {
         let relations = |name: &str| {
             entries(name).iter().map(|entry| Relation::parse(entry)).collect::<Vec<_>>()
         };
-        let mut control = Control::bare(&field("Package"), &field("Version"));
+        let mut control = PackageMetadata::without_relations(&field("Package"), &field("Version"));
         for (kind, recommended) in
             [("Pre-Depends", false), ("Depends", false), ("Recommends", true)]
         {
             let to_dependency = |entry: &String| Dependency {
-                any: entry.split('|').map(Relation::parse).collect(),
+                alternatives: entry.split('|').map(Relation::parse).collect(),
                 recommended,
             };
             control.dependencies.extend(entries(kind).iter().map(to_dependency));
         }
         control.provides = relations("Provides");
-        control.excludes = [relations("Conflicts"), relations("Breaks")].concat();
-        if let Some(Relation { name, bound }) = relations("Source").pop() {
+        control.conflicts = [relations("Conflicts"), relations("Breaks")].concat();
+        if let Some(Relation { name, constraint: bound }) = relations("Source").pop() {
             control.source =
                 (name, bound.map_or_else(|| control.version.clone(), |(_, version)| version));
         }
@@ -122,9 +125,9 @@ impl Control {
     pub(super) fn satisfies(&self, relation: &Relation) -> bool {
         let version_matches = |provided: &Relation| {
             provided
-                .bound
+                .constraint
                 .as_ref()
-                .map_or(relation.bound.is_none(), |(_, version)| relation.accepts(version))
+                .map_or(relation.constraint.is_none(), |(_, version)| relation.accepts(version))
         };
         (self.name == relation.name && relation.accepts(&self.version))
             || self
@@ -134,9 +137,9 @@ impl Control {
     }
 
     /// Returns true if the two packages cannot be installed together.
-    pub(super) fn conflicts_with(&self, other: &Control) -> bool {
-        let excludes = |first: &Control, second: &Control| {
-            first.excludes.iter().any(|relation| second.satisfies(relation))
+    pub(super) fn conflicts_with(&self, other: &PackageMetadata) -> bool {
+        let excludes = |first: &PackageMetadata, second: &PackageMetadata| {
+            first.conflicts.iter().any(|relation| second.satisfies(relation))
         };
         self.name != other.name && (excludes(self, other) || excludes(other, self))
     }
@@ -171,7 +174,7 @@ mod tests {
 
     #[test]
     fn package_satisfies_its_name_and_provides() {
-        let post = Control::parse(
+        let post = PackageMetadata::parse(
             "Package: post\nSource: mail (3)\nVersion: 3+b1\nprovides: mta,\n api (= 7)\nConflicts: mta\nSection: universe/metapackages\n",
         );
         let met =
@@ -181,8 +184,11 @@ mod tests {
             [true, true, false, true, false, true, false]
         );
         assert_eq!((&post.source, post.is_metapackage), (&("mail".into(), "3".into()), true));
-        let other = Control::parse("Package: other\nVersion: 1\nProvides: mta\n");
+        let other = PackageMetadata::parse("Package: other\nVersion: 1\nProvides: mta\n");
         assert!(post.conflicts_with(&other) && other.conflicts_with(&post));
-        assert!(!post.conflicts_with(&post) && !post.conflicts_with(&Control::bare("tool", "1")));
+        assert!(
+            !post.conflicts_with(&post)
+                && !post.conflicts_with(&PackageMetadata::without_relations("tool", "1"))
+        );
     }
 }

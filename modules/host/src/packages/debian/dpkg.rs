@@ -1,8 +1,8 @@
 //! Parses `/var/lib/dpkg/status` and apt-get's output.
 
-use crate::packages::apt::STATUS;
-use crate::packages::repair::{JOURNAL, journal};
-use crate::packages::{Packages, Step, without_architecture};
+use crate::packages::apt::DPKG_STATUS_FILE;
+use crate::packages::repair::{DPKG_JOURNAL_DIR, read_dpkg_journal};
+use crate::packages::{PackageStep, Packages, without_architecture};
 use protocol::messages::PackageFiles;
 use protocol::outcome::{Failure, ModuleError};
 use std::collections::{HashMap, HashSet};
@@ -13,17 +13,17 @@ use std::time::SystemTime;
 
 /// States in which dpkg leaves a package whose installation was interrupted, or whose script failed
 /// (dpkg(1)).
-const UNFINISHED: [&str; 5] =
+const UNFINISHED_STATES: [&str; 5] =
     [" half-installed", " unpacked", " half-configured", " triggers-awaited", " triggers-pending"];
 
 /// dpkg's package database. Packages use apt's names: `libc6` has the native architecture or `all`,
 /// and `libc6:i386` a foreign one.
 #[derive(Debug, Clone, Default)]
-pub(in crate::packages) struct Installed {
+pub(in crate::packages) struct DpkgDatabase {
     /// The native architecture, taken from the `dpkg` package.
-    pub(super) native: Option<String>,
+    pub(super) native_architecture: Option<String>,
     /// The names of the known foreign-architecture packages, without the architecture.
-    pub(in crate::packages) foreign: HashSet<String>,
+    pub(in crate::packages) foreign_packages: HashSet<String>,
     /// The version of each installed package. Native packages are also listed as `name:arch`.
     pub(in crate::packages) versions: HashMap<String, String>,
     /// Names that installed packages provide.
@@ -33,14 +33,14 @@ pub(in crate::packages) struct Installed {
     /// Packages held at their version.
     pub(in crate::packages) held: HashSet<String>,
     /// Removed packages whose configuration files remain.
-    pub(in crate::packages) configured: HashSet<String>,
+    pub(in crate::packages) config_files_only: HashSet<String>,
     /// Half-installed or unconfigured packages, with their versions.
     pub(in crate::packages) unfinished: Vec<(String, String)>,
 }
 
 /// The relevant fields of one paragraph in dpkg's status file.
 #[derive(Default)]
-struct Record<'a> {
+struct StatusRecord<'a> {
     name: &'a str,
     status: &'a str,
     version: &'a str,
@@ -48,10 +48,10 @@ struct Record<'a> {
     provides: &'a str,
 }
 
-impl Record<'_> {
+impl StatusRecord<'_> {
     /// Reads all paragraphs that name a package.
-    fn all(text: &str) -> Vec<Record<'_>> {
-        let (mut all, mut record) = (Vec::new(), Record::default());
+    fn parse_all(text: &str) -> Vec<StatusRecord<'_>> {
+        let (mut all, mut record) = (Vec::new(), StatusRecord::default());
         for line in text.lines().chain([""]) {
             // Most lines belong to other fields. Checking the first letter is faster than searching
             // for the colon.
@@ -77,36 +77,38 @@ impl Record<'_> {
     }
 }
 
-impl Installed {
+impl DpkgDatabase {
     /// Reads dpkg's status file.
-    pub(in crate::packages) fn parse(text: &str) -> Installed {
-        let records = Record::all(text);
+    pub(in crate::packages) fn parse(text: &str) -> DpkgDatabase {
+        let records = StatusRecord::parse_all(text);
         let dpkg = records
             .iter()
             .find(|record| record.name == "dpkg" && !record.status.ends_with(" config-files"));
         let native = dpkg.map(|dpkg| dpkg.arch.to_owned()).filter(|native| !native.is_empty());
-        let mut found = Installed { native, ..Installed::default() };
+        let mut found = DpkgDatabase { native_architecture: native, ..DpkgDatabase::default() };
         records.into_iter().for_each(|record| found.add_record(record, false));
         found
     }
 
     /// Applies the entries of dpkg's journal, which an interrupted dpkg had not yet written to its
     /// status file.
-    pub(in crate::packages) fn amend(&mut self, journal: &str) {
+    pub(in crate::packages) fn apply_journal(&mut self, journal: &str) {
         let paragraphs = journal
             .split("\nPackage: ")
             .map(|rest| format!("Package: {}", rest.trim_start_matches("Package: ")));
         paragraphs.for_each(|paragraph| {
-            Record::all(&paragraph).into_iter().for_each(|record| self.add_record(record, true))
+            StatusRecord::parse_all(&paragraph)
+                .into_iter()
+                .for_each(|record| self.add_record(record, true))
         });
     }
 
     /// Returns the database after `changes`. Each change has apt's package name and the new
     /// paragraph, or `None` for a removal.
-    pub(in crate::packages) fn after<'a>(
+    pub(in crate::packages) fn with_changes<'a>(
         &self,
         changes: impl Iterator<Item = (&'a str, Option<&'a str>)> + Clone,
-    ) -> Installed {
+    ) -> DpkgDatabase {
         let (mut after, native) = (self.clone(), self.architecture().unwrap_or_default());
         let names = changes.clone().flat_map(|(name, _)| {
             [name.to_owned(), format!("{name}:all"), format!("{name}:{native}")]
@@ -119,24 +121,24 @@ impl Installed {
             after.providers.iter().flat_map(|(_, provided)| provided.clone()).collect();
         changes
             .filter_map(|(_, paragraph)| paragraph)
-            .flat_map(Record::all)
+            .flat_map(StatusRecord::parse_all)
             .for_each(|record| after.add_record(record, false));
         after
     }
 
     /// Returns true if a package of this name is installed, or an installed package provides the
     /// name.
-    pub(in crate::packages) fn has(&self, name: &str) -> bool {
+    pub(in crate::packages) fn is_installed_or_provided(&self, name: &str) -> bool {
         self.versions.contains_key(name) || self.provided.contains(name)
     }
 
     /// Returns the native architecture, taken from the `dpkg` package.
     pub(in crate::packages) fn architecture(&self) -> Option<&str> {
-        self.native.as_deref()
+        self.native_architecture.as_deref()
     }
 
     /// Returns apt's name for a package, which omits the architecture if it is native.
-    pub(in crate::packages) fn name_of<'a>(&self, written: &'a str) -> &'a str {
+    pub(in crate::packages) fn canonical_name<'a>(&self, written: &'a str) -> &'a str {
         let Some((name, architecture)) = written.split_once(':') else { return written };
         let is_native = ["", "all", "any", "native"].contains(&architecture)
             || self.architecture().is_none_or(|native| native == architecture);
@@ -150,7 +152,7 @@ impl Installed {
 
     /// Returns the version of each installed package by name, including half-installed and
     /// unconfigured ones.
-    pub(in crate::packages) fn with_unfinished(&self) -> HashMap<String, String> {
+    pub(in crate::packages) fn versions_including_unfinished(&self) -> HashMap<String, String> {
         self.versions
             .iter()
             .chain(self.unfinished.iter().map(|(name, version)| (name, version)))
@@ -161,24 +163,24 @@ impl Installed {
     /// Adds one package. If `is_update` is true, it replaces the package's existing entry.
     fn add_record(
         &mut self,
-        Record { name, status, version, arch, provides }: Record<'_>,
+        StatusRecord { name, status, version, arch, provides }: StatusRecord<'_>,
         is_update: bool,
     ) {
         let (bare_name, qualified_name) = (name, format!("{name}:{arch}"));
-        let name = self.name_of(&qualified_name);
+        let name = self.canonical_name(&qualified_name);
         if name != bare_name {
-            self.foreign.insert(bare_name.to_owned());
+            self.foreign_packages.insert(bare_name.to_owned());
         }
         if is_update {
             self.versions.remove(name);
             self.versions.remove(&qualified_name);
-            self.configured.remove(name);
+            self.config_files_only.remove(name);
             self.unfinished.retain(|(known, _)| known != name);
         }
         if status.ends_with(" config-files") {
-            self.configured.insert(name.to_string());
+            self.config_files_only.insert(name.to_string());
         }
-        if UNFINISHED.iter().any(|state| status.ends_with(state)) {
+        if UNFINISHED_STATES.iter().any(|state| status.ends_with(state)) {
             self.unfinished.push((name.to_string(), version.to_string()));
         }
         if !status.ends_with(" installed") {
@@ -203,40 +205,47 @@ impl Installed {
 /// dpkg's cached status, valid while its files have these times, sizes and inodes. Reading them
 /// takes longer than most tasks.
 #[derive(Debug)]
-pub(crate) struct DpkgStatus {
-    files: [(Option<SystemTime>, u64, u64); 2],
-    installed: Arc<Installed>,
+pub(crate) struct CachedDpkgDatabase {
+    file_stats: [(Option<SystemTime>, u64, u64); 2],
+    installed: Arc<DpkgDatabase>,
 }
 
 impl Packages<'_> {
     /// Returns dpkg's parsed status with its journal applied, cached until dpkg's files change.
-    pub(in crate::packages) fn dpkg(&mut self) -> Result<Arc<Installed>, ModuleError> {
-        let files = [STATUS, JOURNAL].map(|path| {
+    pub(in crate::packages) fn dpkg_database(&mut self) -> Result<Arc<DpkgDatabase>, ModuleError> {
+        let files = [DPKG_STATUS_FILE, DPKG_JOURNAL_DIR].map(|path| {
             let found = std::fs::metadata(path).ok();
             found.map_or((None, 0, 0), |found| (found.modified().ok(), found.len(), found.ino()))
         });
-        if let Some(known) =
-            self.host.memory.agent.get::<DpkgStatus>().filter(|known| known.files == files)
+        if let Some(cached) = self
+            .host
+            .memory
+            .agent
+            .get::<CachedDpkgDatabase>()
+            .filter(|cached| cached.file_stats == files)
         {
-            return Ok(Arc::clone(&known.installed));
+            return Ok(Arc::clone(&cached.installed));
         }
-        let text = std::fs::read(STATUS).map_err(|e| {
-            Failure::new(format!("cannot read {STATUS}: {e}")).hint("is this a Debian-like host?")
+        let text = std::fs::read(DPKG_STATUS_FILE).map_err(|e| {
+            Failure::new(format!("cannot read {DPKG_STATUS_FILE}: {e}"))
+                .hint("is this a Debian-like host?")
         })?;
         // Validating UTF-8 is many times faster than a lossy conversion, which is rarely needed.
-        let mut installed = Installed::parse(
+        let mut installed = DpkgDatabase::parse(
             &str::from_utf8(&text).map_or_else(|_| String::from_utf8_lossy(&text), Into::into),
         );
-        let journal = journal();
-        installed.amend(&journal);
+        let journal = read_dpkg_journal();
+        installed.apply_journal(&journal);
         let installed = Arc::new(installed);
         // A running or interrupted dpkg writes to existing journal files, which the cache key would
         // not detect.
         match journal.is_empty() {
-            true => {
-                self.host.memory.agent.set(DpkgStatus { files, installed: Arc::clone(&installed) })
-            }
-            false => drop(self.host.memory.agent.take::<DpkgStatus>()),
+            true => self
+                .host
+                .memory
+                .agent
+                .set(CachedDpkgDatabase { file_stats: files, installed: Arc::clone(&installed) }),
+            false => drop(self.host.memory.agent.take::<CachedDpkgDatabase>()),
         }
         Ok(installed)
     }
@@ -244,8 +253,8 @@ impl Packages<'_> {
 
 /// Parses the steps in the output of `apt-get --simulate`: `Inst NAME [OLD] (NEW …)`,
 /// `Remv NAME [OLD]` and `Purg NAME [OLD]`.
-pub(in crate::packages) fn parse_simulation(text: &str) -> Vec<Step> {
-    let mut steps: Vec<Step> = Vec::new();
+pub(in crate::packages) fn parse_simulation(text: &str) -> Vec<PackageStep> {
+    let mut steps: Vec<PackageStep> = Vec::new();
     for line in text.lines() {
         let mut words = line.split_whitespace();
         let (Some(verb @ ("Inst" | "Remv" | "Purg")), Some(name)) = (words.next(), words.next())
@@ -267,7 +276,7 @@ pub(in crate::packages) fn parse_simulation(text: &str) -> Vec<Step> {
         // `(1.22.1-9 Debian:12.5/stable [amd64])`, but `(1.0 repo.example.org [all])`.
         let origin = rest.iter().skip_while(|word| !word.starts_with('(')).nth(1);
         let is_third_party = origin.is_some_and(|origin| !origin.contains([':', '/', '[']));
-        steps.push(Step {
+        steps.push(PackageStep {
             name: name.to_owned(),
             before,
             after: after.filter(|_| verb == "Inst"),
@@ -284,7 +293,7 @@ pub(in crate::packages) fn archive_in_cache(name: &str) -> Option<PathBuf> {
     let is_package_archive = |path: &PathBuf| {
         path.file_name().is_some_and(|file| file.to_string_lossy().starts_with(&start))
     };
-    std::fs::read_dir(ARCHIVES)
+    std::fs::read_dir(APT_ARCHIVES_DIR)
         .into_iter()
         .flatten()
         .flatten()
@@ -295,8 +304,9 @@ pub(in crate::packages) fn archive_in_cache(name: &str) -> Option<PathBuf> {
 
 /// Returns the paths outside `/usr` of each named package that is installed.
 pub fn installed_files(names: &[String]) -> Vec<PackageFiles> {
-    let installed =
-        Installed::parse(&String::from_utf8_lossy(&std::fs::read(STATUS).unwrap_or_default()));
+    let installed = DpkgDatabase::parse(&String::from_utf8_lossy(
+        &std::fs::read(DPKG_STATUS_FILE).unwrap_or_default(),
+    ));
     // The list of a removed package contains only its remaining files.
     let is_installed = |name: &&String| installed.versions.contains_key(*name);
     let list = |name: &String| {
@@ -305,7 +315,7 @@ pub fn installed_files(names: &[String]) -> Vec<PackageFiles> {
                 known.strip_prefix(name.as_str()).is_some_and(|rest| rest.starts_with(':'))
             })
         };
-        let read = |name: &str| std::fs::read(format!("{LISTS}/{name}.list")).ok();
+        let read = |name: &str| std::fs::read(format!("{DPKG_INFO_DIR}/{name}.list")).ok();
         // A list's file name includes the architecture only if the package can be installed for
         // several architectures.
         let listed = read(name)
@@ -313,27 +323,27 @@ pub fn installed_files(names: &[String]) -> Vec<PackageFiles> {
             .or_else(|| read(without_architecture(name)))?;
         Some(PackageFiles {
             name: name.clone(),
-            paths: parse_installed(&String::from_utf8_lossy(&listed)),
+            paths: parse_file_list(&String::from_utf8_lossy(&listed)),
         })
     };
     names.iter().filter(is_installed).filter_map(list).collect()
 }
 
 /// The directory of dpkg's per-package file lists (deb-files, dpkg(1)).
-const LISTS: &str = "/var/lib/dpkg/info";
+const DPKG_INFO_DIR: &str = "/var/lib/dpkg/info";
 
 /// Parses a file list: one path per line, with `/.` for the root.
-fn parse_installed(text: &str) -> Vec<String> {
+fn parse_file_list(text: &str) -> Vec<String> {
     let paths = text.lines().filter(|path| path.starts_with('/') && !path.starts_with("/usr/"));
     paths.map(|path| if path == "/." { "/" } else { path }.to_owned()).collect()
 }
 
 /// apt's cache of downloaded archives.
-const ARCHIVES: &str = "/var/cache/apt/archives";
+const APT_ARCHIVES_DIR: &str = "/var/cache/apt/archives";
 
 /// The installable versions of one package.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
-pub(in crate::packages) struct Policy {
+pub(in crate::packages) struct AptPolicy {
     /// The version that apt would choose.
     pub(in crate::packages) candidate: Option<String>,
     /// All available versions.
@@ -341,8 +351,8 @@ pub(in crate::packages) struct Policy {
 }
 
 /// Parses the output of `apt-cache policy`, by package name.
-pub(in crate::packages) fn parse_policy(text: &str) -> HashMap<String, Policy> {
-    let mut found: HashMap<String, Policy> = HashMap::new();
+pub(in crate::packages) fn parse_policy(text: &str) -> HashMap<String, AptPolicy> {
+    let mut found: HashMap<String, AptPolicy> = HashMap::new();
     let mut name = None;
     for line in text.lines() {
         if let Some(header) = line.strip_suffix(':').filter(|l| !l.starts_with(' ')) {
@@ -372,14 +382,14 @@ mod tests {
 
     #[test]
     fn status() {
-        let found = Installed::parse(STATUS);
+        let found = DpkgDatabase::parse(STATUS);
         assert_eq!(found.versions.get("curl").map(String::as_str), Some("7.88.1-10"));
         assert!(found.versions.contains_key("curl:amd64"));
-        assert!(!found.versions.contains_key("gone") && found.configured.contains("gone"));
+        assert!(!found.versions.contains_key("gone") && found.config_files_only.contains("gone"));
         assert!(found.provided.contains("http-client") && found.provided.contains("b"));
         assert!(found.held.contains("held"));
         let mut found = found;
-        found.amend("Package: curl\nStatus: install ok half-configured\nArchitecture: amd64\nVersion: 8\n#padding\n\nPackage: curl\nStatus: install ok half-configured\nArchitecture: amd64\nVersion: 8\n\nPackage: gone\nStatus: install ok installed\nVersion: 2\n");
+        found.apply_journal("Package: curl\nStatus: install ok half-configured\nArchitecture: amd64\nVersion: 8\n#padding\n\nPackage: curl\nStatus: install ok half-configured\nArchitecture: amd64\nVersion: 8\n\nPackage: gone\nStatus: install ok installed\nVersion: 2\n");
         assert!(!found.versions.contains_key("curl") && !found.versions.contains_key("curl:amd64"));
         assert_eq!(found.unfinished, [("curl".to_string(), "8".to_string())]);
         assert_eq!(found.versions.get("gone").map(String::as_str), Some("2"));
@@ -392,17 +402,17 @@ mod tests {
                 "Package: {name}\nStatus: hold ok installed\nArchitecture: {arch}\nVersion: 1\n\n"
             )
         };
-        let found = Installed::parse(
+        let found = DpkgDatabase::parse(
             &[there("a", "i386"), there("b", "all"), there("dpkg", "amd64"), there("e", "amd64")]
                 .concat(),
         );
         assert_eq!(
-            ["a", "a:i386", "b", "e", "e:i386"].map(|name| found.has(name)),
+            ["a", "a:i386", "b", "e", "e:i386"].map(|name| found.is_installed_or_provided(name)),
             [false, true, true, true, false]
         );
         assert!(found.held.contains("a:i386") && !found.held.contains("a"));
         assert_eq!(
-            ["a:i386", "a:amd64", "a:any", "a"].map(|name| found.name_of(name)),
+            ["a:i386", "a:amd64", "a:any", "a"].map(|name| found.canonical_name(name)),
             ["a:i386", "a", "a", "a"]
         );
         let steps = parse_simulation(
@@ -437,7 +447,7 @@ mod tests {
     #[test]
     fn lists_of_installed_packages() {
         assert_eq!(
-            parse_installed("/.\n/etc\n/etc/my shop\n/usr\n/usr/bin\n/usr/bin/shop\n"),
+            parse_file_list("/.\n/etc\n/etc/my shop\n/usr\n/usr/bin\n/usr/bin/shop\n"),
             ["/", "/etc", "/etc/my shop", "/usr"]
         );
         let found = installed_files(&["dpkg".into(), "no-such-package".into()]);
@@ -456,9 +466,11 @@ mod tests {
         let found = parse_policy(
             "curl:\n  Installed: 7.87\n  Candidate: 7.88\n  Version table:\n     7.88 500\n        500 http://a b/c amd64 Packages\n *** 7.87 100\n        100 /var/lib/dpkg/status\nvirtual:\n  Installed: (none)\n  Candidate: (none)\n  Version table:\n",
         );
-        let curl =
-            Policy { candidate: Some("7.88".into()), versions: vec!["7.88".into(), "7.87".into()] };
+        let curl = AptPolicy {
+            candidate: Some("7.88".into()),
+            versions: vec!["7.88".into(), "7.87".into()],
+        };
         assert_eq!(found.get("curl"), Some(&curl));
-        assert_eq!(found.get("virtual"), Some(&Policy::default()));
+        assert_eq!(found.get("virtual"), Some(&AptPolicy::default()));
     }
 }

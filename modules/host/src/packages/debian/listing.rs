@@ -5,8 +5,8 @@
 //! format. If they are ambiguous, a real simulation is run.
 
 use super::apt::untranslated_locale;
-use super::dpkg::Installed;
-use crate::packages::{Packages, Step};
+use super::dpkg::DpkgDatabase;
+use crate::packages::{PackageStep, Packages};
 use crate::{Command, Output};
 use protocol::outcome::ModuleError;
 use std::collections::HashMap;
@@ -22,23 +22,23 @@ const BROKEN_DEPENDENCIES: &str = "E: Unmet dependencies. Try";
 
 /// apt's parsed listing.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Listing {
+struct AptListing {
     /// The output up to the summary line, as it would be without `-V`.
-    words: String,
+    output_text: String,
     /// The removals, each with its simulation verb, followed by installations and upgrades. Names
     /// keep their architecture.
-    steps: Vec<(&'static str, Step)>,
+    steps: Vec<(&'static str, PackageStep)>,
 }
 
-impl Listing {
+impl AptListing {
     /// Parses apt's output. Returns `None` unless every package in the summary is new, upgraded or
     /// removed, and was found in the lists.
-    fn parse(apt_output: &str, installed: &Installed) -> Option<Listing> {
-        let (mut listing, mut heading, mut is_in_list) = (Listing::default(), "", false);
-        let installed_versions = installed.with_unfinished();
+    fn parse(apt_output: &str, installed: &DpkgDatabase) -> Option<AptListing> {
+        let (mut listing, mut heading, mut is_in_list) = (AptListing::default(), "", false);
+        let installed_versions = installed.versions_including_unfinished();
         for line in apt_output.lines() {
             let Some(entry) = line.strip_prefix("   ") else {
-                listing.words +=
+                listing.output_text +=
                     &format!("{}{line}\n", if std::mem::take(&mut is_in_list) { "\n" } else { "" });
                 if line.ends_with(SUMMARY_SUFFIX) {
                     return listing.matches_summary(line).then_some(listing);
@@ -47,7 +47,7 @@ impl Listing {
                 continue;
             };
             let (marked, versions) = entry.split_once(" (").unwrap_or((entry, ""));
-            listing.words += &format!(
+            listing.output_text += &format!(
                 "{}{marked}",
                 if std::mem::replace(&mut is_in_list, true) { " " } else { "  " }
             );
@@ -65,9 +65,10 @@ impl Listing {
                 Some((before, after)) => (Some(before.to_owned()), Some(after.to_owned())),
                 None => (None, Some(versions.to_owned())),
             };
-            listing
-                .steps
-                .push((verb, Step { name: name.to_owned(), before, after, ..Step::default() }));
+            listing.steps.push((
+                verb,
+                PackageStep { name: name.to_owned(), before, after, ..PackageStep::default() },
+            ));
         }
         None
     }
@@ -75,7 +76,7 @@ impl Listing {
     /// Returns true if the summary `line` counts exactly these steps, with no reinstalls or
     /// downgrades.
     fn matches_summary(&self, line: &str) -> bool {
-        let count = |predicate: fn(&Step) -> bool| {
+        let count = |predicate: fn(&PackageStep) -> bool| {
             self.steps.iter().filter(|(_, step)| predicate(step)).count()
         };
         let upgraded = count(|step| step.before.is_some() && step.after.is_some());
@@ -92,22 +93,23 @@ impl Listing {
     /// `command` names come last, after their dependencies. `servers` maps `name version` to the
     /// server for packages from unnamed repositories.
     fn into_simulation(mut self, command: &[String], servers: &HashMap<String, String>) -> String {
-        let is_named =
-            |step: &Step| command.iter().any(|word| word.split('=').next() == Some(&step.name));
+        let is_named = |step: &PackageStep| {
+            command.iter().any(|word| word.split('=').next() == Some(&step.name))
+        };
         self.steps.sort_by_cached_key(|(_, step)| (step.after.is_some(), is_named(step)));
         let mut configured = String::new();
-        for (verb, Step { name, before, after, .. }) in &self.steps {
+        for (verb, PackageStep { name, before, after, .. }) in &self.steps {
             let before = before.as_ref().map(|version| format!(" [{version}]")).unwrap_or_default();
             let after =
                 after.as_ref().map(|version| match servers.get(&format!("{name} {version}")) {
                     Some(server) => format!(" ({version} {server})"),
                     None => format!(" ({version})"),
                 });
-            self.words +=
+            self.output_text +=
                 &format!("{verb} {name}{before}{}\n", after.as_deref().unwrap_or_default());
             configured.extend(after.map(|after| format!("Conf {name}{after}\n")));
         }
-        self.words + &configured
+        self.output_text + &configured
     }
 }
 
@@ -139,18 +141,18 @@ impl Packages<'_> {
         &mut self,
         simulation: &Command,
     ) -> Result<Output, ModuleError> {
-        if let Some(status) = self.planned_status()? {
+        if let Some(status) = self.write_planned_status()? {
             let mut with_planned_status = simulation.clone();
             with_planned_status.argv.splice(1..1, status.options.iter().cloned());
             let expected = self.predicted_database()?;
             let apt_output = self.list_steps(&with_planned_status, &expected)?;
             // The planned status omits packages that are not in apt's lists, and other packages may
             // depend on them.
-            if !apt_output.errors().contains(BROKEN_DEPENDENCIES) {
+            if !apt_output.stderr_text().contains(BROKEN_DEPENDENCIES) {
                 return Ok(apt_output);
             }
         }
-        let installed = self.dpkg()?;
+        let installed = self.dpkg_database()?;
         self.list_steps(simulation, &installed)
     }
 
@@ -159,7 +161,7 @@ impl Packages<'_> {
     fn list_steps(
         &mut self,
         simulation: &Command,
-        installed: &Installed,
+        installed: &DpkgDatabase,
     ) -> Result<Output, ModuleError> {
         // Only a real simulation shows that a package comes from a file.
         if simulation.argv.iter().skip_while(|word| *word != "--").any(|word| word.starts_with('/'))
@@ -174,12 +176,12 @@ impl Packages<'_> {
             }
         });
         let listed = self.host.query(&Command { argv: argv.collect(), ..simulation.clone() })?;
-        let apt_output = listed.text();
+        let apt_output = listed.stdout_text();
         if !listed.success() && !apt_output.lines().any(|line| line.ends_with(SUMMARY_SUFFIX)) {
             // The command failed before the point at which a simulation would differ.
             return Ok(listed);
         }
-        let Some(listing) = Listing::parse(&apt_output, installed).filter(|_| listed.success())
+        let Some(listing) = AptListing::parse(&apt_output, installed).filter(|_| listed.success())
         else {
             return self.host.query(simulation);
         };
@@ -197,7 +199,7 @@ impl Packages<'_> {
     /// Returns the server of each listed package from an unnamed repository, by `name version`.
     fn unnamed_repository_servers(
         &mut self,
-        listing: &Listing,
+        listing: &AptListing,
     ) -> Result<HashMap<String, String>, ModuleError> {
         let names: Vec<&str> = listing
             .steps
@@ -209,24 +211,25 @@ impl Packages<'_> {
             return Ok(HashMap::new());
         }
         let lists = self.private_apt_list_options()?;
-        let apt_cache = |words: &[&str]| {
+        let apt_cache = |args: &[&str]| {
             let argv = ["apt-cache"]
                 .into_iter()
                 .chain(lists.iter().map(String::as_str))
-                .chain(words.iter().copied());
+                .chain(args.iter().copied());
             Command { environment: untranslated_locale(), ..Command::new(argv) }
         };
-        let unnamed =
-            parse_unnamed_repositories(&self.host.query_once(&apt_cache(&["policy"]))?.text());
+        let unnamed = parse_unnamed_repositories(
+            &self.host.query_cached(&apt_cache(&["policy"]))?.stdout_text(),
+        );
         if unnamed.is_empty() {
             return Ok(HashMap::new());
         }
-        let offers =
-            self.host.query(&apt_cache(&[&["madison", "--"], &names[..]].concat()))?.text();
+        let madison_output =
+            self.host.query(&apt_cache(&[&["madison", "--"], &names[..]].concat()))?.stdout_text();
         let mut servers = HashMap::new();
-        for offer in offers.lines() {
+        for line in madison_output.lines() {
             if let [name, version, list] =
-                offer.splitn(3, " | ").map(str::trim).collect::<Vec<_>>()[..]
+                line.splitn(3, " | ").map(str::trim).collect::<Vec<_>>()[..]
             {
                 // If several lists have a version, the first one wins.
                 servers
@@ -248,15 +251,15 @@ mod tests {
         The following packages will be upgraded:\n   lib (1 => 2)\n1 upgraded, 2 newly installed, 2 to remove and 3 not upgraded.\n\
         Need to get 1 kB of archives.\n'http://example.org/lib_2_all.deb' lib_2_all.deb 10 SHA256:00\n";
 
-    fn installed() -> Installed {
-        Installed { versions: [("clock".into(), "1".into())].into(), ..Installed::default() }
+    fn installed() -> DpkgDatabase {
+        DpkgDatabase { versions: [("clock".into(), "1".into())].into(), ..DpkgDatabase::default() }
     }
 
     #[test]
     fn lists_match_a_simulation() {
         let servers = [("a-shop 2.0".into(), "localhost".into())].into();
         assert_eq!(
-            Listing::parse(LISTED, &installed())
+            AptListing::parse(LISTED, &installed())
                 .expect("plain")
                 .into_simulation(&["--".into(), "a-shop=2.0".into()], &servers),
             "Building dependency tree...\nSuggested packages:\n  doc | manual\nThe following packages will be REMOVED:\n  clock gone*\n\
@@ -274,7 +277,11 @@ mod tests {
             ("NEW", "NEUE"),
             (SUMMARY_SUFFIX, "."),
         ] {
-            assert_eq!(Listing::parse(&LISTED.replace(what, other), &installed()), None, "{other}");
+            assert_eq!(
+                AptListing::parse(&LISTED.replace(what, other), &installed()),
+                None,
+                "{other}"
+            );
         }
     }
 

@@ -1,10 +1,12 @@
 //! Simulates the packages of later tasks together with those of the current task, because apt takes
 //! as long for one package as for twenty.
 
-use super::apt::{is_missing, is_refused};
-use super::batch_transaction::{BatchTransaction, MAX_BATCH_PACKAGES, is_bare_name, not_upgraded};
+use super::apt::{reports_missing_package, reports_rejected_package};
+use super::batch_transaction::{
+    BatchTransaction, MAX_BATCH_PACKAGES, is_bare_name, parse_not_upgraded_count,
+};
 use crate::packages::Packages;
-use crate::packages::spec::Spec;
+use crate::packages::spec::PackageSpec;
 use crate::{Command, Output};
 use protocol::outcome::ModuleError;
 use std::collections::HashSet;
@@ -22,7 +24,7 @@ pub(crate) struct BatchSimulation {
     /// The command without its packages.
     command: Vec<String>,
     /// When the package lists were fetched.
-    lists: u64,
+    lists_fetched_at: u64,
     /// The packages that were held at their version.
     held: HashSet<String>,
     /// The number of packages that apt reports as not upgraded.
@@ -44,7 +46,7 @@ impl Packages<'_> {
     pub(super) fn simulation_from_batch(
         &mut self,
         command: &Command,
-        pending: &[Spec],
+        pending: &[PackageSpec],
     ) -> Result<Option<Output>, ModuleError> {
         let Some((base_args, task_packages)) = self.split_plain_install(command, pending)? else {
             return Ok(None);
@@ -52,13 +54,13 @@ impl Packages<'_> {
         if let Some(cached_error) = self.cached_failure(base_args, &task_packages) {
             return Ok(Some(cached_error));
         }
-        let (expected, lists) = (self.predicted_database()?, self.lists_fetched());
-        let installed_versions = expected.with_unfinished();
+        let (expected, lists_fetched_at) = (self.predicted_database()?, self.lists_fetched_at());
+        let installed_versions = expected.versions_including_unfinished();
         let is_reusable = |simulated: &BatchSimulation| {
             let is_known =
                 task_packages.iter().all(|name| simulated.transaction.includes_package(name));
             let has_same_inputs = simulated.command == base_args
-                && simulated.lists == lists
+                && simulated.lists_fetched_at == lists_fetched_at
                 && simulated.held == expected.held;
             is_known && has_same_inputs && simulated.transaction.is_valid_for(&installed_versions)
         };
@@ -72,18 +74,18 @@ impl Packages<'_> {
         }
         let is_live = self.host.is_live();
         let BatchSimulation { transaction, not_upgraded, use_count, .. } =
-            self.host.memory.agent.of::<BatchSimulation>();
+            self.host.memory.agent.get_or_default::<BatchSimulation>();
         let is_done = |name: &str| installed_versions.get(name) != transaction.version_before(name);
-        let share = transaction.share_of(&task_packages, is_done).filter(|share| {
-            is_live || transaction.is_share_independent(&task_packages, share, is_done)
+        let task_subset = transaction.packages_for_task(&task_packages, is_done).filter(|share| {
+            is_live || transaction.is_independent_of_other_tasks(&task_packages, share, is_done)
         });
         tracing::debug!(
             packages = task_packages.len(),
-            is_usable = share.is_some(),
+            is_usable = task_subset.is_some(),
             "looked up the task in the batched apt simulation"
         );
-        use_count.iter_mut().for_each(|use_count| *use_count += usize::from(share.is_some()));
-        Ok(share.map(|share| Output {
+        use_count.iter_mut().for_each(|use_count| *use_count += usize::from(task_subset.is_some()));
+        Ok(task_subset.map(|share| Output {
             stdout: transaction
                 .simulation_output(&share, &task_packages, *not_upgraded)
                 .into_bytes(),
@@ -109,7 +111,8 @@ impl Packages<'_> {
         let failures =
             &self.host.memory.plan.get::<FailedSimulations>().filter(|_| !self.host.is_live())?.0;
         let matches_request = |(command, failed_output): &&(Vec<String>, Output)| {
-            command == base_args && names.iter().any(|name| is_missing(name, failed_output))
+            command == base_args
+                && names.iter().any(|name| reports_missing_package(name, failed_output))
         };
         failures.iter().find(matches_request).map(|(_, failed_output)| failed_output.clone())
     }
@@ -119,7 +122,7 @@ impl Packages<'_> {
     pub(super) fn split_plain_install<'a>(
         &mut self,
         command: &'a Command,
-        pending: &'a [Spec],
+        pending: &'a [PackageSpec],
     ) -> Result<Option<PlainInstall<'a>>, ModuleError> {
         let installed = self.predicted_database()?;
         let task_packages: Vec<&str> = pending.iter().map(|spec| spec.name.as_str()).collect();
@@ -163,7 +166,7 @@ impl Packages<'_> {
                 self.host.memory.agent.set(BatchSimulation { use_count: Some(0), ..simulated });
                 return Ok(true);
             }
-            self.stop_guessing();
+            self.stop_guessing_packages();
         }
         if certain.len() > task_packages.len() {
             let simulated = self.simulate_all(command, base_args, &certain)?;
@@ -215,27 +218,33 @@ impl Packages<'_> {
             let argv = base_args.iter().cloned().chain(remaining.iter().map(ToString::to_string));
             let output = self.predict_apt(&Command { argv: argv.collect(), ..command.clone() })?;
             if output.success() {
-                stdout = output.text();
+                stdout = output.stdout_text();
                 break;
             }
             // In a plan, a repository that an earlier task adds does not exist yet.
             let count = remaining.len();
-            remaining.retain(|name| !is_refused(name, &output));
-            self.host.memory.plan.of::<FailedSimulations>().0.push((base_args.to_vec(), output));
+            remaining.retain(|name| !reports_rejected_package(name, &output));
+            self.host
+                .memory
+                .plan
+                .get_or_default::<FailedSimulations>()
+                .0
+                .push((base_args.to_vec(), output));
             if remaining.is_empty() || remaining.len() == count {
                 break;
             }
         }
         let mut batch = self.build_batch_transaction(&stdout, requested, base_args)?;
         if !self.host.is_live() {
-            self.load_offers(&mut batch)?;
+            self.load_candidates(&mut batch)?;
         }
-        let (lists, held) = (self.lists_fetched(), self.predicted_database()?.held.clone());
+        let (lists_fetched_at, held) =
+            (self.lists_fetched_at(), self.predicted_database()?.held.clone());
         Ok(BatchSimulation {
             command: base_args.to_vec(),
-            lists,
+            lists_fetched_at,
             held,
-            not_upgraded: not_upgraded(&stdout),
+            not_upgraded: parse_not_upgraded_count(&stdout),
             use_count: None,
             transaction: batch,
         })

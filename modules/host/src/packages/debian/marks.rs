@@ -1,12 +1,12 @@
 //! apt's marks for manually and automatically installed packages.
 
-use super::control::Control;
-use super::dpkg::Installed;
-use super::planned::{Planned, package_name_in};
+use super::control::PackageMetadata;
+use super::dpkg::DpkgDatabase;
+use super::planned::{PlannedParagraphs, package_name_in};
 use crate::Command;
 use crate::packages::apt::untranslated_locale;
-use crate::packages::spec::Spec;
-use crate::packages::{KIND, Packages, Step};
+use crate::packages::spec::PackageSpec;
+use crate::packages::{PACKAGE_KIND, PackageStep, Packages};
 use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
@@ -14,13 +14,13 @@ use std::collections::{BTreeMap, HashSet};
 
 const EXTENDED_STATES: &str = "/var/lib/apt/extended_states";
 /// The overlay's state key for package marks.
-const MARK: &str = "package mark";
+const MARK_KIND: &str = "package mark";
 /// The two marks: installed as a dependency, or on request.
 const AUTOMATIC: &str = "automatically";
 const MANUAL: &str = "manually";
 
 /// Returns the packages that apt's `extended_states` marks as automatically installed.
-fn auto_installed_packages(states: &str, installed: &Installed) -> HashSet<String> {
+fn auto_installed_packages(states: &str, installed: &DpkgDatabase) -> HashSet<String> {
     let is_automatic =
         |paragraph: &&str| paragraph.lines().any(|line| line.trim_end() == "Auto-Installed: 1");
     states
@@ -32,8 +32,8 @@ fn auto_installed_packages(states: &str, installed: &Installed) -> HashSet<Strin
 
 impl Packages<'_> {
     /// Records that an automatically installed package is now marked as manually installed.
-    pub(in crate::packages) fn record_mark(&mut self, name: &str) {
-        self.host.record(Change::new(Action::Update, KIND, name).field(
+    pub(in crate::packages) fn record_manual_mark(&mut self, name: &str) {
+        self.host.record_change(Change::new(Action::Update, PACKAGE_KIND, name).field(
             "installed",
             AUTOMATIC,
             MANUAL,
@@ -44,8 +44,8 @@ impl Packages<'_> {
     /// of `pending` are marked as automatic.
     pub(in crate::packages) fn predict_marks(
         &mut self,
-        steps: &[Step],
-        pending: &[Spec],
+        steps: &[PackageStep],
+        pending: &[PackageSpec],
     ) -> Result<(), ModuleError> {
         if self.host.is_live() {
             return Ok(());
@@ -54,9 +54,10 @@ impl Packages<'_> {
         // For a virtual package name, apt marks the provider as manually installed.
         let provided: Vec<&&str> =
             requested.iter().filter(|name| !steps.iter().any(|step| step.name == **name)).collect();
-        let planned = if provided.is_empty() { Planned::new() } else { self.planned_packages()? };
+        let planned =
+            if provided.is_empty() { PlannedParagraphs::new() } else { self.planned_packages()? };
         let provides = |paragraph: &str| {
-            Control::parse(paragraph)
+            PackageMetadata::parse(paragraph)
                 .provides
                 .iter()
                 .any(|provision| provided.contains(&&provision.name.as_str()))
@@ -65,7 +66,7 @@ impl Packages<'_> {
             let is_named = requested.contains(&step.name.as_str())
                 || planned.get(&step.name).and_then(Option::as_deref).is_some_and(provides);
             let mark = if is_named || step.after.is_none() { MANUAL } else { AUTOMATIC };
-            self.host.overlay().set_state(MARK, &step.name, mark.into());
+            self.host.overlay().set_state(MARK_KIND, &step.name, mark.into());
         }
         // If a metapackage has to be removed, apt keeps its dependencies.
         let displaced = steps
@@ -75,16 +76,16 @@ impl Packages<'_> {
             .filter_map(|step| Some(format!("{}={}", step.name, step.before.as_ref()?)))
             .collect();
         let removed = self
-            .paragraphs(&versions)?
+            .status_paragraphs(&versions)?
             .into_iter()
             .flatten()
-            .map(|paragraph| Control::parse(&paragraph));
+            .map(|paragraph| PackageMetadata::parse(&paragraph));
         for relation in removed
             .filter(|control| control.is_metapackage)
             .flat_map(|control| control.dependencies)
-            .flat_map(|dependency| dependency.any)
+            .flat_map(|dependency| dependency.alternatives)
         {
-            self.host.overlay().set_state(MARK, &relation.name, MANUAL.into());
+            self.host.overlay().set_state(MARK_KIND, &relation.name, MANUAL.into());
         }
         Ok(())
     }
@@ -95,10 +96,10 @@ impl Packages<'_> {
     /// dependencies of a package that the status omits.
     pub(super) fn planned_marks(
         &mut self,
-        installed: &Installed,
+        installed: &DpkgDatabase,
         is_complete: bool,
     ) -> Option<String> {
-        let marks: BTreeMap<String, Value> = self.planned_states(MARK).into_iter().collect();
+        let marks: BTreeMap<String, Value> = self.planned_states(MARK_KIND).into_iter().collect();
         if marks.is_empty() {
             return None;
         }
@@ -118,29 +119,32 @@ impl Packages<'_> {
     /// `apt-get install` does, so that autoremove keeps them.
     pub(in crate::packages) fn mark_requested_as_manual(
         &mut self,
-        specs: &[Spec],
+        specs: &[PackageSpec],
     ) -> Result<(), ModuleError> {
         let states = std::fs::read_to_string(EXTENDED_STATES).unwrap_or_default();
-        let installed = self.dpkg()?;
+        let installed = self.dpkg_database()?;
         let automatic = auto_installed_packages(&states, &installed);
-        let is_automatic = |spec: &&Spec| match self.host.planned_state(MARK, &spec.name) {
+        let is_automatic = |spec: &&PackageSpec| match self
+            .host
+            .planned_state(MARK_KIND, &spec.name)
+        {
             Some(mark) => mark.as_str() == Some(AUTOMATIC),
-            None => spec.installed(&installed).is_some() && automatic.contains(&spec.name),
+            None => spec.installed_version(&installed).is_some() && automatic.contains(&spec.name),
         };
         let names: Vec<String> =
             specs.iter().filter(is_automatic).map(|spec| spec.name.clone()).collect();
         for name in &names {
-            self.record_mark(name);
+            self.record_manual_mark(name);
             if !self.host.is_live() {
-                self.host.overlay().set_state(MARK, name, MANUAL.into());
+                self.host.overlay().set_state(MARK_KIND, name, MANUAL.into());
             }
         }
         if names.is_empty() {
             return Ok(());
         }
-        let words = ["apt-mark", "manual", "--"].into_iter().map(String::from).chain(names);
-        self.perform(
-            &Command { environment: untranslated_locale(), ..Command::new(words) },
+        let argv = ["apt-mark", "manual", "--"].into_iter().map(String::from).chain(names);
+        self.run_mutating_checked(
+            &Command { environment: untranslated_locale(), ..Command::new(argv) },
             "apt-mark manual failed",
         )
         .map(|_| ())
@@ -154,7 +158,7 @@ mod tests {
     #[test]
     fn automatically_installed_packages() {
         let states = "Package: a\nArchitecture: amd64\nAuto-Installed: 1\n\nPackage: b\nArchitecture: amd64\nAuto-Installed: 0\n\nPackage: c\nAuto-Installed: 1\n\nPackage: b\nArchitecture: i386\nAuto-Installed: 1\n";
-        let installed = Installed::parse("Package: dpkg\nArchitecture: amd64\n");
+        let installed = DpkgDatabase::parse("Package: dpkg\nArchitecture: amd64\n");
         assert_eq!(
             auto_installed_packages(states, &installed),
             ["a", "b:i386", "c"].map(String::from).into()

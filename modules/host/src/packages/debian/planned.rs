@@ -2,12 +2,12 @@
 //! packages (`Dir::State::status`, apt.conf(5)), so it resolves removals and already satisfied
 //! dependencies as it will once those tasks have run.
 
-use super::apt::{STATUS, untranslated_locale};
-use super::control::field;
-use super::dpkg::Installed;
+use super::apt::{DPKG_STATUS_FILE, untranslated_locale};
+use super::control::control_field;
+use super::dpkg::DpkgDatabase;
 use crate::Command;
-use crate::packages::{Packages, SELECTION};
-use crate::processes::environment::PrivateFolder;
+use crate::packages::{Packages, SELECTION_KIND};
+use crate::processes::environment::PrivateDirectory;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::collections::{BTreeMap, HashMap};
@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 /// The overlay's state key for the versions that apt resolved, by apt's package name; null for a
 /// removal. The plan may show a version as unknown, but later simulations need a concrete one.
-const RESOLVED: &str = "resolved package";
+const RESOLVED_VERSION_KIND: &str = "resolved package";
 /// The package list fields that are not in dpkg's status, or that do not affect resolution.
 const OMITTED_FIELDS: [&str; 9] =
     ["Description", "Filename", "MD5sum", "SHA1", "SHA256", "SHA512", "Size", "Status", "Tag"];
@@ -23,27 +23,31 @@ const OMITTED_FIELDS: [&str; 9] =
 /// The cached output of `apt-cache show`, by `name=version`; `None` for a version that apt cannot
 /// find, such as that of a package file.
 #[derive(Default)]
-struct Paragraphs(HashMap<String, Option<Arc<str>>>);
+struct ParagraphCache(HashMap<String, Option<Arc<str>>>);
 
 /// The paragraphs of packages to install or upgrade, by apt's package name; `None` for removals.
-pub(super) type Planned = BTreeMap<String, Option<Arc<str>>>;
+pub(super) type PlannedParagraphs = BTreeMap<String, Option<Arc<str>>>;
 
 /// Temporary files that apt reads instead of the host's own. They are deleted on drop.
 pub(super) struct PlannedStatus {
-    _directory: PrivateFolder,
+    _directory: PrivateDirectory,
     /// The options that point apt at the files.
     pub(super) options: Vec<String>,
 }
 
 /// Returns apt's name of the package in a paragraph, on a host that has the packages `installed`.
-pub(super) fn package_name_in(paragraph: &str, installed: &Installed) -> String {
+pub(super) fn package_name_in(paragraph: &str, installed: &DpkgDatabase) -> String {
     installed
-        .name_of(&format!("{}:{}", field(paragraph, "Package"), field(paragraph, "Architecture")))
+        .canonical_name(&format!(
+            "{}:{}",
+            control_field(paragraph, "Package"),
+            control_field(paragraph, "Architecture")
+        ))
         .to_owned()
 }
 
 /// Converts a package list paragraph to the status paragraph of an installed package.
-fn as_installed(paragraph: &str) -> String {
+fn to_status_paragraph(paragraph: &str) -> String {
     let mut is_kept = true;
     let kept = paragraph.lines().filter(|line| {
         if !line.starts_with([' ', '\t']) {
@@ -60,9 +64,9 @@ fn as_installed(paragraph: &str) -> String {
 /// applied.
 fn amend_status(
     status: &str,
-    planned: &Planned,
+    planned: &PlannedParagraphs,
     selections: &HashMap<String, String>,
-    installed: &Installed,
+    installed: &DpkgDatabase,
 ) -> String {
     let existing = status
         .split("\n\n")
@@ -95,11 +99,13 @@ impl Packages<'_> {
         for line in apt_output.lines().filter(|_| !self.host.is_live()).collect::<Vec<_>>() {
             let version = line.split_once(" (").and_then(|(_, rest)| rest.split([' ', ')']).next());
             match line.split(' ').collect::<Vec<_>>()[..] {
-                ["Inst", name, ..] if version.is_some() => {
-                    self.host.overlay().set_state(RESOLVED, name, version.map(str::to_owned).into())
-                }
+                ["Inst", name, ..] if version.is_some() => self.host.overlay().set_state(
+                    RESOLVED_VERSION_KIND,
+                    name,
+                    version.map(str::to_owned).into(),
+                ),
                 ["Remv" | "Purg", name, ..] => {
-                    self.host.overlay().set_state(RESOLVED, name, Value::Null)
+                    self.host.overlay().set_state(RESOLVED_VERSION_KIND, name, Value::Null)
                 }
                 _ => {}
             }
@@ -108,48 +114,48 @@ impl Packages<'_> {
 
     /// Returns the status paragraphs of these versions, each given as `name=version`. apt is only
     /// queried for versions that are not cached.
-    pub(super) fn paragraphs(
+    pub(super) fn status_paragraphs(
         &mut self,
         versions: &[String],
     ) -> Result<Vec<Option<Arc<str>>>, ModuleError> {
-        let known = &self.host.memory.plan.of::<Paragraphs>().0;
-        let new: Vec<String> =
-            versions.iter().filter(|version| !known.contains_key(*version)).cloned().collect();
-        if !new.is_empty() {
+        let cache = &self.host.memory.plan.get_or_default::<ParagraphCache>().0;
+        let uncached: Vec<String> =
+            versions.iter().filter(|version| !cache.contains_key(*version)).cloned().collect();
+        if !uncached.is_empty() {
             let argv = ["apt-cache".to_string()]
                 .into_iter()
                 .chain(self.private_apt_list_options()?)
                 .chain(["show".into(), "--".into()]);
-            let shown = self
+            let apt_output = self
                 .host
                 .query(&Command {
                     environment: untranslated_locale(),
-                    ..Command::new(argv.chain(new.iter().cloned()))
+                    ..Command::new(argv.chain(uncached.iter().cloned()))
                 })?
-                .text();
-            let installed = self.dpkg()?;
-            let known = &mut self.host.memory.plan.of::<Paragraphs>().0;
-            known.extend(new.into_iter().map(|version| (version, None)));
-            for paragraph in shown.split("\n\n") {
+                .stdout_text();
+            let installed = self.dpkg_database()?;
+            let cache = &mut self.host.memory.plan.get_or_default::<ParagraphCache>().0;
+            cache.extend(uncached.into_iter().map(|version| (version, None)));
+            for paragraph in apt_output.split("\n\n") {
                 let version = format!(
                     "{}={}",
                     package_name_in(paragraph, &installed),
-                    field(paragraph, "Version")
+                    control_field(paragraph, "Version")
                 );
-                known.insert(version, Some(as_installed(paragraph).into()));
+                cache.insert(version, Some(to_status_paragraph(paragraph).into()));
             }
         }
-        let known = &self.host.memory.plan.of::<Paragraphs>().0;
-        Ok(versions.iter().map(|version| known.get(version).cloned().flatten()).collect())
+        let cache = &self.host.memory.plan.get_or_default::<ParagraphCache>().0;
+        Ok(versions.iter().map(|version| cache.get(version).cloned().flatten()).collect())
     }
 
     /// Returns the package changes of a plan's earlier tasks, except for versions that are not in
     /// apt's lists. Empty in an apply.
-    pub(super) fn planned_packages(&mut self) -> Result<Planned, ModuleError> {
-        let resolved = self.planned_states(RESOLVED);
+    pub(super) fn planned_packages(&mut self) -> Result<PlannedParagraphs, ModuleError> {
+        let resolved = self.planned_states(RESOLVED_VERSION_KIND);
         let (incoming, outgoing): (Vec<_>, Vec<_>) =
             resolved.into_iter().partition(|(_, version)| *version != Value::Null);
-        let paragraphs = self.paragraphs(
+        let paragraphs = self.status_paragraphs(
             &incoming.iter().map(|(name, version)| format!("{name}={version}")).collect::<Vec<_>>(),
         )?;
         let incoming =
@@ -179,21 +185,22 @@ impl Packages<'_> {
         let to_selection = |(key, state): (String, Value)| {
             Some((key.split(' ').next()?.to_owned(), state.as_str()?.to_owned()))
         };
-        self.planned_states(SELECTION).into_iter().filter_map(to_selection).collect()
+        self.planned_states(SELECTION_KIND).into_iter().filter_map(to_selection).collect()
     }
 
     /// Returns dpkg's database as it would be after the earlier tasks of a plan; in an apply, the
     /// real one.
     pub(in crate::packages) fn predicted_database(
         &mut self,
-    ) -> Result<Arc<Installed>, ModuleError> {
+    ) -> Result<Arc<DpkgDatabase>, ModuleError> {
         let (installed, planned, selections) =
-            (self.dpkg()?, self.planned_packages()?, self.planned_selections());
+            (self.dpkg_database()?, self.planned_packages()?, self.planned_selections());
         if planned.is_empty() && selections.is_empty() {
             return Ok(installed);
         }
-        let mut expected = installed
-            .after(planned.iter().map(|(name, paragraph)| (name.as_str(), paragraph.as_deref())));
+        let mut expected = installed.with_changes(
+            planned.iter().map(|(name, paragraph)| (name.as_str(), paragraph.as_deref())),
+        );
         for (name, selection) in selections {
             let _ = if selection == "hold" {
                 expected.held.insert(name)
@@ -206,18 +213,18 @@ impl Packages<'_> {
 
     /// Writes the status and marks that the earlier tasks of a plan would leave. Returns `None` if
     /// they change neither, or if the files cannot be written.
-    pub(super) fn planned_status(&mut self) -> Result<Option<PlannedStatus>, ModuleError> {
-        let (installed, planned) = (self.dpkg()?, self.planned_packages()?);
-        let is_complete = planned.len() == self.planned_states(RESOLVED).len();
+    pub(super) fn write_planned_status(&mut self) -> Result<Option<PlannedStatus>, ModuleError> {
+        let (installed, planned) = (self.dpkg_database()?, self.planned_packages()?);
+        let is_complete = planned.len() == self.planned_states(RESOLVED_VERSION_KIND).len();
         let (selections, marks) =
             (self.planned_selections(), self.planned_marks(&installed, is_complete));
         if planned.is_empty() && selections.is_empty() && marks.is_none() {
             return Ok(None);
         }
         let write = || {
-            let directory = PrivateFolder::new().ok()?;
+            let directory = PrivateDirectory::new().ok()?;
             let status = amend_status(
-                &String::from_utf8_lossy(&std::fs::read(STATUS).ok()?),
+                &String::from_utf8_lossy(&std::fs::read(DPKG_STATUS_FILE).ok()?),
                 &planned,
                 &selections,
                 &installed,
@@ -247,7 +254,7 @@ mod tests {
     fn a_listed_package_becomes_an_installed_one() {
         let listed = "Package: shop\nVersion: 2\nInstalled-Size: 9\nDescription-en: sells\n more\nDepends: a,\n b\nSize: 7\nSHA256: 00\n";
         assert_eq!(
-            as_installed(listed),
+            to_status_paragraph(listed),
             "Package: shop\nVersion: 2\nInstalled-Size: 9\nDepends: a,\n b\nStatus: install ok installed"
         );
     }
@@ -272,7 +279,7 @@ mod tests {
                 &status,
                 &planned,
                 &[("kept".into(), "hold".into())].into(),
-                &Installed::parse(&one("dpkg", "amd64", 1, "install"))
+                &DpkgDatabase::parse(&one("dpkg", "amd64", 1, "install"))
             ),
             [
                 one("lib", "i386", 1, "install"),

@@ -3,8 +3,8 @@
 
 use crate::Command;
 use crate::command::io_error_message;
-use crate::packages::apt::{STATUS, untranslated_locale};
-use crate::packages::{KIND, Manager, Packages};
+use crate::packages::apt::{DPKG_STATUS_FILE, untranslated_locale};
+use crate::packages::{PACKAGE_KIND, PackageManager, Packages};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
@@ -16,27 +16,28 @@ use std::time::Duration;
 
 /// dpkg's journal. It contains numbered files while dpkg runs, or after it was interrupted. apt-get
 /// then refuses to run.
-pub(in crate::packages) const JOURNAL: &str = "/var/lib/dpkg/updates";
+pub(in crate::packages) const DPKG_JOURNAL_DIR: &str = "/var/lib/dpkg/updates";
 const DPKG_LOCK: &str = "/var/lib/dpkg/lock";
 /// pacman's lock file, which remains if pacman is killed.
 const PACMAN_LOCK: &str = "/var/lib/pacman/db.lck";
 
-const POLICY: &str = "/usr/sbin/policy-rc.d";
+const POLICY_RC_D: &str = "/usr/sbin/policy-rc.d";
 /// The marker that identifies our `policy-rc.d`.
 const POLICY_MARKER: &str = "# Of engine, for the time of one installation.";
 
 /// Returns a shell script that runs the program `"$@"` while `policy-rc.d` exits with `$0`, so that
 /// services do not start.
-pub(in crate::packages) fn script_with_policy() -> String {
+pub(in crate::packages) fn policy_rc_d_wrapper_script() -> String {
     format!(
-        r#"p={POLICY}; grep -qs '^{POLICY_MARKER}' "$p" || [ ! -e "$p" ] || mv -f "$p" "$p.engine" || exit; printf '#!/bin/sh\n{POLICY_MARKER}\nexit %s\n' "$0" >"$p" && chmod 755 "$p" || exit; "$@"; s=$?; if [ -e "$p.engine" ]; then mv -f "$p.engine" "$p"; else rm -f "$p"; fi; exit $s"#
+        r#"p={POLICY_RC_D}; grep -qs '^{POLICY_MARKER}' "$p" || [ ! -e "$p" ] || mv -f "$p" "$p.engine" || exit; printf '#!/bin/sh\n{POLICY_MARKER}\nexit %s\n' "$0" >"$p" && chmod 755 "$p" || exit; "$@"; s=$?; if [ -e "$p.engine" ]; then mv -f "$p.engine" "$p"; else rm -f "$p"; fi; exit $s"#
     )
 }
 
 /// Returns the text of dpkg's journal, oldest entry first; empty unless dpkg is running or was
 /// interrupted.
-pub(in crate::packages) fn journal() -> String {
-    let names = fs::read_dir(JOURNAL).into_iter().flatten().flatten().map(|entry| entry.path());
+pub(in crate::packages) fn read_dpkg_journal() -> String {
+    let names =
+        fs::read_dir(DPKG_JOURNAL_DIR).into_iter().flatten().flatten().map(|entry| entry.path());
     let is_number = |path: &std::path::PathBuf| {
         path.file_name().is_some_and(|name| name.as_encoded_bytes().iter().all(u8::is_ascii_digit))
     };
@@ -61,8 +62,8 @@ impl Packages<'_> {
         dpkg_options: &[String],
         lock_timeout: u64,
     ) -> Result<(), ModuleError> {
-        const LINE: &str = "dpkg --configure -a";
-        if !Path::new(STATUS).exists() {
+        const REPAIR_COMMAND: &str = "dpkg --configure -a";
+        if !Path::new(DPKG_STATUS_FILE).exists() {
             return Ok(());
         }
         let mut waited = 0;
@@ -71,27 +72,29 @@ impl Packages<'_> {
             if !self.host.is_live() || waited >= lock_timeout {
                 return Ok(());
             }
-            self.host.pause(Duration::from_secs(1))?;
+            self.host.sleep(Duration::from_secs(1))?;
             waited += 1;
         }
-        self.restore_policy()?;
-        if journal().is_empty() || self.host.planned_state("command", LINE).is_some() {
+        self.restore_policy_rc_d()?;
+        if read_dpkg_journal().is_empty()
+            || self.host.planned_state("command", REPAIR_COMMAND).is_some()
+        {
             return Ok(());
         }
-        let unfinished = self.dpkg()?.unfinished.clone();
+        let unfinished = self.dpkg_database()?.unfinished.clone();
         let names: Vec<&str> = unfinished.iter().map(|(name, _)| name.as_str()).collect();
         let package_list =
             if names.is_empty() { String::new() } else { format!(": {}", names.join(", ")) };
         self.host.warn(format!(
-            "an installation was interrupted on this host{package_list}; `{LINE}` completes it first"
+            "an installation was interrupted on this host{package_list}; `{REPAIR_COMMAND}` completes it first"
         ));
-        self.host.record(Change::new(Action::Run, "command", LINE));
+        self.host.record_change(Change::new(Action::Run, "command", REPAIR_COMMAND));
         if !self.host.is_live() {
             let overlay = self.host.overlay();
-            overlay.set_state("command", LINE, Value::Bool(true));
-            unfinished
-                .iter()
-                .for_each(|(name, version)| overlay.set_state(KIND, name, version.as_str().into()));
+            overlay.set_state("command", REPAIR_COMMAND, Value::Bool(true));
+            unfinished.iter().for_each(|(name, version)| {
+                overlay.set_state(PACKAGE_KIND, name, version.as_str().into())
+            });
         }
         let options = dpkg_options.iter().map(|option| format!("--{option}"));
         let argv = std::iter::once("dpkg".to_string())
@@ -99,11 +102,13 @@ impl Packages<'_> {
             .chain(["--configure".into(), "-a".into()]);
         let mut environment = untranslated_locale();
         environment.push(("DEBIAN_FRONTEND".into(), "noninteractive".into()));
-        let result = self.host.perform(&Command { environment, ..Command::new(argv).whole() })?;
+        let result = self
+            .host
+            .run_mutating(&Command { environment, ..Command::new(argv).uninterruptible() })?;
         if let Some(output) = result.filter(|output| !output.success()) {
             // If this blocks the task, the task itself will fail.
             self.host.warn(format!(
-                "`{LINE}` did not complete the interrupted installation: {}",
+                "`{REPAIR_COMMAND}` did not complete the interrupted installation: {}",
                 crate::packages::failure::dpkg_failure_messages(&output).join("\n")
             ));
         }
@@ -112,32 +117,32 @@ impl Packages<'_> {
 
     /// Removes the temporary `policy-rc.d` that an interrupted installation left, and restores the
     /// original, if any. Does nothing in a plan.
-    fn restore_policy(&mut self) -> Result<(), ModuleError> {
-        let is_ours = fs::read_to_string(POLICY)
+    fn restore_policy_rc_d(&mut self) -> Result<(), ModuleError> {
+        let is_ours = fs::read_to_string(POLICY_RC_D)
             .is_ok_and(|text| text.lines().any(|line| line == POLICY_MARKER));
         if !is_ours || !self.host.is_live() {
             return Ok(());
         }
-        let backup_path = format!("{POLICY}.engine");
+        let backup_path = format!("{POLICY_RC_D}.engine");
         let result = if Path::new(&backup_path).exists() {
-            fs::rename(&backup_path, POLICY)
+            fs::rename(&backup_path, POLICY_RC_D)
         } else {
-            fs::remove_file(POLICY)
+            fs::remove_file(POLICY_RC_D)
         };
         result.map_err(|e| {
             ModuleError::failed(format!(
-                "cannot restore {POLICY}, which an interrupted installation left: {}",
+                "cannot restore {POLICY_RC_D}, which an interrupted installation left: {}",
                 io_error_message(&e)
             ))
         })
     }
 
     /// Removes the stale lock file of a pacman that was killed. Does nothing for other managers.
-    pub(in crate::packages) fn repair_other_managers(
+    pub(in crate::packages) fn remove_stale_pacman_lock(
         &mut self,
-        manager: Manager,
+        manager: PackageManager,
     ) -> Result<(), ModuleError> {
-        if manager != Manager::Pacman
+        if manager != PackageManager::Pacman
             || !Path::new(PACMAN_LOCK).exists()
             || is_process_running("pacman")
         {
@@ -149,7 +154,7 @@ impl Packages<'_> {
         self.host.warn(format!(
             "pacman was interrupted on this host: its lock {PACMAN_LOCK} is stale and is removed first"
         ));
-        self.host.record(Change::new(Action::Run, "command", format!("rm {PACMAN_LOCK}")));
+        self.host.record_change(Change::new(Action::Run, "command", format!("rm {PACMAN_LOCK}")));
         if !self.host.is_live() {
             self.host.overlay().set_state("file", PACMAN_LOCK, Value::Null);
             return Ok(());
@@ -174,14 +179,14 @@ fn is_process_running(name: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::script_with_policy;
+    use super::policy_rc_d_wrapper_script;
     use crate::test_support::TestHost;
 
     #[test]
     fn services_do_not_start_during_repair_and_the_policy_is_restored() {
         let mut bench = TestHost::new();
         let policy = bench.path("policy-rc.d").display().to_string();
-        let script = script_with_policy().replace(super::POLICY, &policy);
+        let script = policy_rc_d_wrapper_script().replace(super::POLICY_RC_D, &policy);
         let mut run = |program: &str| {
             let argv = ["sh", "-c", &script, "101", "sh", "-c", program];
             bench.host.query(&crate::Command::new(argv)).expect("an answer").code

@@ -1,7 +1,7 @@
 //! Lists packages and repositories for the `list` argument of the `dnf` module.
 
-use super::{DnfOptions, command, lacks_fresh_cache};
-use crate::packages::{Manager, Packages};
+use super::{DnfOptions, dnf_command, lacks_fresh_cache};
+use crate::packages::{PackageManager, Packages};
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 
@@ -10,7 +10,7 @@ impl Packages<'_> {
     /// its results.
     pub fn list_dnf(
         &mut self,
-        manager: Manager,
+        manager: PackageManager,
         selector: &str,
         options: &DnfOptions,
     ) -> Result<Vec<Value>, ModuleError> {
@@ -18,12 +18,18 @@ impl Packages<'_> {
         let to_strings =
             |words: &[&str]| words.iter().map(|word| (*word).to_string()).collect::<Vec<_>>();
         if selector == "repos" {
-            let words = to_strings(&["--enabled"]);
+            let args = to_strings(&["--enabled"]);
             let text = self
                 .run_dnf_query(manager, |extra_args| {
-                    command(manager, "repolist", &words, options, &[&["-q"], extra_args].concat())
+                    dnf_command(
+                        manager,
+                        "repolist",
+                        &args,
+                        options,
+                        &[&["-q"], extra_args].concat(),
+                    )
                 })?
-                .text();
+                .stdout_text();
             let names = text
                 .lines()
                 .filter(|line| !line.starts_with("repo id"))
@@ -37,11 +43,11 @@ impl Packages<'_> {
         let mut lines: Vec<String> = Vec::new();
         if !matches!(selector, "available" | "updates" | "upgrades") {
             let format = "%{NAME}|%{EPOCHNUM}|%{VERSION}|%{RELEASE}|%{ARCH}|@System\\n";
-            let words: Vec<&str> = ["-qa", "--qf", format]
+            let args: Vec<&str> = ["-qa", "--qf", format]
                 .into_iter()
                 .chain((selector != "installed").then_some(selector))
                 .collect();
-            let text = self.rpm(&words, options)?.text();
+            let text = self.query_rpm(&args, options)?.stdout_text();
             let mut found: Vec<String> = text
                 .lines()
                 .filter(|line| !line.starts_with("gpg-pubkey|"))
@@ -53,23 +59,23 @@ impl Packages<'_> {
         if selector != "installed" {
             let format =
                 format!("--qf={}\\n", FIELDS.map(|field| format!("%{{{field}}}")).join("|"));
-            let words = match selector {
+            let args = match selector {
                 "available" => to_strings(&[&format, "--available"]),
                 "updates" | "upgrades" => to_strings(&[&format, "--upgrades"]),
                 name => to_strings(&[&format, "--available", "--", name]),
             };
             let output = self.run_dnf_query(manager, |extra_args| {
-                command(manager, "repoquery", &words, options, &[&["-q"], extra_args].concat())
+                dnf_command(manager, "repoquery", &args, options, &[&["-q"], extra_args].concat())
             })?;
-            if !self.host.is_live() && lacks_fresh_cache(&output.errors()) {
+            if !self.host.is_live() && lacks_fresh_cache(&output.stderr_text()) {
                 return Err(ModuleError::Unknown(
                     "the available packages, because the repository metadata is missing or outdated".into(),
                 ));
             }
             lines.extend(
                 output
-                    .require(&format!("{} cannot list packages", manager.name()))?
-                    .text()
+                    .require_success(&format!("{} cannot list packages", manager.name()))?
+                    .stdout_text()
                     .lines()
                     .map(str::to_owned),
             );

@@ -6,8 +6,8 @@
 //! (<https://rpm-software-management.github.io/rpm/manual/dependencies.html>). If dnf might have
 //! decided differently for one task alone, that task is resolved separately.
 
-use super::{DnfOptions, Row, command, parse_table};
-use crate::packages::{Manager, Packages};
+use super::{DnfOptions, TransactionRow, dnf_command, parse_transaction_table};
+use crate::packages::{PackageManager, Packages};
 use protocol::outcome::ModuleError;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -20,7 +20,7 @@ const MIN_BATCH_PACKAGES: usize = 3;
 /// The maximum number of required files whose providers are looked up. Each needs a separate query.
 const MAX_FILE_LOOKUPS: usize = 4;
 /// The output format for dnf-repoquery(8).
-const FORMAT: &str = "--qf==%{name}\\n=provides\\n%{provides}\\n=requires\\n%{requires}\\n=recommends\\n%{recommends}\\n=\\n";
+const REPOQUERY_FORMAT: &str = "--qf==%{name}\\n=provides\\n%{provides}\\n=requires\\n%{requires}\\n=recommends\\n%{recommends}\\n=\\n";
 
 /// dnf's resolution for the packages of several tasks.
 #[derive(Debug, Default)]
@@ -34,7 +34,7 @@ struct BatchResolution {
     /// The capabilities that both installed and incoming packages provide.
     installed: HashSet<String>,
     /// True if dnf is known to install recommended packages.
-    recommends: bool,
+    installs_recommends: bool,
     /// The number of tasks that have used this resolution; `None` if it includes no guessed
     /// packages.
     use_count: Option<usize>,
@@ -43,7 +43,7 @@ struct BatchResolution {
 /// An incoming package, with the names of its capabilities.
 #[derive(Debug)]
 struct IncomingPackage {
-    row: Row,
+    row: TransactionRow,
     provides: HashSet<String>,
     requires: Vec<String>,
     recommends: Vec<String>,
@@ -52,10 +52,13 @@ struct IncomingPackage {
 impl IncomingPackage {
     /// Pairs each row of a transaction with its provides, requires and recommends, parsed from
     /// `repoquery` output. Returns `None` if the output lacks one of the packages.
-    fn all(rows: Vec<Row>, printed: &str) -> Option<Vec<IncomingPackage>> {
+    fn parse_all(
+        rows: Vec<TransactionRow>,
+        repoquery_output: &str,
+    ) -> Option<Vec<IncomingPackage>> {
         let mut lists: HashMap<(&str, &str), Vec<String>> = HashMap::new();
         let (mut name, mut list) = ("", "");
-        for line in printed.lines().filter(|line| !line.is_empty()) {
+        for line in repoquery_output.lines().filter(|line| !line.is_empty()) {
             match line.strip_prefix('=') {
                 Some(title) if name.is_empty() => name = title,
                 Some("") => (name, list) = ("", ""),
@@ -71,7 +74,7 @@ impl IncomingPackage {
                     .extend(line.split(' ').next().map(str::to_owned)),
             }
         }
-        let incoming = |row: Row| {
+        let incoming = |row: TransactionRow| {
             let list_of = |list: &str| lists.get(&(row.name.as_str(), list)).cloned();
             let provides = list_of("provides")?.into_iter().collect();
             Some(IncomingPackage {
@@ -95,7 +98,7 @@ impl BatchResolution {
 
     /// Derives from the batch resolution the transaction that dnf would show for the packages
     /// `task_packages` alone. Returns `None` if that is uncertain.
-    fn rows_for(&self, task_packages: &[String]) -> Option<Vec<Row>> {
+    fn rows_for(&self, task_packages: &[String]) -> Option<Vec<TransactionRow>> {
         let index_of =
             |name: &String| self.incoming.iter().position(|incoming| incoming.row.name == *name);
         let mut selected: BTreeSet<usize> =
@@ -109,7 +112,7 @@ impl BatchResolution {
             for (dependency, is_required) in requires
                 .iter()
                 .map(|dependency| (dependency, true))
-                .chain(recommends.iter().map(|dependency| (dependency, self.recommends)))
+                .chain(recommends.iter().map(|dependency| (dependency, self.installs_recommends)))
             {
                 if dependency.starts_with('(') {
                     ambiguous
@@ -188,7 +191,7 @@ impl Packages<'_> {
         &mut self,
         names: &[String],
         options: &DnfOptions,
-    ) -> Result<Option<Vec<Row>>, ModuleError> {
+    ) -> Result<Option<Vec<TransactionRow>>, ModuleError> {
         if self.host.is_live()
             || options.root.is_some()
             || !names.iter().all(|name| is_bare_name(name))
@@ -205,7 +208,7 @@ impl Packages<'_> {
             };
             self.host.memory.plan.set(BatchResolution { inputs, ..resolved });
         }
-        let resolved = self.host.memory.plan.of::<BatchResolution>();
+        let resolved = self.host.memory.plan.get_or_default::<BatchResolution>();
         let rows = resolved.rows_for(names);
         resolved
             .use_count
@@ -243,19 +246,19 @@ impl Packages<'_> {
         let is_worth_batching =
             |requested: &[String]| requested.len() >= names.len() + MIN_BATCH_PACKAGES - 1;
         if all.len() > certain.len() && is_worth_batching(&all) {
-            if let Some(resolved) = self.resolve(&all, options)? {
+            if let Some(resolved) = self.resolve_dnf_batch(&all, options)? {
                 return Ok(Some(BatchResolution {
                     requested: all.into_iter().collect(),
                     use_count: Some(0),
                     ..resolved
                 }));
             }
-            self.stop_guessing();
+            self.stop_guessing_packages();
         }
         if !is_worth_batching(&certain) {
             return Ok(None);
         }
-        let resolved = self.resolve(&certain, options)?.unwrap_or_default();
+        let resolved = self.resolve_dnf_batch(&certain, options)?.unwrap_or_default();
         Ok(Some(BatchResolution { requested: certain.into_iter().collect(), ..resolved }))
     }
 
@@ -268,10 +271,12 @@ impl Packages<'_> {
         options: &DnfOptions,
     ) -> Result<Vec<String>, ModuleError> {
         let later = later.iter().filter(|name| {
-            is_bare_name(name) && !names.contains(name) && self.planned(name).flatten().is_none()
+            is_bare_name(name)
+                && !names.contains(name)
+                && self.planned_version(name).flatten().is_none()
         });
         let later: BTreeSet<String> = later.take(MAX_BATCH_PACKAGES).cloned().collect();
-        let installed = self.provided(later.iter(), options)?;
+        let installed = self.installed_capabilities(later.iter(), options)?;
         Ok(names
             .iter()
             .cloned()
@@ -280,7 +285,7 @@ impl Packages<'_> {
     }
 
     /// Returns the given capabilities that installed packages provide.
-    fn provided<'n>(
+    fn installed_capabilities<'n>(
         &mut self,
         names: impl Iterator<Item = &'n String>,
         options: &DnfOptions,
@@ -289,9 +294,10 @@ impl Packages<'_> {
         if names.is_empty() {
             return Ok(HashSet::new());
         }
-        let dnf_output =
-            self.rpm(&[&["-q", "--whatprovides", "--"], &names[..]].concat(), options)?.text();
-        let missing: HashSet<&str> = dnf_output
+        let rpm_output = self
+            .query_rpm(&[&["-q", "--whatprovides", "--"], &names[..]].concat(), options)?
+            .stdout_text();
+        let missing: HashSet<&str> = rpm_output
             .lines()
             .filter_map(|line| line.strip_prefix("no package provides "))
             .collect();
@@ -301,7 +307,7 @@ impl Packages<'_> {
     /// Dry-runs the installation of `requested` and queries the dependencies of every package in
     /// it. Returns `None` if it does anything but install new packages, or cannot be split up by
     /// task.
-    fn resolve(
+    fn resolve_dnf_batch(
         &mut self,
         requested: &[String],
         options: &DnfOptions,
@@ -323,23 +329,24 @@ impl Packages<'_> {
         if (MIN_BATCH_PACKAGES..requested.len()).contains(&found.len()) {
             dnf_output = install(&found)?;
         }
-        let rows = parse_table(&dnf_output);
-        if rows.is_empty() || !rows.iter().all(Row::is_new_and_native) {
+        let rows = parse_transaction_table(&dnf_output);
+        if rows.is_empty() || !rows.iter().all(TransactionRow::is_new_and_native) {
             return Ok(None);
         }
-        let words: Vec<String> = [FORMAT.to_owned(), "--".to_owned()]
+        let args: Vec<String> = [REPOQUERY_FORMAT.to_owned(), "--".to_owned()]
             .into_iter()
-            .chain(rows.iter().map(Row::full_name))
+            .chain(rows.iter().map(TransactionRow::full_name))
             .collect();
-        let Some(incoming) =
-            IncomingPackage::all(rows, &self.query_dnf_output("repoquery", "-q", &words, options)?)
-        else {
+        let Some(incoming) = IncomingPackage::parse_all(
+            rows,
+            &self.query_dnf_output("repoquery", "-q", &args, options)?,
+        ) else {
             return Ok(None);
         };
         let recommends = dnf_output.contains("\nInstalling weak dependencies:");
         let mut resolved = BatchResolution {
             incoming,
-            recommends,
+            installs_recommends: recommends,
             requested: found.into_iter().collect(),
             ..BatchResolution::default()
         };
@@ -355,7 +362,7 @@ impl Packages<'_> {
                 !dependency.starts_with('/') && !resolved.providers(dependency).is_empty()
             })
             .collect();
-        resolved.installed = self.provided(satisfied.into_iter(), options)?;
+        resolved.installed = self.installed_capabilities(satisfied.into_iter(), options)?;
         Ok(resolved.has_reason_for_every_package().then_some(resolved))
     }
 
@@ -407,13 +414,17 @@ impl Packages<'_> {
         &mut self,
         verb: &str,
         option: &str,
-        words: &[String],
+        args: &[String],
         options: &DnfOptions,
     ) -> Result<String, ModuleError> {
-        let output = self.run_dnf_query(Manager::Dnf, |extra_args| {
-            command(Manager::Dnf, verb, words, options, &[&[option], extra_args].concat())
+        let output = self.run_dnf_query(PackageManager::Dnf, |extra_args| {
+            dnf_command(PackageManager::Dnf, verb, args, options, &[&[option], extra_args].concat())
         })?;
-        Ok(if verb == "install" { output.text() + &output.errors() } else { output.text() })
+        Ok(if verb == "install" {
+            output.stdout_text() + &output.stderr_text()
+        } else {
+            output.stdout_text()
+        })
     }
 }
 
@@ -436,7 +447,7 @@ mod tests {
                 "={name}\n=provides\n{name} = 1-1\n{}\n=requires\n{}\n=recommends\n{}\n=\n\n",
                 lists[0], lists[1], lists[2]
             );
-            rows.push(Row {
+            rows.push(TransactionRow {
                 action: Action::Create,
                 is_downgrade: false,
                 name: name.into(),
@@ -445,7 +456,7 @@ mod tests {
             });
         }
         BatchResolution {
-            incoming: IncomingPackage::all(rows, &printed).unwrap(),
+            incoming: IncomingPackage::parse_all(rows, &printed).unwrap(),
             ..BatchResolution::default()
         }
     }
@@ -498,7 +509,7 @@ mod tests {
             Some("mail own"),
             "it brings the one that is in doubt anyway"
         );
-        all.recommends = true;
+        all.installs_recommends = true;
         assert_eq!(names_for(&all, "tool").as_deref(), Some("mail tool"));
     }
 

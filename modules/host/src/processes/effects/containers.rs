@@ -6,9 +6,9 @@ use std::path::Path;
 
 /// Predicts what a `docker`, `podman` or `nerdctl` command with these arguments may create on the
 /// host. Each may create objects that are not files (`others`), such as containers.
-pub(super) fn predict_effects(words: &[&str], working_dir: &Path) -> CommandEffects {
+pub(super) fn predict_effects(args: &[&str], working_dir: &Path) -> CommandEffects {
     let mut effects = CommandEffects { others: true, ..CommandEffects::default() };
-    let mut verbs = words.iter().copied().filter(|word| !word.starts_with('-'));
+    let mut verbs = args.iter().copied().filter(|word| !word.starts_with('-'));
     let verb = match verbs.next() {
         Some("container" | "image" | "volume" | "network" | "compose") => {
             verbs.next().unwrap_or_default()
@@ -16,18 +16,18 @@ pub(super) fn predict_effects(words: &[&str], working_dir: &Path) -> CommandEffe
         verb => verb.unwrap_or_default(),
     };
     match verb {
-        "run" | "create" if words.contains(&"compose") => effects.starts = true,
+        "run" | "create" if args.contains(&"compose") => effects.starts = true,
         "run" | "create" => {
             let grants_host_access = |word: &&str| {
                 let option = word.split_once('=').map_or(*word, |(option, _)| option);
                 ["--privileged", "--device", "--volumes-from", "--cap-add"].contains(&option)
                     || ["--pid=host", "/var/run/docker.sock"].iter().any(|text| word.contains(text))
             };
-            if words.iter().any(grants_host_access) {
+            if args.iter().any(grants_host_access) {
                 return CommandEffects::anything();
             }
-            for (at, word) in words.iter().enumerate() {
-                let next = || words.get(at + 1).copied().unwrap_or_default();
+            for (at, word) in args.iter().enumerate() {
+                let next = || args.get(at + 1).copied().unwrap_or_default();
                 match *word {
                     "-v" | "--volume" => add_volume(next(), working_dir, &mut effects),
                     "--mount" => add_mount(next(), working_dir, &mut effects),
@@ -58,7 +58,7 @@ fn add_volume(spec: &str, working_dir: &Path, effects: &mut CommandEffects) {
     let (source, _, options) =
         (parts.next().unwrap_or_default(), parts.next(), parts.next().unwrap_or_default());
     if source.contains(['/', '$']) && !options.split(',').any(|option| option == "ro") {
-        effects.write(source, working_dir);
+        effects.add_written_path(source, working_dir);
     }
 }
 
@@ -73,7 +73,7 @@ fn add_mount(spec: &str, working_dir: &Path, effects: &mut CommandEffects) {
         .iter()
         .any(|option| matches!(*option, "ro" | "readonly" | "ro=true" | "readonly=true"));
     if let Some(source) = source.filter(|source| source.contains(['/', '$']) && !is_read_only) {
-        effects.write(source, working_dir);
+        effects.add_written_path(source, working_dir);
     }
 }
 

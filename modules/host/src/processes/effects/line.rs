@@ -8,28 +8,28 @@ use std::path::Path;
 enum Token {
     Word(String),
     /// An output redirection. The next word is the target file.
-    Write,
+    OutputRedirect,
     /// A command separator.
-    End,
+    Separator,
 }
 
 /// Predicts what a shell command line may create when it runs in `working_dir`. A line that cannot
 /// be parsed may create anything.
 pub(super) fn predict_effects(line: &str, working_dir: &Path) -> CommandEffects {
     let (mut effects, mut working_dir) = (CommandEffects::default(), working_dir.to_path_buf());
-    let Some(parts) = tokenize(line, &working_dir, &mut effects) else {
+    let Some(tokens) = tokenize(line, &working_dir, &mut effects) else {
         return CommandEffects::anything();
     };
-    for command in parts.split(|part| matches!(part, Token::End)) {
-        let (mut words, mut writes) = (Vec::new(), false);
+    for command in tokens.split(|part| matches!(part, Token::Separator)) {
+        let (mut words, mut is_redirect_target) = (Vec::new(), false);
         for part in command {
             match part {
-                Token::Word(file) if std::mem::take(&mut writes) => {
-                    effects.write(file, &working_dir)
+                Token::Word(file) if std::mem::take(&mut is_redirect_target) => {
+                    effects.add_written_path(file, &working_dir)
                 }
                 Token::Word(word) => words.push(word.clone()),
-                Token::Write => writes = true,
-                Token::End => {}
+                Token::OutputRedirect => is_redirect_target = true,
+                Token::Separator => {}
             }
         }
         // Skip the shell keywords that precede a command.
@@ -45,7 +45,7 @@ pub(super) fn predict_effects(line: &str, working_dir: &Path) -> CommandEffects 
                 }
                 _ => return CommandEffects::anything(),
             },
-            _ => effects.add(super::predict_for_command(&words, &working_dir)),
+            _ => effects.merge(super::predict_for_command(&words, &working_dir)),
         }
     }
     effects
@@ -55,13 +55,13 @@ pub(super) fn predict_effects(line: &str, working_dir: &Path) -> CommandEffects 
 /// `$(…)` to `effects`. Returns `None` for background jobs, subshells, backticks, here-documents
 /// and unclosed quotes.
 fn tokenize(line: &str, working_dir: &Path, effects: &mut CommandEffects) -> Option<Vec<Token>> {
-    let (mut parts, mut word) = (Vec::new(), None::<String>);
+    let (mut tokens, mut word) = (Vec::new(), None::<String>);
     let mut rest = line;
     while let Some(c) = rest.chars().next() {
         let after = &rest[c.len_utf8()..];
         if let Some(tail) = rest.strip_prefix("&>").or_else(|| rest.strip_prefix('>')) {
             // A preceding number is the redirection's file descriptor.
-            parts.extend(
+            tokens.extend(
                 word.take()
                     .filter(|word| !word.chars().all(|c| c.is_ascii_digit()))
                     .map(Token::Word),
@@ -69,7 +69,7 @@ fn tokenize(line: &str, working_dir: &Path, effects: &mut CommandEffects) -> Opt
             rest = match tail.strip_prefix('&') {
                 Some(other) => other.trim_start_matches(|c: char| c.is_ascii_digit() || c == '-'),
                 None => {
-                    parts.push(Token::Write);
+                    tokens.push(Token::OutputRedirect);
                     tail.trim_start_matches(['>', '|'])
                 }
             };
@@ -82,14 +82,17 @@ fn tokenize(line: &str, working_dir: &Path, effects: &mut CommandEffects) -> Opt
                 word.get_or_insert_default().push_str(quoted);
                 rest = tail;
             }
-            '"' => rest = double_quoted(after, word.get_or_insert_default(), working_dir, effects)?,
+            '"' => {
+                rest =
+                    read_double_quoted(after, word.get_or_insert_default(), working_dir, effects)?
+            }
             '\\' => {
                 let next = after.chars().next()?;
                 word.get_or_insert_default().push(next);
                 rest = &after[next.len_utf8()..];
             }
             '$' if after.starts_with('(') => {
-                rest = command_substitution(after, working_dir, effects)?;
+                rest = read_command_substitution(after, working_dir, effects)?;
                 word.get_or_insert_default().push('$');
             }
             '`' | '(' | ')' => return None,
@@ -97,21 +100,21 @@ fn tokenize(line: &str, working_dir: &Path, effects: &mut CommandEffects) -> Opt
             '<' if after.starts_with(['<', '(']) => return None,
             '#' if word.is_none() => rest = after.find('\n').map_or("", |end| &after[end..]),
             '|' | '&' | ';' | '\n' => {
-                parts.extend(word.take().map(Token::Word));
-                parts.push(Token::End);
+                tokens.extend(word.take().map(Token::Word));
+                tokens.push(Token::Separator);
                 rest = after.strip_prefix(c).unwrap_or(after);
             }
-            c if c.is_whitespace() || c == '<' => parts.extend(word.take().map(Token::Word)),
+            c if c.is_whitespace() || c == '<' => tokens.extend(word.take().map(Token::Word)),
             c => word.get_or_insert_default().push(c),
         }
     }
-    parts.extend(word.map(Token::Word));
-    Some(parts)
+    tokens.extend(word.map(Token::Word));
+    Some(tokens)
 }
 
 /// Appends the text up to the closing `"` to `word` and returns the rest of the line. Returns
 /// `None` if the quote is unclosed or contains a backtick.
-fn double_quoted<'a>(
+fn read_double_quoted<'a>(
     mut rest: &'a str,
     word: &mut String,
     working_dir: &Path,
@@ -124,7 +127,7 @@ fn double_quoted<'a>(
             '"' => return Some(rest),
             '`' => return None,
             '$' if rest.starts_with('(') => {
-                rest = command_substitution(rest, working_dir, effects)?;
+                rest = read_command_substitution(rest, working_dir, effects)?;
                 word.push('$');
             }
             '\\' => {
@@ -139,7 +142,7 @@ fn double_quoted<'a>(
 
 /// Adds the effects of the command substitution `(LINE)` that starts `text` to `effects`, and
 /// returns the text after it; `None` if it is unclosed.
-fn command_substitution<'a>(
+fn read_command_substitution<'a>(
     text: &'a str,
     working_dir: &Path,
     effects: &mut CommandEffects,
@@ -148,7 +151,7 @@ fn command_substitution<'a>(
     for (at, c) in text.char_indices() {
         depth += i32::from(c == '(') - i32::from(c == ')');
         if depth == 0 {
-            effects.add(predict_effects(&text[1..at], working_dir));
+            effects.merge(predict_effects(&text[1..at], working_dir));
             return Some(&text[at + 1..]);
         }
     }

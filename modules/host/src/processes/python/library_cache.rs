@@ -4,9 +4,9 @@
 //! The cache holds code that this user runs, so it is used only if no other user can modify it.
 //! Otherwise, a temporary directory replaces it until the agent exits.
 
-use super::stamp::Stamp;
+use super::stamp::FileStamp;
 use crate::formats::digest;
-use crate::state_files::private_folder::PrivateFolder;
+use crate::state_files::private_directory::PrivateDirectory;
 use protocol::outcome::ModuleError;
 use std::collections::HashMap;
 use std::fs::{self, DirBuilder, File, Metadata};
@@ -17,14 +17,14 @@ use std::time::{Duration, SystemTime};
 
 const ARCHIVE_NAME: &str = "library.zip";
 /// How long an unused library is kept.
-const MAX_UNUSED: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+const MAX_UNUSED_AGE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
 /// The libraries that this agent has used.
 #[derive(Default)]
 pub(crate) struct LibraryCache {
     /// The archives whose digests have been verified.
-    verified: HashMap<PathBuf, Stamp>,
-    temporary: Option<PrivateFolder>,
+    verified: HashMap<PathBuf, FileStamp>,
+    temporary: Option<PrivateDirectory>,
 }
 
 impl LibraryCache {
@@ -47,7 +47,7 @@ impl LibraryCache {
         }
         let root = match self.usable_temporary_directory() {
             Some(root) => root,
-            None => self.temporary.insert(PrivateFolder::new()?).path().to_path_buf(),
+            None => self.temporary.insert(PrivateDirectory::new()?).path().to_path_buf(),
         };
         write_archive(&root.join(hash), content).map_err(|e| {
             ModuleError::failed(format!("cannot write a Python library to {}: {e}", root.display()))
@@ -58,16 +58,18 @@ impl LibraryCache {
     /// one with the same name.
     fn usable_temporary_directory(&self) -> Option<PathBuf> {
         let path = self.temporary.as_ref()?.path();
-        fs::symlink_metadata(path).is_ok_and(|found| is_private(&found)).then(|| path.to_path_buf())
+        fs::symlink_metadata(path)
+            .is_ok_and(|found| is_private_directory(&found))
+            .then(|| path.to_path_buf())
     }
 
     /// Returns true if an archive has this digest. It is read again only if it has changed.
     fn verify(&mut self, archive: &Path, hash: &str) -> bool {
-        let Some(stamp) = Stamp::of(archive) else { return false };
+        let Some(stamp) = FileStamp::of(archive) else { return false };
         if self.verified.get(archive) == Some(&stamp) {
             return true;
         }
-        if !fs::read(archive).is_ok_and(|content| digest::content(&content) == hash) {
+        if !fs::read(archive).is_ok_and(|content| digest::content_hash(&content) == hash) {
             return false;
         }
         if let Some(Ok(directory)) = archive.parent().map(File::open) {
@@ -107,16 +109,16 @@ fn protected_directory(cache: &Path) -> Option<PathBuf> {
             [0, user].contains(&found.uid()) && (found.mode() & 0o022 == 0 || is_sticky)
         })
     };
-    let is_safe = fs::symlink_metadata(&real).is_ok_and(|found| is_private(&found))
+    let is_safe = fs::symlink_metadata(&real).is_ok_and(|found| is_private_directory(&found))
         && real.ancestors().all(is_protected);
     is_safe.then_some(real)
 }
 
 /// Returns true for a directory that only this user can access.
-fn is_private(found: &Metadata) -> bool {
-    found.is_dir()
-        && found.uid() == rustix::process::geteuid().as_raw()
-        && found.mode() & 0o077 == 0
+fn is_private_directory(metadata: &Metadata) -> bool {
+    metadata.is_dir()
+        && metadata.uid() == rustix::process::geteuid().as_raw()
+        && metadata.mode() & 0o077 == 0
 }
 
 /// Writes a library's archive atomically, since other agents may be reading it.
@@ -136,7 +138,8 @@ fn remove_unused(root: &Path) {
             name.len() == 64 && name.bytes().all(|byte| byte.is_ascii_hexdigit())
         });
         let used = entry.metadata().and_then(|found| found.modified());
-        if is_digest && used.is_ok_and(|used| used.elapsed().is_ok_and(|age| age > MAX_UNUSED)) {
+        if is_digest && used.is_ok_and(|used| used.elapsed().is_ok_and(|age| age > MAX_UNUSED_AGE))
+        {
             // A leftover library only takes space.
             let _ = fs::remove_dir_all(entry.path());
         }
@@ -170,7 +173,7 @@ mod tests {
     #[test]
     fn a_damaged_archive_is_not_used() {
         let root = tempfile::tempdir().unwrap();
-        let (mut cache, hash) = (LibraryCache::default(), digest::content(b"library"));
+        let (mut cache, hash) = (LibraryCache::default(), digest::content_hash(b"library"));
         let archive = write_archive(&root.path().join(&hash), b"library").unwrap();
         assert!(cache.verify(&archive, &hash));
         fs::write(&archive, "libr").unwrap();
@@ -181,7 +184,9 @@ mod tests {
     fn only_unused_libraries_are_removed() {
         let root = tempfile::tempdir().unwrap();
         let paths = ["a".repeat(64), "b".repeat(64), "other".into()].map(|n| root.path().join(n));
-        for (path, age) in paths.iter().zip([MAX_UNUSED * 2, MAX_UNUSED / 2, MAX_UNUSED * 2]) {
+        for (path, age) in
+            paths.iter().zip([MAX_UNUSED_AGE * 2, MAX_UNUSED_AGE / 2, MAX_UNUSED_AGE * 2])
+        {
             write_archive(path, b"library").unwrap();
             File::open(path).unwrap().set_modified(SystemTime::now() - age).unwrap();
         }

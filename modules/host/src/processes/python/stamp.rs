@@ -6,22 +6,22 @@ use std::path::Path;
 /// The identity of a file and the time of its last change. Package managers preserve modification
 /// times, so the status change time is used.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) struct Stamp {
+pub(super) struct FileStamp {
     device: u64,
     inode: u64,
     size: u64,
-    changed: (i64, i64),
+    ctime: (i64, i64),
 }
 
-impl Stamp {
+impl FileStamp {
     /// Returns the stamp of a path, following symlinks; `None` if it is missing or inaccessible.
-    pub(super) fn of(path: &Path) -> Option<Stamp> {
+    pub(super) fn of(path: &Path) -> Option<FileStamp> {
         let found = std::fs::metadata(path).ok()?;
-        Some(Stamp {
+        Some(FileStamp {
             device: found.dev(),
             inode: found.ino(),
             size: found.size(),
-            changed: (found.ctime(), found.ctime_nsec()),
+            ctime: (found.ctime(), found.ctime_nsec()),
         })
     }
 }

@@ -16,7 +16,7 @@ impl Units<'_> {
                 let Ok(Some(content)) = self.host.files().read(&directory.join(&file)) else {
                     continue;
                 };
-                if is_alias(&String::from_utf8_lossy(&content), name) {
+                if declares_alias(&String::from_utf8_lossy(&content), name) {
                     return Some(file);
                 }
             }
@@ -26,7 +26,7 @@ impl Units<'_> {
 
     /// Returns the links by which other units want or require this one. They may remain after its
     /// unit file is removed.
-    pub(super) fn links(&mut self, name: &str) -> Vec<PathBuf> {
+    pub(super) fn dependency_links(&mut self, name: &str) -> Vec<PathBuf> {
         let directory = match self.scope {
             Scope::System => PathBuf::from("/etc/systemd/system"),
             Scope::User => self.host.expand_home("~/.config/systemd/user"),
@@ -44,7 +44,7 @@ impl Units<'_> {
     }
 
     /// Returns the content of the unit's file, including one that only the plan has written.
-    pub(super) fn unit_file(&mut self, name: &str) -> Option<String> {
+    pub(super) fn read_unit_file(&mut self, name: &str) -> Option<String> {
         let template = name.split_once('@').map(|(stem, rest)| {
             format!("{stem}@.{}", rest.rsplit('.').next().unwrap_or("service"))
         });
@@ -79,7 +79,7 @@ impl Units<'_> {
 }
 
 /// Returns true if a unit file declares this alias (systemd.unit(5), "[Install] section options").
-fn is_alias(text: &str, name: &str) -> bool {
+fn declares_alias(text: &str, name: &str) -> bool {
     let names = text
         .lines()
         .filter_map(|line| line.trim().strip_prefix("Alias")?.trim_start().strip_prefix('='));
@@ -88,12 +88,15 @@ fn is_alias(text: &str, name: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::is_alias;
+    use super::declares_alias;
 
     #[test]
     fn aliases_are_read_from_files() {
         let text = "[Service]\nExecStart=/bin/true\n[Install]\nAlias=store.service shop.service\nAlias = other.service\n";
-        assert!(is_alias(text, "shop.service") && is_alias(text, "other.service"));
-        assert!(!is_alias(text, "op.service") && !is_alias("#Alias=shop.service", "shop.service"));
+        assert!(declares_alias(text, "shop.service") && declares_alias(text, "other.service"));
+        assert!(
+            !declares_alias(text, "op.service")
+                && !declares_alias("#Alias=shop.service", "shop.service")
+        );
     }
 }

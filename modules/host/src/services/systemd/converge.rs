@@ -15,22 +15,22 @@ impl Units<'_> {
         name: &str,
         mut unit: Unit,
         desired: &DesiredUnit,
-    ) -> Converged {
+    ) -> ConvergedUnit {
         let creator = unit.property(POSSIBLY_CREATED_BY).to_string();
         let unknown = || Value::unknown(format!("the unit {name} may be installed by {creator}"));
-        let known =
+        let planned_property =
             |property: &str| Some(unit.property(property)).filter(|value| !value.is_empty());
-        let masked = known("UnitFileState").map(|state| state.starts_with("masked"));
-        let enabled = known("UnitFileState").map(|state| state == "enabled");
-        let active = known("ActiveState");
+        let masked = planned_property("UnitFileState").map(|state| state.starts_with("masked"));
+        let enabled = planned_property("UnitFileState").map(|state| state == "enabled");
+        let active = planned_property("ActiveState");
         let (needs_action, after) = match desired.run {
             None => (false, ""),
-            Some(Run::Started) => (active != Some("active"), "started"),
-            Some(Run::Stopped) => (active != Some("inactive"), "stopped"),
-            Some(Run::Restarted) => {
+            Some(RunState::Started) => (active != Some("active"), "started"),
+            Some(RunState::Stopped) => (active != Some("inactive"), "stopped"),
+            Some(RunState::Restarted) => {
                 (true, if active == Some("inactive") { "started" } else { "restarted" })
             }
-            Some(Run::Reloaded) => {
+            Some(RunState::Reloaded) => {
                 (true, if active == Some("inactive") { "started" } else { "reloaded" })
             }
         };
@@ -44,7 +44,7 @@ impl Units<'_> {
         }
         if let Some(wanted) = differs(enabled, desired.enabled) {
             changes.push(("enabled", flag(enabled), Value::Bool(wanted)));
-            self.predict_links(name, wanted);
+            self.record_planned_enablement(name, wanted);
         }
         if desired.masked == Some(true) {
             // An apply disables a unit before it masks it.
@@ -62,17 +62,17 @@ impl Units<'_> {
             _ => {}
         }
         match desired.run {
-            Some(Run::Stopped) => properties.push(("ActiveState", "inactive")),
+            Some(RunState::Stopped) => properties.push(("ActiveState", "inactive")),
             Some(_) => properties.push(("ActiveState", "active")),
             None => {}
         }
         if !changes.is_empty() && self.scope == Scope::System {
-            self.host.needs_unit_privileges(name);
+            self.host.check_unit_privileges(name);
         }
         for (field, before, after) in changes {
             let has_unknown_state = before.first_unknown().is_some();
             let change = Change::new(Action::Update, KIND, name).field(field, before, after);
-            self.host.record(Change {
+            self.host.record_change(Change {
                 brought_by: has_unknown_state.then(|| creator.clone()),
                 ..change
             });
@@ -81,17 +81,17 @@ impl Units<'_> {
             properties.into_iter().map(|(name, value)| (name.to_string(), value.to_string())),
         );
         self.store_prediction(name, &unit);
-        Converged { found: Unit::default(), unit }
+        ConvergedUnit { found: Unit::default(), unit }
     }
 
     /// Masks or unmasks a unit as desired, and updates `unit`.
-    pub(super) fn mask(
+    pub(super) fn converge_masked(
         &mut self,
         name: &str,
         unit: &mut Unit,
         desired: &DesiredUnit,
     ) -> Result<(), ModuleError> {
-        let Some(masked) = desired.masked.filter(|m| *m != unit.masked()) else { return Ok(()) };
+        let Some(masked) = desired.masked.filter(|m| *m != unit.is_masked()) else { return Ok(()) };
         if masked && self.scope == Scope::System {
             // A mask is a link at this file's path.
             let override_path = Path::new("/etc/systemd/system").join(name);
@@ -112,11 +112,11 @@ impl Units<'_> {
         }
         let verb = if masked { "mask" } else { "unmask" };
         // An alias in `/etc` is a link at the mask's path, which only `--force` replaces.
-        let words: &[&str] =
+        let args: &[&str] =
             if desired.force && masked { &[verb, "--force", name] } else { &[verb, name] };
         let change = Change::new(Action::Update, KIND, name).field("masked", !masked, masked);
-        self.host.approve([&change])?;
-        self.run_change(words, &format!("cannot {verb} {name}"))?;
+        self.host.check_changes([&change])?;
+        self.run_systemctl_checked(args, &format!("cannot {verb} {name}"))?;
         self.host.record_unchecked(change);
         let state = if masked {
             ("masked", "masked")
@@ -128,8 +128,8 @@ impl Units<'_> {
             unit,
             &[("LoadState", state.0), ("UnitFileState", state.1)],
         )?;
-        if unit.masked() != masked {
-            return Err(did_not_converge(name, "masked", masked));
+        if unit.is_masked() != masked {
+            return Err(not_converged_error(name, "masked", masked));
         }
         Ok(())
     }
@@ -142,38 +142,39 @@ impl Units<'_> {
         name: &str,
         mut unit: Unit,
         desired: &DesiredUnit,
-    ) -> Result<Converged, ModuleError> {
+    ) -> Result<ConvergedUnit, ModuleError> {
         let only_stops_or_disables =
-            matches!(desired.run, None | Some(Run::Stopped)) && desired.enabled != Some(true);
-        let links = if desired.enabled == Some(false) { self.links(name) } else { Vec::new() };
-        let exists = unit.stoppable() || !links.is_empty();
+            matches!(desired.run, None | Some(RunState::Stopped)) && desired.enabled != Some(true);
+        let links =
+            if desired.enabled == Some(false) { self.dependency_links(name) } else { Vec::new() };
+        let exists = unit.is_stoppable() || !links.is_empty();
         // A unit that an earlier run removed is already in the desired state.
         if !only_stops_or_disables || !exists && !self.host.is_in_ledger(KIND, name) {
-            return Err(self.not_found(name));
+            return Err(self.not_found_error(name));
         }
         let found = unit.clone();
         for link in &links {
-            let absent = crate::files::Desired {
+            let absent = crate::files::DesiredPath {
                 entry: Some(crate::files::Entry::Absent),
                 ..Default::default()
             };
             self.host.files().converge(link, &absent)?;
         }
-        self.run(name, &mut unit, desired)?;
+        self.converge_run_state(name, &mut unit, desired)?;
         if !links.is_empty() {
             self.force_daemon_reload()?;
         }
-        Ok(Converged { found, unit })
+        Ok(ConvergedUnit { found, unit })
     }
 
     /// Fails if the unit is masked, since it can then be neither started nor enabled.
-    pub(super) fn refuse_masked(
+    pub(super) fn require_unmasked(
         &self,
         verb: &str,
         name: &str,
         unit: &Unit,
     ) -> Result<(), ModuleError> {
-        if !unit.masked() {
+        if !unit.is_masked() {
             return Ok(());
         }
         let failure = Failure::new(format!(
@@ -183,22 +184,22 @@ impl Units<'_> {
     }
 
     /// Enables or disables a unit as desired, and updates `unit`.
-    pub(super) fn enable(
+    pub(super) fn converge_enabled(
         &mut self,
         name: &str,
         unit: &mut Unit,
         desired: &DesiredUnit,
     ) -> Result<(), ModuleError> {
         let Some(enabled) = desired.enabled else { return Ok(()) };
-        if !enabled && unit.masked() {
+        if !enabled && unit.is_masked() {
             return self.disable_masked(name);
         }
         let before = match (unit.property("UnitFileState"), self.scope) {
             // Only `is-enabled` reports the state of sysvinit scripts and global units.
             ("generated" | "", _) | (_, Scope::Global)
-                if self.host.planned_state(KIND, &self.key(name)).is_none() =>
+                if self.host.planned_state(KIND, &self.overlay_key(name)).is_none() =>
             {
-                Some(self.systemctl(&["is-enabled", name])?.success())
+                Some(self.query_systemctl(&["is-enabled", name])?.success())
             }
             ("indirect", _) => Some(self.are_also_units_enabled(name)?),
             _ => unit.enabled(),
@@ -208,15 +209,15 @@ impl Units<'_> {
         }
         let verb = if enabled { "enable" } else { "disable" };
         if enabled {
-            self.refuse_masked(verb, name, unit)?;
+            self.require_unmasked(verb, name, unit)?;
         }
-        let words: &[&str] =
+        let args: &[&str] =
             if desired.force && enabled { &[verb, "--force", name] } else { &[verb, name] };
         let change = Change::new(Action::Update, KIND, name).field("enabled", !enabled, enabled);
-        self.host.approve([&change])?;
-        self.run_change(words, &format!("cannot {verb} {name}"))?;
+        self.host.check_changes([&change])?;
+        self.run_systemctl_checked(args, &format!("cannot {verb} {name}"))?;
         self.host.record_unchecked(change);
-        self.predict_links(name, enabled);
+        self.record_planned_enablement(name, enabled);
         self.update_after_action(
             name,
             unit,
@@ -225,12 +226,12 @@ impl Units<'_> {
         if unit.property("UnitFileState") == "indirect"
             && self.are_also_units_enabled(name)? != enabled
         {
-            return Err(did_not_converge(name, "enabled", enabled));
+            return Err(not_converged_error(name, "enabled", enabled));
         }
         if self.scope != Scope::Global
             && unit.property("UnitFileState") == if enabled { "disabled" } else { "enabled" }
         {
-            return Err(did_not_converge(name, "enabled", enabled));
+            return Err(not_converged_error(name, "enabled", enabled));
         }
         Ok(())
     }
@@ -240,33 +241,35 @@ impl Units<'_> {
         if !self.is_linked(name) {
             return Ok(());
         }
-        self.host.record(Change::new(Action::Update, KIND, name).field("enabled", true, false));
-        let links = self.links(name).into_iter().map(|link| link.to_string_lossy().into_owned());
+        self.host
+            .record_change(Change::new(Action::Update, KIND, name).field("enabled", true, false));
+        let links =
+            self.dependency_links(name).into_iter().map(|link| link.to_string_lossy().into_owned());
         self.host.run_unrecorded(&[Command::new(
             ["rm", "-f", "--"].map(String::from).into_iter().chain(links),
         )])?;
-        self.predict_links(name, false);
+        self.record_planned_enablement(name, false);
         if self.scope == Scope::Global { Ok(()) } else { self.force_daemon_reload() }
     }
 
     /// Returns true if another unit wants or requires this one by a link, or will after the earlier
     /// tasks of a plan.
     fn is_linked(&mut self, name: &str) -> bool {
-        match self.host.planned_state(ENABLED_BY_PLAN, &self.key(name)) {
+        match self.host.planned_state(ENABLED_BY_PLAN, &self.overlay_key(name)) {
             Some(enabled) => enabled == Value::Bool(true),
-            None => !self.links(name).is_empty(),
+            None => !self.dependency_links(name).is_empty(),
         }
     }
 
-    fn predict_links(&mut self, name: &str, enabled: bool) {
-        let key = self.key(name);
+    fn record_planned_enablement(&mut self, name: &str, enabled: bool) {
+        let key = self.overlay_key(name);
         self.host.set_planned_state(ENABLED_BY_PLAN, &key, Value::Bool(enabled));
     }
 
     /// For an indirect unit, returns true if the units in its `Also=` are enabled. If it lists
     /// none, it is enabled through a link of another name.
     fn are_also_units_enabled(&mut self, name: &str) -> Result<bool, ModuleError> {
-        let text = self.unit_file(name).unwrap_or_default();
+        let text = self.read_unit_file(name).unwrap_or_default();
         let also: Vec<&str> = text
             .lines()
             .filter_map(|l| l.trim().strip_prefix("Also="))
@@ -274,8 +277,8 @@ impl Units<'_> {
             .collect();
         let mut any = also.is_empty();
         for unit in also {
-            let output = self.systemctl(&["is-enabled", unit])?;
-            match output.text().trim() {
+            let output = self.query_systemctl(&["is-enabled", unit])?;
+            match output.stdout_text().trim() {
                 "enabled" | "enabled-runtime" => any = true,
                 "disabled" => return Ok(false),
                 _ => {}
@@ -285,7 +288,7 @@ impl Units<'_> {
     }
 
     /// Starts, stops, restarts or reloads a unit as desired, and updates `unit`.
-    pub(super) fn run(
+    pub(super) fn converge_run_state(
         &mut self,
         name: &str,
         unit: &mut Unit,
@@ -301,28 +304,30 @@ impl Units<'_> {
         }
         .to_string();
         let (verb, after) = match run {
-            Run::Started if unit.running() => return Ok(()),
-            Run::Stopped if !unit.stoppable() => return Ok(()),
-            Run::Reloaded if unit.running() => ("reload", "reloaded"),
-            Run::Started | Run::Reloaded => ("start", "started"),
-            Run::Stopped => ("stop", "stopped"),
-            Run::Restarted => ("restart", if unit.running() { "restarted" } else { "started" }),
+            RunState::Started if unit.is_running() => return Ok(()),
+            RunState::Stopped if !unit.is_stoppable() => return Ok(()),
+            RunState::Reloaded if unit.is_running() => ("reload", "reloaded"),
+            RunState::Started | RunState::Reloaded => ("start", "started"),
+            RunState::Stopped => ("stop", "stopped"),
+            RunState::Restarted => {
+                ("restart", if unit.is_running() { "restarted" } else { "started" })
+            }
         };
-        if run != Run::Stopped {
-            self.refuse_masked(verb, name, unit)?;
+        if run != RunState::Stopped {
+            self.require_unmasked(verb, name, unit)?;
         }
-        self.host.record(Change::new(Action::Update, KIND, name).field(
+        self.host.record_change(Change::new(Action::Update, KIND, name).field(
             "state",
             before.as_str(),
             after,
         ));
-        let words: &[&str] =
+        let args: &[&str] =
             if desired.no_block { &[verb, "--no-block", name] } else { &[verb, name] };
-        let output = self.systemctl_perform(words)?;
+        let output = self.run_systemctl(args)?;
         if let Some(output) = output.filter(|o| !o.success()) {
-            return Err(self.action_failed(verb, name, &output));
+            return Err(self.action_error(verb, name, &output));
         }
-        let stopped = run == Run::Stopped;
+        let stopped = run == RunState::Stopped;
         self.update_after_action(
             name,
             unit,
@@ -334,9 +339,9 @@ impl Units<'_> {
         )?;
         if self.host.is_live()
             && !desired.no_block
-            && (if stopped { unit.stoppable() } else { unit.failed() })
+            && (if stopped { unit.is_stoppable() } else { unit.has_failed() })
         {
-            return Err(self.action_failed(verb, name, &Output { code: 0, ..Output::default() }));
+            return Err(self.action_error(verb, name, &Output { code: 0, ..Output::default() }));
         }
         Ok(())
     }
@@ -350,7 +355,11 @@ impl Units<'_> {
         expected: &[(&str, &str)],
     ) -> Result<(), ModuleError> {
         if self.host.is_live() {
-            *unit = if self.offline()? { self.state_from_files(name)? } else { self.show(name)? };
+            *unit = if self.is_offline()? {
+                self.state_from_files(name)?
+            } else {
+                self.systemctl_show(name)?
+            };
         } else {
             for (property, value) in expected {
                 unit.properties.insert(property.to_string(), value.to_string());
@@ -387,7 +396,7 @@ pub(super) fn predict_from_unit_file(content: &str, linked: bool) -> Unit {
     ))
 }
 
-fn did_not_converge(name: &str, attribute: &str, wanted: bool) -> ModuleError {
+fn not_converged_error(name: &str, attribute: &str, wanted: bool) -> ModuleError {
     ModuleError::failed(format!(
         "{name} did not converge: `{attribute}` is still {}, though systemctl reported no error",
         !wanted

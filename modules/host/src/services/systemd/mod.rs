@@ -2,12 +2,12 @@
 //! stops, enables and masks them.
 
 mod aliases;
-mod bus;
 mod converge;
+mod dbus;
 mod reload;
 mod show;
 
-use crate::overlay::makers::HostObject;
+use crate::overlay::creators::HostObject;
 use crate::{Command, Host, Output};
 use converge::{placeholder_unit, predict_from_unit_file};
 use protocol::change::{Action, Change};
@@ -15,6 +15,9 @@ use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 pub use show::{Properties, Unit, full_name};
 use std::path::{Path, PathBuf};
+
+#[doc(hidden)]
+pub use crate::compat::services_systemd::*;
 
 /// The service manager that a unit belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -30,7 +33,7 @@ pub enum Scope {
 
 /// The desired run state of a unit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Run {
+pub enum RunState {
     /// Running.
     Started,
     /// Not running.
@@ -45,7 +48,7 @@ pub enum Run {
 #[derive(Debug, Clone, Default)]
 pub struct DesiredUnit {
     /// The run state.
-    pub run: Option<Run>,
+    pub run: Option<RunState>,
     /// Whether it starts at boot.
     pub enabled: Option<bool>,
     /// Whether it is masked, so that it cannot be started.
@@ -57,7 +60,7 @@ pub struct DesiredUnit {
 }
 
 /// The result of converging a unit.
-pub struct Converged {
+pub struct ConvergedUnit {
     /// The state before.
     pub found: Unit,
     /// The state afterwards.
@@ -89,11 +92,11 @@ impl Host {
 impl Units<'_> {
     /// Returns true if only unit files are available and no manager is running: in a chroot, or if
     /// `SYSTEMD_OFFLINE` is set to true.
-    pub fn offline(&mut self) -> Result<bool, ModuleError> {
+    pub fn is_offline(&mut self) -> Result<bool, ModuleError> {
         if self.scope != Scope::System {
             return Ok(false);
         }
-        if let Some(value) = self.host.variable("SYSTEMD_OFFLINE") {
+        if let Some(value) = self.host.env_var("SYSTEMD_OFFLINE") {
             return Ok(matches!(
                 value.to_ascii_lowercase().as_str(),
                 "1" | "yes" | "y" | "true" | "t" | "on"
@@ -102,7 +105,7 @@ impl Units<'_> {
         if self.host.runs_systemd() {
             return Ok(false);
         }
-        Ok(self.systemctl(&["show"])?.errors().contains("Running in chroot, ignoring"))
+        Ok(self.query_systemctl(&["show"])?.stderr_text().contains("Running in chroot, ignoring"))
     }
 
     /// Returns the unit's state according to its manager, or as this plan has left it.
@@ -111,13 +114,17 @@ impl Units<'_> {
     /// `ModuleError::Unknown` in a plan, if the unit does not exist yet but an earlier task may
     /// install it.
     pub fn observe(&mut self, name: &str) -> Result<Unit, ModuleError> {
-        let key = self.key(name);
+        let key = self.overlay_key(name);
         if let Some(state) = self.host.planned_state(KIND, &key) {
-            return Ok(from_value(&state));
+            return Ok(unit_from_value(&state));
         }
-        let unit = if self.offline()? { self.state_from_files(name)? } else { self.show(name)? };
+        let unit = if self.is_offline()? {
+            self.state_from_files(name)?
+        } else {
+            self.systemctl_show(name)?
+        };
         // A running unit exists even if its file was removed.
-        if unit.exists() || unit.stoppable() {
+        if unit.exists() || unit.is_stoppable() {
             let unit = self.mark_possibly_started(name, unit);
             return Ok(self.mark_possibly_changed(name, unit));
         }
@@ -129,12 +136,12 @@ impl Units<'_> {
         if self.host.is_live() {
             return Ok(unit);
         }
-        if let Some(content) = self.unit_file(name) {
-            let linked = !self.links(name).is_empty();
+        if let Some(content) = self.read_unit_file(name) {
+            let linked = !self.dependency_links(name).is_empty();
             return Ok(predict_from_unit_file(&content, linked));
         }
         match self.host.overlay().provider_of(HostObject::Unit(name)).map(str::to_owned) {
-            Some(cause) if self.host.is_guessing() => Ok(placeholder_unit(cause)),
+            Some(cause) if self.host.allows_assumptions() => Ok(placeholder_unit(cause)),
             Some(cause) => {
                 Err(ModuleError::Unknown(format!("the unit {name} ({cause} is still pending)")))
             }
@@ -146,7 +153,7 @@ impl Units<'_> {
     /// of a similar name may start it.
     fn mark_possibly_started(&mut self, name: &str, mut unit: Unit) -> Unit {
         let may_start =
-            !unit.running() && matches!(unit.property("UnitFileState"), "enabled" | "disabled");
+            !unit.is_running() && matches!(unit.property("UnitFileState"), "enabled" | "disabled");
         if may_start && !self.host.is_live() && self.scope == Scope::System {
             let cause =
                 self.host.overlay().package_providing(HostObject::Unit(name)).map(str::to_owned);
@@ -164,7 +171,7 @@ impl Units<'_> {
             && self.scope == Scope::System
             && alias_target(name, &unit).is_none();
         if let Some(cause) =
-            self.host.overlay().possible_change_of_unit(name).filter(|_| is_predicted)
+            self.host.overlay().task_that_may_change_unit(name).filter(|_| is_predicted)
         {
             unit.properties.shift_remove("ActiveState");
             unit.properties.shift_remove("UnitFileState");
@@ -181,12 +188,12 @@ impl Units<'_> {
         if !self.host.unseen
             || !self.host.is_live()
             || self.scope != Scope::System
-            || self.offline()?
+            || self.is_offline()?
         {
             return Ok(None);
         }
-        Ok(bus::read_properties(
-            &bus::unit(name),
+        Ok(dbus::read_properties(
+            &dbus::unit_object_path(name),
             "Unit",
             &["Id", "LoadState", "ActiveState", "UnitFileState"],
         )
@@ -196,9 +203,10 @@ impl Units<'_> {
     /// Determines a unit's state from its files alone, for when no manager runs; its `ActiveState`
     /// is `unknown`.
     fn state_from_files(&mut self, name: &str) -> Result<Unit, ModuleError> {
-        let output = self.systemctl(&["is-enabled", name])?;
-        let state = output.text().trim().lines().last().unwrap_or_default().to_string();
-        let exists = self.unit_file(name).is_some() || (!state.is_empty() && state != "not-found");
+        let output = self.query_systemctl(&["is-enabled", name])?;
+        let state = output.stdout_text().trim().lines().last().unwrap_or_default().to_string();
+        let exists =
+            self.read_unit_file(name).is_some() || (!state.is_empty() && state != "not-found");
         let load = if exists { "loaded" } else { "not-found" };
         Ok(Unit::parse(&format!("LoadState={load}\nActiveState=unknown\nUnitFileState={state}")))
     }
@@ -209,13 +217,13 @@ impl Units<'_> {
         &mut self,
         name: &str,
         desired: &DesiredUnit,
-    ) -> Result<Converged, ModuleError> {
+    ) -> Result<ConvergedUnit, ModuleError> {
         let mut unit = match self.read_basic_state(name)? {
             Some(unit) => unit,
             None => self.observe(name)?,
         };
         if !unit.exists() && self.host.is_live() {
-            if self.unit_file(name).is_some() {
+            if self.read_unit_file(name).is_some() {
                 // The manager caches failed lookups until it reloads its unit files.
                 self.force_daemon_reload()?;
             }
@@ -224,7 +232,7 @@ impl Units<'_> {
         if let Some(target) = alias_target(name, &unit) {
             return self.converge_alias(name, &target, unit, desired);
         }
-        self.host.declare(KIND, name, false);
+        self.host.declare_resource(KIND, name, false);
         if unit.properties.contains_key(POSSIBLY_CREATED_BY) {
             return Ok(self.plan_future_unit(name, unit, desired));
         }
@@ -235,19 +243,22 @@ impl Units<'_> {
         if desired.masked == Some(true)
             && desired.enabled == Some(false)
             && unit.exists()
-            && !unit.masked()
+            && !unit.is_masked()
         {
             // systemctl does not disable a masked unit.
-            self.enable(name, &mut unit, desired)?;
+            self.converge_enabled(name, &mut unit, desired)?;
         }
-        self.mask(name, &mut unit, desired)?;
+        self.converge_masked(name, &mut unit, desired)?;
         // Unmasking may reveal that the name is an alias.
         if let Some(target) = alias_target(name, &unit) {
-            return Ok(Converged { found, ..self.converge_alias(name, &target, unit, desired)? });
+            return Ok(ConvergedUnit {
+                found,
+                ..self.converge_alias(name, &target, unit, desired)?
+            });
         }
-        self.enable(name, &mut unit, desired)?;
-        self.run(name, &mut unit, desired)?;
-        Ok(Converged { found, unit })
+        self.converge_enabled(name, &mut unit, desired)?;
+        self.converge_run_state(name, &mut unit, desired)?;
+        Ok(ConvergedUnit { found, unit })
     }
 
     /// Converges a unit through its alias. Enabling creates and removes aliases, so the target is
@@ -259,15 +270,15 @@ impl Units<'_> {
         target: &str,
         found: Unit,
         desired: &DesiredUnit,
-    ) -> Result<Converged, ModuleError> {
-        self.host.note_alias(alias, target);
-        if desired.masked != Some(true) || found.masked() {
+    ) -> Result<ConvergedUnit, ModuleError> {
+        self.host.record_alias(alias, target);
+        if desired.masked != Some(true) || found.is_masked() {
             return self.converge(target, &DesiredUnit { masked: None, ..desired.clone() });
         }
         // Once masked, the alias no longer leads to the target, so the target is stopped and
         // disabled first.
         let (stop, disable) = (
-            desired.run.filter(|run| *run == Run::Stopped),
+            desired.run.filter(|run| *run == RunState::Stopped),
             desired.enabled.filter(|enabled| !enabled),
         );
         if stop.is_some() || disable.is_some() {
@@ -276,26 +287,26 @@ impl Units<'_> {
                 &DesiredUnit { run: stop, enabled: disable, masked: None, ..desired.clone() },
             )?;
         }
-        self.host.declare(KIND, alias, false);
+        self.host.declare_resource(KIND, alias, false);
         let mut unit = Unit::parse(&format!(
             "Id={alias}\nLoadState=loaded\nActiveState=inactive\nSubState=dead"
         ));
-        self.mask(alias, &mut unit, desired)?;
-        self.enable(alias, &mut unit, desired)?;
-        self.run(alias, &mut unit, desired)?;
-        Ok(Converged { found, unit })
+        self.converge_masked(alias, &mut unit, desired)?;
+        self.converge_enabled(alias, &mut unit, desired)?;
+        self.converge_run_state(alias, &mut unit, desired)?;
+        Ok(ConvergedUnit { found, unit })
     }
 
     /// Runs `systemctl daemon-reexec`.
     pub fn reexecute_manager(&mut self) -> Result<(), ModuleError> {
-        self.run_change(&["daemon-reexec"], "cannot re-execute the systemd manager")
+        self.run_systemctl_checked(&["daemon-reexec"], "cannot re-execute the systemd manager")
     }
 
     /// Runs `daemon-reload` and `reset-failed` for a unit whose file was removed; a plan records
     /// the unit as not found.
-    pub fn forget(&mut self, name: &str) -> Result<(), ModuleError> {
+    pub fn unload_removed_unit(&mut self, name: &str) -> Result<(), ModuleError> {
         self.force_daemon_reload()?;
-        self.systemctl_perform(&["reset-failed", name])?;
+        self.run_systemctl(&["reset-failed", name])?;
         let missing_unit = Unit::parse("LoadState=not-found\nActiveState=inactive\nUnitFileState=");
         self.store_prediction(name, &missing_unit);
         Ok(())
@@ -303,12 +314,14 @@ impl Units<'_> {
 
     /// Returns the first of `files` that changed after the unit was started, searching directories
     /// recursively. `None` if there is none or the unit is not running.
-    pub fn newer_than_start(
+    pub fn file_changed_since_start(
         &mut self,
         unit: &Unit,
         files: &[PathBuf],
     ) -> Result<Option<PathBuf>, ModuleError> {
-        let Some(started) = unit.started_at().filter(|_| unit.running()) else { return Ok(None) };
+        let Some(started) = unit.started_at().filter(|_| unit.is_running()) else {
+            return Ok(None);
+        };
         let clock = |id| {
             let t = rustix::time::clock_gettime(id);
             t.tv_sec as f64 + t.tv_nsec as f64 / 1e9
@@ -345,7 +358,7 @@ impl Units<'_> {
                 return Ok(true);
             }
             if stat.kind == crate::files::FileKind::Directory && depth < 16 {
-                for name in self.host.files().names(path)?.unwrap_or_default() {
+                for name in self.host.files().entry_names(path)?.unwrap_or_default() {
                     if self.changed_between(&path.join(name), from, to, depth + 1)? {
                         return Ok(true);
                     }
@@ -359,14 +372,14 @@ impl Units<'_> {
     /// Stores a unit's predicted state in the overlay. Does nothing in an apply.
     fn store_prediction(&mut self, name: &str, unit: &Unit) {
         if !self.host.is_live() {
-            let key = self.key(name);
+            let key = self.overlay_key(name);
             self.host.overlay().set_state(KIND, &key, unit.to_value());
         }
     }
 
     /// Returns the unit's key in the overlay: its name, prefixed with the scope unless that is the
     /// system.
-    fn key(&self, name: &str) -> String {
+    fn overlay_key(&self, name: &str) -> String {
         match self.scope {
             Scope::System => name.to_string(),
             Scope::User => format!("user {name}"),
@@ -376,15 +389,15 @@ impl Units<'_> {
 
     /// Reads a unit's properties with `systemctl show`. The global scope has no manager, and so no
     /// properties.
-    fn show(&mut self, name: &str) -> Result<Unit, ModuleError> {
+    fn systemctl_show(&mut self, name: &str) -> Result<Unit, ModuleError> {
         if self.scope == Scope::Global {
             return Ok(Unit::default());
         }
-        let output = self.systemctl(&["show", name])?;
+        let output = self.query_systemctl(&["show", name])?;
         if output.success() {
-            return Ok(Unit::parse(&output.text()));
+            return Ok(Unit::parse(&output.stdout_text()));
         }
-        let stderr = output.errors();
+        let stderr = output.stderr_text();
         let failure =
             Failure::new(format!("systemctl cannot report the state of {name}: {}", stderr.trim()));
         Err(
@@ -402,14 +415,14 @@ impl Units<'_> {
         )
     }
 
-    fn not_found(&mut self, name: &str) -> ModuleError {
+    fn not_found_error(&mut self, name: &str) -> ModuleError {
         let stem = name.strip_suffix(".service").unwrap_or(name);
         let listed = self
-            .systemctl(&["list-unit-files", "--no-legend", "--no-pager"])
-            .map(|o| o.text())
+            .query_systemctl(&["list-unit-files", "--no-legend", "--no-pager"])
+            .map(|o| o.stdout_text())
             .unwrap_or_default();
         let names: Vec<&str> = listed.lines().filter_map(|l| l.split_whitespace().next()).collect();
-        let suggestion = protocol::arguments::nearest(
+        let suggestion = protocol::arguments::closest_match(
             stem,
             names.iter().filter_map(|n| n.strip_suffix(".service")),
         );
@@ -425,8 +438,8 @@ impl Units<'_> {
 
     /// Builds the error for a failed start, stop, restart or reload, with the unit's state and its
     /// last log lines.
-    fn action_failed(&mut self, verb: &str, name: &str, output: &Output) -> ModuleError {
-        let stderr = output.errors();
+    fn action_error(&mut self, verb: &str, name: &str, output: &Output) -> ModuleError {
+        let stderr = output.stderr_text();
         let scope = if self.scope == Scope::User { "--user" } else { "--system" };
         let log = Command::new([
             "journalctl",
@@ -440,9 +453,9 @@ impl Units<'_> {
             "-u",
             name,
         ]);
-        let log = self.host.query(&log).map(|o| o.text()).unwrap_or_default();
+        let log = self.host.query(&log).map(|o| o.stdout_text()).unwrap_or_default();
         let state = self
-            .show(name)
+            .systemctl_show(name)
             .map(|u| format!("{} ({})", u.property("ActiveState"), u.property("Result")))
             .unwrap_or_default();
         let mut message = format!("Unable to {verb} service {name}: it is {state}");
@@ -458,38 +471,42 @@ impl Units<'_> {
 
     /// Runs a modifying `systemctl` command, except in a plan, and fails with the message
     /// `error_context` if it does not succeed.
-    fn run_change(&mut self, words: &[&str], error_context: &str) -> Result<(), ModuleError> {
-        match self.systemctl_perform(words)? {
-            Some(output) => output.require(error_context).map(|_| ()),
+    fn run_systemctl_checked(
+        &mut self,
+        args: &[&str],
+        error_context: &str,
+    ) -> Result<(), ModuleError> {
+        match self.run_systemctl(args)? {
+            Some(output) => output.require_success(error_context).map(|_| ()),
             None => Ok(()),
         }
     }
 
     /// Runs a read-only `systemctl` command, in plans too.
-    fn systemctl(&mut self, words: &[&str]) -> Result<Output, ModuleError> {
-        let command = self.command(words);
+    fn query_systemctl(&mut self, args: &[&str]) -> Result<Output, ModuleError> {
+        let command = self.systemctl_command(args);
         self.host.query(&command)
     }
 
     /// Runs a modifying `systemctl` command and returns its output, whatever the exit code; `None`
     /// in a plan.
-    fn systemctl_perform(&mut self, words: &[&str]) -> Result<Option<Output>, ModuleError> {
+    fn run_systemctl(&mut self, args: &[&str]) -> Result<Option<Output>, ModuleError> {
         if let Some(unit) =
-            words.last().filter(|word| self.scope == Scope::System && !word.starts_with("daemon-"))
+            args.last().filter(|word| self.scope == Scope::System && !word.starts_with("daemon-"))
         {
-            self.host.needs_unit_privileges(unit);
+            self.host.check_unit_privileges(unit);
         }
-        let command = self.command(words);
-        self.host.perform(&command)
+        let command = self.systemctl_command(args);
+        self.host.run_mutating(&command)
     }
 
-    fn command(&self, words: &[&str]) -> Command {
+    fn systemctl_command(&self, args: &[&str]) -> Command {
         let scope: &[&str] = match self.scope {
             Scope::System => &[],
             Scope::User => &["--user"],
             Scope::Global => &["--global"],
         };
-        let (verb, rest) = words.split_first().map_or(("", words), |(v, r)| (*v, r));
+        let (verb, rest) = args.split_first().map_or(("", args), |(v, r)| (*v, r));
         let mut command = Command::new(["systemctl"].iter().chain(scope).copied());
         command.argv.push(verb.to_string());
         let (options, names): (Vec<&str>, Vec<&str>) =
@@ -501,7 +518,7 @@ impl Units<'_> {
         }
         command.environment.push(("SYSTEMD_PAGER".into(), "cat".into()));
         command.environment.push(("LC_ALL".into(), "C".into()));
-        if self.scope == Scope::User && self.host.variable("XDG_RUNTIME_DIR").is_none() {
+        if self.scope == Scope::User && self.host.env_var("XDG_RUNTIME_DIR").is_none() {
             let directory = format!("/run/user/{}", rustix::process::geteuid().as_raw());
             command.environment.push(("XDG_RUNTIME_DIR".into(), directory));
         }
@@ -515,7 +532,7 @@ fn alias_target(name: &str, unit: &Unit) -> Option<String> {
     (!id.is_empty() && id != name && unit.exists()).then(|| id.to_owned())
 }
 
-fn from_value(state: &Value) -> Unit {
+fn unit_from_value(state: &Value) -> Unit {
     let properties =
         state.as_map().into_iter().flatten().map(|(k, v)| (k.to_string(), v.to_string())).collect();
     Unit { properties }

@@ -5,7 +5,7 @@
 //! began (`UnitsLoadTimestampMonotonic`, systemd 250), and the reload is skipped if nothing that it
 //! or its generators read is newer. If in doubt, it is reloaded.
 
-use super::{Command, DesiredUnit, KIND, Scope, Unit, Units, bus};
+use super::{Command, DesiredUnit, KIND, Scope, Unit, Units, dbus};
 use crate::calls::device_of;
 use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
@@ -41,12 +41,12 @@ const TICK_SECS: f64 = 0.012;
 
 /// The cached properties of the systemd manager.
 #[derive(Clone)]
-struct Manager(Option<Unit>);
+struct CachedManagerProperties(Option<Unit>);
 
 impl Units<'_> {
     /// Runs `daemon-reload`, unless nothing that systemd reads has changed since the last one. No
     /// change is recorded, as the host's state stays the same.
-    pub fn reload_manager(&mut self) -> Result<(), ModuleError> {
+    pub fn daemon_reload_if_needed(&mut self) -> Result<(), ModuleError> {
         if self.is_up_to_date()? { Ok(()) } else { self.force_daemon_reload() }
     }
 
@@ -56,7 +56,7 @@ impl Units<'_> {
     /// Enabling normally ends with its own reload, so this avoids reloading twice. The reload
     /// starts one tick after the links are created, so that the next check sees them as already
     /// loaded.
-    pub fn reload_manager_for(
+    pub fn daemon_reload_for_unit(
         &mut self,
         name: &str,
         desired: &DesiredUnit,
@@ -69,10 +69,15 @@ impl Units<'_> {
         // `is-enabled` reads the files, not the manager's loaded state.
         if self.host.is_live()
             && is_plain_enable
-            && self.systemctl(&["is-enabled", name])?.text().trim() == "disabled"
+            && self.query_systemctl(&["is-enabled", name])?.stdout_text().trim() == "disabled"
         {
-            self.host.record(Change::new(Action::Update, KIND, name).field("enabled", false, true));
-            self.run_change(&["enable", "--no-reload", name], &format!("cannot enable {name}"))?;
+            self.host.record_change(
+                Change::new(Action::Update, KIND, name).field("enabled", false, true),
+            );
+            self.run_systemctl_checked(
+                &["enable", "--no-reload", name],
+                &format!("cannot enable {name}"),
+            )?;
             std::thread::sleep(Duration::from_secs_f64(TICK_SECS));
         }
         self.force_daemon_reload()
@@ -80,7 +85,7 @@ impl Units<'_> {
 
     /// Runs `systemctl daemon-reload` unconditionally, except in a plan.
     pub(super) fn force_daemon_reload(&mut self) -> Result<(), ModuleError> {
-        self.run_change(&["daemon-reload"], "cannot reload the manager's unit files")
+        self.run_systemctl_checked(&["daemon-reload"], "cannot reload the manager's unit files")
     }
 
     /// Returns true if this is the system manager, and nothing that it reads has changed since its
@@ -91,8 +96,13 @@ impl Units<'_> {
         }
         // The cached time is either still correct or errs towards a reload, so query again before
         // reloading.
-        let cached_manager =
-            self.host.memory.agent.get::<Manager>().cloned().and_then(|Manager(manager)| manager);
+        let cached_manager = self
+            .host
+            .memory
+            .agent
+            .get::<CachedManagerProperties>()
+            .cloned()
+            .and_then(|CachedManagerProperties(manager)| manager);
         Ok(cached_manager.is_some_and(|manager| is_unchanged_since_reload(&manager))
             || self.query_manager()?.is_some_and(|manager| is_unchanged_since_reload(&manager)))
     }
@@ -101,7 +111,11 @@ impl Units<'_> {
     /// version and last reload time. Returns `None` if no manager is running or it is too old to
     /// report them.
     pub fn query_manager(&mut self) -> Result<Option<Unit>, ModuleError> {
-        let manager = match bus::read_properties(bus::MANAGER, "Manager", &MANAGER_PROPERTIES) {
+        let manager = match dbus::read_properties(
+            dbus::MANAGER_OBJECT_PATH,
+            "Manager",
+            &MANAGER_PROPERTIES,
+        ) {
             Ok(mut manager) => {
                 // D-Bus returns microseconds; `systemctl` prints seconds.
                 let reload_time =
@@ -114,7 +128,7 @@ impl Units<'_> {
             Err(_) => self.query_with_systemctl()?,
         };
         let manager = Some(manager).filter(|manager| !manager.property("Version").is_empty());
-        self.host.memory.agent.set(Manager(manager.clone()));
+        self.host.memory.agent.set(CachedManagerProperties(manager.clone()));
         Ok(manager)
     }
 
@@ -125,7 +139,7 @@ impl Units<'_> {
         command.argv.extend(MANAGER_PROPERTIES.iter().map(|name| format!("--property={name}")));
         command.environment.push(("LC_ALL".into(), "C".into()));
         let output = self.host.query(&command)?;
-        Ok(if output.success() { Unit::parse(&output.text()) } else { Unit::default() })
+        Ok(if output.success() { Unit::parse(&output.stdout_text()) } else { Unit::default() })
     }
 }
 
@@ -151,10 +165,10 @@ fn is_unchanged_since_reload(manager: &Unit) -> bool {
         .map(|directory| (directory.dev(), directory.ino()))
         .collect();
     let mut search = ChangeSearch {
-        time: reload_time - TICK_SECS,
+        cutoff: reload_time - TICK_SECS,
         proc_device,
         skipped_directories,
-        left: MAX_ENTRIES,
+        entries_left: MAX_ENTRIES,
     };
     directories.iter().all(|directory| search.is_older(directory))
 }
@@ -190,22 +204,22 @@ fn last_reload_time(manager: &Unit) -> Option<f64> {
 
 /// A search for files that changed since a given time.
 struct ChangeSearch {
-    time: f64,
+    cutoff: f64,
     /// The device of `/proc`. Its files are generated on access and are not configuration, but
     /// `/etc/mtab` links there.
     proc_device: u64,
     /// The device and inode numbers of the directories to skip.
     skipped_directories: Vec<(u64, u64)>,
     /// The number of entries that may still be checked.
-    left: usize,
+    entries_left: usize,
 }
 
 impl ChangeSearch {
     /// Returns true if a directory and everything below it was last changed before `self.cutoff`.
     /// Links are followed.
     fn is_older(&mut self, directory: &Path) -> bool {
-        let Ok(opened) = open(CWD, directory) else { return false };
-        rustix::fs::fstat(&opened).is_ok_and(|stat| ctime(&stat) < self.time)
+        let Ok(opened) = open_directory(CWD, directory) else { return false };
+        rustix::fs::fstat(&opened).is_ok_and(|stat| ctime(&stat) < self.cutoff)
             && self.are_entries_older(opened, 0)
     }
 
@@ -217,7 +231,7 @@ impl ChangeSearch {
             !entry.as_ref().is_ok_and(|entry| [c".", c".."].contains(&entry.file_name()))
         });
         let (Ok(entries), Ok(directory)) =
-            (entries.take(self.left + 1).collect::<Result<Vec<_>, _>>(), listing.fd())
+            (entries.take(self.entries_left + 1).collect::<Result<Vec<_>, _>>(), listing.fd())
         else {
             return false;
         };
@@ -230,10 +244,10 @@ impl ChangeSearch {
     ///
     /// A link's own time is ignored: a link can only be replaced, which changes its directory.
     fn is_entry_older(&mut self, directory: BorrowedFd<'_>, name: &CStr, depth: u32) -> bool {
-        if self.left == 0 || depth > 12 {
+        if self.entries_left == 0 || depth > 12 {
             return false;
         }
-        self.left -= 1;
+        self.entries_left -= 1;
         // For a dangling link, or one to `/dev/null`, only the link itself matters.
         let Ok(target) = statat(directory, name, AtFlags::empty()) else { return true };
         match FileType::from_raw_mode(target.st_mode) {
@@ -243,11 +257,13 @@ impl ChangeSearch {
             {
                 true
             }
-            FileType::Directory if only_names_matter(name.to_bytes()) => ctime(&target) < self.time,
-            FileType::RegularFile => ctime(&target) < self.time,
+            FileType::Directory if only_names_matter(name.to_bytes()) => {
+                ctime(&target) < self.cutoff
+            }
+            FileType::RegularFile => ctime(&target) < self.cutoff,
             FileType::Directory => {
-                ctime(&target) < self.time
-                    && open(directory, name)
+                ctime(&target) < self.cutoff
+                    && open_directory(directory, name)
                         .is_ok_and(|opened| self.are_entries_older(opened, depth))
             }
             _ => true,
@@ -266,7 +282,10 @@ fn only_names_matter(directory: &[u8]) -> bool {
             .any(|suffix| directory.ends_with(suffix.as_bytes()))
 }
 
-fn open(directory: impl AsFd, name: impl rustix::path::Arg) -> rustix::io::Result<OwnedFd> {
+fn open_directory(
+    directory: impl AsFd,
+    name: impl rustix::path::Arg,
+) -> rustix::io::Result<OwnedFd> {
     rustix::fs::openat(
         directory,
         name,
@@ -302,8 +321,13 @@ mod tests {
         let pause = || std::thread::sleep(Duration::from_millis(30));
         let proc_device = Path::new("/proc").metadata().unwrap().dev();
         let look = |time, left| {
-            ChangeSearch { time, proc_device, skipped_directories: Vec::new(), left }
-                .is_older(&units)
+            ChangeSearch {
+                cutoff: time,
+                proc_device,
+                skipped_directories: Vec::new(),
+                entries_left: left,
+            }
+            .is_older(&units)
         };
         let unchanged = |time| look(time, 100);
         pause();

@@ -57,23 +57,23 @@ impl Unit {
     }
 
     /// Returns true if the unit is masked.
-    pub fn masked(&self) -> bool {
+    pub fn is_masked(&self) -> bool {
         self.property("LoadState") == "masked"
             || self.property("UnitFileState").starts_with("masked")
     }
 
     /// Returns true if the unit is running or starting.
-    pub fn running(&self) -> bool {
+    pub fn is_running(&self) -> bool {
         matches!(self.property("ActiveState"), "active" | "activating" | "reloading" | "refreshing")
     }
 
     /// Returns true if the unit is running, starting or still stopping.
-    pub fn stoppable(&self) -> bool {
-        self.running() || self.property("ActiveState") == "deactivating"
+    pub fn is_stoppable(&self) -> bool {
+        self.is_running() || self.property("ActiveState") == "deactivating"
     }
 
     /// Returns true if the unit has failed.
-    pub fn failed(&self) -> bool {
+    pub fn has_failed(&self) -> bool {
         self.property("ActiveState") == "failed"
     }
 
@@ -89,7 +89,7 @@ impl Unit {
     }
 
     /// Returns the programs that the unit starts, from `ExecStart={ path=/usr/bin/x ; argv[]=… }`.
-    pub fn programs(&self) -> Vec<&str> {
+    pub fn exec_paths(&self) -> Vec<&str> {
         let mut found = Vec::new();
         for name in ["ExecStartPre", "ExecStart", "ExecStartPost"] {
             let mut rest = self.property(name);
@@ -146,9 +146,9 @@ mod tests {
     #[test]
     fn running_service() {
         let unit = Unit::parse(SSH);
-        assert!(unit.exists() && unit.running() && !unit.failed() && !unit.masked());
+        assert!(unit.exists() && unit.is_running() && !unit.has_failed() && !unit.is_masked());
         assert_eq!(unit.enabled(), Some(true));
-        assert_eq!(unit.programs(), ["/usr/sbin/sshd", "/usr/sbin/sshd"]);
+        assert_eq!(unit.exec_paths(), ["/usr/sbin/sshd", "/usr/sbin/sshd"]);
         assert_eq!(unit.started_at(), Some(4711));
         assert_eq!(unit.property("Environment"), "A=1 B=2");
         assert_eq!(unit.property("Description"), "two\n lines");
@@ -159,9 +159,9 @@ mod tests {
         let missing = Unit::parse(
             "ActiveState=inactive\nLoadState=not-found\nExecMainStartTimestampMonotonic=0\n",
         );
-        assert!(!missing.exists() && !missing.stoppable());
+        assert!(!missing.exists() && !missing.is_stoppable());
         assert_eq!(missing.started_at(), None);
-        assert!(Unit::parse("LoadState=masked\nActiveState=inactive\n").masked());
+        assert!(Unit::parse("LoadState=masked\nActiveState=inactive\n").is_masked());
         assert_eq!(Unit::parse("UnitFileState=static\n").enabled(), None);
     }
 

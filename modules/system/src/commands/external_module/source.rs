@@ -11,7 +11,7 @@ const SECRET_NAME_PARTS: [&str; 13] = [
 
 /// Returns true if the source sets a keyword argument or dictionary key to something other than
 /// `False`.
-fn enables(source: &str, keyword: &str) -> bool {
+fn enables_keyword(source: &str, keyword: &str) -> bool {
     source.split(keyword).skip(1).any(|rest| {
         let rest = rest.trim_start_matches(['"', '\'', ']']).trim_start();
         rest.strip_prefix(['=', ':']).is_some_and(|value| !value.trim_start().starts_with("False"))
@@ -26,7 +26,7 @@ pub(super) fn may_support_check_mode(source: &str) -> bool {
         return false;
     }
     if source.contains(KEYWORD) {
-        return enables(source, KEYWORD);
+        return enables_keyword(source, KEYWORD);
     }
     let has_library = source.contains("plugins.module_utils") || source.contains("..module_utils");
     let mut calls = source.match_indices("AnsibleModule(");
@@ -43,7 +43,7 @@ fn documents_no_check_mode(source: &str) -> bool {
 
 /// Returns true if some argument may be a secret, which only the module itself knows for certain.
 pub(super) fn may_have_secrets(source: &str, arguments: &Map) -> bool {
-    enables(source, "no_log") || has_secret_entry(arguments)
+    enables_keyword(source, "no_log") || has_secret_entry(arguments)
 }
 
 /// Returns true if a key's name suggests a secret, or its value looks like one.

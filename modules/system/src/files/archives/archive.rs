@@ -9,7 +9,7 @@ mod remove;
 // Keeps the import path from release 0.1.0, which external programs may use.
 #[doc(hidden)]
 pub use crate::compat::files_archives_archive::*;
-use host::files::content::large_content::{Gathering, LargeContent};
+use host::files::content::large_content::{LargeContent, LargeContentWriter};
 use host::{Command, Host};
 use protocol::outcome::{Failure, ModuleError};
 use std::collections::BTreeMap;
@@ -172,9 +172,10 @@ fn bunzip(
 ) -> Result<LargeContent, ModuleError> {
     let command = Command { stdin: Some(bytes.into_vec()), ..Command::new(["bzip2", "-dc"]) };
     match host.query(&command) {
-        Ok(output) => {
-            Ok(output.require(&format!("unpacking {archive_name} with bzip2"))?.stdout.into())
-        }
+        Ok(output) => Ok(output
+            .require_success(&format!("unpacking {archive_name} with bzip2"))?
+            .stdout
+            .into()),
         Err(_) => Err(Failure::new(format!(
             "{archive_name} is compressed with bzip2, which is not installed on this host"
         ))
@@ -191,13 +192,13 @@ fn is_tar(bytes: &[u8]) -> bool {
         return true;
     }
     let text = String::from_utf8_lossy(&header[148..156]);
-    let stored = u32::from_str_radix(text.trim_matches(['\0', ' ']), 8).ok();
+    let stored_checksum = u32::from_str_radix(text.trim_matches(['\0', ' ']), 8).ok();
     let sum = header
         .iter()
         .enumerate()
         .map(|(at, byte)| if (148..156).contains(&at) { 32 } else { u32::from(*byte) })
         .sum::<u32>();
-    header[0] != 0 && stored == Some(sum)
+    header[0] != 0 && stored_checksum == Some(sum)
 }
 
 /// Makes a member's path relative by dropping a leading `/` and any `.`; fails if it contains `..`.
@@ -255,7 +256,7 @@ fn parse_tar(
             tar::EntryType::Regular | tar::EntryType::Continuous => {
                 let (start, size) = (entry.raw_file_position() as usize, entry.size() as usize);
                 let end = start.checked_add(size).filter(|end| *end <= bytes.len());
-                Kind::File(bytes.part(
+                Kind::File(bytes.slice(
                     start..end.ok_or_else(|| damaged(std::io::ErrorKind::UnexpectedEof.into()))?,
                 ))
             }
@@ -291,17 +292,18 @@ fn parse_zip(
     let mut archive = zip::ZipArchive::new(Cursor::new(bytes.clone())).map_err(damaged)?;
     // All files share one buffer; `parts` has each member's byte range in it.
     let (mut file_contents, mut parts, mut members) =
-        (Gathering::default(), Vec::new(), Vec::new());
-    for number in 0..archive.len() {
-        let mut file = archive.by_index(number).map_err(damaged)?;
+        (LargeContentWriter::default(), Vec::new(), Vec::new());
+    for index in 0..archive.len() {
+        let mut file = archive.by_index(index).map_err(damaged)?;
         let stored_name = zip_member_name(&file, &bytes).map_err(damaged)?;
         let path = safe_relative_path(&stored_name, archive_name)?;
         stored_names.push(stored_name);
         let mode = file.unix_mode().filter(|mode| mode & 0o777 != 0).map(|mode| mode & 0o7777);
-        let (directory, link, start) = (file.is_dir(), file.is_symlink(), file_contents.length());
+        let (is_dir, is_symlink, start) =
+            (file.is_dir(), file.is_symlink(), file_contents.length());
         let damaged_error =
             |e: std::io::Error| ModuleError::failed(format!("{archive_name} is damaged: {e}"));
-        let kind = match (directory, link) {
+        let kind = match (is_dir, is_symlink) {
             (true, _) => Kind::Directory,
             (false, true) => Kind::Link(PathBuf::from(
                 std::io::read_to_string(LimitedReader::new(&mut file, MAX_LINK_TARGET_BYTES))
@@ -317,7 +319,7 @@ fn parse_zip(
             }
         };
         parts.push(start..file_contents.length());
-        let mode = mode.unwrap_or(if directory { 0o755 } else { 0o644 });
+        let mode = mode.unwrap_or(if is_dir { 0o755 } else { 0o644 });
         members.push(Member { path, kind, mode, owner: None, modified: None });
     }
     let file_contents = file_contents
@@ -325,7 +327,7 @@ fn parse_zip(
         .map_err(|e| ModuleError::failed(format!("{archive_name} cannot be unpacked: {e}")))?;
     for (member, part) in members.iter_mut().zip(parts) {
         if let Kind::File(content) = &mut member.kind {
-            *content = file_contents.part(part);
+            *content = file_contents.slice(part);
         }
     }
     check_symlinks(members, archive_name)
@@ -356,20 +358,20 @@ pub(super) fn check_symlinks(
     mut members: Vec<Member>,
     archive_name: &str,
 ) -> Result<Vec<Member>, ModuleError> {
-    let target = |member: &Member| {
+    let path_and_target = |member: &Member| {
         if let Kind::Link(target) = &member.kind {
             Some((member.path.clone(), target.clone()))
         } else {
             None
         }
     };
-    let links: BTreeMap<PathBuf, PathBuf> = members.iter().filter_map(target).collect();
+    let links: BTreeMap<PathBuf, PathBuf> = members.iter().filter_map(path_and_target).collect();
     for member in &mut members {
         let path = member.path.display();
-        let refuse = |member_path: &Path| {
+        let refuse = |link_path: &Path| {
             ModuleError::failed(format!(
                 "{archive_name} contains {path} beneath {}, which is a symlink",
-                member_path.display()
+                link_path.display()
             ))
         };
         let is_link = |path: &&Path| links.contains_key(*path);
@@ -398,11 +400,11 @@ pub(super) fn check_symlinks(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, tarball};
+    use contract::test_support::{ModuleHarness, tarball};
 
     #[test]
     fn detects_formats_by_magic_bytes() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let tar = tarball(&[("d/", "", 0o755), ("d/f", "text", 0o600)]);
         let packed = |level: &[u8]| zstd::stream::encode_all(level, 1).unwrap();
         for (bytes, handler) in [(tar.clone(), "TarArchive"), (packed(&tar), "TarZstdArchive")] {

@@ -7,9 +7,9 @@ mod transform;
 
 use crate::files::archives::archive::{Kind, Member, Owner, Unpacked, unpack_with_names};
 use host::Host;
-use host::clients::http::{Request, without_password};
+use host::clients::http::{Request, without_credentials};
 use host::files::content::large_content::LargeContent;
-use host::files::{Content, Desired, Entry, FileKind, Mode};
+use host::files::{Content, DesiredPath, Entry, FileKind, Mode};
 use options::Options;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
@@ -88,7 +88,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !args.include.is_empty() && !args.exclude.is_empty() {
         return Err(ModuleError::failed("parameters are mutually exclusive: include|exclude"));
     }
-    let archive_name = without_password(source_label(args));
+    let archive_name = without_credentials(source_label(args));
     let bytes = read_archive(args, host)?;
     host.assume_directory(&args.dest);
     if host.files().stat_followed(&args.dest)?.is_none_or(|stat| stat.kind != FileKind::Directory) {
@@ -133,7 +133,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("dest", args.dest.display().to_string())
         .with("src", archive_name);
     let outcome = if args.list_files { outcome.with("files", Value::list(names)) } else { outcome };
-    host.describe(&args.dest, outcome)
+    host.with_path_info(&args.dest, outcome)
 }
 
 /// Returns the archive's name for messages and results.
@@ -145,7 +145,7 @@ fn source_label(args: &Args) -> &str {
 /// path on the host.
 fn read_archive(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError> {
     if let Some(hash) = &args.blob {
-        return host.content(hash);
+        return host.fetch_content(hash);
     }
     let Some(src) = &args.src else {
         return Err(ModuleError::failed("`unarchive` needs the argument `src`"));
@@ -162,7 +162,7 @@ fn read_archive(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleErro
             Some(status) => {
                 let message = format!(
                     "Failure downloading {}: {status} {}",
-                    without_password(src),
+                    without_credentials(src),
                     response.reason
                 );
                 Err(host
@@ -188,8 +188,10 @@ fn listed_member_name(member: &Member) -> String {
 /// target instead.
 fn remove_blocking_link(path: &Path, host: &mut Host) -> Result<(), ModuleError> {
     if host.files().stat(path)?.is_some_and(|stat| stat.kind == FileKind::Link) {
-        host.files()
-            .converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+        host.files().converge(
+            path,
+            &DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() },
+        )?;
     }
     Ok(())
 }
@@ -217,7 +219,7 @@ fn extract_member(
     }
     // Only directories follow symlinks, as a zip archive's directories may.
     let mut desired =
-        Desired { follow: member.kind == Kind::Directory, packed: true, ..args.desired() };
+        DesiredPath { follow: member.kind == Kind::Directory, packed: true, ..args.desired() };
     if let Some(owner) = member
         .owner
         .as_ref()
@@ -227,12 +229,12 @@ fn extract_member(
     }
     if !matches!(member.kind, Kind::Link(_)) {
         // A symbolic mode is applied on top of the mode in the archive.
-        let stored = if options.apply_umask { member.mode & 0o755 } else { member.mode };
+        let archive_mode = if options.apply_umask { member.mode & 0o755 } else { member.mode };
         let bits = desired
             .mode
             .as_ref()
-            .map(|mode| mode.apply(stored, member.kind == Kind::Directory, 0o022));
-        desired.mode = Some(Mode::Bits(bits.unwrap_or(stored)));
+            .map(|mode| mode.apply(archive_mode, member.kind == Kind::Directory, 0o022));
+        desired.mode = Some(Mode::Bits(bits.unwrap_or(archive_mode)));
     }
     desired.entry = Some(match member.kind {
         Kind::Directory => Entry::Directory,
@@ -245,7 +247,7 @@ fn extract_member(
             Entry::Link(target)
         }
         Kind::Hard(target) => {
-            desired = Desired::default();
+            desired = DesiredPath::default();
             Entry::Hard(args.dest.join(target))
         }
     });
@@ -255,7 +257,7 @@ fn extract_member(
     {
         host.files().converge(
             dir,
-            &Desired { entry: Some(Entry::Directory), mode: None, ..args.desired() },
+            &DesiredPath { entry: Some(Entry::Directory), mode: None, ..args.desired() },
         )?;
     }
     host.files().converge(&path, &desired)?;
@@ -266,19 +268,20 @@ fn extract_member(
 /// exists on the host and `is_numeric` is false, otherwise the numeric ID.
 fn inherit_owner(
     host: &mut Host,
-    desired: &mut Desired,
+    desired: &mut DesiredPath,
     owner: &Owner,
     is_numeric: bool,
 ) -> Result<(), ModuleError> {
     if desired.owner.is_none() {
-        let use_name =
-            !is_numeric && !owner.user.is_empty() && host.names().user_id(&owner.user)?.is_some();
+        let use_name = !is_numeric
+            && !owner.user.is_empty()
+            && host.account_lookup().user_id(&owner.user)?.is_some();
         desired.owner = Some(if use_name { owner.user.clone() } else { owner.uid.to_string() });
     }
     if desired.group.is_none() {
         let use_name = !is_numeric
             && !owner.group.is_empty()
-            && host.names().group_id(&owner.group)?.is_some();
+            && host.account_lookup().group_id(&owner.group)?.is_some();
         desired.group = Some(if use_name { owner.group.clone() } else { owner.gid.to_string() });
     }
     Ok(())
@@ -287,7 +290,7 @@ fn inherit_owner(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, Server, returned, tarball};
+    use contract::test_support::{ModuleHarness, Server, return_value_text, tarball};
     use serde_json::json;
 
     fn archive() -> Vec<u8> {
@@ -301,8 +304,8 @@ mod tests {
 
     #[test]
     fn a_symbolic_mode_changes_that_of_the_archive() {
-        let mut bench = Bench::new();
-        let blob = bench.blob(&archive());
+        let mut bench = ModuleHarness::new();
+        let blob = bench.add_blob(&archive());
         bench.assert_converges(
             &MODULE,
             json!({"src": "a.tar", "_blob": blob, "dest": "/scratch", "mode": "u+rwX,g-r,o="}),
@@ -315,17 +318,20 @@ mod tests {
 
     #[test]
     fn unpacks_what_differs() {
-        let mut bench = Bench::new();
-        let blob = bench.blob(&archive());
+        let mut bench = ModuleHarness::new();
+        let blob = bench.add_blob(&archive());
         let args = json!({"src": "a.tar", "_blob": blob, "dest": "/scratch", "list_files": true});
         let (outcome, changes) = bench.assert_converges(&MODULE, args.clone());
         assert_eq!(
             bench.tree(),
             ["top/ 755", "top/README 644 hi", "top/bin/ 755", "top/bin/run 755 #!"]
         );
-        assert_eq!((changes.len(), returned(&outcome, "handler")), (4, "TarArchive".into()));
         assert_eq!(
-            returned(&outcome, "files"),
+            (changes.len(), return_value_text(&outcome, "handler")),
+            (4, "TarArchive".into())
+        );
+        assert_eq!(
+            return_value_text(&outcome, "files"),
             "['top/', 'top/bin/', 'top/bin/run', 'top/README']"
         );
         bench.write("top/README", "edited");
@@ -335,7 +341,7 @@ mod tests {
 
     #[test]
     fn strips_and_chooses() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("a.tar", archive());
         let path = json!("/scratch/a.tar");
         bench.write("out/x", "");
@@ -351,17 +357,20 @@ mod tests {
         assert!(bench.read("out/top/bin/run").is_some() && bench.read("out/top/README").is_none());
         assert!(
             bench
-                .failure(&MODULE, json!({"src": path, "remote_src": true, "dest": "/scratch/out", "extra_opts": "--to-command=x"}))
+                .expect_failure(&MODULE, json!({"src": path, "remote_src": true, "dest": "/scratch/out", "extra_opts": "--to-command=x"}))
                 .contains("in `extra_opts` is not supported")
         );
         assert!(
             bench
-                .failure(&MODULE, json!({"src": path, "remote_src": true, "dest": "/scratch/no"}))
+                .expect_failure(
+                    &MODULE,
+                    json!({"src": path, "remote_src": true, "dest": "/scratch/no"})
+                )
                 .ends_with("must be an existing dir")
         );
         assert!(
             bench
-                .failure(
+                .expect_failure(
                     &MODULE,
                     json!({"src": "/scratch/no", "remote_src": true, "dest": "/scratch"})
                 )
@@ -373,16 +382,16 @@ mod tests {
 
     #[test]
     fn creates_unlisted_directories() {
-        let mut bench = Bench::new();
-        let blob = bench.blob(&tarball(&[("a/b/c", "hi", 0o640)]));
+        let mut bench = ModuleHarness::new();
+        let blob = bench.add_blob(&tarball(&[("a/b/c", "hi", 0o640)]));
         bench.assert_converges(&MODULE, json!({"src": "a.tar", "_blob": blob, "dest": "/scratch"}));
         assert_eq!(bench.tree(), ["a/ 755", "a/b/ 755", "a/b/c 640 hi"]);
     }
 
     #[test]
     fn directories_replace_links() {
-        let mut bench = Bench::new();
-        let blob = bench.blob(&archive());
+        let mut bench = ModuleHarness::new();
+        let blob = bench.add_blob(&archive());
         bench.write("elsewhere/x", "");
         std::os::unix::fs::symlink("elsewhere", bench.path("top")).expect("linked");
         bench.assert_converges(&MODULE, json!({"src": "a.tar", "_blob": blob, "dest": "/scratch"}));
@@ -395,14 +404,14 @@ mod tests {
     #[test]
     fn downloads_archives() {
         let server = Server::start(&[("/plain", "200 OK", "not an archive")]);
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let args =
             json!({"src": format!("{}/plain", server.url), "dest": "/scratch", "remote_src": true});
-        assert!(bench.failure(&MODULE, args).ends_with("is not an archive"));
+        assert!(bench.expect_failure(&MODULE, args).ends_with("is not an archive"));
     }
 
     /// Lists paths and symlink targets below a directory.
-    fn listing(bench: &mut Bench, directory: &str) -> Vec<String> {
+    fn listing(bench: &mut ModuleHarness, directory: &str) -> Vec<String> {
         let find = host::Command::new([
             "find",
             &bench.path(directory).display().to_string(),
@@ -410,14 +419,14 @@ mod tests {
             "%P %y %l\\n",
         ]);
         let mut lines: Vec<String> =
-            bench.host.query(&find).unwrap().text().lines().map(String::from).collect();
+            bench.host.query(&find).unwrap().stdout_text().lines().map(String::from).collect();
         lines.sort();
         lines
     }
 
     #[test]
     fn extra_opts_extract_what_gnu_tar_does() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         for name in [
             "app-1.2/bin/app",
             "app-1.2/doc/a.md",
@@ -429,7 +438,7 @@ mod tests {
         }
         std::os::unix::fs::symlink("bin/app", bench.path("tree/app-1.2/link")).unwrap();
         let scratch = bench.path("").display().to_string();
-        let tar = |bench: &mut Bench, words: &[&str]| {
+        let tar = |bench: &mut ModuleHarness, words: &[&str]| {
             let words = ["tar"].iter().chain(words).map(|word| word.replace("/scratch/", &scratch));
             bench.host.query(&host::Command::new(words)).unwrap().success()
         };
@@ -474,7 +483,7 @@ mod tests {
                 bench.assert_converges(&MODULE, args);
             } else {
                 assert!(
-                    bench.failure(&MODULE, args).contains("Not found in archive"),
+                    bench.expect_failure(&MODULE, args).contains("Not found in archive"),
                     "{options:?}"
                 );
             }
@@ -484,12 +493,15 @@ mod tests {
 
     #[test]
     fn new_names_stay_inside_dest() {
-        let mut bench = Bench::new();
-        let blob = bench.blob(&archive());
+        let mut bench = ModuleHarness::new();
+        let blob = bench.add_blob(&archive());
         for option in ["--transform=s,^top,..,", "--one-top-level=../x"] {
             let args =
                 json!({"src": "a.tar", "_blob": blob, "dest": "/scratch", "extra_opts": [option]});
-            assert!(bench.failure(&MODULE, args).contains("escapes the destination"), "{option}");
+            assert!(
+                bench.expect_failure(&MODULE, args).contains("escapes the destination"),
+                "{option}"
+            );
         }
     }
 
@@ -500,8 +512,8 @@ mod tests {
         for name in ["top/bin/new", "top/old"] {
             writer.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
         }
-        let mut bench = Bench::new();
-        let blob = bench.blob(&writer.finish().unwrap().into_inner());
+        let mut bench = ModuleHarness::new();
+        let blob = bench.add_blob(&writer.finish().unwrap().into_inner());
         bench.write("old", "mine");
         bench.assert_converges(
             &MODULE,

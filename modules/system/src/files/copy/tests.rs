@@ -1,19 +1,19 @@
 //! Tests for `copy.rs`.
 
 use super::*;
-use contract::test_support::{Bench, returned};
-use protocol::listing::{Listed, ListedKind, ListingBuilder};
+use contract::test_support::{ModuleHarness, return_value_text};
+use protocol::listing::{ListingBuilder, ListingEntry, ListingEntryKind};
 use serde_json::json;
 use std::os::unix::fs::PermissionsExt;
 
 #[test]
 fn writes_content_and_json() {
-    let mut bench = Bench::new();
+    let mut bench = ModuleHarness::new();
     let (outcome, changes) = bench
         .assert_converges(&MODULE, json!({"dest": "/scratch/a", "content": "x", "mode": "0600"}));
-    assert_eq!(returned(&outcome, "checksum"), "11f6ad8ec52a2984abaafd7c3b516503785c2072");
+    assert_eq!(return_value_text(&outcome, "checksum"), "11f6ad8ec52a2984abaafd7c3b516503785c2072");
     assert_eq!(
-        (returned(&outcome, "mode"), returned(&outcome, "size"), changes.len()),
+        (return_value_text(&outcome, "mode"), return_value_text(&outcome, "size"), changes.len()),
         ("0600".into(), "1".into(), 1)
     );
     bench.assert_converges(&MODULE, json!({"dest": "/scratch/b", "content": {"a": [1, true]}}));
@@ -22,14 +22,14 @@ fn writes_content_and_json() {
 
 #[test]
 fn plan_does_not_load_large_content() {
-    let mut bench = Bench::new();
-    let much: Vec<u8> = (0..9 << 20).map(|at: u32| (at >> 8) as u8).collect();
-    let blob = bench.blob(&much);
+    let mut bench = ModuleHarness::new();
+    let large_content: Vec<u8> = (0..9 << 20).map(|at: u32| (at >> 8) as u8).collect();
+    let blob = bench.add_blob(&large_content);
     let args =
         json!({"dest": "/scratch/much", "src": "much", "_blob": blob, "_source_name": "much"});
     let planned = bench.run(false, &MODULE, args.clone()).result.unwrap();
-    assert_eq!(returned(&planned, "md5sum"), "(known after apply)");
-    assert_eq!(returned(&planned, "size"), "9437184");
+    assert_eq!(return_value_text(&planned, "md5sum"), "(known after apply)");
+    assert_eq!(return_value_text(&planned, "size"), "9437184");
     let later = bench.run(
         false,
         &MODULE,
@@ -40,15 +40,15 @@ fn plan_does_not_load_large_content() {
     );
     let (outcome, changes) = bench.assert_converges(&MODULE, args);
     assert_eq!(changes[0].fields[1].after.to_string(), format!("blake3:{blob} (9437184 bytes)"));
-    assert_eq!(returned(&outcome, "checksum").len(), 40);
-    assert!(std::fs::read(bench.path("much")).unwrap() == much);
+    assert_eq!(return_value_text(&outcome, "checksum").len(), 40);
+    assert!(std::fs::read(bench.path("much")).unwrap() == large_content);
 }
 
 #[test]
 fn large_content_replaces_a_file_like_small_content() {
-    let mut bench = Bench::new();
-    let much = vec![7; 9 << 20];
-    let blob = bench.blob(&much);
+    let mut bench = ModuleHarness::new();
+    let large_content = vec![7; 9 << 20];
+    let blob = bench.add_blob(&large_content);
     for written in ["usual", "unsafe"] {
         let file = format!("{written}/file");
         bench.write(&file, "old");
@@ -56,7 +56,7 @@ fn large_content_replaces_a_file_like_small_content() {
         std::fs::set_permissions(&existing, PermissionsExt::from_mode(0o640)).unwrap();
         let args = json!({"dest": existing, "src": "much", "_blob": blob, "_source_name": "much", "unsafe_writes": written == "unsafe"});
         bench.assert_converges(&MODULE, args);
-        assert!(std::fs::read(&existing).unwrap() == much);
+        assert!(std::fs::read(&existing).unwrap() == large_content);
         assert_eq!(std::fs::metadata(&existing).unwrap().permissions().mode() & 0o7777, 0o640);
         assert_eq!(
             std::fs::read_dir(bench.path(written)).unwrap().count(),
@@ -68,9 +68,9 @@ fn large_content_replaces_a_file_like_small_content() {
 
 #[test]
 fn a_folder_is_not_copied_into_itself() {
-    let mut bench = Bench::new();
+    let mut bench = ModuleHarness::new();
     bench.write("a/b/c", "x");
-    let reason = bench.failure(
+    let reason = bench.expect_failure(
         &MODULE,
         json!({"src": "/scratch/a/", "dest": "/scratch/a/b/copy/", "remote_src": true}),
     );
@@ -84,37 +84,39 @@ fn a_folder_is_not_copied_into_itself() {
 
 #[test]
 fn copies_no_devices() {
-    let mut bench = Bench::new();
-    let reason = bench
-        .failure(&MODULE, json!({"src": "/dev/null", "dest": "/scratch/x", "remote_src": true}));
+    let mut bench = ModuleHarness::new();
+    let reason = bench.expect_failure(
+        &MODULE,
+        json!({"src": "/dev/null", "dest": "/scratch/x", "remote_src": true}),
+    );
     assert_eq!(reason, "Cannot copy invalid source '/dev/null': not a file");
 }
 
 #[test]
 fn copies_into_directories() {
-    let mut bench = Bench::new();
-    let blob = bench.blob(b"text");
+    let mut bench = ModuleHarness::new();
+    let blob = bench.add_blob(b"text");
     let args = json!({"dest": "/scratch/d/e/", "_blob": blob, "_source_name": "f", "src": "f", "directory_mode": "0700"});
     bench.assert_converges(&MODULE, args);
     assert_eq!(bench.read("d/e/f").as_deref(), Some("text"));
     let (outcome, _) =
         bench.assert_converges(&MODULE, json!({"dest": "/scratch/d", "_blob": blob, "_source_name": "g", "_mode": "0640", "mode": "preserve"}));
-    assert!(returned(&outcome, "dest").ends_with("/d/g"));
-    assert_eq!(returned(&outcome, "mode"), "0640");
+    assert!(return_value_text(&outcome, "dest").ends_with("/d/g"));
+    assert_eq!(return_value_text(&outcome, "mode"), "0640");
     assert_eq!(
-        bench.failure(&MODULE, json!({"dest": "/scratch/d", "content": "x"})),
+        bench.expect_failure(&MODULE, json!({"dest": "/scratch/d", "content": "x"})),
         "can not use content with a dir as dest"
     );
     assert!(
         bench
-            .failure(&MODULE, json!({"dest": "/scratch/no/x", "content": "x"}))
+            .expect_failure(&MODULE, json!({"dest": "/scratch/no/x", "content": "x"}))
             .starts_with("Destination directory")
     );
 }
 
 #[test]
 fn keeps_files_without_force_and_verifies_checksums() {
-    let mut bench = Bench::new();
+    let mut bench = ModuleHarness::new();
     bench.write("a", "old");
     assert!(
         bench
@@ -124,12 +126,15 @@ fn keeps_files_without_force_and_verifies_checksums() {
     );
     assert!(
         bench
-            .failure(&MODULE, json!({"dest": "/scratch/a", "content": "new", "checksum": "00"}))
+            .expect_failure(
+                &MODULE,
+                json!({"dest": "/scratch/a", "content": "new", "checksum": "00"})
+            )
             .contains("expected checksum")
     );
     let (outcome, _) =
         bench.apply(&MODULE, json!({"dest": "/scratch/a", "content": "new", "backup": true}));
-    assert!(returned(&outcome, "backup_file").contains("/a."));
+    assert!(return_value_text(&outcome, "backup_file").contains("/a."));
     assert!(
         bench
             .run(
@@ -145,14 +150,14 @@ fn keeps_files_without_force_and_verifies_checksums() {
 
 #[test]
 fn copies_trees() {
-    let mut bench = Bench::new();
+    let mut bench = ModuleHarness::new();
     bench.write("from/x/y", "1");
     bench.assert_converges(
         &MODULE,
         json!({"dest": "/scratch/to", "src": "/scratch/from", "remote_src": true}),
     );
     assert_eq!(bench.read("to/from/x/y").as_deref(), Some("1"));
-    let blob = bench.blob(b"2");
+    let blob = bench.add_blob(b"2");
     let tree = json!([{"path": "p", "kind": "directory"}, {"path": "p/q", "blob": blob, "mode": "0600"}, {"path": "l", "kind": "link", "target": "p"}]);
     bench.assert_converges(
         &MODULE,
@@ -162,20 +167,23 @@ fn copies_trees() {
     let out = json!([{"path": "../p", "kind": "directory"}]);
     assert!(
         bench
-            .failure(&MODULE, json!({"dest": "/scratch/tree", "_tree": out}))
+            .expect_failure(&MODULE, json!({"dest": "/scratch/tree", "_tree": out}))
             .contains("escapes the directory being copied")
     );
 }
 
 #[test]
 fn large_trees_are_mostly_shown_by_digest() {
-    let (mut bench, mut listing) = (Bench::new(), ListingBuilder::default());
-    listing.add(&Listed { path: "d".into(), mode: 0o755, kind: ListedKind::Directory });
+    let (mut bench, mut listing) = (ModuleHarness::new(), ListingBuilder::default());
+    listing.add(&ListingEntry { path: "d".into(), mode: 0o755, kind: ListingEntryKind::Directory });
     bench.write("to/d/01500", "old\n");
     for at in 0..2500 {
         let text = format!("{at}\n");
-        let kind = ListedKind::File { hash: &bench.blob(text.as_bytes()), size: text.len() as u64 };
-        listing.add(&Listed { path: format!("d/{at:05}").into(), mode: 0o640, kind });
+        let kind = ListingEntryKind::File {
+            hash: &bench.add_blob(text.as_bytes()),
+            size: text.len() as u64,
+        };
+        listing.add(&ListingEntry { path: format!("d/{at:05}").into(), mode: 0o640, kind });
     }
     let listing = Value::from(listing.finish());
     let (_, changes) = bench.assert_converges(
@@ -194,7 +202,7 @@ fn large_trees_are_mostly_shown_by_digest() {
     );
     assert_eq!(bench.read("to/d/02499").as_deref(), Some("2499\n"));
     // Later tasks in the plan can still read the files.
-    bench.host.forget();
+    bench.host.clear_overlay();
     bench
         .run(false, &MODULE, json!({"dest": "/scratch/new", "_listing": listing.as_str()}))
         .result
@@ -213,7 +221,7 @@ fn large_trees_are_mostly_shown_by_digest() {
 
 #[test]
 fn keeps_links_of_the_host_unless_following() {
-    let mut bench = Bench::new();
+    let mut bench = ModuleHarness::new();
     bench.write("from/f", "x");
     std::os::unix::fs::symlink("f", bench.path("from/l")).unwrap();
     bench.assert_converges(
@@ -236,15 +244,15 @@ fn keeps_links_of_the_host_unless_following() {
 
 #[test]
 fn returns_the_path_of_an_unchanged_file() {
-    let mut bench = Bench::new();
+    let mut bench = ModuleHarness::new();
     let given = json!({"dest": "/scratch/a", "content": "x"});
     assert!(!bench.apply(&MODULE, given.clone()).0.returns.contains_key("path"));
-    assert!(returned(&bench.apply(&MODULE, given).0, "path").ends_with("/a"));
+    assert!(return_value_text(&bench.apply(&MODULE, given).0, "path").ends_with("/a"));
 }
 
 #[test]
 fn replaces_links_unless_following() {
-    let mut bench = Bench::new();
+    let mut bench = ModuleHarness::new();
     bench.write("target", "old");
     std::os::unix::fs::symlink("target", bench.path("l")).unwrap();
     bench

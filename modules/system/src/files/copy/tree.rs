@@ -4,9 +4,9 @@ use super::{Args, directory_attributes, file_attributes};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use host::Host;
-use host::files::{Content, Desired, Entry, FileKind, Mode};
+use host::files::{Content, DesiredPath, Entry, FileKind, Mode};
 use protocol::arguments::FromValue;
-use protocol::listing::{Listed, ListedKind, Listing, stays_beneath};
+use protocol::listing::{Listing, ListingEntry, ListingEntryKind, is_safe_relative_path};
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::ffi::OsString;
@@ -21,7 +21,7 @@ const MAX_DIFF_BYTES: u64 = 8 << 20;
 /// One entry of a tree, with its path relative to the destination.
 pub(super) struct Item {
     path: PathBuf,
-    entry: ItemKind,
+    kind: ItemKind,
     mode: Option<Mode>,
     /// The file's size, if a plan does not need its content.
     digest_only_size: Option<u64>,
@@ -50,13 +50,14 @@ impl Item {
         let text = |key: &str| item.get(key).and_then(Value::as_str);
         // A name that is not UTF-8 is sent as Base64 in a separate key.
         let path_field = |key: &str| {
-            let bytes = text(&format!("{key}_bytes")).and_then(|packed| BASE64.decode(packed).ok());
+            let bytes =
+                text(&format!("{key}_bytes")).and_then(|encoded| BASE64.decode(encoded).ok());
             bytes
                 .map(|bytes| PathBuf::from(OsString::from_vec(bytes)))
                 .or_else(|| text(key).map(PathBuf::from))
         };
         let path = path_field("path").unwrap_or_default();
-        if !stays_beneath(&path) {
+        if !is_safe_relative_path(&path) {
             return Err(path_escape_error(&path));
         }
         let entry = match (text("kind"), text("blob"), path_field("target")) {
@@ -77,21 +78,21 @@ impl Item {
             .transpose();
         let mode = mode
             .map_err(|reason| ModuleError::failed(format!("`mode` in a copied tree {reason}")))?;
-        Ok(Item { path, entry, mode, digest_only_size: None })
+        Ok(Item { path, kind: entry, mode, digest_only_size: None })
     }
 
     /// Converts an entry of a `Listing`. Refuses a path that escapes the tree.
-    fn from_listing_entry(listed: Listed<'_>) -> Result<Item, ModuleError> {
-        let Listed { path, mode, kind } = listed;
-        if !stays_beneath(&path) {
+    fn from_listing_entry(listed: ListingEntry<'_>) -> Result<Item, ModuleError> {
+        let ListingEntry { path, mode, kind } = listed;
+        if !is_safe_relative_path(&path) {
             return Err(path_escape_error(&path));
         }
         let entry = match kind {
-            ListedKind::Directory => ItemKind::Directory,
-            ListedKind::Link(target) => ItemKind::Link(target),
-            ListedKind::File { hash, .. } => ItemKind::File(Content::Blob(hash.to_string())),
+            ListingEntryKind::Directory => ItemKind::Directory,
+            ListingEntryKind::Link(target) => ItemKind::Link(target),
+            ListingEntryKind::File { hash, .. } => ItemKind::File(Content::Blob(hash.to_string())),
         };
-        Ok(Item { path, entry, mode: Some(Mode::Bits(mode)), digest_only_size: None })
+        Ok(Item { path, kind: entry, mode: Some(Mode::Bits(mode)), digest_only_size: None })
     }
 }
 
@@ -103,13 +104,16 @@ pub(super) fn copy_listing(
     listing: &Listing,
 ) -> Result<Outcome, ModuleError> {
     host.files().converge(&args.dest, &directory_attributes(args))?;
-    host.pass_through(|host| copy_listing_entries(args, host, listing))?;
+    host.with_traversal_cache(|host| copy_listing_entries(args, host, listing))?;
     // For a directory with a single file, Ansible returns that file's attributes if it was written.
-    let mut files =
-        listing.entries().flatten().filter(|listed| matches!(listed.kind, ListedKind::File { .. }));
+    let mut files = listing
+        .entries()
+        .flatten()
+        .filter(|listed| matches!(listed.kind, ListingEntryKind::File { .. }));
     let single_file =
         files.next().filter(|_| files.next().is_none()).map(|file| args.dest.join(&file.path));
-    let reported_dest = single_file.filter(|_| host.changed()).unwrap_or_else(|| args.dest.clone());
+    let reported_dest =
+        single_file.filter(|_| host.has_changes()).unwrap_or_else(|| args.dest.clone());
     copy_outcome(args, host, &reported_dest)
 }
 
@@ -122,18 +126,20 @@ fn copy_listing_entries(
 ) -> Result<(), ModuleError> {
     let (mut entries, mut files, mut bytes) = (listing.entries(), 0, 0);
     loop {
-        let remaining = entries.left();
+        let remaining = entries.bytes_left();
         let Some(listed) = entries.next() else { break };
         let listed = listed.map_err(ModuleError::failed)?;
-        let size = if let ListedKind::File { size, .. } = listed.kind { Some(size) } else { None };
+        let size =
+            if let ListingEntryKind::File { size, .. } = listed.kind { Some(size) } else { None };
         let mut item = Item::from_listing_entry(listed)?;
         if let Some(size) = size {
             let over_limit = files >= MAX_DIFF_FILES || bytes + size > MAX_DIFF_BYTES;
             (files, bytes) = (files + 1, bytes + size);
             // Diffs of existing files matter most, so show them unless there are very many changes.
-            let is_reported = || host.count_changes() < MAX_DIFF_FILES;
+            let has_few_changes = || host.count_changes() < MAX_DIFF_FILES;
             let show_digest_only = over_limit
-                && (!is_reported() || host.files().stat(&args.dest.join(&item.path))?.is_none());
+                && (!has_few_changes()
+                    || host.files().stat(&args.dest.join(&item.path))?.is_none());
             item.digest_only_size = show_digest_only.then_some(size);
             host.announce_listing(listing, remaining);
         }
@@ -151,7 +157,7 @@ pub(super) fn copy_items(
     items: Vec<Item>,
 ) -> Result<Outcome, ModuleError> {
     host.files().converge(dest, &directory_attributes(args))?;
-    host.pass_through(|host| {
+    host.with_traversal_cache(|host| {
         items.into_iter().try_for_each(|item| {
             copy_item(args, host, dest, item)?;
             host.stream_changes();
@@ -163,7 +169,7 @@ pub(super) fn copy_items(
 
 /// Builds the task's result: `dest`, `src` and the file attributes of `dest`.
 fn copy_outcome(args: &Args, host: &mut Host, dest: &Path) -> Result<Outcome, ModuleError> {
-    host.describe(
+    host.with_path_info(
         dest,
         Outcome::new().with("dest", dest.display().to_string()).with("src", args.src.clone()),
     )
@@ -176,7 +182,7 @@ fn copy_item(args: &Args, host: &mut Host, dest: &Path, item: Item) -> Result<()
     if !args.force && host.files().stat(&path)?.is_some() {
         return host.declare_path(&path);
     }
-    let content = match item.entry {
+    let content = match item.kind {
         ItemKind::Directory => {
             return host.files().converge(&path, &directory_attributes(args)).map(|_| ());
         }
@@ -184,7 +190,7 @@ fn copy_item(args: &Args, host: &mut Host, dest: &Path, item: Item) -> Result<()
         ItemKind::Link(target) => {
             let attributes = file_attributes(args, None);
             let entry = Some(Entry::Link(target));
-            let desired = Desired {
+            let desired = DesiredPath {
                 entry,
                 mode: None,
                 follow: attributes.follow && !args.remote_src,
@@ -198,8 +204,8 @@ fn copy_item(args: &Args, host: &mut Host, dest: &Path, item: Item) -> Result<()
             Content::of(host.files().read_large(&source)?.unwrap_or_default())
         }
     };
-    let desired = Desired { brief: item.digest_only_size, ..file_attributes(args, item.mode) };
-    host.edit(&path, content, desired, args.backup, args.validate.as_deref()).map(|_| ())
+    let desired = DesiredPath { brief: item.digest_only_size, ..file_attributes(args, item.mode) };
+    host.write_file(&path, content, desired, args.backup, args.validate.as_deref()).map(|_| ())
 }
 
 /// Appends all directories, symlinks and files under `base/subdir` to `items`, recursively, with
@@ -211,7 +217,7 @@ pub(super) fn walk(
     follow: bool,
     items: &mut Vec<Item>,
 ) -> Result<(), ModuleError> {
-    for name in host.files().names(&base.join(subdir))?.unwrap_or_default() {
+    for name in host.files().entry_names(&base.join(subdir))?.unwrap_or_default() {
         let relative = subdir.join(name);
         let path = base.join(&relative);
         let stat = if follow { host.files().stat_followed(&path)? } else { None };
@@ -219,7 +225,7 @@ pub(super) fn walk(
         else {
             continue;
         };
-        let mode = Some(Mode::Bits(host.files().plain_mode(&path, &stat)?));
+        let mode = Some(Mode::Bits(host.files().mode_without_acl(&path, &stat)?));
         let entry = match stat.kind {
             FileKind::Directory => ItemKind::Directory,
             FileKind::Link => ItemKind::Link(stat.target.unwrap_or_default()),
@@ -227,7 +233,7 @@ pub(super) fn walk(
             _ => continue,
         };
         let descend = matches!(entry, ItemKind::Directory);
-        items.push(Item { path: relative.clone(), entry, mode, digest_only_size: None });
+        items.push(Item { path: relative.clone(), kind: entry, mode, digest_only_size: None });
         if descend {
             walk(host, base, &relative, follow, items)?;
         }

@@ -3,9 +3,9 @@
 use crate::files::edit::lineinfile::{EncodedText, create_parents, normalize_crlf, split_lines};
 use host::Host;
 use host::files::Content;
-use host::files::edit::lines::{bare, end_of, one};
+use host::files::edit::lines::{detect_line_ending, require_single_line, strip_line_ending};
 use host::formats::python_regex::{Flags, Pattern};
-use host::ledger::Part;
+use host::ledger::FilePart;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::PathBuf;
 
@@ -71,11 +71,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "parameters are mutually exclusive: insertbefore|insertafter",
         ));
     }
-    let path = host.resolve(&args.path)?;
+    let path = host.follow_symlink(&args.path)?;
     // Decode the whole file, because line endings and markers have different bytes in UTF-16 and
     // EBCDIC.
-    let stored = EncodedText::read(host, &path, &args.path, &args.encoding)?;
-    let before = stored.text.clone();
+    let original = EncodedText::read(host, &path, &args.path, &args.encoding)?;
+    let before = original.text.clone();
     if before.is_none() {
         if args.state == State::Absent {
             return Ok(
@@ -103,11 +103,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         && !args.block.is_empty()
         && host::files::encoding::is_utf8(&args.encoding)
     {
-        let marker = |mark: &str| bare(&args.marker).replace("{mark}", bare(mark));
+        let marker =
+            |mark: &str| strip_line_ending(&args.marker).replace("{mark}", strip_line_ending(mark));
         host.declare_part(
             &path,
             before.as_deref().unwrap_or_default(),
-            &Part::block(&marker(&args.marker_begin), &marker(&args.marker_end)),
+            &FilePart::block(&marker(&args.marker_begin), &marker(&args.marker_end)),
         )?;
     }
     let message = match &before {
@@ -116,28 +117,32 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         _ if args.block.is_empty() || args.state == State::Absent => "Block removed",
         _ => "Block inserted",
     };
-    let content = stored.bytes(&after, host)?;
-    let backup_path = host.edit(
+    let content = original.encode(&after, host)?;
+    let backup_path = host.write_file(
         &path,
         Content::of(content),
         args.desired(),
         args.backup,
         args.validate.as_deref(),
     )?;
-    let outcome = Outcome::new().with("msg", host.with_attributes(message.to_string()));
-    Ok(host.with_copy(outcome, backup_path))
+    let outcome = Outcome::new().with("msg", host.append_attributes_message(message.to_string()));
+    Ok(host.with_backup_file(outcome, backup_path))
 }
 
 /// Returns the text with the marked block inserted or replaced, or removed if it is empty or
 /// `state` is `absent`.
 fn apply_block(args: &Args, before: &str) -> Result<String, ModuleError> {
     let mut lines = split_lines(before);
-    let marker = one(&args.marker)?;
-    let marker = |mark: &str| Ok::<_, ModuleError>(marker.replace("{mark}", one(mark)?));
+    let marker = require_single_line(&args.marker)?;
+    let marker =
+        |mark: &str| Ok::<_, ModuleError>(marker.replace("{mark}", require_single_line(mark)?));
     let (begin, end) = (marker(&args.marker_begin)?, marker(&args.marker_end)?);
-    let block_lines: Vec<&str> = args.block.split_inclusive('\n').map(bare).collect();
+    let block_lines: Vec<&str> = args.block.split_inclusive('\n').map(strip_line_ending).collect();
     if args.state == State::Absent
-        && !before.split_inclusive('\n').map(bare).any(|line| line == begin || line == end)
+        && !before
+            .split_inclusive('\n')
+            .map(strip_line_ending)
+            .any(|line| line == begin || line == end)
     {
         return Ok(before.to_owned());
     }
@@ -149,7 +154,7 @@ fn apply_block(args: &Args, before: &str) -> Result<String, ModuleError> {
             .hint("`marker` needs `{mark}` in it, and no line of `block` may be a marker")
             .into());
     }
-    let line_ending = end_of(if before.contains('\n') { before } else { &args.block });
+    let line_ending = detect_line_ending(if before.contains('\n') { before } else { &args.block });
     let present = args.state == State::Present;
     let block: Vec<String> = match present && !args.block.is_empty() {
         true => {
@@ -158,7 +163,7 @@ fn apply_block(args: &Args, before: &str) -> Result<String, ModuleError> {
             let terminated_lines = raw_lines.map(|line| {
                 format!(
                     "{}{}",
-                    bare(line),
+                    strip_line_ending(line),
                     if line.ends_with("\r\n") { "\r\n" } else { line_ending }
                 )
             });
@@ -175,7 +180,7 @@ fn apply_block(args: &Args, before: &str) -> Result<String, ModuleError> {
         None if block.is_empty() => return Ok(before.to_string()),
         None => insertion_index(args, before, &lines)?,
     };
-    let is_blank = |line: &String| bare(line).is_empty();
+    let is_blank = |line: &String| strip_line_ending(line).is_empty();
     if at > 0 && !block.is_empty() && !lines[at - 1].ends_with('\n') {
         lines[at - 1].push_str(line_ending);
     }
@@ -195,9 +200,9 @@ fn apply_block(args: &Args, before: &str) -> Result<String, ModuleError> {
 /// Returns the line indices of the begin and end markers of the last block. Markers in reverse
 /// order form no block.
 fn find_block(lines: &[String], begin: &str, end: &str) -> Option<(usize, usize)> {
-    let last = lines.iter().rposition(|line| bare(line) == end)?;
-    let first = lines[..last].iter().rposition(|line| bare(line) == begin)?;
-    let next = lines[first..].iter().position(|line| bare(line) == end)?;
+    let last = lines.iter().rposition(|line| strip_line_ending(line) == end)?;
+    let first = lines[..last].iter().rposition(|line| strip_line_ending(line) == begin)?;
+    let next = lines[first..].iter().position(|line| strip_line_ending(line) == end)?;
     Some((first, first + next))
 }
 
@@ -219,7 +224,7 @@ fn insertion_index(args: &Args, text: &str, lines: &[String]) -> Result<usize, M
         let range = pattern.search(text).and_then(|captures| captures.get(0)).map(|m| m.range());
         range.map(|range| text[..if after { range.end } else { range.start }].matches('\n').count())
     } else {
-        lines.iter().rposition(|line| pattern.found(&normalize_crlf(line)))
+        lines.iter().rposition(|line| pattern.is_found_in(&normalize_crlf(line)))
     };
     Ok(matched.map_or(lines.len(), |line| line + usize::from(after)).min(lines.len()))
 }
@@ -227,7 +232,7 @@ fn insertion_index(args: &Args, text: &str, lines: &[String]) -> Result<usize, M
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, returned};
+    use contract::test_support::{ModuleHarness, return_value_text};
     use serde_json::json;
 
     #[test]
@@ -308,13 +313,13 @@ mod tests {
                 "Block removed",
             ),
         ] {
-            let mut bench = Bench::new();
+            let mut bench = ModuleHarness::new();
             bench.write("f", before);
             let mut given = args.clone();
             given["path"] = "/scratch/f".into();
             let (outcome, _) = bench.assert_converges(&MODULE, given);
             assert_eq!(
-                (bench.read("f").unwrap(), returned(&outcome, "msg")),
+                (bench.read("f").unwrap(), return_value_text(&outcome, "msg")),
                 (after, message.to_string()),
                 "{before:?} {args}"
             );
@@ -323,12 +328,12 @@ mod tests {
 
     #[test]
     fn keeps_the_encoding_of_a_file() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("f", b"caf\xe9\n");
         bench.assert_converges(&MODULE, json!({"path": "/scratch/f", "block": "th\u{e9}", "encoding": "latin-1", "marker": "# {mark}"}));
         assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"caf\xe9\n# BEGIN\nth\xe9\n# END\n");
         // Both raw bytes and the private-use characters that represent them are preserved.
-        let block = protocol::byte_text::lossless(b"\xe9 \xf4\x8f\xbf\xa9");
+        let block = protocol::byte_text::decode_lossless(b"\xe9 \xf4\x8f\xbf\xa9");
         bench.assert_converges(
             &MODULE,
             json!({"path": "/scratch/h", "create": true, "block": block, "marker": "# {mark}"}),
@@ -350,7 +355,7 @@ mod tests {
 
     #[test]
     fn blocks_that_could_not_be_found_again_are_refused() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("f", "a\n");
         for more in [
             json!({"marker": "# mine"}),
@@ -358,9 +363,12 @@ mod tests {
             json!({"block": "x\n# END ANSIBLE MANAGED BLOCK\ny"}),
             json!({"marker": "# {mark}\n#"}),
         ] {
-            bench.failure(
+            bench.expect_failure(
                 &MODULE,
-                contract::test_support::merged(json!({"path": "/scratch/f", "block": "x"}), &more),
+                contract::test_support::merge_arguments(
+                    json!({"path": "/scratch/f", "block": "x"}),
+                    &more,
+                ),
             );
             assert_eq!(bench.read("f").as_deref(), Some("a\n"), "{more}");
         }
@@ -368,17 +376,17 @@ mod tests {
 
     #[test]
     fn creates_files_only_on_request() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         assert!(
             bench
-                .failure(&MODULE, json!({"path": "/scratch/f", "block": "x"}))
+                .expect_failure(&MODULE, json!({"path": "/scratch/f", "block": "x"}))
                 .ends_with("does not exist !")
         );
         let (outcome, _) = bench
             .assert_converges(&MODULE, json!({"path": "/scratch/f", "block": "x", "create": true}));
-        assert_eq!(returned(&outcome, "msg"), "File created");
+        assert_eq!(return_value_text(&outcome, "msg"), "File created");
         let (outcome, changes) =
             bench.assert_converges(&MODULE, json!({"path": "/scratch/no", "state": "absent"}));
-        assert!(returned(&outcome, "msg").ends_with("not present") && changes.is_empty());
+        assert!(return_value_text(&outcome, "msg").ends_with("not present") && changes.is_empty());
     }
 }

@@ -5,9 +5,11 @@ mod entries;
 use crate::files::edit::lineinfile::{create_parents, read_text};
 use entries::{Entry, parse_entries};
 use host::Host;
-use host::files::edit::lines::{bare, field, one, refused};
-use host::files::{Content, Desired, FileKind, Mode};
-use host::ledger::Part;
+use host::files::edit::lines::{
+    invalid_value_error, require_single_field, require_single_line, strip_line_ending,
+};
+use host::files::{Content, DesiredPath, FileKind, Mode};
+use host::ledger::FilePart;
 use indexmap::IndexSet;
 use protocol::arguments::FromValue;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -82,8 +84,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.value.is_some() && args.values.is_some() {
         return Err(ModuleError::failed("parameters are mutually exclusive: value|values"));
     }
-    let given = args.values.clone().unwrap_or_else(|| args.value.clone().into_iter().collect());
-    let values: Vec<String> = given.into_iter().collect::<IndexSet<_>>().into_iter().collect();
+    let requested_values =
+        args.values.clone().unwrap_or_else(|| args.value.clone().into_iter().collect());
+    let values: Vec<String> =
+        requested_values.into_iter().collect::<IndexSet<_>>().into_iter().collect();
     if args.state == State::Present && values.is_empty() && !args.allow_no_value {
         return Err(Failure::new(
             "Parameter 'value(s)' must be defined if state=present and allow_no_value=False.",
@@ -105,7 +109,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let conditions = args
         .section_has_values
         .iter()
-        .map(SectionCondition::read)
+        .map(SectionCondition::parse)
         .collect::<Result<Vec<_>, _>>()?;
     if args.state == State::Absent {
         let section = args
@@ -119,7 +123,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             )
         });
     }
-    let path = if args.follow { host.resolve(&args.path)? } else { args.path.clone() };
+    let path = if args.follow { host.follow_symlink(&args.path)? } else { args.path.clone() };
     let before = read_text(host, &path, &args.path, "utf-8")?;
     let outcome = Outcome::new().with("path", args.path.display().to_string());
     if before.is_none() {
@@ -150,40 +154,40 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         host.declare_part(
             &path,
             existing,
-            &Part::setting(args.section.as_deref().filter(|name| !name.is_empty()), option),
+            &FilePart::setting(args.section.as_deref().filter(|name| !name.is_empty()), option),
         )?;
     }
     let text: String = std::iter::once(bom)
         .chain(entries.iter().flat_map(|entry| &entry.lines).map(String::as_str))
         .collect();
-    let content = Content::of(host::files::encoding::restored(&text));
+    let content = Content::of(host::files::encoding::to_raw_bytes(&text));
     let link = host.files().stat(&path)?.filter(|stat| stat.kind == FileKind::Link);
     let backup_path = match (link, before) {
         (Some(_), Some(before)) if before == text => {
-            host.files().converge(&path, &Desired { follow: true, ..args.desired() })?;
+            host.files().converge(&path, &DesiredPath { follow: true, ..args.desired() })?;
             None
         }
         (Some(_), _) => {
             let desired = link_replacement_attributes(args.desired(), &path, host)?;
-            host.edit(&path, content, desired, args.backup, None)?
+            host.write_file(&path, content, desired, args.backup, None)?
         }
-        (None, _) => host.edit(&path, content, args.desired(), args.backup, None)?,
+        (None, _) => host.write_file(&path, content, args.desired(), args.backup, None)?,
     };
     let outcome = outcome.with("msg", message);
-    let outcome = host.with_copy(outcome, backup_path);
-    host.describe(&path, outcome)
+    let outcome = host.with_backup_file(outcome, backup_path);
+    host.with_path_info(&path, outcome)
 }
 
 /// Returns the attributes for a file that replaces a symlink: mode, owner and group default to
 /// those of the link's target.
 fn link_replacement_attributes(
-    desired: Desired,
+    desired: DesiredPath,
     path: &Path,
     host: &mut Host,
-) -> Result<Desired, ModuleError> {
-    let desired = Desired { follow: false, ..desired };
+) -> Result<DesiredPath, ModuleError> {
+    let desired = DesiredPath { follow: false, ..desired };
     let Some(target) = host.files().stat_followed(path)? else { return Ok(desired) };
-    Ok(Desired {
+    Ok(DesiredPath {
         mode: desired.mode.or(Some(Mode::Bits(target.mode))),
         owner: desired.owner.or_else(|| Some(target.uid.to_string())),
         group: desired.group.or_else(|| Some(target.gid.to_string())),
@@ -199,9 +203,9 @@ struct SectionCondition {
 
 impl SectionCondition {
     /// Parses one item of `section_has_values`.
-    fn read(given: &Map) -> Result<SectionCondition, ModuleError> {
+    fn parse(item: &Map) -> Result<SectionCondition, ModuleError> {
         let invalid = |reason: String| ModuleError::failed(format!("section_has_values: {reason}"));
-        let get_field = |key: &str| given.get(key).filter(|value| !matches!(value, Value::Null));
+        let get_field = |key: &str| item.get(key).filter(|value| !matches!(value, Value::Null));
         let option = get_field("option")
             .ok_or_else(|| invalid("each item needs an `option`".into()))?
             .to_string();
@@ -217,7 +221,7 @@ impl SectionCondition {
         let has_option = |wanted: Option<&str>| {
             let mut settings = entries.iter().filter_map(|entry| entry.option.as_ref());
             settings.any(|existing| {
-                !existing.inactive
+                !existing.is_commented_out
                     && existing.name == self.option
                     && (wanted.is_none() || existing.value.as_deref() == wanted)
             })
@@ -245,12 +249,12 @@ fn section_range(
         (start, end)
     };
     let Some(section) = section else { return Some(range_to_next_heading(0)) };
-    let starts = entries
+    let ranges = entries
         .iter()
         .enumerate()
         .filter(|(_, entry)| entry.heading() == Some(section.trim()))
         .map(|(at, _)| range_to_next_heading(at + 1));
-    starts.into_iter().find(|(start, end)| {
+    ranges.into_iter().find(|(start, end)| {
         conditions.iter().all(|condition| condition.is_met_by(&entries[*start..*end]))
     })
 }
@@ -264,13 +268,13 @@ fn format_option(
     line_ending: &str,
 ) -> Result<Entry, ModuleError> {
     let has_reserved_prefix = name.starts_with(['[', '#', ';']);
-    if field(name, |c| c == '=')?.trim().is_empty() || has_reserved_prefix {
-        return Err(refused(
+    if require_single_field(name, |c| c == '=')?.trim().is_empty() || has_reserved_prefix {
+        return Err(invalid_value_error(
             name,
             "cannot be the name of an option: it would be parsed differently",
         ));
     }
-    let text = match value.map(one).transpose()? {
+    let text = match value.map(require_single_line).transpose()? {
         Some(value) if args.no_extra_spaces => format!("{name}={value}{line_ending}"),
         Some(value) => format!("{name} = {value}{line_ending}"),
         None => format!("{name}{line_ending}"),
@@ -294,9 +298,9 @@ fn apply_edit(
         // Start a new file with a blank line, as Ansible does.
         entries.push(Entry::from_line(line_ending.to_string()));
     }
-    let found = section_range(&entries, section, conditions);
+    let existing_range = section_range(&entries, section, conditions);
     let Some(name) = &args.option else {
-        return Ok(match (args.state, found, section) {
+        return Ok(match (args.state, existing_range, section) {
             (State::Absent, Some((start, end)), Some(_)) => {
                 entries.drain(start - 1..end);
                 (entries, "section removed")
@@ -313,7 +317,7 @@ fn apply_edit(
     } else {
         values.iter().map(|value| Some(value.as_str())).collect()
     };
-    let (start, section_end) = match (found, args.state) {
+    let (start, section_end) = match (existing_range, args.state) {
         (Some(range), _) => range,
         (None, State::Absent) => return Ok((entries, "OK")),
         (None, State::Present) => {
@@ -345,8 +349,8 @@ fn apply_edit(
     let mut missing = wanted.clone();
     let (mut body, mut replace_at) = (Vec::new(), None);
     let settings = entries[start..section_end].iter().filter_map(|entry| entry.option.as_ref());
-    let active: Vec<_> = settings
-        .filter(|existing| !existing.inactive && existing.name == *name)
+    let active_values: Vec<_> = settings
+        .filter(|existing| !existing.is_commented_out && existing.name == *name)
         .map(|existing| existing.value.clone())
         .collect();
     // A comment that is only the option's name is documentation, unless the option is to have no
@@ -354,7 +358,7 @@ fn apply_edit(
     let is_replaceable = |existing: &entries::Setting| {
         args.modify_inactive_option
             && args.exclusive
-            && existing.inactive
+            && existing.is_commented_out
             && existing.name == *name
             && (existing.value.is_some() || values.is_empty())
     };
@@ -366,7 +370,7 @@ fn apply_edit(
         };
         let value = existing.value.as_deref();
         let wanted_index = missing.iter().position(|wanted| *wanted == value);
-        match (args.state, existing.inactive, wanted_index) {
+        match (args.state, existing.is_commented_out, wanted_index) {
             (State::Present, false, Some(at)) => {
                 missing.remove(at);
                 let new = if args.ignore_spaces {
@@ -376,12 +380,12 @@ fn apply_edit(
                 };
                 // The last line of a file may have no line ending.
                 let is_unchanged =
-                    entry.lines.concat() == bare(&new.lines.concat()) || new == entry;
+                    entry.lines.concat() == strip_line_ending(&new.lines.concat()) || new == entry;
                 message = if is_unchanged { message } else { "option changed" };
                 body.push(if is_unchanged { entry } else { new });
             }
             (State::Present, true, Some(at))
-                if args.modify_inactive_option && !active.contains(&existing.value) =>
+                if args.modify_inactive_option && !active_values.contains(&existing.value) =>
             {
                 missing.remove(at);
                 message = "option changed";
@@ -446,7 +450,7 @@ fn append_heading(
     section: &str,
     line_ending: &str,
 ) -> Result<(), ModuleError> {
-    let heading = format!("[{}]{line_ending}", field(section, |c| c == ']')?);
+    let heading = format!("[{}]{line_ending}", require_single_field(section, |c| c == ']')?);
     entries.last_mut().into_iter().for_each(|last| terminate_last_line(last, line_ending));
     entries.push(Entry::from_line(heading));
     Ok(())
@@ -455,7 +459,7 @@ fn append_heading(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged};
+    use contract::test_support::{ModuleHarness, merge_arguments};
     use serde_json::json;
 
     #[test]
@@ -591,7 +595,7 @@ mod tests {
                 "[a]\nx = 2\nx = 3\n",
             ),
         ] {
-            let mut bench = Bench::new();
+            let mut bench = ModuleHarness::new();
             bench.write("f", before);
             let mut given = args.clone();
             given["path"] = "/scratch/f".into();
@@ -602,7 +606,7 @@ mod tests {
 
     #[test]
     fn no_value_adds_a_line_or_a_section() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         for (argument, value) in [
             ("value", "1\nevil = 2"),
             ("option", "x\ny"),
@@ -613,7 +617,7 @@ mod tests {
             let mut args =
                 json!({"path": "/scratch/f", "section": "a", "option": "x", "value": "1"});
             args[argument] = value.into();
-            let reason = bench.failure(&MODULE, args);
+            let reason = bench.expect_failure(&MODULE, args);
             assert!(
                 reason.starts_with(&format!("argument `{argument}` of `ini_file` ")),
                 "{reason}"
@@ -651,16 +655,16 @@ mod tests {
                 peers.to_string(),
             ),
         ] {
-            let mut bench = Bench::new();
+            let mut bench = ModuleHarness::new();
             bench.write("f", peers);
-            let given = merged(json!({"path": "/scratch/f", "section": "p"}), &more);
+            let given = merge_arguments(json!({"path": "/scratch/f", "section": "p"}), &more);
             bench.assert_converges(&MODULE, given);
             assert_eq!(bench.read("f").unwrap(), after, "{more}");
         }
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("f", peers);
         let wrong = json!({"path": "/scratch/f", "section": "p", "option": "q", "value": "1", "section_has_values": [{"name": "z"}]});
-        assert!(bench.failure(&MODULE, wrong).contains("has no option `name`"));
+        assert!(bench.expect_failure(&MODULE, wrong).contains("has no option `name`"));
     }
 
     #[test]
@@ -668,7 +672,7 @@ mod tests {
         for (follow, target, is_link) in
             [(false, "[a]\nx=1\n", false), (true, "[a]\nx = 2\n", true)]
         {
-            let mut bench = Bench::new();
+            let mut bench = ModuleHarness::new();
             bench.write("f", "[a]\nx=1\n");
             std::fs::set_permissions(
                 bench.path("f"),

@@ -1,11 +1,11 @@
 //! The `lineinfile` module: ensures that a line is present in or absent from a text file.
 
 use host::Host;
-use host::files::edit::lines::{bare, end_of};
+use host::files::edit::lines::{detect_line_ending, strip_line_ending};
 use host::files::encoding;
 use host::files::{Content, FileKind};
 use host::formats::python_regex::{Flags, Pattern};
-use host::ledger::Part;
+use host::ledger::FilePart;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::borrow::Cow;
 use std::path::{Path, PathBuf};
@@ -71,23 +71,24 @@ contract::module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     validate_args(args)?;
-    let caret =
+    let caret_advice =
         " If this is desired, use '^' to match every line in the file and avoid this warning.";
-    for (given, name, advice) in
-        [(&args.regexp, "regular expression", caret), (&args.search_string, "search string", "")]
-    {
-        if given.as_deref() == Some("") {
+    for (value, name, advice) in [
+        (&args.regexp, "regular expression", caret_advice),
+        (&args.search_string, "search string", ""),
+    ] {
+        if value.as_deref() == Some("") {
             host.warn(format!(
                 "The {name} is an empty string, which will match every line in the file. This may have unintended consequences, \
                  such as replacing the last line in the file rather than appending.{advice}"
             ));
         }
     }
-    let path = host.resolve(&args.path)?;
-    let stored = EncodedText::read(host, &path, &args.path, &args.encoding)?;
-    let before = stored.text.clone();
+    let path = host.follow_symlink(&args.path)?;
+    let original = EncodedText::read(host, &path, &args.path, &args.encoding)?;
+    let before = original.text.clone();
     let lines = split_lines(before.as_deref().unwrap_or_default());
-    let (after, message, found) = match (args.state, &before) {
+    let (after, message, removed_count) = match (args.state, &before) {
         (State::Absent, None) => {
             return Ok(Outcome::new().with("msg", "file not present").with("found", 0));
         }
@@ -118,19 +119,23 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         (State::Absent, _) => {
             host.describe_edit(|| format!("without {}", args.describe_search()));
-            let (after, found) = remove_lines(args, &lines)?;
+            let (after, removed_count) = remove_lines(args, &lines)?;
             (
                 after,
-                if found > 0 { format!("{found} line(s) removed") } else { String::new() },
-                Some(found),
+                if removed_count > 0 {
+                    format!("{removed_count} line(s) removed")
+                } else {
+                    String::new()
+                },
+                Some(removed_count),
             )
         }
     };
     if args.create && before.is_none() {
         create_parents(host, &path)?;
     }
-    let content = stored.bytes(&after.concat(), host)?;
-    let backup_path = host.edit(
+    let content = original.encode(&after.concat(), host)?;
+    let backup_path = host.write_file(
         &path,
         Content::of(content),
         args.desired(),
@@ -138,9 +143,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         args.validate.as_deref(),
     )?;
     let backup_path = backup_path.map(|path| path.display().to_string()).unwrap_or_default();
-    let outcome =
-        Outcome::new().with("msg", host.with_attributes(message)).with("backup", backup_path);
-    Ok(match found {
+    let outcome = Outcome::new()
+        .with("msg", host.append_attributes_message(message))
+        .with("backup", backup_path);
+    Ok(match removed_count {
         Some(found) => outcome.with("found", found),
         None => outcome,
     })
@@ -148,14 +154,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Returns the line that the ledger records as managed by this task. Returns `None` if `backrefs`
 /// matches nothing, or if the file is not UTF-8, because the ledger could not decode it.
-fn declared_part(args: &Args, lines: &[String]) -> Result<Option<Part>, ModuleError> {
+fn declared_part(args: &Args, lines: &[String]) -> Result<Option<FilePart>, ModuleError> {
     let text = args.line.as_deref().unwrap_or_default();
-    let is_searched = args.regexp.is_some() || args.search_string.is_some();
+    let has_search = args.regexp.is_some() || args.search_string.is_some();
     let (position, expanded_line) =
-        if is_searched { find_position(args, lines, text)? } else { (Position::Nowhere, None) };
-    let replaced = if let Position::At(at) = position { Some(lines[at].as_str()) } else { None };
+        if has_search { find_position(args, lines, text)? } else { (Position::NotFound, None) };
+    let replaced =
+        if let Position::Replace(at) = position { Some(lines[at].as_str()) } else { None };
     let has_line = encoding::is_utf8(&args.encoding) && (replaced.is_some() || !args.backrefs);
-    Ok(has_line.then(|| Part::lines(expanded_line.as_deref().unwrap_or(text)).replacing(replaced)))
+    Ok(has_line
+        .then(|| FilePart::lines(expanded_line.as_deref().unwrap_or(text)).replacing(replaced)))
 }
 
 impl Args {
@@ -202,10 +210,10 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
 /// A file's text, in the encoding that the task specifies.
 pub(crate) struct EncodedText<'a> {
     /// The file's raw bytes, as a lossless string.
-    stored: Option<String>,
+    raw: Option<String>,
     /// The decoded text, or `None` if the file does not exist.
     pub(crate) text: Option<String>,
-    shown: &'a Path,
+    display_path: &'a Path,
     encoding: &'a str,
 }
 
@@ -215,32 +223,35 @@ impl<'a> EncodedText<'a> {
     pub(crate) fn read(
         host: &mut Host,
         path: &Path,
-        shown: &'a Path,
+        display_path: &'a Path,
         encoding: &'a str,
     ) -> Result<EncodedText<'a>, ModuleError> {
-        let stored = read_text(host, path, shown, encoding)?;
-        let text = match &stored {
-            Some(stored) if !encoding::is_utf8(encoding) => {
-                let decoded = encoding::decode(&encoding::restored(stored), encoding, host);
-                Some(
-                    decoded
-                        .map_err(|reason| encoding::encoding_failure(shown, encoding, reason))?,
-                )
-            }
-            stored => stored.clone(),
-        };
-        Ok(EncodedText { stored, text, shown, encoding })
+        let raw = read_text(host, path, display_path, encoding)?;
+        let text =
+            match &raw {
+                Some(stored) if !encoding::is_utf8(encoding) => {
+                    let decoded = encoding::decode(&encoding::to_raw_bytes(stored), encoding, host);
+                    Some(decoded.map_err(|reason| {
+                        encoding::encoding_failure(display_path, encoding, reason)
+                    })?)
+                }
+                stored => stored.clone(),
+            };
+        Ok(EncodedText { raw, text, display_path, encoding })
     }
 
     /// Encodes the edited text in the file's encoding; returns the original bytes if the text is
     /// unchanged.
-    pub(crate) fn bytes(&self, after: &str, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
-        match &self.stored {
+    pub(crate) fn encode(&self, after: &str, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+        match &self.raw {
             // Encoding the text again might change the byte order.
-            Some(stored) if self.text.as_deref() == Some(after) => Ok(encoding::restored(stored)),
-            _ if encoding::is_utf8(self.encoding) => Ok(encoding::restored(after)),
-            _ => encoding::encode(after, self.encoding, host)
-                .map_err(|reason| encoding::encoding_failure(self.shown, self.encoding, reason)),
+            Some(stored) if self.text.as_deref() == Some(after) => {
+                Ok(encoding::to_raw_bytes(stored))
+            }
+            _ if encoding::is_utf8(self.encoding) => Ok(encoding::to_raw_bytes(after)),
+            _ => encoding::encode(after, self.encoding, host).map_err(|reason| {
+                encoding::encoding_failure(self.display_path, self.encoding, reason)
+            }),
         }
     }
 }
@@ -249,14 +260,14 @@ impl<'a> EncodedText<'a> {
 pub(crate) fn read_text(
     host: &mut Host,
     path: &Path,
-    shown: &Path,
+    display_path: &Path,
     encoding: &str,
 ) -> Result<Option<String>, ModuleError> {
     let Some(stat) = host.files().stat_followed(path)? else {
         return Ok(None);
     };
     if stat.kind == FileKind::Directory {
-        return Err(Failure::new(format!("Path {} is a directory !", shown.display()))
+        return Err(Failure::new(format!("Path {} is a directory !", display_path.display()))
             .with("rc", 256)
             .into());
     }
@@ -266,9 +277,9 @@ pub(crate) fn read_text(
     }
     let bytes = host.files().read(path)?.unwrap_or_default();
     if encoding::is_utf8(encoding) {
-        host::files::edit::lines::refuse_utf16(shown, &bytes)?;
+        host::files::edit::lines::refuse_utf16(display_path, &bytes)?;
     }
-    Ok(Some(encoding::lossless(&bytes)))
+    Ok(Some(encoding::decode_lossless(&bytes)))
 }
 
 /// Creates the missing parent directories of a new file.
@@ -277,7 +288,7 @@ pub(crate) fn create_parents(host: &mut Host, path: &Path) -> Result<(), ModuleE
     let Some(parent) = parent else { return Ok(()) };
     if host.files().stat_followed(parent)?.is_none() {
         create_parents(host, parent)?;
-        let directory = host::files::Desired {
+        let directory = host::files::DesiredPath {
             entry: Some(host::files::Entry::Directory),
             ..Default::default()
         };
@@ -293,7 +304,11 @@ pub(crate) fn split_lines(text: &str) -> Vec<String> {
 
 /// Normalises a line's CR LF ending to LF, so that `$` in a pattern matches at its end.
 pub(crate) fn normalize_crlf(line: &str) -> Cow<'_, str> {
-    if line.ends_with("\r\n") { format!("{}\n", bare(line)).into() } else { line.into() }
+    if line.ends_with("\r\n") {
+        format!("{}\n", strip_line_ending(line)).into()
+    } else {
+        line.into()
+    }
 }
 
 fn compile_regex(source: &str) -> Result<Pattern, ModuleError> {
@@ -308,7 +323,10 @@ fn wanted_lines(text: &str) -> Vec<&str> {
 /// Returns true if the `wanted` lines occur consecutively from index `at`, ignoring line endings.
 fn lines_match_at(lines: &[String], at: usize, wanted: &[&str]) -> bool {
     lines.get(at..at + wanted.len()).is_some_and(|existing| {
-        existing.iter().zip(wanted).all(|(line, text)| bare(line) == strip_trailing_cr(text))
+        existing
+            .iter()
+            .zip(wanted)
+            .all(|(line, text)| strip_line_ending(line) == strip_trailing_cr(text))
     })
 }
 
@@ -330,11 +348,11 @@ fn with_line_endings(wanted: &[&str], line_ending: &str) -> Vec<String> {
 /// Where the wanted line is, or where to insert it.
 enum Position {
     /// Replace this line.
-    At(usize),
+    Replace(usize),
     /// Insert before this line.
-    Before(usize),
+    InsertBefore(usize),
     /// No pattern matched.
-    Nowhere,
+    NotFound,
 }
 
 /// Replaces or inserts the line for `state: present`. Returns the new lines and the result's `msg`,
@@ -345,13 +363,13 @@ fn ensure_line(
 ) -> Result<(Vec<String>, &'static str), ModuleError> {
     let text = args.line.clone().unwrap_or_default();
     let task_lines = wanted_lines(&text);
-    let line_ending = end_of(&lines.concat());
+    let line_ending = detect_line_ending(&lines.concat());
     let (position, expanded_line) = find_position(args, &lines, &text)?;
     let at = match position {
-        Position::At(at) => {
+        Position::Replace(at) => {
             let expanded_line = expanded_line.as_deref().map(wanted_lines);
             let wanted = expanded_line.as_ref().unwrap_or(&task_lines);
-            let existing_ending = &lines[at][bare(&lines[at]).len()..];
+            let existing_ending = &lines[at][strip_line_ending(&lines[at]).len()..];
             let new = with_line_endings(
                 wanted,
                 if existing_ending.is_empty() { line_ending } else { existing_ending },
@@ -365,7 +383,7 @@ fn ensure_line(
             return Ok((lines, "line replaced"));
         }
         _ if args.backrefs => return Ok((lines, "")),
-        Position::Before(at) => {
+        Position::InsertBefore(at) => {
             // Do not repeat a line that is already at the insertion point.
             let neighbour = if args.insertafter.is_some() && at < lines.len() {
                 at
@@ -380,13 +398,13 @@ fn ensure_line(
             }
             at
         }
-        Position::Nowhere
+        Position::NotFound
             if args.insertbefore.as_deref() == Some("BOF")
                 || args.insertafter.as_deref() == Some("BOF") =>
         {
             0
         }
-        Position::Nowhere => lines.len(),
+        Position::NotFound => lines.len(),
     };
     if at == lines.len()
         && let Some(last) = lines.last_mut().filter(|last| !last.ends_with('\n'))
@@ -410,25 +428,27 @@ fn find_position(
     let numbered = || lines.iter().enumerate();
     if let Some(regexp) = &args.regexp {
         let pattern = compile_regex(regexp)?;
-        if let Some(at) =
-            pick(&mut numbered().filter(|(_, l)| pattern.found(&normalize_crlf(l))).map(|(i, _)| i))
-        {
+        if let Some(at) = pick(
+            &mut numbered()
+                .filter(|(_, l)| pattern.is_found_in(&normalize_crlf(l)))
+                .map(|(i, _)| i),
+        ) {
             let expanded_line = match (args.backrefs, pattern.search(&normalize_crlf(&lines[at]))) {
                 (true, Some(captures)) => {
                     Some(pattern.expand(&captures, line).map_err(ModuleError::failed)?)
                 }
                 _ => None,
             };
-            return Ok((Position::At(at), expanded_line));
+            return Ok((Position::Replace(at), expanded_line));
         }
     }
     if let Some(text) = &args.search_string
         && let Some(at) =
             pick(&mut numbered().filter(|(_, l)| l.contains(text.as_str())).map(|(i, _)| i))
     {
-        return Ok((Position::At(at), None));
+        return Ok((Position::Replace(at), None));
     }
-    let (anchor, step) = match (&args.insertafter, &args.insertbefore) {
+    let (anchor, offset) = match (&args.insertafter, &args.insertbefore) {
         (Some(after), _) if after != "EOF" && after != "BOF" => (Some(compile_regex(after)?), 1),
         (None, Some(before)) if before != "BOF" => (Some(compile_regex(before)?), 0),
         _ => (None, 0),
@@ -438,8 +458,9 @@ fn find_position(
     for (at, current) in numbered() {
         if lines_match_at(lines, at, &task_lines) {
             exact_match = Some(at);
-        } else if anchor.as_ref().is_some_and(|anchor| anchor.found(&normalize_crlf(current))) {
-            insert_at = Some(at + step);
+        } else if anchor.as_ref().is_some_and(|anchor| anchor.is_found_in(&normalize_crlf(current)))
+        {
+            insert_at = Some(at + offset);
             if args.firstmatch {
                 break;
             }
@@ -447,9 +468,9 @@ fn find_position(
     }
     Ok((
         exact_match
-            .map(Position::At)
-            .or(insert_at.map(Position::Before))
-            .unwrap_or(Position::Nowhere),
+            .map(Position::Replace)
+            .or(insert_at.map(Position::InsertBefore))
+            .unwrap_or(Position::NotFound),
         None,
     ))
 }
@@ -462,7 +483,7 @@ fn remove_lines(args: &Args, lines: &[String]) -> Result<(Vec<String>, usize), M
     let (mut kept, mut at) = (Vec::new(), 0);
     while let Some(current) = lines.get(at) {
         let remove_count = match (&pattern, &args.search_string) {
-            (Some(pattern), _) => usize::from(pattern.found(&normalize_crlf(current))),
+            (Some(pattern), _) => usize::from(pattern.is_found_in(&normalize_crlf(current))),
             (None, Some(text)) => usize::from(current.contains(text.as_str())),
             (None, None) if lines_match_at(lines, at, &task_lines) => task_lines.len(),
             (None, None) => 0,
@@ -470,35 +491,38 @@ fn remove_lines(args: &Args, lines: &[String]) -> Result<(Vec<String>, usize), M
         kept.extend((remove_count == 0).then(|| current.clone()));
         at += remove_count.max(1);
     }
-    let found = lines.len() - kept.len();
-    Ok((kept, found))
+    let removed_count = lines.len() - kept.len();
+    Ok((kept, removed_count))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged, returned};
+    use contract::test_support::{ModuleHarness, merge_arguments, return_value_text};
     use serde_json::json;
 
     fn edited(before: &str, args: serde_json::Value) -> (String, String) {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("f", before);
-        let given = merged(json!({"path": "/scratch/f"}), &args);
+        let given = merge_arguments(json!({"path": "/scratch/f"}), &args);
         let (outcome, _) = bench.apply(&MODULE, given.clone());
-        (bench.read("f").unwrap(), returned(&outcome, "msg"))
+        (bench.read("f").unwrap(), return_value_text(&outcome, "msg"))
     }
 
     #[test]
     fn keeps_the_encoding_of_a_file() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("f", b"caf\xe9\n");
         bench.assert_converges(&MODULE, json!({"path": "/scratch/f", "regexp": "^caf\u{e9}", "line": "th\u{e9}", "encoding": "latin-1"}));
         assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"th\xe9\n");
-        bench.failure(
+        bench.expect_failure(
             &MODULE,
             json!({"path": "/scratch/f", "line": "\u{20ac}", "encoding": "latin-1"}),
         );
-        bench.failure(&MODULE, json!({"path": "/scratch/f", "line": "x", "encoding": "no such"}));
+        bench.expect_failure(
+            &MODULE,
+            json!({"path": "/scratch/f", "line": "x", "encoding": "no such"}),
+        );
     }
 
     #[test]
@@ -576,7 +600,7 @@ mod tests {
 
     #[test]
     fn non_utf8_bytes_are_preserved() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("f", b"caf\xe9\n");
         bench.assert_converges(&MODULE, json!({"path": "/scratch/f", "line": "tea"}));
         assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"caf\xe9\ntea\n");
@@ -584,10 +608,10 @@ mod tests {
 
     #[test]
     fn creates_files_only_on_request() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         assert!(
             bench
-                .failure(&MODULE, json!({"path": "/scratch/f", "line": "x"}))
+                .expect_failure(&MODULE, json!({"path": "/scratch/f", "line": "x"}))
                 .ends_with("does not exist !")
         );
         bench.assert_converges(
@@ -597,11 +621,13 @@ mod tests {
         assert_eq!(bench.read("d/f").as_deref(), Some("x\n"));
         assert!(
             bench
-                .failure(&MODULE, json!({"path": "/scratch/d", "line": "x"}))
+                .expect_failure(&MODULE, json!({"path": "/scratch/d", "line": "x"}))
                 .ends_with("is a directory !")
         );
         assert!(
-            bench.failure(&MODULE, json!({"path": "/scratch/d/f"})).contains("line is required")
+            bench
+                .expect_failure(&MODULE, json!({"path": "/scratch/d/f"}))
+                .contains("line is required")
         );
     }
 }

@@ -42,7 +42,7 @@ contract::module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let path = host.resolve(&args.path)?;
+    let path = host.follow_symlink(&args.path)?;
     let Some(text) = read_text(host, &path, &args.path, &args.encoding)? else {
         return Err(Failure::new(format!("Path {} does not exist !", args.path.display()))
             .with("rc", 257)
@@ -53,7 +53,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let utf8 = encoding::is_utf8(&args.encoding);
     let text = match utf8 {
         true => text,
-        false => encoding::decode(&encoding::restored(&text), &args.encoding, host)
+        false => encoding::decode(&encoding::to_raw_bytes(&text), &args.encoding, host)
             .map_err(|reason| encoding::encoding_failure(&args.path, &args.encoding, reason))?,
     };
     // If all lines end in CR LF, convert them so that `$` matches at their ends.
@@ -65,9 +65,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let pattern = section_pattern(args).unwrap_or_default();
         let message =
             format!("Pattern for before/after params did not match the given file: {pattern}");
-        if host.is_guessing() {
+        if host.allows_assumptions() {
             // The text between `after` and `before` may exist by the time of the apply.
-            host.edit(&path, Content::of(encoding::restored(&text)), args.desired(), false, None)?;
+            host.write_file(
+                &path,
+                Content::of(encoding::to_raw_bytes(&text)),
+                args.desired(),
+                false,
+                None,
+            )?;
         }
         return Ok(Outcome::new().with("msg", message).with("rc", 0));
     };
@@ -86,19 +92,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let content =
         if uses_crlf { content.replace("\r\n", "\n").replace('\n', "\r\n") } else { content };
     let content = match utf8 {
-        true => encoding::restored(&content),
+        true => encoding::to_raw_bytes(&content),
         false => encoding::encode(&content, &args.encoding, host)
             .map_err(|reason| encoding::encoding_failure(&args.path, &args.encoding, reason))?,
     };
-    let backup_path = host.edit(
+    let backup_path = host.write_file(
         &path,
         Content::of(content),
         args.desired(),
         args.backup,
         args.validate.as_deref(),
     )?;
-    let outcome = Outcome::new().with("msg", host.with_attributes(message)).with("rc", 0);
-    Ok(host.with_copy(outcome, backup_path))
+    let outcome = Outcome::new().with("msg", host.append_attributes_message(message)).with("rc", 0);
+    Ok(host.with_backup_file(outcome, backup_path))
 }
 
 /// Returns the pattern whose group `subsection` is the part of the file to search, or `None` to
@@ -127,7 +133,7 @@ fn search_range(args: &Args, text: &str) -> Result<Option<(usize, usize)>, Modul
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, returned};
+    use contract::test_support::{ModuleHarness, return_value_text};
     use serde_json::json;
 
     #[test]
@@ -171,31 +177,33 @@ mod tests {
                 "Pattern for before/after params did not match the given file: q(?P<subsection>.*)",
             ),
         ] {
-            let mut bench = Bench::new();
+            let mut bench = ModuleHarness::new();
             bench.write("f", before);
             let mut given = args.clone();
             given["path"] = "/scratch/f".into();
             let (outcome, _) = bench.apply(&MODULE, given);
             assert_eq!(
-                (bench.read("f").unwrap(), returned(&outcome, "msg")),
+                (bench.read("f").unwrap(), return_value_text(&outcome, "msg")),
                 (after.to_string(), message.to_string()),
                 "{before:?} {args}"
             );
         }
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         assert!(
             bench
-                .failure(&MODULE, json!({"path": "/scratch/f", "regexp": "x"}))
+                .expect_failure(&MODULE, json!({"path": "/scratch/f", "regexp": "x"}))
                 .ends_with("does not exist !")
         );
         let escape = json!({"path": "/dev/null", "after": "^", "before": "$", "regexp": r"\.", "replace": r"\D"});
         assert!(
-            bench.failure(&MODULE, escape).starts_with("Unable to process replace due to error")
+            bench
+                .expect_failure(&MODULE, escape)
+                .starts_with("Unable to process replace due to error")
         );
         bench.write("f", b"\xe9 two\n");
         bench.apply(&MODULE, json!({"path": "/scratch/f", "regexp": "\u{e9} two", "replace": "\u{e8}", "encoding": "latin-1"}));
         assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"\xe8\n");
-        let reason = bench.failure(
+        let reason = bench.expect_failure(
             &MODULE,
             json!({"path": "/scratch/f", "regexp": "x", "replace": "y", "encoding": "ascii"}),
         );
@@ -212,7 +220,7 @@ mod tests {
             json!({"path": "/scratch/f", "regexp": "^old$", "replace": "new", "mode": "0600"}),
         );
         assert_eq!(
-            returned(&outcome, "msg"),
+            return_value_text(&outcome, "msg"),
             "1 replacements made and ownership, perms or SE linux context changed"
         );
     }

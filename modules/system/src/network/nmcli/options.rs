@@ -1,6 +1,6 @@
 //! Maps the arguments of `nmcli` to NetworkManager properties.
 
-use protocol::arguments::{Argument, Kind};
+use protocol::arguments::{Argument, ArgumentType};
 
 /// How an argument is formatted as a property value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,10 +29,10 @@ impl OptionSpec {
     pub(super) fn argument(&self) -> Argument {
         let OptionSpec(name, value_format, _, default, doc) = self;
         let kind = match value_format {
-            ValueFormat::Text => Kind::of("string"),
-            ValueFormat::Number => Kind::of("integer"),
-            ValueFormat::Flag => Kind::of("boolean"),
-            ValueFormat::List => Kind::of("string").listed(),
+            ValueFormat::Text => ArgumentType::of("string"),
+            ValueFormat::Number => ArgumentType::of("integer"),
+            ValueFormat::Flag => ArgumentType::of("boolean"),
+            ValueFormat::List => ArgumentType::of("string").into_list(),
         };
         Argument { name, aliases: &[], kind, required: false, default: *default, choices: &[], doc }
     }

@@ -1,9 +1,9 @@
 //! The `openvswitch_bridge` module: manages Open vSwitch bridges.
 
-use super::Switch;
+use super::OvsClient;
 use contract::{arguments, module};
 use host::Host;
-use host::processes::command::words;
+use host::processes::command::split_words;
 use host::system::settings::Setting;
 use protocol::change::{Action, Change};
 use protocol::choices;
@@ -48,7 +48,7 @@ const KIND: &str = "openvswitch bridge";
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let name = args.bridge.as_str();
-    let switch = Switch { timeout: args.timeout, socket: args.database_socket.as_deref() };
+    let switch = OvsClient { timeout: args.timeout, socket: args.database_socket.as_deref() };
     let parent_args: Vec<String> = match (&args.parent, args.vlan) {
         (Some(parent), Some(vlan)) if vlan < 4096 => vec![parent.clone(), vlan.to_string()],
         (Some(_), None) => {
@@ -62,7 +62,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let exists = |host: &mut Host| match switch.query(host, &["br-exists", name])? {
         output if output.success() => Ok(Value::str("present")),
         output if output.code == 2 => Ok(Value::Null),
-        output => output.require("cannot check whether the bridge exists").map(|_| Value::Null),
+        output => {
+            output.require_success("cannot check whether the bridge exists").map(|_| Value::Null)
+        }
     };
     let setting = |field| Setting { kind: KIND, name, field };
     if args.state == State::Absent {
@@ -77,8 +79,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         vec![create_command()]
     })?;
     // A plan cannot query a bridge that it has yet to create.
-    let planned = host.planned_state(KIND, &format!("{name} state")).is_some();
-    let query_bridge = |host: &mut Host, verb: &str| match planned {
+    let is_only_planned = host.planned_state(KIND, &format!("{name} state")).is_some();
+    let query_bridge = |host: &mut Host, verb: &str| match is_only_planned {
         true => Ok(String::new()),
         false => switch.query_stdout(host, &[verb, name], "cannot inspect the bridge"),
     };
@@ -87,8 +89,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             query_bridge(host, "get-fail-mode")
                 .map(|text| if text.is_empty() { Value::Null } else { text.into() })
         };
-        let step = switch.command(["set-fail-mode", name, mode]);
-        host.converge_setting(setting("fail_mode"), &Value::str(mode), observe, |_| vec![step])?;
+        let command = switch.command(["set-fail-mode", name, mode]);
+        host.converge_setting(setting("fail_mode"), &Value::str(mode), observe, |_| vec![command])?;
     }
     if let Some(ids) = &args.external_ids {
         let wanted = Value::map(
@@ -102,7 +104,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     .map(|(key, value)| (key, Value::str(value))),
             ))
         };
-        let steps = |before: &Value| {
+        let build_commands = |before: &Value| {
             let removals = before
                 .as_map()
                 .into_iter()
@@ -115,18 +117,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             });
             removals.chain(set).collect()
         };
-        host.converge_setting(setting("external_ids"), &wanted, observe, steps)?;
+        host.converge_setting(setting("external_ids"), &wanted, observe, build_commands)?;
     }
     if let Some(line) = &args.set {
         let set_args =
-            words(line).map_err(|reason| ModuleError::failed(format!("set: {reason}")))?;
-        let step = switch.command(["set".to_string()].into_iter().chain(set_args));
-        host.record(Change::new(Action::Update, KIND, name).field(
+            split_words(line).map_err(|reason| ModuleError::failed(format!("set: {reason}")))?;
+        let command = switch.command(["set".to_string()].into_iter().chain(set_args));
+        host.record_change(Change::new(Action::Update, KIND, name).field(
             "set",
             Value::Null,
             line.as_str(),
         ));
-        host.run_unrecorded(&[step])?;
+        host.run_unrecorded(&[command])?;
     }
     Ok(Outcome::new())
 }
@@ -134,12 +136,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     #[test]
     fn nested_bridge_with_external_ids() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let switch = r#"#!/bin/sh
 here=$(dirname "$0")
 case "$*" in
@@ -149,7 +151,7 @@ case "$*" in
     case "$*" in *add-br*) touch "$here/made"; echo old=1 >"$here/ids" ;; *br-set-external-id*) echo a=b >"$here/ids" ;; esac ;;
 esac
 "#;
-        bench.program("ovs-vsctl", switch);
+        bench.install_program("ovs-vsctl", switch);
         let args = json!({"bridge": "in", "parent": "out", "vlan": 7, "external_ids": {"a": "b"}, "set": "bridge in stp_enable=true",
             "timeout": 9, "database_socket": "unix:/db"});
         bench.apply(&MODULE, args);
@@ -166,6 +168,10 @@ esac
             );
         }
         assert_eq!(call_log.lines().count(), 4);
-        assert!(bench.failure(&MODULE, json!({"bridge": "in", "parent": "out"})).contains("vlan"));
+        assert!(
+            bench
+                .expect_failure(&MODULE, json!({"bridge": "in", "parent": "out"}))
+                .contains("vlan")
+        );
     }
 }

@@ -1,6 +1,6 @@
 //! The `openvswitch_db` module: manages values in the Open vSwitch database.
 
-use super::Switch;
+use super::OvsClient;
 use contract::{arguments, module};
 use host::Host;
 use host::system::settings::Setting;
@@ -42,7 +42,7 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let Args { table, record, col, key, value, .. } = args;
-    let switch = Switch { timeout: args.timeout, socket: None };
+    let switch = OvsClient { timeout: args.timeout, socket: None };
     let column_spec =
         key.as_ref().map_or_else(|| col.clone(), |key| format!("{col}:{}", quote_value(key)));
     let observe = |host: &mut Host| {
@@ -54,7 +54,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         )?;
         Ok(parse_value(&text))
     };
-    let (wanted, step) = match (args.state, value) {
+    let (wanted, command) = match (args.state, value) {
         (State::Present, None) => {
             return Err(ModuleError::failed(
                 "state is present but all of the following are missing: value",
@@ -82,7 +82,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Setting { kind: "openvswitch record", name: &name, field: &column_spec },
         &wanted,
         observe,
-        |_| vec![step],
+        |_| vec![command],
     )?;
     Ok(Outcome::new())
 }

@@ -48,18 +48,18 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !args.executable.contains('/') && !host.has_program(&args.executable) {
-        return Err(host.missing_program(&args.executable, "install the package `flatpak`"));
+        return Err(host.missing_program_error(&args.executable, "install the package `flatpak`"));
     }
     let kind = args.method.resource_kind("flatpak", "user's flatpak");
     let mut updates = None;
-    let mut lines = Vec::new();
+    let mut command_lines = Vec::new();
     for name in &args.name {
         let wanted = Reference::from_name(name, args, host)?;
-        let existing = match host.planned_state(kind, &wanted.label) {
+        let is_installed = match host.planned_state(kind, &wanted.label) {
             Some(planned) => planned.truthy(),
             None => list_refs(args, &["list"], host)?.iter().any(|line| wanted.matches_line(line)),
         };
-        let (action, verb) = match (args.state, existing) {
+        let (action, verb) = match (args.state, is_installed) {
             (State::Absent, true) => (Action::Delete, "uninstall"),
             (State::Present | State::Latest, false) => (Action::Create, "install"),
             (State::Latest, true) if host.is_unchanged_by_plan(kind, &wanted.label) => {
@@ -78,11 +78,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             |existing: bool| if existing { Value::str("installed") } else { Value::Null };
         let after =
             if action == Action::Update { Value::str("the newest") } else { state_value(present) };
-        let command = command(args, verb, &wanted);
-        lines.push(command.line());
+        let command = flatpak_command(args, verb, &wanted);
+        command_lines.push(command.command_line());
         let change = Change::new(action, kind, wanted.label.as_str()).field(
             "state",
-            state_value(existing),
+            state_value(is_installed),
             after,
         );
         host.perform_change(change, Value::Bool(present), |host| {
@@ -100,7 +100,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         })?;
     }
     let outcome = Outcome::new();
-    Ok(if lines.is_empty() { outcome } else { outcome.with("command", lines.join("; ")) })
+    Ok(if command_lines.is_empty() {
+        outcome
+    } else {
+        outcome.with("command", command_lines.join("; "))
+    })
 }
 
 /// A parsed entry of `name`.
@@ -160,7 +164,7 @@ impl Reference {
 }
 
 /// Builds a non-interactive `flatpak` command.
-fn command(args: &Args, verb: &str, reference: &Reference) -> Command {
+fn flatpak_command(args: &Args, verb: &str, reference: &Reference) -> Command {
     let mut argv = vec![
         args.executable.clone(),
         verb.to_string(),
@@ -181,15 +185,16 @@ fn list_refs(args: &Args, verb: &[&str], host: &mut Host) -> Result<Vec<String>,
         .into_iter()
         .chain(verb.iter().copied())
         .chain([&method, "--columns=application,branch"]);
-    let output =
-        host.query(&Command::new(argv))?.require("flatpak cannot list what is installed")?;
-    Ok(output.text().lines().map(str::to_string).collect())
+    let output = host
+        .query(&Command::new(argv))?
+        .require_success("flatpak cannot list what is installed")?;
+    Ok(output.stdout_text().lines().map(str::to_string).collect())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     /// A mock `flatpak` that keeps a list of installed applications and logs its calls.
@@ -211,8 +216,8 @@ esac
 
     #[test]
     fn applications_are_installed_updated_and_removed() {
-        let mut bench = Bench::new();
-        bench.program("flatpak", FLATPAK);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("flatpak", FLATPAK);
         bench.write("list", "org.a.Base\t23\n");
         bench.write("newer", "");
         let mut run_task = |mut args: serde_json::Value| {

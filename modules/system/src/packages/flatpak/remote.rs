@@ -39,7 +39,7 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !args.executable.contains('/') && !host.has_program(&args.executable) {
-        return Err(host.missing_program(&args.executable, "install the package `flatpak`"));
+        return Err(host.missing_program_error(&args.executable, "install the package `flatpak`"));
     }
     let kind = args.method.resource_kind("flatpak remote", "user's flatpak remote");
     let before = match host.planned_state(kind, &args.name) {
@@ -52,15 +52,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if before == after {
         return Ok(Outcome::new());
     }
-    let flatpak = |words: &[&str]| {
+    let flatpak = |arguments: &[&str]| {
         let method = format!("--{}", args.method.word());
         Command::new(
-            [args.executable.as_str(), words[0], &method]
+            [args.executable.as_str(), arguments[0], &method]
                 .into_iter()
-                .chain(words[1..].iter().copied()),
+                .chain(arguments[1..].iter().copied()),
         )
     };
-    let mut steps = Vec::new();
+    let mut commands = Vec::new();
     let action = match (&before, present) {
         (Value::Null, _) => {
             let Some(url) = &args.flatpakrepo_url else {
@@ -68,27 +68,27 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     "state is present but all of the following are missing: flatpakrepo_url",
                 ));
             };
-            steps.push(flatpak(&["remote-add", &args.name, url]));
+            commands.push(flatpak(&["remote-add", &args.name, url]));
             Action::Create
         }
         (_, true) => Action::Update,
         (_, false) => {
-            steps.push(flatpak(&["remote-delete", "--force", &args.name]));
+            commands.push(flatpak(&["remote-delete", "--force", &args.name]));
             Action::Delete
         }
     };
     if present && (before != Value::Null || !args.enabled) {
-        steps.push(flatpak(&[
+        commands.push(flatpak(&[
             "remote-modify",
             if args.enabled { "--enable" } else { "--disable" },
             &args.name,
         ]));
     }
-    let lines = steps.iter().map(Command::line).collect::<Vec<_>>().join("; ");
+    let command_lines = commands.iter().map(Command::command_line).collect::<Vec<_>>().join("; ");
     let change =
         Change::new(action, kind, args.name.as_str()).field("state", before, after.clone());
-    host.perform_change(change, after, |host| host.run_unrecorded(&steps))?;
-    Ok(Outcome::new().with("command", lines))
+    host.perform_change(change, after, |host| host.run_unrecorded(&commands))?;
+    Ok(Outcome::new().with("command", command_lines))
 }
 
 /// Returns the remote's current state: `enabled`, `disabled`, or null if it does not exist.
@@ -96,7 +96,10 @@ fn remote_state(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
     let method = format!("--{}", args.method.word());
     let argv =
         [args.executable.as_str(), "remotes", &method, "--show-disabled", "--columns=name,options"];
-    let text = host.query(&Command::new(argv))?.require("flatpak cannot list its remotes")?.text();
+    let text = host
+        .query(&Command::new(argv))?
+        .require_success("flatpak cannot list its remotes")?
+        .stdout_text();
     let line = text.lines().find(|line| line.split_whitespace().next() == Some(args.name.as_str()));
     let options = line.map(|line| line.split_whitespace().nth(1).unwrap_or_default());
     Ok(options.map_or(Value::Null, |options| {
@@ -107,7 +110,7 @@ fn remote_state(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     /// A mock `flatpak` that stores its only remote in a file and logs its calls.
@@ -123,8 +126,8 @@ esac >"$here/remotes"
 
     #[test]
     fn remotes_are_added_disabled_and_removed() {
-        let mut bench = Bench::new();
-        bench.program("flatpak", FLATPAK);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("flatpak", FLATPAK);
         bench.write("remotes", "");
         let mut run_task = |mut args: serde_json::Value| {
             (args["name"], args["executable"]) = (json!("own"), json!("/scratch/flatpak"));
@@ -143,7 +146,7 @@ esac >"$here/remotes"
         );
         assert!(
             bench
-                .failure(&MODULE, json!({"name": "other", "executable": "/scratch/flatpak"}))
+                .expect_failure(&MODULE, json!({"name": "other", "executable": "/scratch/flatpak"}))
                 .contains("flatpakrepo_url")
         );
     }

@@ -79,13 +79,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 mod tests {
     use super::MODULE;
     use crate::packages::homebrew::tests::BREW;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     #[test]
     fn applications_are_installed_updated_and_removed() {
-        let mut bench = Bench::new();
-        bench.program("brew", BREW);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("brew", BREW);
         for (name, line) in [("firefox", "- 126 yes"), ("alfred", "4 5 yes")] {
             bench.write(&format!("packages/{name}"), line);
         }

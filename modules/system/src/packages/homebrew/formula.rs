@@ -88,13 +88,13 @@ pub(super) fn as_long_option(option: &str) -> String {
 mod tests {
     use super::MODULE;
     use crate::packages::homebrew::tests::BREW;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     #[test]
     fn formulae_are_installed_updated_linked_and_removed() {
-        let mut bench = Bench::new();
-        bench.program("brew", BREW);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("brew", BREW);
         for (name, line) in [("jq", "- 1.7 no"), ("git", "2.40 2.44 yes"), ("old", "1 2 yes")] {
             bench.write(&format!("packages/{name}"), line);
         }
@@ -127,15 +127,15 @@ mod tests {
         );
         assert!(
             bench
-                .failure(&MODULE, json!({"name": "nosuch", "path": "/scratch"}))
+                .expect_failure(&MODULE, json!({"name": "nosuch", "path": "/scratch"}))
                 .contains("no formula called nosuch")
         );
     }
 
     #[test]
     fn upgrade_all_adds_dashes_to_options() {
-        let mut bench = Bench::new();
-        bench.program("brew", BREW);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("brew", BREW);
         bench.write("packages/old", "1 2 yes");
         let args = json!({"upgrade_all": true, "upgrade_options": ["force"], "path": "/scratch"});
         bench.apply(&MODULE, args);

@@ -49,20 +49,22 @@ impl Brew {
             .map(|dir| format!("{}/brew", dir.trim_end_matches('/')));
         match candidates.chain(["brew".to_owned()]).find(|program| host.has_program(program)) {
             Some(program) => Ok(Brew { program }),
-            None => Err(host.missing_program("brew", "to install Homebrew, see https://brew.sh")),
+            None => {
+                Err(host.missing_program_error("brew", "to install Homebrew, see https://brew.sh"))
+            }
         }
     }
 
     /// Builds a `brew` command for a query, with auto-update turned off.
-    fn query_command(&self, words: &[&str]) -> Command {
-        let mut command = self.command(words);
+    fn query_command(&self, arguments: &[&str]) -> Command {
+        let mut command = self.command(arguments);
         command.environment.push(("HOMEBREW_NO_AUTO_UPDATE".into(), "1".into()));
         command
     }
 
     /// Builds a `brew` command with these arguments.
-    fn command(&self, words: &[&str]) -> Command {
-        Command::new([self.program.as_str()].into_iter().chain(words.iter().copied()))
+    fn command(&self, arguments: &[&str]) -> Command {
+        Command::new([self.program.as_str()].into_iter().chain(arguments.iter().copied()))
     }
 
     /// Queries `brew info` for a package. Returns `None` if there is no such package. `kind` is
@@ -77,10 +79,11 @@ impl Brew {
         if !output.success() && String::from_utf8_lossy(&output.stderr).contains("No available ") {
             return Ok(None);
         }
-        let output = output.require(&format!("brew cannot show information about {name}"))?;
-        let all: Json = serde_json::from_slice(&output.stdout)
+        let output =
+            output.require_success(&format!("brew cannot show information about {name}"))?;
+        let json: Json = serde_json::from_slice(&output.stdout)
             .map_err(|e| ModuleError::failed(format!("brew's output is not valid JSON: {e}")))?;
-        let first = |list: &str| all.get(list).and_then(|list| list.get(0)).cloned();
+        let first = |list: &str| json.get(list).and_then(|list| list.get(0)).cloned();
         Ok(match kind {
             "--cask" => first("casks").map(|cask| parse_cask(&cask)),
             _ => first("formulae").map(|formula| parse_formula(&formula)),
@@ -132,10 +135,10 @@ impl Brew {
             "upgrade" => options.upgrade,
             _ => &[],
         };
-        let mut words = vec![verb, kind];
-        words.extend(verb_options.iter().map(String::as_str));
-        words.push(name);
-        let command = self.command(&words);
+        let mut arguments = vec![verb, kind];
+        arguments.extend(verb_options.iter().map(String::as_str));
+        arguments.push(name);
+        let command = self.command(&arguments);
         let change = Change::new(action, resource, name).field("version", before, after.clone());
         host.perform_change(change, after, |host| host.run_unrecorded(&[command]))?;
         Ok(true)
@@ -184,14 +187,14 @@ impl Brew {
         let output = host.query(
             &self.query_command(&[&["outdated", "--json=v2", kind], &greedy[..]].concat()),
         )?;
-        let output = output.require("brew cannot list the outdated packages")?;
-        let all: Json = serde_json::from_slice(&output.stdout)
+        let output = output.require_success("brew cannot list the outdated packages")?;
+        let json: Json = serde_json::from_slice(&output.stdout)
             .map_err(|e| ModuleError::failed(format!("brew's output is not valid JSON: {e}")))?;
         let (list, resource) =
             if kind == "--cask" { ("casks", "cask") } else { ("formulae", "formula") };
         let text = |json: Option<&Json>| json.and_then(Json::as_str).unwrap_or_default().to_owned();
         let mut names = Vec::new();
-        for package in all.get(list).and_then(Json::as_array).into_iter().flatten() {
+        for package in json.get(list).and_then(Json::as_array).into_iter().flatten() {
             let name = text(package.get("name"));
             if package.get("pinned").and_then(Json::as_bool) == Some(true)
                 || host.planned_state(resource, &name).is_some()
@@ -202,7 +205,7 @@ impl Brew {
                 package.get("installed_versions").and_then(|versions| versions.as_array()?.last()),
             );
             let newest = text(package.get("current_version"));
-            host.record(Change::new(Action::Update, resource, name.as_str()).field(
+            host.record_change(Change::new(Action::Update, resource, name.as_str()).field(
                 "version",
                 installed,
                 newest.as_str(),
@@ -211,9 +214,9 @@ impl Brew {
             names.push(name);
         }
         if !names.is_empty() {
-            let words: Vec<&str> =
+            let arguments: Vec<&str> =
                 ["upgrade", kind].into_iter().chain(options.iter().map(String::as_str)).collect();
-            host.run_unrecorded(&[self.command(&words)])?;
+            host.run_unrecorded(&[self.command(&arguments)])?;
         }
         Ok(names)
     }
@@ -231,7 +234,7 @@ struct Options<'a> {
 }
 
 /// Returns the string at a JSON pointer.
-fn text(json: &Json, path: &str) -> Option<String> {
+fn string_at(json: &Json, path: &str) -> Option<String> {
     json.pointer(path).and_then(Json::as_str).map(str::to_owned)
 }
 
@@ -241,11 +244,11 @@ fn parse_formula(formula: &Json) -> PackageInfo {
         .get("installed")
         .and_then(Json::as_array)
         .and_then(|all| all.last())
-        .and_then(|last| text(last, "/version"));
-    let linked = text(formula, "/linked_keg");
+        .and_then(|last| string_at(last, "/version"));
+    let linked = string_at(formula, "/linked_keg");
     // A formula that changed without a new upstream version has a revision.
     let revision = formula.get("revision").and_then(Json::as_u64).filter(|revision| *revision > 0);
-    let newest = text(formula, "/versions/stable").unwrap_or_else(|| "HEAD".into());
+    let newest = string_at(formula, "/versions/stable").unwrap_or_else(|| "HEAD".into());
     PackageInfo {
         newest: revision.map_or_else(|| newest.clone(), |revision| format!("{newest}_{revision}")),
         outdated: formula.get("outdated").and_then(Json::as_bool) == Some(true),
@@ -257,8 +260,8 @@ fn parse_formula(formula: &Json) -> PackageInfo {
 /// Reads the state of a cask from its entry in `brew info --json=v2`.
 fn parse_cask(cask: &Json) -> PackageInfo {
     PackageInfo {
-        installed: text(cask, "/installed"),
-        newest: text(cask, "/version").unwrap_or_default(),
+        installed: string_at(cask, "/installed"),
+        newest: string_at(cask, "/version").unwrap_or_default(),
         outdated: cask.get("outdated").and_then(Json::as_bool) == Some(true),
         linked: true,
     }

@@ -38,13 +38,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let present_value = Value::str("tapped");
     for name in &args.name {
         // `brew tap` lists names in lower case and without the `homebrew-` prefix.
-        let short = name.to_lowercase().replace("/homebrew-", "/");
+        let listed_name = name.to_lowercase().replace("/homebrew-", "/");
         let observe = |host: &mut Host| {
             let listed = host
                 .query(&brew.query_command(&["tap"]))?
-                .require("brew cannot list its taps")?
-                .text();
-            Ok(if listed.lines().any(|line| line.trim() == short) {
+                .require_success("brew cannot list its taps")?
+                .stdout_text();
+            Ok(if listed.lines().any(|line| line.trim() == listed_name) {
                 present_value.clone()
             } else {
                 Value::Null
@@ -52,9 +52,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
         let present = args.state == State::Present;
         let build_commands = |_: &Value| {
-            let mut words = vec![if present { "tap" } else { "untap" }, name];
-            words.extend(args.url.as_deref().filter(|_| present));
-            vec![brew.command(&words)]
+            let mut arguments = vec![if present { "tap" } else { "untap" }, name];
+            arguments.extend(args.url.as_deref().filter(|_| present));
+            vec![brew.command(&arguments)]
         };
         let wanted = if present { present_value.clone() } else { Value::Null };
         host.converge_setting(
@@ -71,13 +71,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 mod tests {
     use super::MODULE;
     use crate::packages::homebrew::tests::BREW;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     #[test]
     fn taps_are_added_and_removed() {
-        let mut bench = Bench::new();
-        bench.program("brew", BREW);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("brew", BREW);
         bench.write("taps", "homebrew/core\n");
         let mut run_task = |mut args: serde_json::Value| {
             args["path"] = json!("/scratch");
@@ -96,7 +96,10 @@ mod tests {
         );
         assert!(
             bench
-                .failure(&MODULE, json!({"name": ["a/b", "c/d"], "url": "x", "path": "/scratch"}))
+                .expect_failure(
+                    &MODULE,
+                    json!({"name": ["a/b", "c/d"], "url": "x", "path": "/scratch"})
+                )
                 .contains("single tap")
         );
     }

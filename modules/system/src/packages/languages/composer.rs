@@ -1,7 +1,7 @@
 //! The `composer` module: manages PHP dependencies.
 
-use host::overlay::makers::HostObject;
-use host::processes::command::words;
+use host::overlay::creators::HostObject;
+use host::processes::command::split_words;
 use host::{Command, Host, Output};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -71,7 +71,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ));
     }
     if args.composer_executable.is_none() && !host.has_program("composer") {
-        return Err(host.missing_program("composer", "install the package `composer`"));
+        return Err(host.missing_program_error("composer", "install the package `composer`"));
     }
     if let Some(dir) = args.working_dir.as_ref().filter(|_| !args.global_command)
         && host.files().stat_followed(dir)?.is_none()
@@ -83,14 +83,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             None => Failure::new(format!("there is no directory {}", dir.display())).into(),
         });
     }
-    let words = words(&args.arguments)
+    let words = split_words(&args.arguments)
         .map_err(|reason| ModuleError::failed(format!("arguments: {reason}")))?;
     let options = supported_options(args, host)?;
-    let command = command(args, &words, &options, false);
+    let command = composer_command(args, &words, &options, false);
     // Ignore a failed dry run: the real run reports the error.
     let dry_run = match args.command.as_str() {
         "install" | "update" => {
-            Some(host.query(&self::command(args, &words, &options, true))?).filter(Output::success)
+            Some(host.query(&self::composer_command(args, &words, &options, true))?)
+                .filter(Output::success)
         }
         _ => None,
     };
@@ -102,9 +103,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let text = if text.is_empty() { NOTHING_TO_DO.to_string() } else { text };
         return Ok(Outcome::new().with("msg", one_line(&text)).with("stdout", text));
     }
-    let steps = parse_operations(&text);
-    let output = if steps.is_empty() {
-        host.execute(&command)?
+    let operations = parse_operations(&text);
+    let output = if operations.is_empty() {
+        host.run_and_record(&command)?
     } else {
         let dir = args
             .working_dir
@@ -113,19 +114,23 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let change = Change::new(Action::Update, "composer project", dir).field(
             "libraries",
             Value::Null,
-            steps,
+            operations,
         );
         host.record_unpredictable(change);
-        host.perform(&command)?
+        host.run_mutating(&command)?
     };
     let Some(output) = output else {
         return Ok(Outcome::new().with_unknown("msg").with_unknown("stdout"));
     };
     let text = combined_output(&output);
     if !output.success() {
-        return Err(Failure::new(format!("`{}` failed: {}", command.line(), one_line(&text)))
-            .with("stdout", text)
-            .into());
+        return Err(Failure::new(format!(
+            "`{}` failed: {}",
+            command.command_line(),
+            one_line(&text)
+        ))
+        .with("stdout", text)
+        .into());
     }
     if text.contains(NOTHING_TO_DO) {
         host.discard_last_change();
@@ -141,7 +146,7 @@ fn parse_operations(text: &str) -> Vec<String> {
 
 /// Returns stdout followed by stderr, where Composer reports its work.
 fn combined_output(output: &Output) -> String {
-    output.text() + &output.errors()
+    output.stdout_text() + &output.stderr_text()
 }
 
 fn one_line(text: &str) -> String {
@@ -178,8 +183,8 @@ fn supported_options(args: &Args, host: &mut Host) -> Result<Vec<String>, Module
         .chain(["help", &args.command, "--format=json", "--no-interaction"].map(str::to_string));
     let output = host
         .query(&Command::new(argv))?
-        .require(&format!("Composer has no command `{}`", args.command))?;
-    let text = output.text();
+        .require_success(&format!("Composer has no command `{}`", args.command))?;
+    let text = output.stdout_text();
     let json: Json = serde_json::from_str(&text[text.find('{').unwrap_or(0)..]).unwrap_or_default();
     Ok(json["definition"]["options"]
         .as_object()
@@ -191,7 +196,12 @@ fn supported_options(args: &Args, host: &mut Host) -> Result<Vec<String>, Module
 
 /// Builds the Composer command with `arguments`. The task's flags are passed only if they are
 /// listed in `supported`.
-fn command(args: &Args, words: &[String], supported: &[String], dry_run: bool) -> Command {
+fn composer_command(
+    args: &Args,
+    arguments: &[String],
+    supported: &[String],
+    dry_run: bool,
+) -> Command {
     let mut argv = base_argv(args);
     argv.extend(args.global_command.then(|| "global".to_string()));
     argv.push(args.command.clone());
@@ -217,25 +227,28 @@ fn command(args: &Args, words: &[String], supported: &[String], dry_run: bool) -
     if let Some(dir) = args.working_dir.as_ref().filter(|_| !args.global_command) {
         argv.extend(["--working-dir".to_string(), dir.display().to_string()]);
     }
-    argv.extend(words.iter().cloned());
+    argv.extend(arguments.iter().cloned());
     // A dry run must not write to the cache.
     let environment = dry_run.then(|| ("COMPOSER_CACHE_DIR".to_string(), "/dev/null".to_string()));
-    Command { environment: environment.into_iter().collect(), ..Command::new(argv).whole() }
+    Command {
+        environment: environment.into_iter().collect(),
+        ..Command::new(argv).uninterruptible()
+    }
 }
 
 /// Returns true if `composer.json` and the installed packages already satisfy the `require` or
 /// `remove`.
-fn is_satisfied(args: &Args, given: &[String], host: &mut Host) -> Result<bool, ModuleError> {
+fn is_satisfied(args: &Args, arguments: &[String], host: &mut Host) -> Result<bool, ModuleError> {
     let dir = match args.working_dir.as_ref().filter(|_| !args.global_command) {
         Some(dir) => dir.clone(),
         None => {
-            let home = base_argv(args)
+            let home_query_argv = base_argv(args)
                 .into_iter()
                 .chain(["config", "--global", "home"].map(str::to_string));
             PathBuf::from(
-                host.query(&Command::new(home))?
-                    .require("cannot query Composer's home directory")?
-                    .text()
+                host.query(&Command::new(home_query_argv))?
+                    .require_success("cannot query Composer's home directory")?
+                    .stdout_text()
                     .trim(),
             )
         }
@@ -247,11 +260,11 @@ fn is_satisfied(args: &Args, given: &[String], host: &mut Host) -> Result<bool, 
             .and_then(|bytes| serde_json::from_slice(&bytes).ok())
             .unwrap_or_default())
     };
-    let (wanted, installed) = (
+    let (manifest, installed) = (
         read_json(&dir.join("composer.json"))?,
         read_json(&dir.join("vendor/composer/installed.json"))?,
     );
-    let libraries: Vec<&String> = given.iter().filter(|word| !word.starts_with('-')).collect();
+    let libraries: Vec<&String> = arguments.iter().filter(|word| !word.starts_with('-')).collect();
     let exists = |name: &str| {
         installed["packages"]
             .as_array()
@@ -264,7 +277,7 @@ fn is_satisfied(args: &Args, given: &[String], host: &mut Host) -> Result<bool, 
             .split_once([':', '='])
             .map_or((library.as_str(), None), |(name, version)| (name, Some(version)));
         let constraint =
-            ["require", "require-dev"].iter().find_map(|list| wanted[list][name].as_str());
+            ["require", "require-dev"].iter().find_map(|list| manifest[list][name].as_str());
         match args.command.as_str() {
             "remove" => constraint.is_none(),
             _ => {
@@ -281,7 +294,7 @@ fn is_satisfied(args: &Args, given: &[String], host: &mut Host) -> Result<bool, 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, returned};
+    use contract::test_support::{ModuleHarness, return_value_text};
     use serde_json::json;
 
     /// A mock Composer, which test machines may lack. Its messages are those of version 2.5.
@@ -297,20 +310,20 @@ esac
 
     #[test]
     fn dry_run_detects_pending_changes() {
-        let mut bench = Bench::new();
-        bench.program("composer", COMPOSER);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("composer", COMPOSER);
         let args = json!({"working_dir": "/scratch", "composer_executable": "/scratch/composer"});
         let (outcome, changes) = bench.assert_converges(&MODULE, args);
         assert_eq!(
-            (changes.len(), returned(&outcome, "msg").as_str()),
+            (changes.len(), return_value_text(&outcome, "msg").as_str()),
             (1, "- Installing me/lib (1.0.0)")
         );
     }
 
     #[test]
     fn existing_requirement_is_unchanged() {
-        let mut bench = Bench::new();
-        bench.program("composer", COMPOSER);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("composer", COMPOSER);
         bench.write("composer.json", r#"{"require": {"me/lib": "^1"}}"#);
         bench.write("vendor/composer/installed.json", r#"{"packages": [{"name": "me/lib"}]}"#);
         for (command, library, changes) in [
@@ -329,7 +342,7 @@ esac
                 changes,
                 "{command} {library}"
             );
-            bench.host.forget();
+            bench.host.clear_overlay();
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The `gem` module: manages Ruby gems.
 
 use contract::{arguments, module};
-use host::processes::command::words;
+use host::processes::command::split_words;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
@@ -68,7 +68,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ));
     }
     if args.executable.is_none() && !host.has_program("gem") {
-        return Err(host.missing_program("gem", "install the package `ruby` or `rubygems`"));
+        return Err(host.missing_program_error("gem", "install the package `ruby` or `rubygems`"));
     }
     let outcome = Outcome::new().with("name", args.name.as_str()).with("state", args.state.word());
     let before = match host.planned_state(KIND, &args.name) {
@@ -87,7 +87,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if exists == (args.state != State::Absent) {
         return Ok(outcome);
     }
-    let shown = if existing.is_empty() { Value::Null } else { Value::from(existing.join(", ")) };
+    let versions_before =
+        if existing.is_empty() { Value::Null } else { Value::from(existing.join(", ")) };
     let (action, after, versions_after) = match args.state {
         State::Absent => (Action::Delete, Value::Null, Vec::new()),
         _ => {
@@ -100,8 +101,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             )
         }
     };
-    let command = if args.state == State::Absent { uninstall(args) } else { install(args) };
-    let change = Change::new(action, KIND, args.name.as_str()).field("version", shown, after);
+    let command =
+        if args.state == State::Absent { uninstall_command(args) } else { install_command(args) };
+    let change =
+        Change::new(action, KIND, args.name.as_str()).field("version", versions_before, after);
     host.perform_change(change, Value::from(versions_after), |host| {
         host.run_unrecorded(&[command])
     })?;
@@ -123,9 +126,9 @@ fn installed_versions(args: &Args, host: &mut Host) -> Result<Vec<String>, Modul
     // List all gems, so that other tasks can reuse the cached output.
     let argv = base_argv(args, "list").into_iter().chain(["--local".to_string()]);
     let output = host
-        .query_once(&Command { environment: gem_home_env(args), ..Command::new(argv) })?
-        .require("gem cannot list what is installed")?;
-    Ok(parse_versions(&output.text(), &args.name))
+        .query_cached(&Command { environment: gem_home_env(args), ..Command::new(argv) })?
+        .require_success("gem cannot list what is installed")?;
+    Ok(parse_versions(&output.stdout_text(), &args.name))
 }
 
 /// Returns the latest available version of the gem.
@@ -134,9 +137,10 @@ fn latest_version(args: &Args, host: &mut Host) -> Result<Option<String>, Module
     argv.extend(["--remote".to_string(), format!("^{}$", args.name)]);
     argv.extend(args.repository.iter().flat_map(|source| ["--source".to_string(), source.clone()]));
     argv.extend(args.pre_release.then(|| "--prerelease".to_string()));
-    let output =
-        host.query_once(&Command::new(argv))?.require("gem cannot query the latest version")?;
-    Ok(parse_versions(&output.text(), &args.name).into_iter().next())
+    let output = host
+        .query_cached(&Command::new(argv))?
+        .require_success("gem cannot query the latest version")?;
+    Ok(parse_versions(&output.stdout_text(), &args.name).into_iter().next())
 }
 
 /// Returns the versions of the gem `name` from its line in `gem list`:
@@ -156,7 +160,7 @@ fn parse_versions(text: &str, name: &str) -> Vec<String> {
     line.into_iter().flat_map(|versions| versions.split(',')).map(version).collect()
 }
 
-fn install(args: &Args) -> Command {
+fn install_command(args: &Args) -> Command {
     let mut argv = base_argv(args, "install");
     argv.extend(args.version.iter().flat_map(|version| ["--version".to_string(), version.clone()]));
     argv.extend(args.repository.iter().flat_map(|source| ["--source".to_string(), source.clone()]));
@@ -178,12 +182,12 @@ fn install(args: &Args) -> Command {
     );
     if let Some(flags) = &args.build_flags {
         argv.push("--".into());
-        argv.extend(words(flags).unwrap_or_else(|_| vec![flags.clone()]));
+        argv.extend(split_words(flags).unwrap_or_else(|_| vec![flags.clone()]));
     }
     Command::new(argv)
 }
 
-fn uninstall(args: &Args) -> Command {
+fn uninstall_command(args: &Args) -> Command {
     let mut argv = base_argv(args, "uninstall");
     argv.extend(directory_options(args));
     match &args.version {
@@ -198,8 +202,8 @@ fn uninstall(args: &Args) -> Command {
 
 /// Returns the options `--install-dir` and `--bindir` with their values, if the task sets them.
 fn directory_options(args: &Args) -> impl Iterator<Item = String> {
-    let given = [("--install-dir", &args.install_dir), ("--bindir", &args.bindir)];
-    given
+    let options = [("--install-dir", &args.install_dir), ("--bindir", &args.bindir)];
+    options
         .into_iter()
         .filter_map(|(option, dir)| Some([option.to_string(), dir.as_ref()?.display().to_string()]))
         .flatten()
@@ -213,7 +217,7 @@ fn gem_home_env(args: &Args) -> Vec<(String, String)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     #[test]
@@ -230,8 +234,8 @@ mod tests {
 
     #[test]
     fn gems_are_installed_and_removed() {
-        let mut bench = Bench::new();
-        bench.program("gem", GEM);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("gem", GEM);
         for (state, changes) in [("latest", 1), ("present", 0), ("absent", 1), ("absent", 0)] {
             let (_, changed) = bench.assert_converges(
                 &MODULE,

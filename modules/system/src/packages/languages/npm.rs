@@ -1,8 +1,8 @@
 //! The `npm` module: manages Node.js packages.
 
 use contract::{arguments, module};
-use host::files::{Desired, Entry};
-use host::overlay::makers::HostObject;
+use host::files::{DesiredPath, Entry};
+use host::overlay::creators::HostObject;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
@@ -68,12 +68,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let program =
         args.executable.as_ref().map_or_else(|| "npm".to_string(), |p| p.display().to_string());
     if args.executable.is_none() && !host.has_program("npm") {
-        return Err(host.missing_program("npm", "install the package `npm`"));
+        return Err(host.missing_program_error("npm", "install the package `npm`"));
     }
     if args.ci {
         // `npm ci` always removes and reinstalls all packages.
-        let command = command(args, &program, &["ci"], &[]);
-        host.execute(&command.whole())?.map(|o| o.require("npm ci failed")).transpose()?;
+        let command = npm_command(args, &program, &["ci"], &[]);
+        host.run_and_record(&command.uninterruptible())?
+            .map(|o| o.require_success("npm ci failed"))
+            .transpose()?;
         return Ok(Outcome::new());
     }
     let dir = args.path.as_ref().map_or_else(|| "global".to_string(), |p| p.display().to_string());
@@ -98,14 +100,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .map(|_| wanted.map_or_else(|| name.to_string(), |v| format!("{name}@{v}")))
     };
     let mut change = Change::new(Action::Update, "npm", key.as_str());
-    let steps: Vec<Command> = match args.state {
+    let commands: Vec<Command> = match args.state {
         State::Absent => {
             if !existing.iter().any(|(_, v)| v.is_some()) {
                 return Ok(Outcome::new());
             }
             change.action = Action::Delete;
             change = change.field("version", before.join(", "), Value::Null);
-            vec![command(args, &program, &["uninstall"], &[name.to_string()])]
+            vec![npm_command(args, &program, &["uninstall"], &[name.to_string()])]
         }
         State::Present => {
             let missing = if args.name.is_some() {
@@ -126,7 +128,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 if existing.is_empty() { Value::Null } else { Value::from(before.join(", ")) },
                 after,
             );
-            vec![command(args, &program, &["install"], &target().into_iter().collect::<Vec<_>>())]
+            vec![npm_command(
+                args,
+                &program,
+                &["install"],
+                &target().into_iter().collect::<Vec<_>>(),
+            )]
         }
         State::Latest => {
             let missing = existing.is_empty() || existing.iter().any(|(_, v)| v.is_none());
@@ -149,15 +156,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .name
                 .as_ref()
                 .map(|_| if missing { format!("{name}@latest") } else { name.to_string() });
-            vec![command(args, &program, &[verb], &operands.into_iter().collect::<Vec<_>>())]
+            vec![npm_command(args, &program, &[verb], &operands.into_iter().collect::<Vec<_>>())]
         }
     };
     if let Some(dir) = args.path.as_ref().filter(|_| should_exist && !args.global) {
-        host.files()
-            .converge(dir, &Desired { entry: Some(Entry::Directory), ..Desired::default() })?;
+        host.files().converge(
+            dir,
+            &DesiredPath { entry: Some(Entry::Directory), ..DesiredPath::default() },
+        )?;
     }
     host.perform_change(change, Value::Bool(should_exist), |host| {
-        host.run_unrecorded(&steps)?;
+        host.run_unrecorded(&commands)?;
         let after = list_installed(args, &program, host)?;
         let still_installed = after.iter().any(|(n, v)| v.is_some() && n == name);
         if args.name.is_some() && still_installed == (args.state == State::Absent) {
@@ -180,7 +189,7 @@ fn split_name_version(label: &str) -> (&str, Option<&str>) {
 }
 
 /// Builds `npm VERB FLAGS OPERANDS`, which runs in the project directory unless `global` is set.
-fn command(args: &Args, program: &str, verb: &[&str], operands: &[String]) -> Command {
+fn npm_command(args: &Args, program: &str, verb: &[&str], operands: &[String]) -> Command {
     let mut argv = vec![program.to_string()];
     argv.extend(verb.iter().map(|v| v.to_string()));
     for (on, flag) in [
@@ -218,7 +227,7 @@ fn list_installed(
             None => Ok(Vec::new()),
         };
     }
-    let list = Args {
+    let query_args = Args {
         ignore_scripts: false,
         unsafe_perm: false,
         no_optional: false,
@@ -226,24 +235,26 @@ fn list_installed(
         force: false,
         ..args.clone()
     };
-    let output = host.query_once(&command(
-        &list,
+    let output = host.query_cached(&npm_command(
+        &query_args,
         program,
         &["list"],
         &["--json".into(), "--long".into(), "--depth=0".into()],
     ))?;
-    Ok(parse_list(&output.text()))
+    Ok(parse_list(&output.stdout_text()))
 }
 
 /// Parses `npm list --json` into names and versions; a missing or invalid package has no version.
 fn parse_list(text: &str) -> Vec<(String, Option<String>)> {
     let json: Json = serde_json::from_str(text).unwrap_or_default();
-    let all = json["dependencies"].as_object().into_iter().flatten();
-    all.map(|(name, package)| {
-        let is_broken = package["missing"] == true || package["invalid"].as_bool() == Some(true);
-        (name.clone(), package["version"].as_str().filter(|_| !is_broken).map(str::to_string))
-    })
-    .collect()
+    let packages = json["dependencies"].as_object().into_iter().flatten();
+    packages
+        .map(|(name, package)| {
+            let is_broken =
+                package["missing"] == true || package["invalid"].as_bool() == Some(true);
+            (name.clone(), package["version"].as_str().filter(|_| !is_broken).map(str::to_string))
+        })
+        .collect()
 }
 
 /// Returns the packages that `npm outdated` lists, each with its latest version.
@@ -252,7 +263,7 @@ fn list_outdated(
     program: &str,
     host: &mut Host,
 ) -> Result<Vec<(String, String)>, ModuleError> {
-    let list = Args {
+    let query_args = Args {
         ignore_scripts: false,
         unsafe_perm: false,
         no_optional: false,
@@ -260,10 +271,11 @@ fn list_outdated(
         force: false,
         ..args.clone()
     };
-    let output = host.query_once(&command(&list, program, &["outdated"], &["--json".into()]))?;
+    let output =
+        host.query_cached(&npm_command(&query_args, program, &["outdated"], &["--json".into()]))?;
     let json: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();
-    let all = json.as_object().into_iter().flatten();
-    Ok(all
+    let packages = json.as_object().into_iter().flatten();
+    Ok(packages
         .filter_map(|(name, package)| Some((name.clone(), package["latest"].as_str()?.to_string())))
         .collect())
 }

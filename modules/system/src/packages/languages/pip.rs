@@ -1,7 +1,7 @@
 //! The `pip` module: manages Python packages, system-wide or in a virtual environment.
 
 use contract::{arguments, module};
-use host::overlay::makers::HostObject;
+use host::overlay::creators::HostObject;
 use host::processes::shell_words;
 use host::system::settings::Setting;
 use host::{Command, Host};
@@ -107,21 +107,21 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         installed_versions(&pip, host)?
     } {
         Some(before) => before,
-        None if host.is_guessing() => {
+        None if host.allows_assumptions() => {
             host.assume_nothing_exists();
             BTreeMap::new()
         }
         None => return Err(ModuleError::Unknown("what pip has installed".into())),
     };
-    let steps = pending_changes(args, &specs, &before, &pip, host)?;
-    let command = command(args, &pip, &specs)?;
+    let changes = pending_changes(args, &specs, &before, &pip, host)?;
+    let command = pip_command(args, &pip, &specs)?;
     let outcome = outcome.with("cmd", command.argv.clone());
-    if steps.is_empty() {
+    if changes.is_empty() {
         return Ok(outcome.with("stdout", "").with("stderr", ""));
     }
-    let pip_output = host.converge_together(
+    let pip_output = host.converge_batch(
         CHANGE_KIND_AND_FIELD,
-        &steps,
+        &changes,
         &command,
         &format!("{} failed", pip.join(" ")),
     )?;
@@ -129,7 +129,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         verify_converged(args, &specs, &pip, host)?;
     }
     Ok(match pip_output {
-        Some(output) => outcome.with("stdout", output.text()).with("stderr", output.errors()),
+        Some(output) => {
+            outcome.with("stdout", output.stdout_text()).with("stderr", output.stderr_text())
+        }
         None => outcome,
     })
 }
@@ -166,16 +168,16 @@ fn ensure_virtualenv(args: &Args, dir: &Path, host: &mut Host) -> Result<(), Mod
             Value::Null
         })
     };
-    let words =
-        host::processes::command::words(&args.virtualenv_command).map_err(ModuleError::failed)?;
+    let words = host::processes::command::split_words(&args.virtualenv_command)
+        .map_err(ModuleError::failed)?;
     let program = words.first().cloned().unwrap_or_default();
     let name = dir.display().to_string();
     let setting = Setting { kind: "virtual environment", name: &name, field: "state" };
-    if host.setting(setting, observe)? != Value::Null {
+    if host.read_setting(setting, observe)? != Value::Null {
         return Ok(());
     }
     if !program.contains('/') && !host.has_program(&program) {
-        return Err(host.missing_program(
+        return Err(host.missing_program_error(
             &program,
             "`virtualenv_command: python3 -m venv` needs no additional program",
         ));
@@ -222,7 +224,7 @@ fn pip_argv(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let module = ["python3", "-m", "pip"].map(String::from).to_vec();
     if host.has_program("python3")
         && host
-            .query_once(&Command::new(without_cwd_on_path(
+            .query_cached(&Command::new(without_cwd_on_path(
                 [&module[..], &["--version".into()]].concat(),
             )))?
             .success()
@@ -244,7 +246,7 @@ struct Spec {
     /// The normalised name that pip lists the package under; `None` for a URL or path.
     name: Option<String>,
     /// The version specifiers, as pairs of operator and version.
-    versions: Vec<(String, String)>,
+    specifiers: Vec<(String, String)>,
 }
 
 impl Spec {
@@ -252,7 +254,7 @@ impl Spec {
         let text = text.trim();
         let without_marker = text.split(';').next().unwrap_or(text).trim();
         if without_marker.contains("://") || without_marker.starts_with(['.', '/', '-']) {
-            return Spec { requirement: text.into(), name: None, versions: Vec::new() };
+            return Spec { requirement: text.into(), name: None, specifiers: Vec::new() };
         }
         let end = without_marker
             .find(|c: char| !(c.is_ascii_alphanumeric() || "-_.".contains(c)))
@@ -261,22 +263,22 @@ impl Spec {
         let rest = rest.trim_start();
         let rest =
             rest.strip_prefix('[').and_then(|r| r.split_once(']')).map_or(rest, |(_, after)| after);
-        let condition = |part: &str| {
+        let parse_specifier = |part: &str| {
             let part = part.trim().trim_matches(['(', ')']);
             let at = part.find(|c: char| !"<>=!~".contains(c))?;
             (at > 0).then(|| (part[..at].to_string(), part[at..].trim().to_string()))
         };
-        let versions = rest.split(',').filter_map(condition).collect();
+        let versions = rest.split(',').filter_map(parse_specifier).collect();
         Spec {
             requirement: text.into(),
             name: Some(normalize_name(name)).filter(|n| !n.is_empty()),
-            versions,
+            specifiers: versions,
         }
     }
 
     /// Returns true if `version` satisfies all the requirement's version specifiers.
     fn accepts(&self, version: &str) -> bool {
-        self.versions.iter().all(|(operator, wanted)| {
+        self.specifiers.iter().all(|(operator, wanted)| {
             // A local version label, as in `1.0+cpu`, is only compared if the specifier has one
             // (PEP 440).
             let is_local = wanted.contains('+') || operator == "===";
@@ -334,9 +336,9 @@ fn compare_versions(a: &str, b: &str) -> Ordering {
         r if r.starts_with('a') => 1,
         _ => 2,
     };
-    let ((na, ra), (nb, rb)) = (split(a), split(b));
+    let ((release_a, suffix_a), (release_b, suffix_b)) = (split(a), split(b));
     // Compare suffix numbers numerically: `rc10` is newer than `rc2`.
-    let parts = |rest: &str| {
+    let split_suffix = |rest: &str| {
         let (word, number) =
             rest.split_at(rest.find(|c: char| c.is_ascii_digit()).unwrap_or(rest.len()));
         (
@@ -347,7 +349,13 @@ fn compare_versions(a: &str, b: &str) -> Ordering {
                 .and_then(|digits| digits.parse::<u64>().ok()),
         )
     };
-    na.cmp(&nb).then_with(|| (rank(&ra), parts(&ra), &ra).cmp(&(rank(&rb), parts(&rb), &rb)))
+    release_a.cmp(&release_b).then_with(|| {
+        (rank(&suffix_a), split_suffix(&suffix_a), &suffix_a).cmp(&(
+            rank(&suffix_b),
+            split_suffix(&suffix_b),
+            &suffix_b,
+        ))
+    })
 }
 
 /// Parses `name` into requirements; `version` is applied if there is just one.
@@ -401,8 +409,10 @@ fn installed_versions(
     let argv =
         [pip, &["list", "--format=freeze", "--disable-pip-version-check"].map(String::from)[..]]
             .concat();
-    match host.query_once(&Command::new(without_cwd_on_path(argv))) {
-        Ok(output) => Ok(Some(parse_freeze(&output.require("pip cannot list packages")?.text()))),
+    match host.query_cached(&Command::new(without_cwd_on_path(argv))) {
+        Ok(output) => Ok(Some(parse_freeze(
+            &output.require_success("pip cannot list packages")?.stdout_text(),
+        ))),
         Err(_) if host.pending_creator(HostObject::Program("pip3")).is_some() => Ok(None),
         Err(error) => Err(error),
     }
@@ -427,15 +437,15 @@ fn pending_changes(
 ) -> Result<Vec<(String, Value, Value)>, ModuleError> {
     let outdated = match args.state {
         State::Latest if !before.is_empty() => {
-            let words = ["list", "--outdated", "--format=json", "--disable-pip-version-check"]
+            let subcommand = ["list", "--outdated", "--format=json", "--disable-pip-version-check"]
                 .map(String::from);
-            let argv = [pip, &words[..], &index_options(&split_extra_args(args)?)].concat();
+            let argv = [pip, &subcommand[..], &index_options(&split_extra_args(args)?)].concat();
             let output = host
-                .query_once(&Command {
+                .query_cached(&Command {
                     cwd: args.chdir.clone(),
                     ..Command::new(without_cwd_on_path(argv))
                 })?
-                .text();
+                .stdout_text();
             let found: serde_json::Value = serde_json::from_str(&output).unwrap_or_default();
             let text = |entry: &serde_json::Value, key: &str| {
                 entry[key].as_str().unwrap_or_default().to_string()
@@ -447,22 +457,22 @@ fn pending_changes(
         }
         _ => BTreeMap::new(),
     };
-    let mut steps = Vec::new();
+    let mut changes = Vec::new();
     for spec in specs {
-        let shown = spec.name.clone().unwrap_or_else(|| spec.requirement.clone());
-        let key = format!("{} {shown}", pip.join(" "));
-        let planned = host
-            .setting(Setting { kind: "python package", name: &key, field: "version" }, |_| {
-                Ok(spec.name.as_ref().and_then(|n| before.get(n)).cloned().into())
-            })?;
+        let package = spec.name.clone().unwrap_or_else(|| spec.requirement.clone());
+        let key = format!("{} {package}", pip.join(" "));
+        let current_version = host.read_setting(
+            Setting { kind: "python package", name: &key, field: "version" },
+            |_| Ok(spec.name.as_ref().and_then(|n| before.get(n)).cloned().into()),
+        )?;
         let pinned = spec
-            .versions
+            .specifiers
             .iter()
             .find(|(operator, v)| operator.starts_with("==") && !v.ends_with(".*"))
             .map(|(_, v)| v.clone());
         let target_version =
-            pinned.map_or_else(|| Value::unknown(format!("version of {shown}")), Value::from);
-        let after = match (args.state, &planned) {
+            pinned.map_or_else(|| Value::unknown(format!("version of {package}")), Value::from);
+        let after = match (args.state, &current_version) {
             (State::Absent, Value::Null) => continue,
             (State::Absent, _) => Value::Null,
             (State::ForceReinstall, _) => target_version,
@@ -477,9 +487,9 @@ fn pending_changes(
             (_, current) if current.as_str().is_some_and(|v| spec.accepts(v)) => continue,
             _ => target_version,
         };
-        steps.push((key, planned, after));
+        changes.push((key, current_version, after));
     }
-    Ok(steps)
+    Ok(changes)
 }
 
 /// Splits `extra_args` into words as a shell would.
@@ -516,15 +526,15 @@ fn index_options(extra: &[String]) -> Vec<String> {
 }
 
 /// Builds the `pip install` or `pip uninstall` command for the task's `state`.
-fn command(args: &Args, pip: &[String], specs: &[Spec]) -> Result<Command, ModuleError> {
+fn pip_command(args: &Args, pip: &[String], specs: &[Spec]) -> Result<Command, ModuleError> {
     let mut argv = pip.to_vec();
-    let words: &[&str] = match args.state {
+    let subcommand: &[&str] = match args.state {
         State::Present => &["install"],
         State::Latest => &["install", "-U"],
         State::ForceReinstall => &["install", "-U", "--force-reinstall"],
         State::Absent => &["uninstall", "-y"],
     };
-    argv.extend(words.iter().map(|w| w.to_string()));
+    argv.extend(subcommand.iter().map(|w| w.to_string()));
     argv.extend(args.break_system_packages.then(|| "--break-system-packages".to_string()));
     argv.extend(split_extra_args(args)?);
     match &args.requirements {
@@ -563,7 +573,7 @@ fn command_with_umask(args: &Args, argv: Vec<String>) -> Command {
             let script = format!(
                 "umask {} && exec {}",
                 host::processes::command::quoted(umask),
-                command.line()
+                command.command_line()
             );
             Command { argv: vec!["sh".into(), "-c".into(), script], ..command }
         }

@@ -1,7 +1,7 @@
 //! The `debconf` module: preseeds answers to Debian package configuration questions.
 
 use contract::{arguments, module};
-use host::files::edit::lines::{one, word};
+use host::files::edit::lines::{require_single_line, require_single_word};
 use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::arguments::FromValue;
@@ -42,8 +42,8 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let given = (args.question.as_ref(), args.vtype, args.value.as_ref());
-    let (question, kind, value) = match given {
+    let answer_args = (args.question.as_ref(), args.vtype, args.value.as_ref());
+    let (question, kind, value) = match answer_args {
         (None, None, None) => {
             let current = current_answers(host, &args.name)?;
             return Ok(Outcome::new().with("current", current).with("msg", ""));
@@ -56,9 +56,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     };
     // `debconf-set-selections` reads one line of fields, so require single words and a single line.
-    word(question)?;
-    word(&args.name)?;
-    one(&value)?;
+    require_single_word(question)?;
+    require_single_word(&args.name)?;
+    require_single_line(&value)?;
     let before = current_answers(host, &args.name)?;
     if kind == Kind::Password {
         converge_password(args, question, &value, host)?;
@@ -93,7 +93,7 @@ fn answer_outcome(
     host: &mut Host,
 ) -> Result<Outcome, ModuleError> {
     let outcome = Outcome::new().with("msg", "");
-    if !host.changed() {
+    if !host.has_changes() {
         return Ok(outcome.with("current", current_answers(host, &args.name)?));
     }
     // As in Ansible, `previous` holds the old answer or, if there was none, all other answers.
@@ -120,7 +120,7 @@ fn converge_password(
             host.query(&Command { stdin, ..Command::new(["debconf-communicate", &package]) })?;
         // The reply is `0 ANSWER`, or just `0` for an empty answer. Other codes mean an unknown
         // question.
-        let text = output.text();
+        let text = output.stdout_text();
         let (code, answer) = text.trim_end().split_once(' ').unwrap_or((text.trim_end(), ""));
         Ok(if code == "0" { Value::str(answer).into_secret() } else { Value::Null })
     };
@@ -184,17 +184,18 @@ fn set_selection_command(args: &Args, question: &str, kind: Kind, value: &str) -
 fn is_seen(host: &mut Host, question: &str) -> Result<bool, ModuleError> {
     let stdin = Some(format!("FGET {question} seen\n").into_bytes());
     let output = host.query(&Command { stdin, ..Command::new(["debconf-communicate"]) })?;
-    Ok(output.text().trim().ends_with("true"))
+    Ok(output.stdout_text().trim().ends_with("true"))
 }
 
 /// Returns a package's current answers, by question.
 fn current_answers(host: &mut Host, package: &str) -> Result<Map, ModuleError> {
     if !host.has_program("debconf-show") {
-        return Err(host.missing_program("debconf-show", "is this a Debian-based host?"));
+        return Err(host.missing_program_error("debconf-show", "is this a Debian-based host?"));
     }
-    let output =
-        host.query(&Command::new(["debconf-show", package]))?.require("debconf-show failed")?;
-    Ok(parse_answers(&output.text()))
+    let output = host
+        .query(&Command::new(["debconf-show", package]))?
+        .require_success("debconf-show failed")?;
+    Ok(parse_answers(&output.stdout_text()))
 }
 
 /// Parses lines of the form `* question: answer`, where the star marks a seen question.

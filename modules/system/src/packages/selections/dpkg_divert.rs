@@ -46,7 +46,7 @@ struct Diversion {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("dpkg-divert") {
-        return Err(host.missing_program("dpkg-divert", "is this a Debian-based host?"));
+        return Err(host.missing_program_error("dpkg-divert", "is this a Debian-based host?"));
     }
     let path = args.path.display().to_string();
     if !args.path.is_absolute() {
@@ -79,18 +79,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if existing == wanted {
         return Ok(outcome.with("commands", Value::list([])));
     }
-    let mut steps = Vec::new();
+    let mut commands = Vec::new();
     match (&existing, &wanted) {
         // The package's file is at the old diversion path; move it to the new one.
         (Some(old), Some(new)) => {
-            steps.push(divert_command(&path, old, false, false));
-            steps.push(divert_command(&path, new, true, false));
+            commands.push(divert_command(&path, old, false, false));
+            commands.push(divert_command(&path, new, true, false));
             if needs_move(args, &old.divert, &new.divert, host)? {
-                steps.push(Command::new(["mv", "-f", "--", &old.divert, &new.divert]));
+                commands.push(Command::new(["mv", "-f", "--", &old.divert, &new.divert]));
             }
         }
-        (Some(old), None) => steps.extend(diversion_commands(args, &path, old, false, host)?),
-        (None, Some(new)) => steps.extend(diversion_commands(args, &path, new, true, host)?),
+        (Some(old), None) => commands.extend(diversion_commands(args, &path, old, false, host)?),
+        (None, Some(new)) => commands.extend(diversion_commands(args, &path, new, true, host)?),
         (None, None) => {}
     }
     let action = match (&existing, &wanted) {
@@ -110,11 +110,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 change.field(name, field_value(&existing, getter), field_value(&wanted, getter));
         }
     }
-    let lines: Vec<String> = steps.iter().map(Command::line).collect();
+    let command_lines: Vec<String> = commands.iter().map(Command::command_line).collect();
     let planned =
         wanted.as_ref().map_or(Value::Null, |d| Value::from(format!("{}\n{}", d.divert, d.holder)));
     host.perform_change(change, planned, |host| {
-        host.run_unrecorded(&steps)?;
+        host.run_unrecorded(&commands)?;
         match current_diversion(&path, host)? {
             after if after == wanted => Ok(()),
             after => Err(Failure::new(format!(
@@ -123,7 +123,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .into()),
         }
     })?;
-    outcome = outcome.with("commands", lines);
+    outcome = outcome.with("commands", command_lines);
     Ok(outcome)
 }
 
@@ -139,8 +139,8 @@ fn current_diversion(path: &str, host: &mut Host) -> Result<Option<Diversion>, M
     let query_divert = |flag: &str, host: &mut Host| {
         let output = host
             .query(&Command::new(["dpkg-divert", flag, path]))?
-            .require("cannot query the diversion")?;
-        Ok::<_, ModuleError>(output.text().trim_end_matches('\n').to_string())
+            .require_success("cannot query the diversion")?;
+        Ok::<_, ModuleError>(output.stdout_text().trim_end_matches('\n').to_string())
     };
     let holder = query_divert("--listpackage", host)?;
     if holder.is_empty() {
@@ -162,10 +162,10 @@ fn diversion_commands(
     let dest_exists = args.rename
         && needs_move(args, from, to, host)?
         && host.files().stat(Path::new(to))?.is_some();
-    let mut steps: Vec<Command> =
+    let mut commands: Vec<Command> =
         dest_exists.then(|| Command::new(["rm", "-f", "--", to])).into_iter().collect();
-    steps.push(divert_command(path, diversion, add, args.rename));
-    Ok(steps)
+    commands.push(divert_command(path, diversion, add, args.rename));
+    Ok(commands)
 }
 
 /// Returns true if a file exists at `from` and `to` is another path. Fails if `to` exists too,
@@ -202,23 +202,23 @@ fn divert_command(path: &str, diversion: &Diversion, add: bool, rename: bool) ->
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged};
+    use contract::test_support::{ModuleHarness, merge_arguments};
     use protocol::arguments::Arguments;
     use serde_json::json;
 
     #[test]
     fn programs() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("f", "x");
         bench.write("f.distrib", "y");
         let path = bench.path("f").display().to_string();
         let lines = |more: serde_json::Value, add: bool, host: &mut Host| {
-            let given = merged(json!({"path": path}), &more);
+            let given = merge_arguments(json!({"path": path}), &more);
             let args =
                 Args::parse("dpkg_divert", Value::from_json(&given).as_map().unwrap()).unwrap();
             let diversion = Diversion { divert: format!("{path}.distrib"), holder: "LOCAL".into() };
             diversion_commands(&args, &path, &diversion, add, host)
-                .map(|s| s.iter().map(Command::line).collect::<Vec<_>>())
+                .map(|s| s.iter().map(Command::command_line).collect::<Vec<_>>())
                 .map_err(|_| ())
         };
         assert_eq!(

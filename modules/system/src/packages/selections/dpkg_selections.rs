@@ -1,8 +1,8 @@
 //! The `dpkg_selections` module: sets a package's dpkg selection state.
 
 use contract::{arguments, module};
-use host::files::edit::lines::word;
-use host::overlay::makers::HostObject;
+use host::files::edit::lines::require_single_word;
+use host::overlay::creators::HostObject;
 use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::choices;
@@ -30,18 +30,18 @@ module! {
     examples: [r#"{"name": "python3", "selection": "hold"}"#],
 }
 
-pub(crate) use host::packages::SELECTION as KIND;
+pub(crate) use host::packages::SELECTION_KIND as KIND;
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let wanted = args.selection.word();
-    word(&args.name)?;
+    require_single_word(&args.name)?;
     let setting = Setting { kind: KIND, name: &args.name, field: "selection" };
     let name = args.name.clone();
     let observe = move |host: &mut Host| {
         let output = host.query(&Command::new(["dpkg", "--get-selections", &name]))?;
-        Ok(output.text().split_whitespace().nth(1).map_or(Value::Null, Value::str))
+        Ok(output.stdout_text().split_whitespace().nth(1).map_or(Value::Null, Value::str))
     };
-    if host.setting(setting, &observe)? == Value::Null {
+    if host.read_setting(setting, &observe)? == Value::Null {
         let failure = Failure::new(format!(
             "Failed to find package '{}' to perform selection '{wanted}'.",
             args.name

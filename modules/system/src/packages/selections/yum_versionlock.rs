@@ -30,40 +30,43 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let Some(program) = ["dnf", "yum"].into_iter().find(|program| host.has_program(program)) else {
-        return Err(host.missing_program("yum", "only hosts with yum or dnf have version locks"));
+        return Err(
+            host.missing_program_error("yum", "only hosts with yum or dnf have version locks")
+        );
     };
     let text = host
         .query(&Command::new([program, "-q", "versionlock", "list"]))?
-        .require("cannot list the version locks")?
-        .text();
-    let wanted = args.state == State::Present;
+        .require_success("cannot list the version locks")?
+        .stdout_text();
+    let should_lock = args.state == State::Present;
     let mut names = Vec::new();
     for name in &args.name {
         let locked = match host.planned_state(KIND, &format!("{name} state")) {
             Some(planned) => planned != Value::Null,
             None => text.lines().any(|line| lock_matches(line, name)),
         };
-        names.extend((locked != wanted).then_some(name));
+        names.extend((locked != should_lock).then_some(name));
     }
     if !names.is_empty() {
-        let (verb, word) = if wanted { ("add", "locked") } else { ("delete", "unlocked") };
+        let (verb, state_name) =
+            if should_lock { ("add", "locked") } else { ("delete", "unlocked") };
         let argv = [program, "-q", "versionlock", verb]
             .into_iter()
             .chain(names.iter().map(|name| name.as_str()));
-        let values = if wanted {
+        let values = if should_lock {
             [Value::Null, Value::str("locked")]
         } else {
             [Value::str("locked"), Value::Null]
         };
-        let steps: Vec<_> = names
+        let changes: Vec<_> = names
             .iter()
             .map(|name| ((*name).clone(), values[0].clone(), values[1].clone()))
             .collect();
-        host.converge_together(
+        host.converge_batch(
             (KIND, "state"),
-            &steps,
+            &changes,
             &Command::new(argv),
-            &format!("packages cannot be {word}"),
+            &format!("packages cannot be {state_name}"),
         )?;
     }
     Ok(Outcome::new().with("packages", args.name.clone()).with("state", args.state.word()))

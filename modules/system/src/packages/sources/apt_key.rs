@@ -2,8 +2,8 @@
 
 use contract::{arguments, module};
 use host::files::content::large_content::LargeContent;
-use host::files::{Content, Desired, Entry, Mode};
-use host::formats::openpgp::{Key, armored, keys, plain_id};
+use host::files::{Content, DesiredPath, Entry, Mode};
+use host::formats::openpgp::{Key, armor, normalise_key_id, parse_keyring};
 use host::{Command, Host};
 use protocol::byte_text;
 use protocol::choices;
@@ -60,7 +60,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ));
     }
     if let Some(id) = &args.id
-        && (plain_id(id).len() < 8 || !plain_id(id).chars().all(|c| c.is_ascii_hexdigit()))
+        && (normalise_key_id(id).len() < 8
+            || !normalise_key_id(id).chars().all(|c| c.is_ascii_hexdigit()))
     {
         return Err(ModuleError::failed(format!("Invalid key_id: {id}")));
     }
@@ -87,7 +88,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome = Outcome::new().with("before", before).with("after", after.clone());
     let long_id = first_fingerprint
         .map(|fingerprint| fingerprint[fingerprint.len().saturating_sub(16)..].to_string());
-    let normalized_id = id.map(plain_id).or(long_id).unwrap_or_default();
+    let normalized_id = id.map(normalise_key_id).or(long_id).unwrap_or_default();
     let id_suffix = |n: usize| {
         normalized_id.get(normalized_id.len().saturating_sub(n)..).unwrap_or_default().to_string()
     };
@@ -113,7 +114,7 @@ fn plan_unknown_keys(
     };
     host.plan_unknown_file(
         keyring_path,
-        Desired { mode: Some(Mode::Bits(0o644)), follow: true, ..Desired::default() },
+        DesiredPath { mode: Some(Mode::Bits(0o644)), follow: true, ..DesiredPath::default() },
         "the keys that are fetched",
     )?;
     let unknown_fields = ["before", "after", "id", "fp", "key_id", "short_id"]
@@ -150,12 +151,16 @@ fn trusts_legacy_keyring(host: &mut Host) -> bool {
     let command = Command::new(["apt-config", "shell", "found", "Dir::Etc::trusted"]);
     // Without apt, assume that the keyring is trusted.
     host.query(&command)
-        .map_or(true, |output| !output.success() || !output.text().trim().is_empty())
+        .map_or(true, |output| !output.success() || !output.stdout_text().trim().is_empty())
 }
 
 /// Returns the OpenPGP keys in a keyring file; none if it is missing or cannot be parsed.
 fn read_keyring(host: &mut Host, keyring_path: &Path) -> Result<Vec<Key>, ModuleError> {
-    Ok(host.files().read(keyring_path)?.and_then(|content| keys(&content)).unwrap_or_default())
+    Ok(host
+        .files()
+        .read(keyring_path)?
+        .and_then(|content| parse_keyring(&content))
+        .unwrap_or_default())
 }
 
 fn fingerprints(host: &mut Host, keyring_paths: &[PathBuf]) -> Result<Vec<String>, ModuleError> {
@@ -173,7 +178,10 @@ fn has_key(
     id: Option<&str>,
 ) -> Result<bool, ModuleError> {
     for keyring_path in keyring_paths {
-        if read_keyring(host, keyring_path)?.iter().any(|key| id.is_some_and(|id| key.is(id))) {
+        if read_keyring(host, keyring_path)?
+            .iter()
+            .any(|key| id.is_some_and(|id| key.matches_id(id)))
+        {
             return Ok(true);
         }
     }
@@ -189,40 +197,42 @@ fn add_keys(
     keyring_paths: &mut Vec<PathBuf>,
 ) -> Result<Option<String>, ModuleError> {
     let content = read_key_material(args, host)?;
-    let new = keys(&content).ok_or_else(|| {
+    let task_keys = parse_keyring(&content).ok_or_else(|| {
         Failure::new("the data given contains no OpenPGP key").hint("is the URL correct?")
     })?;
-    if let Some(id) = args.id.as_deref().filter(|id| !new.iter().any(|key| key.is(id))) {
-        return Err(
-            Failure::new(format!("the key given is not {id} but {}", new[0].fingerprint)).into()
-        );
+    if let Some(id) =
+        args.id.as_deref().filter(|id| !task_keys.iter().any(|key| key.matches_id(id)))
+    {
+        return Err(Failure::new(format!(
+            "the key given is not {id} but {}",
+            task_keys[0].fingerprint
+        ))
+        .into());
     }
-    let first = new.first().map(|key| key.fingerprint.clone());
+    let first_fingerprint = task_keys.first().map(|key| key.fingerprint.clone());
     let existing_fingerprints = fingerprints(host, keyring_paths)?;
-    let new_packets: Vec<u8> = new
+    let new_packets: Vec<u8> = task_keys
         .into_iter()
         .filter(|key| !existing_fingerprints.contains(&key.fingerprint))
         .flat_map(|key| key.packets)
         .collect();
     if new_packets.is_empty() {
-        return Ok(first);
+        return Ok(first_fingerprint);
     }
     let has_target_keyring = args.keyring.is_some()
         || keyring_paths
             .first()
             .is_some_and(|keyring_path| keyring_path == Path::new(LEGACY_KEYRING));
     if !has_target_keyring {
-        let name = first
+        let name = first_fingerprint
             .as_deref()
             .map_or("", |fingerprint| &fingerprint[fingerprint.len().saturating_sub(16)..]);
         keyring_paths.insert(0, Path::new(KEYRING_DIR).join(format!("{name}.gpg")));
     }
     let keyring_path = &keyring_paths[0];
-    if host
-        .files()
-        .read(keyring_path)?
-        .is_some_and(|existing| !existing.trim_ascii().is_empty() && keys(&existing).is_none())
-    {
+    if host.files().read(keyring_path)?.is_some_and(|existing| {
+        !existing.trim_ascii().is_empty() && parse_keyring(&existing).is_none()
+    }) {
         let failure = Failure::new(format!(
             "{} contains data other than OpenPGP keys, which would be lost",
             keyring_path.display()
@@ -239,20 +249,20 @@ fn add_keys(
         .chain(new_packets)
         .collect();
     write_keyring(host, keyring_path, all_packets)?;
-    Ok(first)
+    Ok(first_fingerprint)
 }
 
 /// Removes the key `id` from a keyring, and deletes the file if no key is left.
 fn remove_key(host: &mut Host, keyring_path: &Path, id: &str) -> Result<(), ModuleError> {
     let all = read_keyring(host, keyring_path)?;
-    let remaining: Vec<Key> = all.iter().filter(|key| !key.is(id)).cloned().collect();
+    let remaining: Vec<Key> = all.iter().filter(|key| !key.matches_id(id)).cloned().collect();
     if remaining.len() == all.len() {
         return Ok(());
     }
     if remaining.is_empty() {
         host.files().converge(
             keyring_path,
-            &Desired { entry: Some(Entry::Absent), ..Desired::default() },
+            &DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() },
         )?;
         return Ok(());
     }
@@ -266,14 +276,19 @@ fn write_keyring(
 ) -> Result<(), ModuleError> {
     // apt distinguishes armored from binary keyrings by their extension (apt-key(8)).
     let content = if keyring_path.extension().is_some_and(|suffix| suffix == "asc") {
-        armored(&packets).into_bytes()
+        armor(&packets).into_bytes()
     } else {
         packets
     };
     let entry = Some(Entry::File(Content::of(content)));
     host.files().converge(
         keyring_path,
-        &Desired { entry, mode: Some(Mode::Bits(0o644)), follow: true, ..Desired::default() },
+        &DesiredPath {
+            entry,
+            mode: Some(Mode::Bits(0o644)),
+            follow: true,
+            ..DesiredPath::default()
+        },
     )?;
     Ok(())
 }
@@ -281,7 +296,7 @@ fn write_keyring(
 /// Returns the key material from `data`, `file`, `url` or `keyserver`.
 fn read_key_material(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     if let Some(data) = &args.data {
-        return Ok(byte_text::restored(data));
+        return Ok(byte_text::to_raw_bytes(data));
     }
     if let Some(file) = &args.file {
         return host.files().read(file)?.ok_or_else(|| {
@@ -289,7 +304,7 @@ fn read_key_material(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleErro
         });
     }
     if let Some(url) = &args.url {
-        return host.download_from(url, args.validate_certs).map(LargeContent::into_vec);
+        return host.download_with_tls_option(url, args.validate_certs).map(LargeContent::into_vec);
     }
     match (&args.keyserver, &args.id) {
         (Some(server), Some(id)) => {
@@ -314,25 +329,25 @@ pub(crate) fn keyserver_url(server: &str, id: &str) -> String {
         .split(':')
         .next()
         .unwrap_or(server);
-    format!("https://{host}/pks/lookup?op=get&options=mr&search=0x{}", plain_id(id))
+    format!("https://{host}/pks/lookup?op=get&options=mr&search=0x{}", normalise_key_id(id))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, returned};
-    use host::test_support::{ARMORED, FINGERPRINT};
+    use contract::test_support::{ModuleHarness, return_value_text};
+    use host::test_support::{ARMORED_KEY, FINGERPRINT};
     use serde_json::json;
 
     #[test]
     fn keys_are_added_and_removed_without_gpg() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let keyring_path = "/scratch/ring.gpg";
         let (outcome, changes) =
-            bench.assert_converges(&MODULE, json!({"data": ARMORED, "keyring": keyring_path}));
+            bench.assert_converges(&MODULE, json!({"data": ARMORED_KEY, "keyring": keyring_path}));
         assert_eq!(changes.len(), 1);
         let id = &FINGERPRINT.trim()[24..];
-        assert_eq!(returned(&outcome, "fp"), id);
+        assert_eq!(return_value_text(&outcome, "fp"), id);
         let (_, changes) = bench.assert_converges(
             &MODULE,
             json!({"id": id, "url": "http://no.example/x", "keyring": keyring_path}),
@@ -342,38 +357,43 @@ mod tests {
             &MODULE,
             json!({"id": id, "state": "absent", "keyring": keyring_path}),
         );
-        assert_eq!(returned(&outcome, "after"), "[]");
+        assert_eq!(return_value_text(&outcome, "after"), "[]");
         assert_eq!(bench.read("ring.gpg"), None);
     }
 
     #[test]
     fn keyrings_keep_their_format_and_content() {
-        let mut bench = Bench::new();
-        bench.assert_converges(&MODULE, json!({"data": ARMORED, "keyring": "/scratch/ring.asc"}));
-        assert_eq!(bench.read("ring.asc").as_deref().map(str::trim), Some(ARMORED.trim()));
+        let mut bench = ModuleHarness::new();
+        bench.assert_converges(
+            &MODULE,
+            json!({"data": ARMORED_KEY, "keyring": "/scratch/ring.asc"}),
+        );
+        assert_eq!(bench.read("ring.asc").as_deref().map(str::trim), Some(ARMORED_KEY.trim()));
         bench.write("box.gpg", "a keybox");
-        let message =
-            bench.failure(&MODULE, json!({"data": ARMORED, "keyring": "/scratch/box.gpg"}));
+        let message = bench
+            .expect_failure(&MODULE, json!({"data": ARMORED_KEY, "keyring": "/scratch/box.gpg"}));
         assert!(message.ends_with("which would be lost"), "{message}");
     }
 
     #[test]
     fn refuses_invalid_or_mismatched_keys() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let keyring_path = "/scratch/ring.gpg";
         assert_eq!(
-            bench.failure(&MODULE, json!({"data": "xx", "keyring": keyring_path})),
+            bench.expect_failure(&MODULE, json!({"data": "xx", "keyring": keyring_path})),
             "the data given contains no OpenPGP key"
         );
-        let message = bench
-            .failure(&MODULE, json!({"data": ARMORED, "id": "DEADBEEF", "keyring": keyring_path}));
+        let message = bench.expect_failure(
+            &MODULE,
+            json!({"data": ARMORED_KEY, "id": "DEADBEEF", "keyring": keyring_path}),
+        );
         assert!(message.starts_with("the key given is not DEADBEEF but "), "{message}");
         assert_eq!(
-            bench.failure(&MODULE, json!({"id": "nope", "state": "absent"})),
+            bench.expect_failure(&MODULE, json!({"id": "nope", "state": "absent"})),
             "Invalid key_id: nope"
         );
         let nobody = json!({"id": "DEADBEEF", "keyserver": "127.0.0.1:9", "validate_certs": false, "keyring": keyring_path});
-        let message = bench.failure(&MODULE, nobody);
+        let message = bench.expect_failure(&MODULE, nobody);
         assert!(message.contains("refused"), "{message}");
         assert_eq!(
             keyserver_url("hkp://keyserver.ubuntu.com:80", "0xab12"),

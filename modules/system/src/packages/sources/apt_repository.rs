@@ -2,11 +2,11 @@
 
 use contract::{arguments, module};
 use host::Host;
-use host::files::edit::lines::{one, word};
-use host::files::{Content, Desired, Entry, Mode};
+use host::files::edit::lines::{require_single_line, require_single_word};
+use host::files::{Content, DesiredPath, Entry, Mode};
 use host::formats::openpgp;
-use host::ledger::Part;
-use host::packages::{AptOptions, Retries};
+use host::ledger::FilePart;
+use host::packages::{AptOptions, RetryPolicy};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::{Path, PathBuf};
@@ -59,10 +59,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.repo.trim().is_empty() {
         return Err(ModuleError::failed("Please set argument 'repo' to a non-empty value"));
     }
-    let repo = one(&args.repo)?;
-    let (line, default) = match repo.strip_prefix("ppa:") {
+    let repo = require_single_line(&args.repo)?;
+    let (line, default_file_name) = match repo.strip_prefix("ppa:") {
         Some(ppa) => resolve_ppa(args, ppa, host)?,
-        None => (repo.to_string(), file_name(repo)),
+        None => (repo.to_string(), file_name_from_url(repo)),
     };
     // Only validate a line that will be written.
     let Some(source) =
@@ -78,7 +78,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .filename
                 .clone()
                 .map(|n| n.trim_end_matches(".list").to_string())
-                .unwrap_or(default);
+                .unwrap_or(default_file_name);
             let name = name
                 .chars()
                 .map(|c| if c.is_ascii_alphanumeric() || "._-".contains(c) { c } else { '_' })
@@ -96,13 +96,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         State::Absent => (Vec::new(), remove_source(host, &source, &files)?),
     };
-    if args.update_cache && host.changed() {
-        let retries = Retries {
+    if args.update_cache && host.has_changes() {
+        let retries = RetryPolicy {
             times: args.update_cache_retries,
             longest: args.update_cache_retry_max_delay,
         };
         let options = AptOptions { lock_timeout: 60, ..AptOptions::default() };
-        if let Err(reason) = host.packages().fetch_lists(0, retries, &options, false) {
+        if let Err(reason) = host.packages().update_apt_cache(0, retries, &options, false) {
             // Roll back, because an unreachable source would break every later update.
             restore_source_files(host, &before, &added)?;
             return Err(reason);
@@ -142,10 +142,10 @@ impl Source {
             Some(options) => options.split_once(']').map_or("", |(_, rest)| rest.trim()),
             None => rest,
         };
-        let words: Vec<&str> = rest.split(' ').collect();
-        let is_exact_path = words.get(1).is_some_and(|suite| suite.ends_with('/'));
-        let has_all_fields = words.len() >= 3 || (words.len() == 2 && is_exact_path);
-        has_all_fields && words[0].contains(':')
+        let fields: Vec<&str> = rest.split(' ').collect();
+        let is_exact_path = fields.get(1).is_some_and(|suite| suite.ends_with('/'));
+        let has_all_fields = fields.len() >= 3 || (fields.len() == 2 && is_exact_path);
+        has_all_fields && fields[0].contains(':')
     }
 
     /// Formats the source as an enabled line of sources.list, with its comment.
@@ -193,12 +193,15 @@ fn restore_source_files(
     for path in
         created.iter().map(Path::new).filter(|path| !before.iter().any(|(file, _)| file == path))
     {
-        host.files()
-            .converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+        host.files().converge(
+            path,
+            &DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() },
+        )?;
     }
     for (path, content) in before {
         let entry = Some(Entry::File(Content::of(content.clone())));
-        host.files().converge(path, &Desired { entry, follow: true, ..Desired::default() })?;
+        host.files()
+            .converge(path, &DesiredPath { entry, follow: true, ..DesiredPath::default() })?;
     }
     Ok(())
 }
@@ -214,12 +217,12 @@ fn add_source(
 ) -> Result<Vec<String>, ModuleError> {
     let mut disabled = None;
     for file in files {
-        let lines = host.lines(file)?;
+        let lines = host.read_lines(file)?;
         for (at, line) in lines.texts().enumerate() {
             match Source::parse(line).filter(|s| s.line == source.line) {
                 Some(found) if found.enabled => {
                     return host
-                        .declare_part(file, &lines.whole(), &Part::lines(line))
+                        .declare_part(file, &lines.to_text(), &FilePart::lines(line))
                         .map(|()| Vec::new());
                 }
                 Some(_) => disabled = disabled.or(Some((file.clone(), at))),
@@ -229,26 +232,27 @@ fn add_source(
     }
     let (file, lines) = match disabled {
         Some((file, at)) => {
-            let mut lines = host.lines(&file)?;
+            let mut lines = host.read_lines(&file)?;
             host.declare_part(
                 &file,
-                &lines.whole(),
-                &Part::lines(&source.to_line()).replacing(lines.text(at)),
+                &lines.to_text(),
+                &FilePart::lines(&source.to_line()).replacing(lines.text(at)),
             )?;
             lines.set(at, &source.to_line())?;
             (file, lines)
         }
         None => {
-            let mut lines = host.lines(default_file)?;
-            host.declare_part(default_file, &lines.whole(), &Part::lines(&source.to_line()))?;
+            let mut lines = host.read_lines(default_file)?;
+            host.declare_part(default_file, &lines.to_text(), &FilePart::lines(&source.to_line()))?;
             lines.push(&source.to_line())?;
             (default_file.to_path_buf(), lines)
         }
     };
     let existed = host.files().stat_followed(&file)?.is_some();
     let mode = args.mode.clone().filter(|_| !existed).or((!existed).then_some(Mode::Bits(0o644)));
-    let entry = Some(Entry::File(Content::of(lines.bytes())));
-    host.files().converge(&file, &Desired { entry, mode, follow: true, ..Desired::default() })?;
+    let entry = Some(Entry::File(Content::of(lines.to_bytes())));
+    host.files()
+        .converge(&file, &DesiredPath { entry, mode, follow: true, ..DesiredPath::default() })?;
     Ok(vec![file.display().to_string()])
 }
 
@@ -261,7 +265,7 @@ fn remove_source(
 ) -> Result<Vec<String>, ModuleError> {
     let mut removed = Vec::new();
     for file in files {
-        let old = host.lines(file)?;
+        let old = host.read_lines(file)?;
         let mut remaining = old.clone();
         remaining.retain(|line| {
             !Source::parse(line)
@@ -272,11 +276,14 @@ fn remove_source(
         }
         let delete_file =
             remaining.texts().all(|line| line.trim().is_empty()) && file != Path::new(SOURCES_LIST);
-        let entry =
-            if delete_file { Entry::Absent } else { Entry::File(Content::of(remaining.bytes())) };
+        let entry = if delete_file {
+            Entry::Absent
+        } else {
+            Entry::File(Content::of(remaining.to_bytes()))
+        };
         host.files().converge(
             file,
-            &Desired { entry: Some(entry), follow: !delete_file, ..Desired::default() },
+            &DesiredPath { entry: Some(entry), follow: !delete_file, ..DesiredPath::default() },
         )?;
         if delete_file {
             removed.push(file.display().to_string());
@@ -286,7 +293,7 @@ fn remove_source(
 }
 
 /// Derives a file name from a source's URL, replacing every non-alphanumeric character with `_`.
-fn file_name(line: &str) -> String {
+fn file_name_from_url(line: &str) -> String {
     let url = line.split_whitespace().find(|w| w.contains("://")).unwrap_or(line);
     let host_and_path = url.split("://").last().unwrap_or(url);
     let host_and_path =
@@ -299,7 +306,7 @@ fn file_name(line: &str) -> String {
 fn resolve_ppa(args: &Args, ppa: &str, host: &mut Host) -> Result<(String, String), ModuleError> {
     let (owner, name) = ppa.split_once('/').unwrap_or((ppa, "ppa"));
     let codename = match &args.codename {
-        Some(codename) => word(codename)?.to_string(),
+        Some(codename) => require_single_word(codename)?.to_string(),
         None => {
             let release = read_text(host, Path::new("/etc/os-release"))?;
             let field = release
@@ -307,8 +314,7 @@ fn resolve_ppa(args: &Args, ppa: &str, host: &mut Host) -> Result<(String, Strin
                 .find_map(|l| l.strip_prefix("VERSION_CODENAME="))
                 .map(|v| v.trim_matches('"').to_string());
             field.ok_or_else(|| {
-                Failure::new("cannot determine this host's release codename")
-                    .hint("set `codename`")
+                Failure::new("cannot determine this host's release codename").hint("set `codename`")
             })?
         }
     };
@@ -342,8 +348,8 @@ fn resolve_ppa(args: &Args, ppa: &str, host: &mut Host) -> Result<(String, Strin
             "keyserver.ubuntu.com",
             fingerprint,
         ))?;
-        let keys = openpgp::keys(&key_data).unwrap_or_default();
-        let Some(key) = keys.into_iter().find(|k| k.is(fingerprint)) else {
+        let keys = openpgp::parse_keyring(&key_data).unwrap_or_default();
+        let Some(key) = keys.into_iter().find(|k| k.matches_id(fingerprint)) else {
             return Err(ModuleError::failed(format!(
                 "the key server does not have the key {fingerprint} of {ppa}"
             )));
@@ -351,7 +357,7 @@ fn resolve_ppa(args: &Args, ppa: &str, host: &mut Host) -> Result<(String, Strin
         let entry = Some(Entry::File(Content::of(key.packets)));
         host.files().converge(
             &keyring_path,
-            &Desired { entry, mode: Some(Mode::Bits(0o644)), ..Desired::default() },
+            &DesiredPath { entry, mode: Some(Mode::Bits(0o644)), ..DesiredPath::default() },
         )?;
     }
     Ok((line, file))
@@ -363,10 +369,10 @@ mod tests {
 
     #[test]
     fn sources_are_restored() {
-        let mut bench = contract::test_support::Bench::new();
+        let mut bench = contract::test_support::ModuleHarness::new();
         bench.write("a.list", "old\n");
         let files = [bench.path("a.list")];
-        bench.host.begin(true, Vec::new());
+        bench.host.begin_module_run(true, Vec::new());
         let before = read_source_files(&mut bench.host, &files).unwrap();
         bench.write("a.list", "new\n");
         bench.write("b.list", "new\n");
@@ -411,19 +417,19 @@ mod tests {
             ),
             ("deb https://user:pass@x.example/deb/ ./", "x_example_deb"),
         ] {
-            assert_eq!(file_name(line), name);
+            assert_eq!(file_name_from_url(line), name);
         }
     }
 
     #[test]
     fn an_incomplete_line_can_be_absent_but_not_present() {
-        let mut bench = contract::test_support::Bench::new();
+        let mut bench = contract::test_support::ModuleHarness::new();
         let args = |state: &str| serde_json::json!({"repo": "deb none", "state": state, "update_cache": false});
         assert!(bench.run(false, &MODULE, args("absent")).result.is_ok());
         assert!(bench.run(false, &MODULE, args("present")).result.is_err());
         bench.write("a.list", "deb none\ndeb http://x.example/a b c\n");
         let files = [bench.path("a.list")];
-        bench.host.begin(true, Vec::new());
+        bench.host.begin_module_run(true, Vec::new());
         remove_source(&mut bench.host, &Source::parse("deb none").unwrap(), &files).unwrap();
         assert_eq!(bench.read("a.list").as_deref(), Some("deb http://x.example/a b c\n"));
     }

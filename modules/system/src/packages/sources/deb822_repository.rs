@@ -2,8 +2,8 @@
 
 use contract::{arguments, module};
 use host::Host;
-use host::files::edit::lines::one;
-use host::files::{Content, Desired, Entry, Mode};
+use host::files::edit::lines::require_single_line;
+use host::files::{Content, DesiredPath, Entry, Mode};
 use host::formats::openpgp;
 use protocol::choices;
 use protocol::outcome::{ModuleError, Outcome};
@@ -86,32 +86,37 @@ const KEYRING_DIR: &str = "/etc/apt/keyrings";
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let slug = slug(&args.name);
     let dest = Path::new(SOURCES_DIR).join(format!("{slug}.sources"));
-    let shown = dest.display().to_string();
+    let dest_text = dest.display().to_string();
     if args.state == State::Absent {
         let keys = [format!("{KEYRING_DIR}/{slug}.gpg"), format!("{KEYRING_DIR}/{slug}.asc")];
-        for path in std::iter::once(&shown).chain(&keys) {
+        for path in std::iter::once(&dest_text).chain(&keys) {
             host.files().converge(
                 Path::new(path),
-                &Desired { entry: Some(Entry::Absent), ..Desired::default() },
+                &DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() },
             )?;
         }
-        let outcome = Outcome::new().with("dest", shown).with("key_filename", keys[0].as_str());
+        let outcome = Outcome::new().with("dest", dest_text).with("key_filename", keys[0].as_str());
         return Ok(outcome.with("repo", protocol::value::Value::Null));
     }
     let (signed_by, key_file) = match &args.signed_by {
-        Some(given) => resolve_signed_by(args, given, &slug, host)?,
+        Some(signed_by) => resolve_signed_by(args, signed_by, &slug, host)?,
         None => (None, None),
     };
     let text = render_sources_file(args, signed_by.as_deref())?;
     let entry = Some(Entry::File(Content::of(text.clone().into_bytes())));
     host.files().converge(
         &dest,
-        &Desired { entry, mode: Some(args.mode.clone()), follow: true, ..Desired::default() },
+        &DesiredPath {
+            entry,
+            mode: Some(args.mode.clone()),
+            follow: true,
+            ..DesiredPath::default()
+        },
     )?;
     let key_file = key_file.map(|f| f.display().to_string());
     let outcome =
-        Outcome::new().with("dest", shown).with("key_filename", key_file).with("repo", text);
-    host.describe(&dest, outcome)
+        Outcome::new().with("dest", dest_text).with("key_filename", key_file).with("repo", text);
+    host.with_path_info(&dest, outcome)
 }
 
 /// Derives the base file name: lower case, with `-` for spaces and without special characters.
@@ -124,35 +129,44 @@ fn slug(name: &str) -> String {
 /// into `/etc/apt/keyrings`; an armored block is inlined.
 fn resolve_signed_by(
     args: &Args,
-    given: &str,
+    signed_by: &str,
     slug: &str,
     host: &mut Host,
 ) -> Result<(Option<String>, Option<PathBuf>), ModuleError> {
-    if given.contains("-----BEGIN PGP") {
+    if signed_by.contains("-----BEGIN PGP") {
         // In a multi-line field, lines are indented and an empty line is written as a dot.
-        let lines = given.trim().lines().map(|l| {
+        let lines = signed_by.trim().lines().map(|l| {
             if l.trim().is_empty() { "    .".to_string() } else { format!("    {}", l.trim()) }
         });
         return Ok((Some(format!("\n{}", lines.collect::<Vec<_>>().join("\n"))), None));
     }
-    if !given.contains("://") {
-        return Ok((Some(given.to_string()), Some(PathBuf::from(given))));
+    if !signed_by.contains("://") {
+        return Ok((Some(signed_by.to_string()), Some(PathBuf::from(signed_by))));
     }
-    let content = host.download(given)?;
-    if openpgp::keys(&content).is_none() {
-        return Err(ModuleError::failed(format!("the content of {given} is not an OpenPGP key")));
+    let content = host.download(signed_by)?;
+    if openpgp::parse_keyring(&content).is_none() {
+        return Err(ModuleError::failed(format!(
+            "the content of {signed_by} is not an OpenPGP key"
+        )));
     }
     let extension = if openpgp::is_armored(&content) { "asc" } else { "gpg" };
-    let dir = Desired { entry: Some(Entry::Directory), ..Desired::default() };
+    let dir = DesiredPath { entry: Some(Entry::Directory), ..DesiredPath::default() };
     if host.files().stat_followed(Path::new(KEYRING_DIR))?.is_none() {
-        host.files()
-            .converge(Path::new(KEYRING_DIR), &Desired { mode: Some(Mode::Bits(0o755)), ..dir })?;
+        host.files().converge(
+            Path::new(KEYRING_DIR),
+            &DesiredPath { mode: Some(Mode::Bits(0o755)), ..dir },
+        )?;
     }
     let file = Path::new(KEYRING_DIR).join(format!("{slug}.{extension}"));
     let entry = Some(Entry::File(Content::of(content)));
     host.files().converge(
         &file,
-        &Desired { entry, mode: Some(args.mode.clone()), follow: true, ..Desired::default() },
+        &DesiredPath {
+            entry,
+            mode: Some(args.mode.clone()),
+            follow: true,
+            ..DesiredPath::default()
+        },
     )?;
     Ok((Some(file.display().to_string()), Some(file)))
 }
@@ -196,7 +210,7 @@ fn render_sources_file(args: &Args, signed_by: Option<&str>) -> Result<String, M
             Some(block) if block.lines().all(|line| line.starts_with(' ')) => {
                 lines.push_str(&format!("{name}:{value}\n"))
             }
-            _ => lines.push_str(&format!("{name}: {}\n", one(&value)?)),
+            _ => lines.push_str(&format!("{name}: {}\n", require_single_line(&value)?)),
         }
     }
     Ok(lines)
@@ -230,7 +244,7 @@ mod tests {
 
     #[test]
     fn blocks_are_indented() {
-        let mut bench = contract::test_support::Bench::new();
+        let mut bench = contract::test_support::ModuleHarness::new();
         let given =
             "-----BEGIN PGP PUBLIC KEY BLOCK-----\n\nmDMEYCQj\n-----END PGP PUBLIC KEY BLOCK-----";
         let args = args(json!({"name": "key", "signed_by": given}));

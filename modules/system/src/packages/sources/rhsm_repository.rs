@@ -42,9 +42,10 @@ struct Repository {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("subscription-manager") {
-        return Err(
-            host.missing_program("subscription-manager", "it is only available on Red Hat hosts")
-        );
+        return Err(host.missing_program_error(
+            "subscription-manager",
+            "it is only available on Red Hat hosts",
+        ));
     }
     if args.purge && args.name.iter().all(|name| name.trim().is_empty()) {
         // This would disable every repository on the host.
@@ -55,11 +56,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .hint("is the list of repositories empty? To disable all, set `name: '*'` and `state: disabled`")
             .into());
     }
-    let mut all = list_repositories(host)?;
-    let wanted = args.state == State::Enabled;
+    let mut repositories = list_repositories(host)?;
+    let should_enable = args.state == State::Enabled;
     let is_named = |id: &str| args.name.iter().any(|name| matches(name, id));
-    if let Some(name) =
-        args.name.iter().find(|name| !all.iter().any(|repository| matches(name, &repository.id)))
+    if let Some(name) = args
+        .name
+        .iter()
+        .find(|name| !repositories.iter().any(|repository| matches(name, &repository.id)))
     {
         let failure = Failure::new(format!("{name} is not a valid repository ID"));
         return Err(host
@@ -67,31 +70,38 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 "`subscription-manager repos --list` lists the subscription's repositories",
             )));
     }
-    let word = |on: bool| Value::str(if on { "enabled" } else { "disabled" });
-    let (mut options, mut steps) = (Vec::new(), Vec::new());
-    for repository in &mut all {
-        let enabled =
-            if is_named(&repository.id) { wanted } else { repository.enabled && !args.purge };
+    let state_name = |on: bool| Value::str(if on { "enabled" } else { "disabled" });
+    let (mut options, mut changes) = (Vec::new(), Vec::new());
+    for repository in &mut repositories {
+        let enabled = if is_named(&repository.id) {
+            should_enable
+        } else {
+            repository.enabled && !args.purge
+        };
         if enabled != repository.enabled {
             options.push(format!(
                 "--{}={}",
                 if enabled { "enable" } else { "disable" },
                 repository.id
             ));
-            steps.push((repository.id.clone(), word(repository.enabled), word(enabled)));
+            changes.push((
+                repository.id.clone(),
+                state_name(repository.enabled),
+                state_name(enabled),
+            ));
             repository.enabled = enabled;
         }
     }
-    if !steps.is_empty() {
+    if !changes.is_empty() {
         let argv = ["subscription-manager", "repos"].map(str::to_string).into_iter().chain(options);
-        host.converge_together(
+        host.converge_batch(
             (KIND, "state"),
-            &steps,
+            &changes,
             &Command::new(argv),
             "the repositories cannot be changed",
         )?;
     }
-    let entries = all.into_iter().map(|repository| {
+    let entries = repositories.into_iter().map(|repository| {
         let texts = [("id", repository.id), ("name", repository.name), ("url", repository.url)]
             .map(|(key, text)| (key, Value::from(text)));
         Value::map(texts.into_iter().chain([("enabled", repository.enabled.into())]))
@@ -106,13 +116,14 @@ fn list_repositories(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
         environment,
         ..Command::new(["subscription-manager", "repos", "--list"])
     })?;
-    let mut all = parse_repositories(&output.require("cannot list the repositories")?.text());
-    for repository in &mut all {
+    let mut repositories =
+        parse_repositories(&output.require_success("cannot list the repositories")?.stdout_text());
+    for repository in &mut repositories {
         if let Some(planned) = host.planned_state(KIND, &format!("{} state", repository.id)) {
             repository.enabled = planned.as_str() == Some("enabled");
         }
     }
-    Ok(all)
+    Ok(repositories)
 }
 
 /// Parses blocks of `Repo ID:`, `Repo Name:`, `Repo URL:` and `Enabled:` lines.
@@ -137,7 +148,7 @@ fn parse_repositories(text: &str) -> Vec<Repository> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     /// Sample output of `subscription-manager` 1.29.
@@ -147,8 +158,11 @@ mod tests {
 
     #[test]
     fn repositories_are_enabled_together() {
-        let mut bench = Bench::new();
-        bench.program("bin/subscription-manager", format!("#!/bin/sh\ncat <<'X'\n{LIST}X\n"));
+        let mut bench = ModuleHarness::new();
+        bench.install_program(
+            "bin/subscription-manager",
+            format!("#!/bin/sh\ncat <<'X'\n{LIST}X\n"),
+        );
         for (given, changed) in [
             (json!({"name": "rhel-9-baseos"}), vec![]),
             (json!({"name": "rhel-9-extras"}), vec!["rhel-9-extras"]),
@@ -159,12 +173,12 @@ mod tests {
             ),
         ] {
             let environment = bench.environment.clone();
-            bench.host.begin(false, environment);
+            bench.host.begin_module_run(false, environment);
             let args = Value::from_json(&given);
             (MODULE.converge)(args.as_map().unwrap(), &mut bench.host).expect("a plan");
             let names: Vec<String> =
-                bench.host.finish().into_iter().map(|change| change.name).collect();
-            bench.host.forget();
+                bench.host.finish_module_run().into_iter().map(|change| change.name).collect();
+            bench.host.clear_overlay();
             assert_eq!(names, changed, "{given}");
         }
     }

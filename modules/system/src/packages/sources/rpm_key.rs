@@ -1,8 +1,8 @@
 //! The `rpm_key` module: manages signing keys in the rpm database.
 
 use contract::{arguments, module};
-use host::formats::openpgp::{keys, plain_id};
-use host::processes::environment::PrivateFolder;
+use host::formats::openpgp::{normalise_key_id, parse_keyring};
+use host::processes::environment::PrivateDirectory;
 use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::choices;
@@ -34,12 +34,12 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("rpm") {
-        return Err(host.missing_program("rpm", "is this a Red Hat-based host?"));
+        return Err(host.missing_program_error("rpm", "is this a Red Hat-based host?"));
     }
-    let is_id = plain_id(&args.key).len() >= 8
-        && plain_id(&args.key).chars().all(|c| c.is_ascii_hexdigit());
+    let is_id = normalise_key_id(&args.key).len() >= 8
+        && normalise_key_id(&args.key).chars().all(|c| c.is_ascii_hexdigit());
     let content = match (args.key.contains("://"), is_id) {
-        (true, _) => Some(host.download_from(&args.key, args.validate_certs)?),
+        (true, _) => Some(host.download_with_tls_option(&args.key, args.validate_certs)?),
         (false, true) => None,
         (false, false) => {
             let content = host.files().read_large(Path::new(&args.key))?;
@@ -47,12 +47,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     };
     let (id, fingerprint) = match &content {
-        None => (plain_id(&args.key), None),
+        None => (normalise_key_id(&args.key), None),
         Some(content) => {
-            let found = keys(content).ok_or_else(|| {
+            let found = parse_keyring(content).ok_or_else(|| {
                 Failure::new(format!(
                     "Not a public key: {}",
-                    host::clients::http::without_password(&args.key)
+                    host::clients::http::without_credentials(&args.key)
                 ))
             })?;
             let fingerprint = found[0].fingerprint.clone();
@@ -60,22 +60,23 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     };
     if let (Some(wanted), Some(actual)) = (&args.fingerprint, &fingerprint)
-        && !wanted.iter().any(|w| plain_id(w) == *actual)
+        && !wanted.iter().any(|w| normalise_key_id(w) == *actual)
     {
-        let wanted: Vec<String> = wanted.iter().map(|w| plain_id(w)).collect();
+        let wanted: Vec<String> = wanted.iter().map(|w| normalise_key_id(w)).collect();
         let message = format!(
             "The specified fingerprint, '{}', does not match the key fingerprint '{actual}'",
             wanted.join(", ")
         );
         return Err(ModuleError::failed(message));
     }
-    let short = id.get(id.len().saturating_sub(8)..).unwrap_or_default().to_lowercase();
+    let short_id = id.get(id.len().saturating_sub(8)..).unwrap_or_default().to_lowercase();
     let present_value = Value::str("present");
     let wanted = if args.state == State::Present { present_value.clone() } else { Value::Null };
     let observe = |host: &mut Host| {
-        let output =
-            host.query(&Command::new(["rpm", "-q", "gpg-pubkey", "--qf", "%{VERSION}\n"]))?.text();
-        Ok(if output.lines().any(|l| l.trim().ends_with(&short)) {
+        let output = host
+            .query(&Command::new(["rpm", "-q", "gpg-pubkey", "--qf", "%{VERSION}\n"]))?
+            .stdout_text();
+        Ok(if output.lines().any(|l| l.trim().ends_with(&short_id)) {
             present_value.clone()
         } else {
             Value::Null
@@ -88,14 +89,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 "rpm".to_string(),
                 "--erase".into(),
                 "--allmatches".into(),
-                format!("gpg-pubkey-{short}"),
+                format!("gpg-pubkey-{short_id}"),
             ])]
         };
         host.converge_setting(setting, &wanted, observe, build_commands)?;
         return Ok(Outcome::new());
     }
     let Some(content) = content else {
-        let is_imported = host.setting(setting, observe)? != Value::Null;
+        let is_imported = host.read_setting(setting, observe)? != Value::Null;
         let failure = || {
             Failure::new(format!(
                 "When importing a key, a valid file must be given: rpm has no key {}",
@@ -104,7 +105,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
         return if is_imported { Ok(Outcome::new()) } else { Err(failure().into()) };
     };
-    let dir = PrivateFolder::new()?;
+    let dir = PrivateDirectory::new()?;
     let file = dir.path().join("key");
     host::files::edit::temporary::write(&file, &content)?;
     let build_commands =

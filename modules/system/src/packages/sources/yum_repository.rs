@@ -2,10 +2,10 @@
 
 use contract::{arguments, module};
 use host::Host;
-use host::files::edit::lines::{end_of, field, one};
+use host::files::edit::lines::{detect_line_ending, require_single_field, require_single_line};
 use host::files::encoding;
-use host::files::{Content, Desired, Entry};
-use host::ledger::{Part, PartKind};
+use host::files::{Content, DesiredPath, Entry};
+use host::ledger::{FilePart, FilePartKind};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::PathBuf;
@@ -147,22 +147,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(Failure::new(message).hint("is this a Red Hat-based host?").into());
     }
     let path = args.reposdir.join(format!("{}.repo", args.file.as_ref().unwrap_or(&args.name)));
-    let before = host.lines(&path)?.whole();
+    let before = host.read_lines(&path)?.to_text();
     let section = if present { Some(render_section(args)?) } else { None };
     let after = replace_section(&before, &args.name, section.as_deref());
     if present {
         host.declare_part(
             &path,
             &before,
-            &Part::new(PartKind::Section, &args.name, "repository", &args.name),
+            &FilePart::new(FilePartKind::Section, &args.name, "repository", &args.name),
         )?;
     }
     if after.trim().is_empty() {
-        host.files()
-            .converge(&path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+        host.files().converge(
+            &path,
+            &DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() },
+        )?;
     } else {
-        let entry = Some(Entry::File(Content::of(encoding::restored(&after))));
-        host.files().converge(&path, &Desired { entry, ..args.desired() })?;
+        let entry = Some(Entry::File(Content::of(encoding::to_raw_bytes(&after))));
+        host.files().converge(&path, &DesiredPath { entry, ..args.desired() })?;
     }
     Ok(Outcome::new().with("repo", args.name.as_str()).with("state", args.state.word()))
 }
@@ -170,7 +172,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Returns `text` with the section `name` replaced, or removed if `section` is `None`. A new
 /// section is appended. Other sections are preserved byte for byte.
 fn replace_section(text: &str, name: &str, section: Option<&str>) -> String {
-    let line_ending = end_of(text);
+    let line_ending = detect_line_ending(text);
     let section = section.map(|section| section.replace('\n', line_ending));
     let mut parts: Vec<String> = Vec::new();
     for line in text.split_inclusive('\n') {
@@ -200,26 +202,26 @@ fn replace_section(text: &str, name: &str, section: Option<&str>) -> String {
 /// Formats the repository's section, with its settings sorted by name.
 fn render_section(args: &Args) -> Result<String, ModuleError> {
     let flag = |value: Option<bool>| value.map(|v| if v { "1" } else { "0" }.to_string());
-    let lines = |value: &Option<Vec<String>>| value.as_ref().map(|v| v.join("\n"));
-    let words = |value: &Option<Vec<String>>| value.as_ref().map(|v| v.join(" "));
+    let one_per_line = |value: &Option<Vec<String>>| value.as_ref().map(|v| v.join("\n"));
+    let space_separated = |value: &Option<Vec<String>>| value.as_ref().map(|v| v.join(" "));
     let mut settings = vec![
         ("async", flag(args.parallel)),
         ("bandwidth", args.bandwidth.clone()),
-        ("baseurl", lines(&args.baseurl)),
+        ("baseurl", one_per_line(&args.baseurl)),
         ("cost", args.cost.clone()),
         ("countme", flag(args.countme)),
         ("deltarpm_metadata_percentage", args.deltarpm_metadata_percentage.clone()),
         ("deltarpm_percentage", args.deltarpm_percentage.clone()),
         ("enabled", flag(args.enabled)),
         ("enablegroups", flag(args.enablegroups)),
-        ("exclude", words(&args.exclude)),
+        ("exclude", space_separated(&args.exclude)),
         ("failovermethod", args.failovermethod.clone()),
         ("gpgcakey", args.gpgcakey.clone()),
         ("gpgcheck", flag(args.gpgcheck)),
-        ("gpgkey", lines(&args.gpgkey)),
+        ("gpgkey", one_per_line(&args.gpgkey)),
         ("http_caching", args.http_caching.clone()),
         ("include", args.include.clone()),
-        ("includepkgs", words(&args.includepkgs)),
+        ("includepkgs", space_separated(&args.includepkgs)),
         ("ip_resolve", args.ip_resolve.clone()),
         ("keepalive", flag(args.keepalive)),
         ("keepcache", args.keepcache.clone()),
@@ -251,11 +253,13 @@ fn render_section(args: &Args) -> Result<String, ModuleError> {
         ("username", args.username.clone()),
     ];
     settings.sort_by_key(|(name, _)| *name);
-    let mut lines = format!("[{}]\n", field(&args.name, |c| c == ']')?);
+    let mut lines = format!("[{}]\n", require_single_field(&args.name, |c| c == ']')?);
     for (name, value) in settings.into_iter().filter_map(|(name, value)| Some((name, value?))) {
         // A multi-line value continues on indented lines.
-        let parts =
-            value.split('\n').map(|part| one(part.trim())).collect::<Result<Vec<_>, _>>()?;
+        let parts = value
+            .split('\n')
+            .map(|part| require_single_line(part.trim()))
+            .collect::<Result<Vec<_>, _>>()?;
         lines.push_str(&format!("{name} = {}\n", parts.join("\n\t")));
     }
     Ok(lines + "\n")
@@ -264,12 +268,12 @@ fn render_section(args: &Args) -> Result<String, ModuleError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use serde_json::json;
 
     #[test]
     fn sections_as_observed() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let args = json!({"name": "epel", "description": "EPEL YUM repo", "baseurl": "https://x.example/$releasever", "gpgcheck": false,
             "exclude": ["a", "b"], "enabled": true, "reposdir": "/scratch"});
         bench.assert_converges(&MODULE, args);
@@ -295,8 +299,8 @@ mod tests {
 
     #[test]
     fn refuses_as_documented() {
-        let mut bench = Bench::new();
-        let message = bench.failure(&MODULE, json!({"name": "x", "reposdir": "/scratch"}));
+        let mut bench = ModuleHarness::new();
+        let message = bench.expect_failure(&MODULE, json!({"name": "x", "reposdir": "/scratch"}));
         assert_eq!(
             message,
             "state is present but any of the following are missing: baseurl, mirrorlist, metalink"

@@ -1,7 +1,7 @@
 //! The `zypper_repository` module: manages SUSE and openSUSE repositories.
 
 use contract::{arguments, module};
-use host::formats::xml::tree::{Id, ParseOptions, Tree};
+use host::formats::xml::tree::{NodeId, ParseOptions, Tree};
 use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::choices;
@@ -65,17 +65,17 @@ struct Repository {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("zypper") {
-        return Err(host.missing_program("zypper", "is this a SUSE-based host?"));
+        return Err(host.missing_program_error("zypper", "is this a SUSE-based host?"));
     }
     let import_keys_flag = args.auto_import_keys.then_some("--gpg-auto-import-keys");
     let refresh = |alias: Option<&str>, host: &mut Host| -> Result<(), ModuleError> {
-        let words = ["zypper", "--non-interactive"]
+        let argv = ["zypper", "--non-interactive"]
             .into_iter()
             .chain(import_keys_flag)
             .chain(["refresh"])
             .chain(alias);
-        host.execute(&Command::new(words).whole())?
-            .map(|output| output.require("zypper refresh failed"))
+        host.run_and_record(&Command::new(argv).uninterruptible())?
+            .map(|output| output.require_success("zypper refresh failed"))
             .transpose()
             .map(|_| ())
     };
@@ -162,7 +162,7 @@ fn desired_repository(args: &Args, host: &mut Host) -> Result<Repository, Module
     }
     if let Some(repo) = args.repo.as_deref().filter(|repo| repo.ends_with(".repo")) {
         let text = match repo.contains("://") {
-            true => host.download_from(repo, true)?,
+            true => host.download_with_tls_option(repo, true)?,
             false => host.files().read_large(Path::new(repo))?.ok_or_else(|| {
                 Failure::new(format!("Error reading file {repo}: it does not exist"))
             })?,
@@ -199,7 +199,7 @@ fn list_repositories(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
     if output.code == 6 {
         return Ok(Vec::new());
     }
-    parse_repos(&output.require("zypper repos failed")?.text())
+    parse_repos(&output.require_success("zypper repos failed")?.stdout_text())
         .map_err(|reason| ModuleError::failed(format!("cannot parse zypper's output: {reason}")))
 }
 
@@ -207,7 +207,7 @@ fn list_repositories(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
 fn parse_repos(text: &str) -> Result<Vec<Repository>, String> {
     let tree = Tree::parse(text, ParseOptions::default())?;
     let has_name =
-        |id: &Id, name: &str| tree.name(*id).is_some_and(|node_name| node_name.local == name);
+        |id: &NodeId, name: &str| tree.name(*id).is_some_and(|node_name| node_name.local == name);
     let repositories = (0..tree.nodes.len()).filter(|id| has_name(id, "repo"));
     Ok(repositories
         .map(|id| {
@@ -221,7 +221,7 @@ fn parse_repos(text: &str) -> Result<Vec<Repository>, String> {
                 .children
                 .iter()
                 .find(|child| has_name(child, "url"))
-                .map(|child| tree.string(*child));
+                .map(|child| tree.string_value(*child));
             Repository {
                 alias: attribute("alias").to_string(),
                 url: normalized_url(&url.unwrap_or_default()),
@@ -255,30 +255,30 @@ fn to_value(repository: &Repository, args: &Args) -> Value {
 /// Returns the commands that remove the matching repositories `existing` and, unless `state` is
 /// `absent`, add the wanted one: zypper cannot modify every setting in place.
 fn repository_commands(args: &Args, wanted: &Repository, existing: &[&Repository]) -> Vec<Command> {
-    let zypper = |words: Vec<&str>| {
-        Command::new(["zypper", "--quiet", "--non-interactive"].into_iter().chain(words))
+    let zypper = |arguments: Vec<&str>| {
+        Command::new(["zypper", "--quiet", "--non-interactive"].into_iter().chain(arguments))
     };
-    let mut steps: Vec<Command> =
+    let mut commands: Vec<Command> =
         existing.iter().map(|repository| zypper(vec!["removerepo", &repository.alias])).collect();
     if args.state == State::Absent {
-        return steps;
+        return commands;
     }
-    let mut words = vec!["addrepo"];
+    let mut arguments = vec!["addrepo"];
     let priority = args.priority.map(|priority| priority.to_string());
-    words.extend(priority.iter().flat_map(|priority| ["--priority", priority.as_str()]));
-    words.extend(args.description.iter().flat_map(|text| ["--name", text.as_str()]));
-    words.push(if wanted.gpg_check { "--gpgcheck" } else { "--no-gpgcheck" });
-    words.push(if wanted.refresh { "--refresh" } else { "--no-refresh" });
-    words.extend((!wanted.enabled).then_some("--disable"));
-    words.extend([wanted.url.as_str(), wanted.alias.as_str()]);
-    steps.push(zypper(words));
-    steps
+    arguments.extend(priority.iter().flat_map(|priority| ["--priority", priority.as_str()]));
+    arguments.extend(args.description.iter().flat_map(|text| ["--name", text.as_str()]));
+    arguments.push(if wanted.gpg_check { "--gpgcheck" } else { "--no-gpgcheck" });
+    arguments.push(if wanted.refresh { "--refresh" } else { "--no-refresh" });
+    arguments.extend((!wanted.enabled).then_some("--disable"));
+    arguments.extend([wanted.url.as_str(), wanted.alias.as_str()]);
+    commands.push(zypper(arguments));
+    commands
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged};
+    use contract::test_support::{ModuleHarness, merge_arguments};
     use protocol::arguments::Arguments;
     use serde_json::json;
 
@@ -310,7 +310,7 @@ mod tests {
         let of = |given: serde_json::Value| {
             Args::parse("zypper_repository", Value::from_json(&given).as_map().unwrap()).unwrap()
         };
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let known = parse_repos(REPOS).unwrap();
         let mut same = |given: serde_json::Value, at: usize| {
             let args = of(given);
@@ -328,10 +328,10 @@ mod tests {
         ));
         let lines = |given: serde_json::Value, existing: &[&Repository]| {
             let args = of(given);
-            let wanted = desired_repository(&args, &mut Bench::new().host).unwrap();
+            let wanted = desired_repository(&args, &mut ModuleHarness::new().host).unwrap();
             repository_commands(&args, &wanted, existing)
                 .iter()
-                .map(Command::line)
+                .map(Command::command_line)
                 .collect::<Vec<_>>()
                 .join("; ")
         };
@@ -355,24 +355,25 @@ mod tests {
 
     #[test]
     fn one_repository_replaces_several() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         bench.write("repos", REPOS);
         let script = "case \"$*\" in *repos) cat repos ;; *) echo \"$*\" >>said ;; esac";
-        bench.program("zypper", format!("#!/bin/sh\ncd \"$(dirname \"$0\")\"\n{script}\n"));
+        bench.install_program("zypper", format!("#!/bin/sh\ncd \"$(dirname \"$0\")\"\n{script}\n"));
         let both = json!({"name": "repo-oss", "repo": "http://x/own"});
         assert_eq!(
-            bench.failure(&MODULE, both.clone()),
+            bench.expect_failure(&MODULE, both.clone()),
             "More than one repo matched \"repo-oss\": \"repo-oss own\"."
         );
-        let run_task = |bench: &mut Bench, args: serde_json::Value, more: serde_json::Value| {
-            std::fs::remove_file(bench.path("said")).ok();
-            bench.run(true, &MODULE, merged(args, &more));
-            bench
-                .read("said")
-                .unwrap_or_default()
-                .replace("--quiet ", "")
-                .replace("--non-interactive ", "")
-        };
+        let run_task =
+            |bench: &mut ModuleHarness, args: serde_json::Value, more: serde_json::Value| {
+                std::fs::remove_file(bench.path("said")).ok();
+                bench.run(true, &MODULE, merge_arguments(args, &more));
+                bench
+                    .read("said")
+                    .unwrap_or_default()
+                    .replace("--quiet ", "")
+                    .replace("--non-interactive ", "")
+            };
         let script = run_task(&mut bench, both, json!({"overwrite_multiple": true}));
         assert_eq!(
             script,

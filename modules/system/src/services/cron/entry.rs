@@ -6,7 +6,7 @@ use super::Args;
 use host::Host;
 use host::files::edit::lines;
 use host::files::encoding;
-use host::overlay::makers::HostObject;
+use host::overlay::creators::HostObject;
 use protocol::outcome::{Failure, ModuleError};
 use std::path::Path;
 
@@ -46,10 +46,10 @@ impl TimeField {
         let (span, step) =
             part.split_once('/').map_or((part, None), |(span, step)| (span, Some(step)));
         if let Some(step) = step {
-            let digits = step.chars().all(|c| c.is_ascii_digit());
+            let is_numeric = step.chars().all(|c| c.is_ascii_digit());
             step.parse::<u32>()
                 .ok()
-                .filter(|step| digits && *step > 0 && (span == "*" || span.contains('-')))?;
+                .filter(|step| is_numeric && *step > 0 && (span == "*" || span.contains('-')))?;
         }
         match span.split_once(['-', '~']) {
             Some((from, to)) => Some(self.parse_value(from)? <= self.parse_value(to)?),
@@ -61,33 +61,36 @@ impl TimeField {
     /// Parses a number or the name of a month or weekday; `None` if it is invalid or outside the
     /// field's range.
     fn parse_value(&self, text: &str) -> Option<u32> {
-        let word = self
+        let named_value = self
             .3
             .iter()
             .position(|word| word.eq_ignore_ascii_case(text))
             .map(|at| at as u32 + self.1);
-        let digits = text.chars().all(|c| c.is_ascii_digit());
-        word.or_else(|| text.parse().ok().filter(|_| digits))
+        let is_numeric = text.chars().all(|c| c.is_ascii_digit());
+        named_value
+            .or_else(|| text.parse().ok().filter(|_| is_numeric))
             .filter(|number| (self.1..=self.2).contains(number))
     }
 }
 
 /// Rejects an entry that cron would reject.
-pub(super) fn check(args: &Args, job: &str, host: &mut Host) -> Result<(), ModuleError> {
-    let given = [&args.minute, &args.hour, &args.day, &args.month, &args.weekday];
-    for (field, text) in TIME_FIELDS.iter().zip(given) {
+pub(super) fn validate_job(args: &Args, job: &str, host: &mut Host) -> Result<(), ModuleError> {
+    let schedule = [&args.minute, &args.hour, &args.day, &args.month, &args.weekday];
+    for (field, text) in TIME_FIELDS.iter().zip(schedule) {
         if !field.is_valid(text.trim()) {
-            let TimeField(name, min, max, words) = field;
-            let words = words
+            let TimeField(name, min, max, value_names) = field;
+            let name_range = value_names
                 .first()
-                .zip(words.last())
+                .zip(value_names.last())
                 .map_or_else(String::new, |(first, last)| format!(" or {first} to {last}"));
             let message = format!(
                 "argument `{name}` of `cron` cannot be {text:?}: cron would ignore the whole crontab"
             );
             let failure = Failure::new(message);
             return Err(failure
-                .hint(format!("`{name}` must be {min} to {max}{words}, `*`, `*/2`, a range or a list"))
+                .hint(format!(
+                    "`{name}` must be {min} to {max}{name_range}, `*`, `*/2`, a range or a list"
+                ))
                 .into());
         }
         if text.trim().split(',').any(|part| field.check_item(part) == Some(false)) {
@@ -102,14 +105,14 @@ pub(super) fn check(args: &Args, job: &str, host: &mut Host) -> Result<(), Modul
 
 /// Warns about another invalid entry in the file, which would make cron ignore the task's entry
 /// too.
-pub(super) fn warn_if_unreadable(file: &Path, text: &str, host: &mut Host) {
-    let path = host.files().followed(&Path::new(CRON_DIR).join(file)).unwrap_or_default();
+pub(super) fn warn_about_invalid_entry(file: &Path, text: &str, host: &mut Host) {
+    let path = host.files().resolve_symlinks(&Path::new(CRON_DIR).join(file)).unwrap_or_default();
     if let Some((number, line)) =
         first_invalid_line(text).filter(|_| path.parent() == Some(Path::new(CRON_DIR)))
     {
-        let shown = encoding::legible(line);
+        let printable_line = encoding::escape_for_display(line);
         host.warn(format!(
-            "nothing in {} will run: cron cannot read its line {number}, `{shown}`, and ignores all other lines",
+            "nothing in {} will run: cron cannot read its line {number}, `{printable_line}`, and ignores all other lines",
             path.display()
         ));
     }
@@ -120,9 +123,9 @@ fn first_invalid_line(text: &str) -> Option<(usize, &str)> {
     let has_schedule = |line: &str| line.starts_with(|c: char| c.is_ascii_digit() || c == '*');
     let lines = text.lines().map(str::trim).zip(1..).filter(|(line, _)| has_schedule(line));
     let is_valid_line = |line: &str| {
-        let words: Vec<&str> = line.split_whitespace().collect();
-        words.len() > TIME_FIELDS.len()
-            && TIME_FIELDS.iter().zip(words).all(|(field, word)| field.is_valid(word))
+        let fields: Vec<&str> = line.split_whitespace().collect();
+        fields.len() > TIME_FIELDS.len()
+            && TIME_FIELDS.iter().zip(fields).all(|(field, word)| field.is_valid(word))
     };
     lines.filter(|(line, _)| !is_valid_line(line)).map(|(line, number)| (number, line)).next()
 }
@@ -131,7 +134,7 @@ fn first_invalid_line(text: &str) -> Option<(usize, &str)> {
 /// accept longer lines.
 pub(super) fn check_line_length(text: &str, host: &Host) -> Result<(), ModuleError> {
     match text.len() > MAX_LINE_BYTES && !host.has_program("crond") {
-        true => Err(lines::refused(
+        true => Err(lines::invalid_value_error(
             text,
             &format!(
                 "is too long: cron reads {MAX_LINE_BYTES} characters, and would ignore the whole crontab"
@@ -144,7 +147,7 @@ pub(super) fn check_line_length(text: &str, host: &Host) -> Result<(), ModuleErr
 /// Rejects a job whose user does not exist. Files outside `/etc/cron.d` are not checked, because
 /// they may be meant for another system.
 pub(super) fn check_user(file: &Path, user: &str, host: &mut Host) -> Result<(), ModuleError> {
-    lines::word(user)?;
+    lines::require_single_word(user)?;
     if file.parent() != Some(Path::new(CRON_DIR)) || host.accounts().user(user)?.is_some() {
         return Ok(());
     }
@@ -153,7 +156,7 @@ pub(super) fn check_user(file: &Path, user: &str, host: &mut Host) -> Result<(),
         file.display()
     );
     Err(match host.pending_creator(HostObject::User(user)) {
-        Some(_) if host.is_guessing() => return Ok(()),
+        Some(_) if host.allows_assumptions() => return Ok(()),
         Some(reason) => ModuleError::Unknown(format!("the user {user} ({reason})")),
         None => Failure::new(message).hint("create the user first, with the module `user`").into(),
     })
@@ -181,11 +184,11 @@ pub(super) fn ignored_file_warning(file: &Path, host: &Host) -> Option<String> {
 /// Formats a crontab line `NAME="value"`, with single quotes if the value contains double quotes.
 /// Fails if it contains both kinds or a line break.
 pub(super) fn format_variable(name: &str, value: &str) -> Result<String, ModuleError> {
-    lines::one(value)?;
+    lines::require_single_line(value)?;
     match (value.contains('"'), value.contains('\'')) {
         (false, _) => Ok(format!("{name}=\"{value}\"")),
         (true, false) => Ok(format!("{name}='{value}'")),
-        (true, true) => Err(lines::refused(
+        (true, true) => Err(lines::invalid_value_error(
             value,
             "must not contain both kinds of quotes: cron could not find where it ends",
         )),

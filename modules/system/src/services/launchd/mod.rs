@@ -3,7 +3,7 @@
 mod property_list;
 
 use contract::{arguments, module};
-use host::files::{Content, Desired, Entry};
+use host::files::{Content, DesiredPath, Entry};
 use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
@@ -56,24 +56,25 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(ModuleError::failed("one of the following is required: state, enabled"));
     }
     if !host.has_program("launchctl") {
-        return Err(host.missing_program("launchctl", "it is only available on macOS"));
+        return Err(host.missing_program_error("launchctl", "it is only available on macOS"));
     }
     let plist = find_plist(args, host)?;
     let plist_changed = update_plist(args, &plist, host)?;
     let setting = Setting { kind: "service", name: &args.name, field: "state" };
     let previous = Job::find(&args.name, host)?;
-    let before = host.setting(setting, |_| Ok(previous.state()))?;
-    let steps = launchctl_steps(
+    let before = host.read_setting(setting, |_| Ok(previous.state()))?;
+    let transition = state_transition(
         args,
         before.as_str().unwrap_or_default(),
         plist_changed,
         &plist.display().to_string(),
     );
-    if let Some(wanted) = steps.wanted.clone() {
-        run_launchctl(args, host, &before, &wanted, &steps.commands)?;
+    if let Some(wanted) = transition.new_state.clone() {
+        run_launchctl(args, host, &before, &wanted, &transition.commands)?;
     }
-    let is_predicted = !host.is_live() && steps.wanted.is_some();
-    let current = if is_predicted { steps.wanted.unwrap_or_default() } else { before.clone() };
+    let is_predicted = !host.is_live() && transition.new_state.is_some();
+    let current =
+        if is_predicted { transition.new_state.unwrap_or_default() } else { before.clone() };
     let mut status = vec![
         ("previous_state", before),
         ("previous_pid", previous.pid()),
@@ -101,14 +102,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// The `launchctl` commands to run and the resulting state. Empty if nothing has to change.
 #[derive(Default)]
-struct Steps {
-    wanted: Option<Value>,
+struct Transition {
+    new_state: Option<Value>,
     commands: Vec<[String; 2]>,
 }
 
 /// Returns the `launchctl` commands that lead from the state `before` to the wanted one, and the
 /// resulting state. `plist_changed` is true if the plist changed and has to be reloaded.
-fn launchctl_steps(args: &Args, before: &str, plist_changed: bool, file: &str) -> Steps {
+fn state_transition(args: &Args, before: &str, plist_changed: bool, file: &str) -> Transition {
     let (loaded, is_running) = (before != "unloaded", before == "started");
     let (wanted, needs_load, final_verb) = match args.state {
         Some(State::Started) if !is_running => ("started", plist_changed || !loaded, Some("start")),
@@ -118,7 +119,7 @@ fn launchctl_steps(args: &Args, before: &str, plist_changed: bool, file: &str) -
         Some(State::Unloaded) if loaded => ("unloaded", false, None),
         Some(State::Restarted) => ("started", true, Some("start")),
         Some(State::Reloaded) => ("", true, None),
-        _ => return Steps::default(),
+        _ => return Transition::default(),
     };
     let mut commands = Vec::new();
     if loaded && (needs_load || wanted == "unloaded") {
@@ -134,7 +135,7 @@ fn launchctl_steps(args: &Args, before: &str, plist_changed: bool, file: &str) -
     } else {
         Value::str(wanted)
     };
-    Steps { wanted: Some(wanted), commands }
+    Transition { new_state: Some(wanted), commands }
 }
 
 /// Runs the `launchctl` commands and records the change of state; a plan only records it.
@@ -145,30 +146,30 @@ fn run_launchctl(
     wanted: &Value,
     commands: &[[String; 2]],
 ) -> Result<(), ModuleError> {
-    let Some((last, first)) = commands.split_last() else { return Ok(()) };
+    let Some((last, preceding)) = commands.split_last() else { return Ok(()) };
     let command = |[verb, operand]: &[String; 2]| Command::new(["launchctl", verb, operand]);
     let error_context =
         |[verb, operand]: &[String; 2]| format!("`launchctl {verb} {operand}` failed");
-    for step in first {
-        host.perform(&command(step).whole())?
-            .map(|output| output.require(&error_context(step)))
+    for step in preceding {
+        host.run_mutating(&command(step).uninterruptible())?
+            .map(|output| output.require_success(&error_context(step)))
             .transpose()?;
     }
     if let Some(state @ (State::Restarted | State::Reloaded)) = args.state {
         // These states run their commands every time.
-        host.record(Change::new(Action::Run, "service", args.name.as_str()).field(
+        host.record_change(Change::new(Action::Run, "service", args.name.as_str()).field(
             "state",
             Value::Null,
             Value::str(state.word()),
         ));
-        host.perform(&command(last).whole())?
-            .map(|output| output.require(&error_context(last)))
+        host.run_mutating(&command(last).uninterruptible())?
+            .map(|output| output.require_success(&error_context(last)))
             .transpose()?;
     } else {
-        let step = (args.name.clone(), before.clone(), wanted.clone());
-        host.converge_together(
+        let state_change = (args.name.clone(), before.clone(), wanted.clone());
+        host.converge_batch(
             ("service", "state"),
-            &[step],
+            &[state_change],
             &command(last),
             &error_context(last),
         )?;
@@ -223,7 +224,7 @@ fn update_plist(args: &Args, plist: &Path, host: &mut Host) -> Result<bool, Modu
         return Ok(false);
     }
     let entry = Entry::File(Content::of(text.into_bytes()));
-    host.files().converge(plist, &Desired { entry: Some(entry), ..Desired::default() })
+    host.files().converge(plist, &DesiredPath { entry: Some(entry), ..DesiredPath::default() })
 }
 
 /// A service's entry in `launchctl list`.
@@ -239,8 +240,8 @@ impl Job {
     fn find(name: &str, host: &mut Host) -> Result<Job, ModuleError> {
         let listed = host
             .query(&Command::new(["launchctl", "list"]))?
-            .require("launchctl cannot list the services")?
-            .text();
+            .require_success("launchctl cannot list the services")?
+            .stdout_text();
         // Each line has three columns: the PID or `-`, the last exit status, and the label.
         let found = listed.lines().find_map(|line| {
             let mut columns = line.splitn(3, '\t');
@@ -271,7 +272,7 @@ impl Job {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged, returned};
+    use contract::test_support::{ModuleHarness, merge_arguments, return_value_text};
     use serde_json::json;
 
     /// A mock `launchctl` that keeps a file with the PID for each loaded service.
@@ -291,13 +292,13 @@ esac
         "<plist version=\"1.0\">\n<dict>\n\t<key>KeepAlive</key>\n\t<true/>\n</dict>\n</plist>\n";
 
     fn of(more: serde_json::Value) -> serde_json::Value {
-        merged(json!({"name": "org.shop", "plist": "/scratch/org.shop.plist"}), &more)
+        merge_arguments(json!({"name": "org.shop", "plist": "/scratch/org.shop.plist"}), &more)
     }
 
     #[test]
     fn services_start_and_stop_once() {
-        let mut bench = Bench::new();
-        bench.program("launchctl", LAUNCHCTL);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("launchctl", LAUNCHCTL);
         bench.write("org.shop.plist", JOB);
         let mut run_task = |args: serde_json::Value| {
             let (outcome, _) = bench.assert_converges(&MODULE, of(args));
@@ -306,7 +307,7 @@ esac
                 .unwrap_or_default()
                 .replace(&bench.path("").display().to_string(), "");
             bench.write("said", "");
-            (call_log, returned(&outcome, "status"))
+            (call_log, return_value_text(&outcome, "status"))
         };
         let (steps, status) = run_task(json!({"state": "started"}));
         assert_eq!(steps, "load org.shop.plist\nstart org.shop\n");
@@ -326,8 +327,8 @@ esac
 
     #[test]
     fn restart_rereads_the_file() {
-        let mut bench = Bench::new();
-        bench.program("launchctl", LAUNCHCTL);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("launchctl", LAUNCHCTL);
         bench.write("org.shop.plist", JOB);
         for (state, steps) in [
             ("restarted", "load org.shop.plist\nstart org.shop\n"),
@@ -347,18 +348,20 @@ esac
 
     #[test]
     fn errors_are_explained() {
-        let mut bench = Bench::new();
-        bench.program("launchctl", LAUNCHCTL);
-        assert!(bench.failure(&MODULE, json!({"name": "org.shop"})).contains("state, enabled"));
+        let mut bench = ModuleHarness::new();
+        bench.install_program("launchctl", LAUNCHCTL);
+        assert!(
+            bench.expect_failure(&MODULE, json!({"name": "org.shop"})).contains("state, enabled")
+        );
         assert!(
             bench
-                .failure(&MODULE, json!({"name": "org.shop", "state": "started"}))
+                .expect_failure(&MODULE, json!({"name": "org.shop", "state": "started"}))
                 .contains("Unable to find the plist file org.shop.plist")
         );
         bench.write("org.shop.plist", "bplist00");
         assert!(
             bench
-                .failure(&MODULE, of(json!({"enabled": true})))
+                .expect_failure(&MODULE, of(json!({"enabled": true})))
                 .contains("is not an XML property list")
         );
     }

@@ -14,14 +14,17 @@ pub(super) fn with_boolean(text: &str, key: &str, on: bool) -> Option<String> {
     if let Some((_, range)) = members.iter().find(|(name, _)| *name == key) {
         return Some([&text[..range.start], value, &text[range.end..]].concat());
     }
-    let line = text[..end].rfind('\n').map_or(end, |line| line + 1);
+    let line_start = text[..end].rfind('\n').map_or(end, |line| line + 1);
     // Reuse the indentation only if the closing tag is on its own line.
-    let (before, indent) =
-        if text[line..end].trim().is_empty() { (line, &text[line..end]) } else { (end, "") };
+    let (insert_at, indent) = if text[line_start..end].trim().is_empty() {
+        (line_start, &text[line_start..end])
+    } else {
+        (end, "")
+    };
     Some(format!(
         "{}{indent}\t<key>{key}</key>\n{indent}\t{value}\n{}",
-        &text[..before],
-        &text[before..]
+        &text[..insert_at],
+        &text[insert_at..]
     ))
 }
 
@@ -37,8 +40,8 @@ fn top_level_entries(text: &str) -> Option<(Members<'_>, usize)> {
     let mut members = Vec::new();
     let (mut depth, mut at, mut start, mut key) = (0_usize, 0, 0, None);
     while let Some(open) = text[at..].find('<').map(|found| at + found) {
-        let ends_with = if text[open..].starts_with("<!--") { "-->" } else { ">" };
-        at = open + text[open..].find(ends_with)? + ends_with.len();
+        let terminator = if text[open..].starts_with("<!--") { "-->" } else { ">" };
+        at = open + text[open..].find(terminator)? + terminator.len();
         let tag = &text[open + 1..at - 1];
         if tag.starts_with(['?', '!']) || tag.trim_start_matches('/').starts_with("plist") {
             continue;

@@ -17,15 +17,15 @@ impl Git<'_> {
         host: &mut Host,
         prefixes: &[&str],
     ) -> Result<Vec<(String, String)>, ModuleError> {
-        let words = ["for-each-ref", "--format=%(objectname) %(refname)"]
+        let git_args = ["for-each-ref", "--format=%(objectname) %(refname)"]
             .iter()
             .chain(prefixes)
             .copied()
             .collect::<Vec<_>>();
         let output = self
-            .query(host, &words)?
-            .require(&format!("cannot list the branches of {}", self.display_path()))?
-            .text();
+            .query(host, &git_args)?
+            .require_success(&format!("cannot list the branches of {}", self.display_path()))?
+            .stdout_text();
         Ok(output
             .lines()
             .filter_map(|line| line.split_once(' '))
@@ -73,7 +73,7 @@ impl Git<'_> {
         for (name, commit) in &changed_refs {
             let local_commit = existing_refs
                 .iter()
-                .find(|(known, _)| known == name)
+                .find(|(local_name, _)| local_name == name)
                 .map(|(_, commit)| commit.as_str());
             change = change.field(
                 name.trim_start_matches("refs/heads/").trim_start_matches("refs/"),
@@ -84,17 +84,21 @@ impl Git<'_> {
         if !lost.is_empty() {
             change = change.field("commits no server has", lost.join("\n"), Value::Null);
         }
-        let mut steps = Vec::new();
+        let mut commands = Vec::new();
         if url_changed {
-            steps.extend(self.set_remote_commands(if url.is_some() { "set-url" } else { "add" }));
+            commands.extend(self.set_remote_commands(if url.is_some() {
+                "set-url"
+            } else {
+                "add"
+            }));
         }
         let mut refspecs = vec!["+refs/heads/*:refs/heads/*", "+refs/tags/*:refs/tags/*"];
         refspecs.extend(self.args.refspec.as_deref());
-        steps.push(self.fetch_command(&refspecs));
+        commands.push(self.fetch_command(&refspecs));
         // Record the remote's current commits, so that they do not count as unpushed if the remote
         // later drops them.
-        steps.push(self.fetch_command(&[&self.tracking_refspec()]));
-        host.apply_with_commands(change, &steps)?;
+        commands.push(self.fetch_command(&[&self.tracking_refspec()]));
+        host.apply_with_commands(change, &commands)?;
         self.verify_signature(host, true)?;
         self.write_archive(host, after.as_deref().unwrap_or("HEAD"), true)?;
         let local_commit = if host.is_live() {
@@ -113,11 +117,11 @@ impl Git<'_> {
     /// Builds a forced `git fetch` of these refspecs from the repository's URL.
     fn fetch_command(&self, refspecs: &[&str]) -> Command {
         let depth = self.args.depth.map(|depth| format!("--depth={depth}"));
-        let words = ["fetch", "--force"]
+        let git_args = ["fetch", "--force"]
             .into_iter()
             .chain(depth.as_deref())
             .chain([self.repo_url.url.as_str()]);
-        self.git_command(true, words.chain(refspecs.iter().copied()))
+        self.git_command(true, git_args.chain(refspecs.iter().copied()))
     }
 
     /// Returns the commits that exist only in this repository and would no longer be on any branch,
@@ -139,7 +143,9 @@ impl Git<'_> {
         let tracking_refs =
             self.local_refs(host, &[&format!("refs/remotes/{}", self.args.remote)])?;
         if replaced.is_empty()
-            || replaced.iter().all(|commit| tracking_refs.iter().any(|(_, known)| known == commit))
+            || replaced.iter().all(|commit| {
+                tracking_refs.iter().any(|(_, tracked_commit)| tracked_commit == commit)
+            })
         {
             return Ok(Vec::new());
         }
@@ -154,17 +160,18 @@ impl Git<'_> {
             .map(|(_, commit)| format!("^{commit}\n"))
             .collect();
         let max_count = format!("--max-count={}", MAX_LISTED + 1);
-        let words = ["log", "--ignore-missing", "--stdin", "--format=%h %s", &max_count]
+        let git_args = ["log", "--ignore-missing", "--stdin", "--format=%h %s", &max_count]
             .into_iter()
             .chain(replaced);
         let command =
-            Command { stdin: Some(exclusions.into_bytes()), ..self.git_command(true, words) };
-        let output = host.query(&command)?.require(&format!(
+            Command { stdin: Some(exclusions.into_bytes()), ..self.git_command(true, git_args) };
+        let output = host.query(&command)?.require_success(&format!(
             "cannot determine which commits exist only in {}",
             self.display_path()
         ))?;
-        let lost =
-            super::unpushed::truncate_list(output.text().lines().map(str::to_string).collect());
+        let lost = super::unpushed::truncate_list(
+            output.stdout_text().lines().map(str::to_string).collect(),
+        );
         if !self.args.force && !lost.is_empty() {
             let message = format!(
                 "{} has unpushed commits that would be lost: {}",

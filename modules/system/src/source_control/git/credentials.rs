@@ -1,13 +1,13 @@
 //! Keeps secrets out of git's command lines, which every user on a machine can read.
 
 use host::Command;
-use host::clients::http::{login_in, without_password};
+use host::clients::http::{url_credentials, without_credentials};
 
 /// Takes the place of a secret until it is written to git's config file.
 const PLACEHOLDER: &str = "engine-held-back";
 /// The `GIT_EDITOR` script. It replaces [`PLACEHOLDER`] with the value, using only shell built-ins
 /// to handle the value.
-const EDITOR: &str = "f() { umask 077; while IFS= read -r l || [ -n \"$l\" ]; do \
+const EDITOR_SCRIPT: &str = "f() { umask 077; while IFS= read -r l || [ -n \"$l\" ]; do \
     case $l in *engine-held-back*) l=\"${l%%engine-held-back*}$ENGINE_GIT_VALUE${l#*engine-held-back}\" ;; esac; printf '%s\\n' \"$l\"; \
     done <\"$1\" >\"$1.engine\" && cat \"$1.engine\" >\"$1\"; rm -f \"$1.engine\"; }; f";
 /// The credential helper that supplies the login to git.
@@ -24,9 +24,9 @@ impl RepoUrl {
     /// Splits an HTTP(S) repository URL into its credentials and the URL without the password;
     /// other addresses stay as they are.
     pub(super) fn parse(repo: &str) -> RepoUrl {
-        let login = login_in(repo).filter(|_| repo.starts_with("http"));
+        let login = url_credentials(repo).filter(|_| repo.starts_with("http"));
         RepoUrl {
-            url: if login.is_some() { without_password(repo) } else { repo.to_string() },
+            url: if login.is_some() { without_credentials(repo) } else { repo.to_string() },
             login,
         }
     }
@@ -65,7 +65,7 @@ pub(crate) fn write_secret_commands(
     edit: Command,
 ) -> [Command; 2] {
     let editor_env = [
-        ("GIT_EDITOR".to_string(), EDITOR.to_string()),
+        ("GIT_EDITOR".to_string(), EDITOR_SCRIPT.to_string()),
         ("ENGINE_GIT_VALUE".to_string(), quote_config_value(value)),
     ];
     [
@@ -89,21 +89,21 @@ fn quote_config_value(value: &str) -> String {
 mod tests {
     use super::*;
     use base64::Engine as _;
-    use contract::test_support::{Bench, Server};
+    use contract::test_support::{ModuleHarness, Server};
     use serde_json::json;
 
     #[test]
     fn values_are_written_as_they_are() {
-        let dir = tempfile::tempdir().expect("a folder");
+        let dir = tempfile::tempdir().expect("a directory");
         let file = dir.path().join("config").display().to_string();
         let run = |command: &Command| {
-            assert!(!command.line().contains("s3cret"), "{}", command.line());
+            assert!(!command.command_line().contains("s3cret"), "{}", command.command_line());
             let mut process = std::process::Command::new(&command.argv[0]);
             process
                 .args(&command.argv[1..])
                 .envs(command.environment.iter().map(|(name, value)| (name, value)));
             let output = process.output().expect("git runs");
-            assert!(output.status.success(), "{}: {output:?}", command.line());
+            assert!(output.status.success(), "{}: {output:?}", command.command_line());
             String::from_utf8(output.stdout).expect("text")
         };
         let git =
@@ -136,8 +136,8 @@ mod tests {
             "",
         )]);
         let repo = server.url.replace("//", "//me:p%40s3cret@") + "/r";
-        let mut bench = Bench::new();
-        let message = bench.failure(
+        let mut bench = ModuleHarness::new();
+        let message = bench.expect_failure(
             &crate::source_control::git::MODULE,
             json!({"repo": repo, "dest": "/scratch/here"}),
         );
@@ -148,9 +148,9 @@ mod tests {
         );
         let login = base64::engine::general_purpose::STANDARD.encode("me:p@s3cret");
         assert!(
-            server.seen().iter().any(|request| request.contains(&login)),
+            server.requests().iter().any(|request| request.contains(&login)),
             "{:?}",
-            server.seen()
+            server.requests()
         );
     }
 }

@@ -11,31 +11,31 @@ impl Git<'_> {
     pub(super) fn verify_signature(
         &self,
         host: &mut Host,
-        fetched: bool,
+        needs_fetch: bool,
     ) -> Result<(), ModuleError> {
         let args = self.args;
-        if !args.verify_commit || (fetched && !host.is_live()) {
+        if !args.verify_commit || (needs_fetch && !host.is_live()) {
             return Ok(());
         }
         let version = args.version.as_str();
         let is_tag = version != "HEAD"
             && self
                 .query(host, &["cat-file", "-t", &format!("refs/tags/{version}")])?
-                .text()
+                .stdout_text()
                 .trim()
                 == "tag";
         let output = match is_tag {
             true => self.query(host, &["verify-tag", "--raw", version])?,
             false => self.query(host, &["verify-commit", "--raw", "HEAD"])?,
         };
-        let gpg_status = output.errors();
+        let gpg_status = output.stderr_text();
         if !output.success() {
             let failure =
                 Failure::new(format!("Failed to verify GPG signature of commit/tag \"{version}\""));
             return Err(failure
                 .with("rc", output.code)
                 .with("stderr", gpg_status)
-                .with("stdout", output.text())
+                .with("stdout", output.stdout_text())
                 .into());
         }
         if !args.gpg_allowlist.is_empty() && !is_signed_by(&gpg_status, &args.gpg_allowlist) {
@@ -57,12 +57,12 @@ fn is_signed_by(gpg_status: &str, keys: &[String]) -> bool {
         .flat_map(str::split_whitespace);
     fingerprints.any(|found| {
         let found = found.to_ascii_uppercase();
-        let is_named = |key: &String| {
+        let matches_key = |key: &String| {
             key.len() >= 16
                 && found.len() >= 40
                 && found.ends_with(&key.replace(' ', "").to_ascii_uppercase())
         };
-        keys.iter().any(is_named)
+        keys.iter().any(matches_key)
     })
 }
 

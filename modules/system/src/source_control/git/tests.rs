@@ -1,7 +1,7 @@
 //! Tests for `git.rs`.
 
 use super::{Args, Git, MODULE, RepoUrl};
-use contract::test_support::{Bench, returned};
+use contract::test_support::{ModuleHarness, return_value_text};
 use protocol::arguments::Arguments;
 use protocol::value::Value;
 use serde_json::json;
@@ -29,32 +29,33 @@ fn git(dir: &Path, line: &str) {
 
 #[test]
 fn submodules_beside_the_repository_get_no_login() {
-    let bench = Bench::new();
+    let bench = ModuleHarness::new();
     bench.write("here/.gitmodules", "[submodule \"part\"]\n\tpath = part\n\turl = ../part\n");
-    let here = bench.path("here");
+    let work_tree = bench.path("here");
     let id = "1".repeat(40);
     for line in [
         "init -q",
         &format!("update-index --add --cacheinfo 160000,{id},part"),
         "remote add origin https://me:s3cret@host/team/app",
     ] {
-        git(&here, line);
+        git(&work_tree, line);
     }
-    let args = json!({"repo": "https://me:s3cret@host/team/app", "dest": here});
+    let args = json!({"repo": "https://me:s3cret@host/team/app", "dest": work_tree});
     let args = Args::parse("git", Value::from_json(&args).as_map().expect("a dictionary"))
         .expect("arguments");
-    let checkout = Git { repo_url: RepoUrl::parse(&args.repo), dest: here.clone(), args: &args };
+    let checkout =
+        Git { repo_url: RepoUrl::parse(&args.repo), dest: work_tree.clone(), args: &args };
     for step in checkout.submodule_sync_commands() {
-        assert!(!step.line().contains("s3cret"), "{}", step.line());
+        assert!(!step.command_line().contains("s3cret"), "{}", step.command_line());
         let done = Command::new(&step.argv[0])
             .args(&step.argv[1..])
-            .current_dir(&here)
+            .current_dir(&work_tree)
             .output()
             .expect("git runs");
         assert!(
             done.status.success(),
             "{}: {}",
-            step.line(),
+            step.command_line(),
             String::from_utf8_lossy(&done.stderr)
         );
     }
@@ -64,7 +65,7 @@ fn submodules_beside_the_repository_get_no_login() {
 
 #[test]
 fn an_unsigned_version_is_refused_each_time() {
-    let mut bench = Bench::new();
+    let mut bench = ModuleHarness::new();
     bench.write("origin/f", "1");
     let origin = bench.path("origin");
     for line in ["init -q", "add f", "commit -q -m one"] {
@@ -73,7 +74,7 @@ fn an_unsigned_version_is_refused_each_time() {
     let args = json!({"repo": "/scratch/origin", "dest": "/scratch/here", "verify_commit": true, "umask": "077"});
     for _ in 0..2 {
         assert_eq!(
-            bench.failure(&MODULE, args.clone()),
+            bench.expect_failure(&MODULE, args.clone()),
             "Failed to verify GPG signature of commit/tag \"HEAD\""
         );
     }
@@ -85,7 +86,7 @@ fn an_unsigned_version_is_refused_each_time() {
 
 /// Creates a repository with a commit tagged `v1`, and a second commit on the branch `next` that
 /// adds `settings.ini` and `conf/a`.
-fn next_version(bench: &Bench) -> std::path::PathBuf {
+fn create_origin(bench: &ModuleHarness) -> std::path::PathBuf {
     bench.write("origin/f", "1");
     let origin = bench.path("origin");
     for line in ["init -q", "add f", "commit -q -m one", "tag -a v1 -m note", "checkout -q -b next"]
@@ -103,8 +104,8 @@ fn next_version(bench: &Bench) -> std::path::PathBuf {
 #[test]
 fn untracked_files_are_never_overwritten() {
     for (ignored, file) in [("", "settings.ini"), ("settings.ini", "settings.ini"), ("", "conf")] {
-        let mut bench = Bench::new();
-        next_version(&bench);
+        let mut bench = ModuleHarness::new();
+        create_origin(&bench);
         bench.apply(
             &MODULE,
             json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "main"}),
@@ -113,7 +114,7 @@ fn untracked_files_are_never_overwritten() {
         bench.write(&format!("site/{file}"), "the password");
         let args = json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "next"});
         let planned = bench.run(false, &MODULE, args.clone()).result;
-        let message = bench.failure(&MODULE, args.clone());
+        let message = bench.expect_failure(&MODULE, args.clone());
         assert!(
             planned.is_err() && message.contains("would be overwritten") && message.ends_with(file),
             "{message}"
@@ -132,8 +133,8 @@ fn untracked_files_are_never_overwritten() {
 
 #[test]
 fn identical_or_unrelated_files_are_kept() {
-    let mut bench = Bench::new();
-    next_version(&bench);
+    let mut bench = ModuleHarness::new();
+    create_origin(&bench);
     bench.apply(
         &MODULE,
         json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "main"}),
@@ -152,13 +153,13 @@ fn identical_or_unrelated_files_are_kept() {
 
 #[test]
 fn unpushed_commits_are_kept() {
-    let mut bench = Bench::new();
-    let origin = next_version(&bench);
+    let mut bench = ModuleHarness::new();
+    let origin = create_origin(&bench);
     let args = json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "main"});
     bench.apply(&MODULE, args.clone());
     bench.write("site/f", "mended here");
     git(&bench.path("site"), "commit -q -a -m mended");
-    let message = bench.failure(&MODULE, args.clone());
+    let message = bench.expect_failure(&MODULE, args.clone());
     assert!(
         message.contains("unpushed commits that would be lost") && message.ends_with("mended"),
         "{message}"
@@ -175,8 +176,8 @@ fn unpushed_commits_are_kept() {
 
 #[test]
 fn versions_are_compared_as_commits() {
-    let mut bench = Bench::new();
-    let origin = next_version(&bench);
+    let mut bench = ModuleHarness::new();
+    let origin = create_origin(&bench);
     let output = Command::new("git")
         .args(["rev-parse", "v1^{commit}"])
         .current_dir(&origin)
@@ -195,7 +196,7 @@ fn versions_are_compared_as_commits() {
     ] {
         let (outcome, _) =
             bench.assert_converges(&MODULE, json!({"repo": "/scratch/origin", "dest": format!("/scratch/{}", version.len()), "version": version}));
-        assert_eq!(returned(&outcome, "after"), commit, "{version}");
+        assert_eq!(return_value_text(&outcome, "after"), commit, "{version}");
     }
     // The same holds when switching from another version.
     bench.apply(
@@ -206,7 +207,7 @@ fn versions_are_compared_as_commits() {
         &MODULE,
         json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": commit[..7]}),
     );
-    assert_eq!(returned(&outcome, "after"), commit);
+    assert_eq!(return_value_text(&outcome, "after"), commit);
 }
 
 #[test]
@@ -214,12 +215,12 @@ fn repository_of_another_user_is_reported() {
     if !rustix::process::geteuid().is_root() {
         return;
     }
-    let mut bench = Bench::new();
-    let origin = next_version(&bench);
+    let mut bench = ModuleHarness::new();
+    let origin = create_origin(&bench);
     bench.apply(&MODULE, json!({"repo": "/scratch/origin", "dest": "/scratch/site"}));
     std::os::unix::fs::chown(bench.path("site"), Some(4711), None).expect("given");
     bench.environment = vec![("HOME".into(), origin.display().to_string())];
-    let message = bench.failure(
+    let message = bench.expect_failure(
         &MODULE,
         json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "next"}),
     );
@@ -231,7 +232,7 @@ fn repository_of_another_user_is_reported() {
 
 #[test]
 fn clones_updates_and_keeps_local_changes() {
-    let mut bench = Bench::new();
+    let mut bench = ModuleHarness::new();
     bench.write("origin/f", "1");
     let origin = bench.path("origin");
     for line in ["init -q", "add f", "commit -q -m one", "tag v1"] {
@@ -242,29 +243,31 @@ fn clones_updates_and_keeps_local_changes() {
     let args = |version: &str| json!({"repo": "/scratch/origin", "dest": "/scratch/here", "version": version});
     let (outcome, changes) = bench.assert_converges(&MODULE, args("v1"));
     assert_eq!(
-        (bench.read("here/f").as_deref(), returned(&outcome, "before"), changes.len()),
+        (bench.read("here/f").as_deref(), return_value_text(&outcome, "before"), changes.len()),
         (Some("1"), "None".into(), 1)
     );
     let (outcome, _) = bench.assert_converges(&MODULE, args("HEAD"));
     assert_eq!(bench.read("here/f").as_deref(), Some("2"));
-    assert_ne!(returned(&outcome, "before"), returned(&outcome, "after"));
+    assert_ne!(return_value_text(&outcome, "before"), return_value_text(&outcome, "after"));
     bench.write("here/f", "mine");
-    assert!(bench.failure(&MODULE, args("v1")).starts_with("Local modifications exist"));
+    assert!(bench.expect_failure(&MODULE, args("v1")).starts_with("Local modifications exist"));
     let mut forced = args("v1");
     forced["force"] = true.into();
     bench.assert_converges(&MODULE, forced);
     assert_eq!(bench.read("here/f").as_deref(), Some("1"));
     assert!(
-        bench.failure(&MODULE, args("no-such")).contains("has no branch, tag or commit `no-such`")
+        bench
+            .expect_failure(&MODULE, args("no-such"))
+            .contains("has no branch, tag or commit `no-such`")
     );
 }
 
 #[test]
 fn repositories_without_a_working_tree_follow_all_branches() {
-    let mut bench = Bench::new();
-    let origin = next_version(&bench);
+    let mut bench = ModuleHarness::new();
+    let origin = create_origin(&bench);
     let args = |force: bool| json!({"repo": "/scratch/origin", "dest": "/scratch/site.git", "bare": true, "force": force});
-    let names = |bench: &Bench, dir: &str| {
+    let list_refs = |bench: &ModuleHarness, dir: &str| {
         let words =
             ["for-each-ref", "--format=%(objectname) %(refname)", "refs/heads", "refs/tags"];
         String::from_utf8(
@@ -285,11 +288,11 @@ fn repositories_without_a_working_tree_follow_all_branches() {
         let (outcome, changes) = bench.assert_converges(&MODULE, args(false));
         assert_eq!((changes.len(), changes[0].fields[0].name.as_str()), (1, branch));
         assert_eq!(
-            returned(&outcome, "before") == returned(&outcome, "after"),
+            return_value_text(&outcome, "before") == return_value_text(&outcome, "after"),
             branch == "next",
             "it shows the main branch first"
         );
-        assert_eq!(names(&bench, "site.git"), names(&bench, "origin"));
+        assert_eq!(list_refs(&bench, "site.git"), list_refs(&bench, "origin"));
     }
     // The remote rewrites its history; the dropped commit does not count as unpushed.
     git(&origin, "commit -q -a --amend -m another");
@@ -300,19 +303,19 @@ fn repositories_without_a_working_tree_follow_all_branches() {
     bench.write("work/f", "mine");
     git(&bench.path("work"), "commit -q -a -m mine");
     git(&bench.path("work"), "push -q origin main");
-    let pushed = names(&bench, "site.git");
+    let pushed = list_refs(&bench, "site.git");
     for _ in 0..2 {
-        let message = bench.failure(&MODULE, args(false));
+        let message = bench.expect_failure(&MODULE, args(false));
         assert!(
             message.contains("unpushed commits that would be lost") && message.ends_with("mine"),
             "{message}"
         );
     }
-    assert_eq!(names(&bench, "site.git"), pushed);
+    assert_eq!(list_refs(&bench, "site.git"), pushed);
     let (_, changes) = bench.assert_converges(&MODULE, args(true));
     assert!(
         changes[0].fields.iter().any(|field| field.name == "commits no server has"),
         "{changes:?}"
     );
-    assert_eq!(names(&bench, "site.git"), names(&bench, "origin"));
+    assert_eq!(list_refs(&bench, "site.git"), list_refs(&bench, "origin"));
 }

@@ -2,8 +2,8 @@
 //! assume-unchanged or skip-worktree, and unpushed commits.
 
 use super::Git;
-use host::files::{FileKind, shown_path};
-use host::processes::environment::PrivateFolder;
+use host::files::{FileKind, display_path};
+use host::processes::environment::PrivateDirectory;
 use host::{Command, Host};
 use protocol::outcome::ModuleError;
 use std::collections::HashSet;
@@ -17,7 +17,7 @@ const MAX_LISTED: usize = 10;
 /// A path that differs between two versions, from `git diff-tree --raw`, with its mode and hash on
 /// each side.
 #[derive(Debug, PartialEq, Eq)]
-struct Difference {
+struct DiffEntry {
     before: (String, String),
     after: (String, String),
     path: PathBuf,
@@ -27,17 +27,17 @@ const ABSENT_MODE: &str = "000000";
 const SUBMODULE_MODE: &str = "160000";
 
 /// Parses the output of `git diff-tree --raw -z`.
-fn differences(raw: &[u8]) -> Vec<Difference> {
+fn parse_diff_tree(raw: &[u8]) -> Vec<DiffEntry> {
     let mut parts = raw.split(|byte| *byte == 0);
     let mut found = Vec::new();
     while let (Some(header), Some(path)) = (parts.next(), parts.next()) {
         let header = String::from_utf8_lossy(header).into_owned();
-        let words: Vec<&str> = header.trim_start_matches(':').split(' ').collect();
-        let [old, new, old_hash, new_hash, _] = words[..] else { continue };
+        let fields: Vec<&str> = header.trim_start_matches(':').split(' ').collect();
+        let [old_mode, new_mode, old_hash, new_hash, _] = fields[..] else { continue };
         let path = PathBuf::from(OsString::from_vec(path.to_vec()));
-        found.push(Difference {
-            before: (old.into(), old_hash.into()),
-            after: (new.into(), new_hash.into()),
+        found.push(DiffEntry {
+            before: (old_mode.into(), old_hash.into()),
+            after: (new_mode.into(), new_hash.into()),
             path,
         });
     }
@@ -68,18 +68,18 @@ impl Git<'_> {
             remote_refs.iter().map(|(_, commit)| format!("^{commit}\n")).collect();
         let exclude_option = branch.map(|branch| format!("--exclude={branch}"));
         let max_count = format!("--max-count={}", MAX_LISTED + 1);
-        let mut words = vec!["log", "--ignore-missing", "--stdin", "--format=%h %s", &max_count];
-        words.extend(tips);
-        words.push("--not");
-        words.extend(exclude_option.as_deref());
-        words.extend(["--branches", "--remotes", "--tags"]);
+        let mut git_args = vec!["log", "--ignore-missing", "--stdin", "--format=%h %s", &max_count];
+        git_args.extend(tips);
+        git_args.push("--not");
+        git_args.extend(exclude_option.as_deref());
+        git_args.extend(["--branches", "--remotes", "--tags"]);
         let command =
-            Command { stdin: Some(exclusions.into_bytes()), ..self.git_command(true, words) };
-        let output = host.query(&command)?.require(&format!(
+            Command { stdin: Some(exclusions.into_bytes()), ..self.git_command(true, git_args) };
+        let output = host.query(&command)?.require_success(&format!(
             "cannot determine which commits exist only in {}",
             self.display_path()
         ))?;
-        Ok(truncate_list(output.text().lines().map(str::to_string).collect()))
+        Ok(truncate_list(output.stdout_text().lines().map(str::to_string).collect()))
     }
 
     /// Returns the files with untracked content that git would overwrite.
@@ -92,7 +92,7 @@ impl Git<'_> {
     ) -> Result<Vec<String>, ModuleError> {
         let flags = self
             .query(host, &["ls-files", "-v", "-z"])?
-            .require("cannot list the files of the checkout")?
+            .require_success("cannot list the files of the checkout")?
             .stdout;
         // `H` marks a normal file; `S` and `h` mark files whose changes git ignores.
         let unchecked_files: HashSet<PathBuf> = flags
@@ -102,11 +102,11 @@ impl Git<'_> {
             .collect();
         let untracked = self
             .query(host, &["ls-files", "--others", "--directory", "-z"])?
-            .require("cannot list the files of the checkout")?;
+            .require_success("cannot list the files of the checkout")?;
         if untracked.stdout.is_empty() && unchecked_files.is_empty() {
             return Ok(Vec::new());
         }
-        let differences = self.differences(host, remote_refs, before, after)?;
+        let differences = self.diff_versions(host, remote_refs, before, after)?;
         let removed_paths: HashSet<&Path> = differences
             .iter()
             .filter(|difference| difference.before.0 != ABSENT_MODE)
@@ -136,7 +136,7 @@ impl Git<'_> {
         }
         lost.sort();
         lost.dedup();
-        Ok(truncate_list(lost.iter().map(|path| shown_path(path)).collect()))
+        Ok(truncate_list(lost.iter().map(|path| display_path(path)).collect()))
     }
 
     /// Returns an untracked path that blocks the next version's file `path`: a non-directory among
@@ -176,7 +176,7 @@ impl Git<'_> {
         dir: &Path,
         removed_paths: &HashSet<&Path>,
     ) -> Option<PathBuf> {
-        for name in host.files().names(&self.dest.join(dir)).ok().flatten()? {
+        for name in host.files().entry_names(&self.dest.join(dir)).ok().flatten()? {
             let path = dir.join(name);
             let is_dir = host
                 .files()
@@ -218,33 +218,36 @@ impl Git<'_> {
 
     /// Returns the differences between two versions. If the checkout lacks `after`, it is fetched
     /// without blobs into a temporary repository.
-    fn differences(
+    fn diff_versions(
         &self,
         host: &mut Host,
         remote_refs: &[(String, String)],
         before: &str,
         after: &str,
-    ) -> Result<Vec<Difference>, ModuleError> {
+    ) -> Result<Vec<DiffEntry>, ModuleError> {
         let error_context = format!(
             "cannot determine which files in {} also exist in version {after}",
             self.display_path()
         );
         let diff_args = ["diff-tree", "-r", "--raw", "--no-renames", "-z", before, after];
         if self.query(host, &["cat-file", "-e", &format!("{after}^{{commit}}")])?.success() {
-            return Ok(differences(&self.query(host, &diff_args)?.require(&error_context)?.stdout));
+            return Ok(parse_diff_tree(
+                &self.query(host, &diff_args)?.require_success(&error_context)?.stdout,
+            ));
         }
         let objects = self
             .query(host, &["rev-parse", "--git-path", "objects"])?
-            .require(&error_context)?
-            .text();
+            .require_success(&error_context)?
+            .stdout_text();
         let objects = self.dest.join(objects.trim()).display().to_string();
-        let dir = PrivateFolder::new()?;
-        let scratch_git = |words: &[&str]| {
-            let mut command = self.git_command(false, words.iter().copied());
+        let dir = PrivateDirectory::new()?;
+        let scratch_git = |git_args: &[&str]| {
+            let mut command = self.git_command(false, git_args.iter().copied());
             command.environment.push(("GIT_ALTERNATE_OBJECT_DIRECTORIES".into(), objects.clone()));
             Command { cwd: Some(dir.path().to_path_buf()), ..command }
         };
-        host.query(&scratch_git(&["init", "--quiet", "--bare", "."]))?.require(&error_context)?;
+        host.query(&scratch_git(&["init", "--quiet", "--bare", "."]))?
+            .require_success(&error_context)?;
         let url = self.repo_url.url.as_str();
         let name =
             remote_refs.iter().find(|(name, commit)| commit == after && name.starts_with("refs/"));
@@ -261,9 +264,11 @@ impl Git<'_> {
         if !fetch_output.success() {
             // A server may refuse to send single commits, and cannot resolve abbreviated hashes.
             host.query(&scratch_git(&["fetch", "--quiet", "--force", url, "+refs/*:refs/*"]))?
-                .require(&error_context)?;
+                .require_success(&error_context)?;
         }
-        Ok(differences(&host.query(&scratch_git(&diff_args))?.require(&error_context)?.stdout))
+        Ok(parse_diff_tree(
+            &host.query(&scratch_git(&diff_args))?.require_success(&error_context)?.stdout,
+        ))
     }
 }
 
@@ -273,12 +278,12 @@ fn path_from_bytes(bytes: &[u8]) -> PathBuf {
 }
 
 /// Truncates a list to `MAX_LISTED` items, followed by `…` if it was longer.
-pub(super) fn truncate_list(mut all: Vec<String>) -> Vec<String> {
-    if all.len() > MAX_LISTED {
-        all.truncate(MAX_LISTED);
-        all.push("…".to_string());
+pub(super) fn truncate_list(mut items: Vec<String>) -> Vec<String> {
+    if items.len() > MAX_LISTED {
+        items.truncate(MAX_LISTED);
+        items.push("…".to_string());
     }
-    all
+    items
 }
 
 #[cfg(test)]
@@ -296,7 +301,7 @@ mod tests {
             b"",
         ]
         .join(&0);
-        let found = differences(&raw);
+        let found = parse_diff_tree(&raw);
         assert_eq!(
             (found.len(), found[0].path.as_os_str().as_bytes(), found[0].after.1 == one),
             (2, b"caf\xe9 x".as_slice(), true)

@@ -17,16 +17,16 @@ impl Git<'_> {
         )?;
         let output = match self
             .require_trusted_owner(output)?
-            .require(&format!("cannot query the repository {}", self.repo_url.url))
+            .require_success(&format!("cannot query the repository {}", self.repo_url.url))
         {
             // An earlier task may still provide the key, the host name or the repository itself.
             Err(ModuleError::Failed(failure)) => return Err(host.defer_failure(*failure)),
             other => other?,
         };
-        let pair = |line: &str| {
+        let parse_line = |line: &str| {
             line.split_once('\t').map(|(commit, name)| (name.to_string(), commit.to_string()))
         };
-        Ok(output.text().lines().filter_map(pair).collect())
+        Ok(output.stdout_text().lines().filter_map(parse_line).collect())
     }
 
     /// Resolves `version` against `remote_refs`. Returns the commit, and whether the
@@ -37,12 +37,15 @@ impl Git<'_> {
     ) -> Result<(String, bool), ModuleError> {
         let version = self.args.version.as_str();
         let commit_for_ref = |name: String| {
-            remote_refs.iter().find(|(known, _)| *known == name).map(|(_, commit)| commit.clone())
+            remote_refs
+                .iter()
+                .find(|(ref_name, _)| *ref_name == name)
+                .map(|(_, commit)| commit.clone())
         };
         if version == "HEAD" {
             return commit_for_ref("HEAD".into())
                 .map(|commit| (commit, true))
-                .ok_or_else(|| self.unknown_version());
+                .ok_or_else(|| self.unknown_version_error());
         }
         if let Some(commit) = commit_for_ref(format!("refs/heads/{version}")) {
             return Ok((commit, true));
@@ -59,7 +62,9 @@ impl Git<'_> {
             let commit = commit_for_ref(source_ref.to_string())
                 .or_else(|| commit_for_ref(format!("refs/heads/{source_ref}")))
                 .or_else(|| commit_for_ref(format!("refs/tags/{source_ref}")));
-            return commit.map(|commit| (commit, false)).ok_or_else(|| self.unknown_version());
+            return commit
+                .map(|commit| (commit, false))
+                .ok_or_else(|| self.unknown_version_error());
         }
         // An annotated tag's commit is listed under `NAME^{}`.
         let commit =
@@ -76,7 +81,7 @@ impl Git<'_> {
         let is_commit = version.len() >= 4 && version.chars().all(|c| c.is_ascii_hexdigit());
         tag.or_else(|| is_commit.then(|| version.to_string()))
             .map(|commit| (commit, false))
-            .ok_or_else(|| self.unknown_version())
+            .ok_or_else(|| self.unknown_version_error())
     }
 
     /// Resolves `version` like `resolve_version`, then falls back on the checkout for abbreviated
@@ -86,21 +91,21 @@ impl Git<'_> {
         host: &mut Host,
         remote_refs: &[(String, String)],
     ) -> Result<(String, bool), ModuleError> {
-        let wanted = self.resolve_version(remote_refs);
+        let resolved = self.resolve_version(remote_refs);
         let version = self.args.version.as_str();
-        let is_advertised = wanted
-            .as_ref()
-            .is_ok_and(|(commit, _)| remote_refs.iter().any(|(_, known)| known == commit));
+        let is_advertised = resolved.as_ref().is_ok_and(|(commit, _)| {
+            remote_refs.iter().any(|(_, remote_commit)| remote_commit == commit)
+        });
         if is_advertised || version.starts_with('-') {
-            return wanted;
+            return resolved;
         }
         let local_commit = self
             .query(host, &["rev-parse", "--verify", "--quiet", &format!("{version}^{{commit}}")])?
             .success_text();
-        local_commit.map_or(wanted, |commit| Ok((commit, false)))
+        local_commit.map_or(resolved, |commit| Ok((commit, false)))
     }
 
-    fn unknown_version(&self) -> ModuleError {
+    fn unknown_version_error(&self) -> ModuleError {
         let version = &self.args.version;
         Failure::new(format!(
             "the repository {} has no branch, tag or commit `{version}`",

@@ -10,7 +10,7 @@ const KIND: &str = "file system";
 const FIELD: &str = "uuid";
 
 /// Returns true for the keywords that make tune2fs or xfs_admin generate a new UUID.
-pub(super) fn is_generated(uuid: &str) -> bool {
+pub(super) fn requests_new_uuid(uuid: &str) -> bool {
     matches!(uuid, "random" | "time" | "generate")
 }
 
@@ -18,7 +18,7 @@ pub(super) fn is_generated(uuid: &str) -> bool {
 /// has the old one.
 pub(super) fn record_planned_uuid(device: &str, uuid: Option<&str>, host: &mut Host) {
     let value = uuid
-        .filter(|uuid| !is_generated(uuid))
+        .filter(|uuid| !requests_new_uuid(uuid))
         .map_or_else(|| Value::unknown(format!("the UUID of {device}")), normalize_uuid);
     host.set_planned_state(KIND, &format!("{device} {FIELD}"), value);
 }
@@ -42,18 +42,21 @@ pub(super) fn converge(
             device,
         ]))?;
         Ok(normalize_uuid(
-            output.require(&format!("cannot read the UUID of {device}"))?.text().trim(),
+            output
+                .require_success(&format!("cannot read the UUID of {device}"))?
+                .stdout_text()
+                .trim(),
         ))
     };
-    let current = host.setting(setting, observe)?;
+    let current = host.read_setting(setting, observe)?;
     // FAT volume IDs and LVM's UUIDs may be written with or without dashes.
     let digits = |uuid: &Value| uuid.to_string().replace('-', "");
     if digits(&current) == digits(&normalize_uuid(wanted)) {
         return Ok(());
     }
-    let command = command(device, kind, wanted)?;
-    if is_generated(wanted) || wanted == "restore" {
-        host.record(Change::new(Action::Update, KIND, device).field(FIELD, current, wanted));
+    let command = set_uuid_command(device, kind, wanted)?;
+    if requests_new_uuid(wanted) || wanted == "restore" {
+        host.record_change(Change::new(Action::Update, KIND, device).field(FIELD, current, wanted));
         host.run_unrecorded(&[command])?;
         record_planned_uuid(device, None, host);
         return Ok(());
@@ -68,13 +71,15 @@ fn normalize_uuid(uuid: &str) -> Value {
 }
 
 /// Builds the command that changes the UUID.
-fn command(device: &str, kind: &str, uuid: &str) -> Result<Command, ModuleError> {
+fn set_uuid_command(device: &str, kind: &str, uuid: &str) -> Result<Command, ModuleError> {
     Ok(match kind {
         "ext2" | "ext3" | "ext4" | "ext4dev" => Command::new(["tune2fs", "-U", uuid, device]),
         "xfs" => Command::new(["xfs_admin", "-U", uuid, device]),
-        "btrfs" if !is_generated(uuid) => Command::new(["btrfstune", "-f", "-U", uuid, device]),
-        "swap" if !is_generated(uuid) => Command::new(["swaplabel", "-U", uuid, device]),
-        "LVM2_member" if is_generated(uuid) => Command::new(["pvchange", "--uuid", device]),
+        "btrfs" if !requests_new_uuid(uuid) => {
+            Command::new(["btrfstune", "-f", "-U", uuid, device])
+        }
+        "swap" if !requests_new_uuid(uuid) => Command::new(["swaplabel", "-U", uuid, device]),
+        "LVM2_member" if requests_new_uuid(uuid) => Command::new(["pvchange", "--uuid", device]),
         _ => {
             let failure = Failure::new(format!(
                 "cannot set the UUID of the existing {kind} file system on {device} to {uuid}"

@@ -8,8 +8,8 @@ use protocol::outcome::{Failure, ModuleError};
 use std::path::Path;
 
 /// Builds a non-interactive `gluster` command.
-pub(crate) fn gluster<'a>(words: impl IntoIterator<Item = &'a str>) -> Command {
-    Command::new(["gluster", "--mode=script"].into_iter().chain(words))
+pub(crate) fn gluster<'a>(arguments: impl IntoIterator<Item = &'a str>) -> Command {
+    Command::new(["gluster", "--mode=script"].into_iter().chain(arguments))
 }
 
 /// Runs a read-only `gluster` command and returns its output. A missing program or unreachable
@@ -21,7 +21,7 @@ pub(crate) fn query(command: &Command, host: &mut Host) -> Result<Output, Module
         }
         unknown => unknown,
     })?;
-    let combined_output = format!("{}{}", output.text(), output.errors());
+    let combined_output = format!("{}{}", output.stdout_text(), output.stderr_text());
     if combined_output.contains("Connection failed") {
         return Err(host.defer_failure(
             Failure::new(format!("gluster: {}", combined_output.trim()))
@@ -33,7 +33,10 @@ pub(crate) fn query(command: &Command, host: &mut Host) -> Result<Output, Module
 
 /// Reads the peers' hostnames (`subdir` is `peers`) or the volumes' names (`vols`) from
 /// `/var/lib/glusterd`, for a plan that has yet to start the daemon.
-pub(crate) fn read_state_names(subdir: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+pub(crate) fn read_names_from_disk(
+    subdir: &str,
+    host: &mut Host,
+) -> Result<Vec<String>, ModuleError> {
     let dir = Path::new("/var/lib/glusterd").join(subdir);
     let names = host.files().list(&dir)?.unwrap_or_default();
     if subdir != "peers" {
@@ -53,10 +56,12 @@ pub(crate) fn read_state_names(subdir: &str, host: &mut Host) -> Result<Vec<Stri
 
 /// Runs a modifying `gluster` command for a change that is already recorded, and returns an error
 /// if it fails. A plan runs nothing.
-pub(crate) fn run_change(words: &[&str], host: &mut Host) -> Result<(), ModuleError> {
-    let command = gluster(words.iter().copied());
-    match host.perform(&command)? {
-        Some(output) => output.require(&format!("`{}` failed", command.line())).map(|_| ()),
+pub(crate) fn run_change(arguments: &[&str], host: &mut Host) -> Result<(), ModuleError> {
+    let command = gluster(arguments.iter().copied());
+    match host.run_mutating(&command)? {
+        Some(output) => {
+            output.require_success(&format!("`{}` failed", command.command_line())).map(|_| ())
+        }
         None => Ok(()),
     }
 }

@@ -1,6 +1,6 @@
 //! The `gluster_peer` module: manages the members of a GlusterFS trusted pool.
 
-use super::{element_texts, gluster, query, read_state_names, run_change};
+use super::{element_texts, gluster, query, read_names_from_disk, run_change};
 use contract::{arguments, module};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
@@ -33,22 +33,24 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let peers: Vec<String> = match query(&gluster(["--xml", "peer", "status"]), host) {
-        Ok(output) => element_texts(&output.require("gluster peer status")?.text(), "hostname")
-            .into_iter()
-            .map(str::to_string)
-            .collect(),
-        Err(ModuleError::Unknown(_)) => read_state_names("peers", host)?,
+        Ok(output) => {
+            element_texts(&output.require_success("gluster peer status")?.stdout_text(), "hostname")
+                .into_iter()
+                .map(str::to_string)
+                .collect()
+        }
+        Err(ModuleError::Unknown(_)) => read_names_from_disk("peers", host)?,
         Err(failed) => return Err(failed),
     };
     let local_names = local_names_and_addresses(host)?;
     let present = args.state == State::Present;
     for node in &args.nodes {
         let planned = host.planned_state("gluster peer", node);
-        let existing = match planned {
+        let is_member = match planned {
             Some(planned) => planned.truthy(),
             None => peers.contains(node) || resolves_to_any(node, &peers, host)?,
         };
-        if existing == present
+        if is_member == present
             || local_names.contains(node)
             || present && resolves_to_any(node, &local_names, host)?
         {
@@ -65,8 +67,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Value::Bool(present),
             |host| {
                 if !present {
-                    let words = ["peer", "detach", node.as_str(), "force"];
-                    return run_change(if args.force { &words } else { &words[..3] }, host);
+                    let arguments = ["peer", "detach", node.as_str(), "force"];
+                    return run_change(if args.force { &arguments } else { &arguments[..3] }, host);
                 }
                 run_change(&["peer", "probe", node], host).map_err(|error| match error {
                     ModuleError::Failed(failure) => Failure::hint(
@@ -85,9 +87,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Returns this host's names and addresses.
 fn local_names_and_addresses(host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let mut names = vec!["localhost".to_string(), "127.0.0.1".to_string(), "::1".to_string()];
-    for words in [&["hostname"][..], &["hostname", "-f"], &["hostname", "-I"]] {
-        if let Ok(output) = host.query(&Command::new(words.iter().copied())) {
-            names.extend(output.text().split_whitespace().map(str::to_string));
+    for argv in [&["hostname"][..], &["hostname", "-f"], &["hostname", "-I"]] {
+        if let Ok(output) = host.query(&Command::new(argv.iter().copied())) {
+            names.extend(output.stdout_text().split_whitespace().map(str::to_string));
         }
     }
     Ok(names)
@@ -115,9 +117,9 @@ fn resolves_to_any(node: &str, hosts: &[String], host: &mut Host) -> Result<bool
             .collect::<Vec<_>>()
     };
     let mut addresses = |names: &[String]| -> Result<Vec<String>, ModuleError> {
-        let mut words = vec!["getent".to_string(), "ahosts".to_string()];
-        words.extend(names.iter().cloned());
-        let output = host.query(&Command::new(words))?.text();
+        let mut argv = vec!["getent".to_string(), "ahosts".to_string()];
+        argv.extend(names.iter().cloned());
+        let output = host.query(&Command::new(argv))?.stdout_text();
         let resolved =
             output.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_string);
         Ok(resolved.chain(hosts_file_addresses(names)).collect())

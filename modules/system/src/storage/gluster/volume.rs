@@ -1,6 +1,6 @@
 //! The `gluster_volume` module: manages GlusterFS volumes.
 
-use super::{element_texts, gluster, query, read_state_names, run_change};
+use super::{element_texts, gluster, query, read_names_from_disk, run_change};
 use contract::{arguments, module};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
@@ -84,7 +84,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         if let Some(volume) = existing {
             let change = Change::new(Action::Delete, "gluster volume", name).field(
                 "state",
-                state(volume.started),
+                state_name(volume.started),
                 Value::Null,
             );
             host.perform_change(change, Value::Null, |host| {
@@ -115,7 +115,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new())
 }
 
-fn state(started: bool) -> &'static str {
+fn state_name(started: bool) -> &'static str {
     if started { "started" } else { "stopped" }
 }
 
@@ -139,9 +139,12 @@ fn observe(name: &str, host: &mut Host) -> Result<Option<Volume>, ModuleError> {
         }));
     }
     match query(&gluster(["--xml", "volume", "info"]), host) {
-        Ok(output) => Ok(parse(&output.require("gluster volume info")?.text(), name)),
+        Ok(output) => Ok(parse_volume_info(
+            &output.require_success("gluster volume info")?.stdout_text(),
+            name,
+        )),
         Err(ModuleError::Unknown(_))
-            if !read_state_names("vols", host)?.iter().any(|existing| existing == name) =>
+            if !read_names_from_disk("vols", host)?.iter().any(|existing| existing == name) =>
         {
             Ok(None)
         }
@@ -150,7 +153,7 @@ fn observe(name: &str, host: &mut Host) -> Result<Option<Volume>, ModuleError> {
 }
 
 /// Finds the volume `name` in the output of `gluster --xml volume info`.
-fn parse(text: &str, name: &str) -> Option<Volume> {
+fn parse_volume_info(text: &str, name: &str) -> Option<Volume> {
     let volume = text
         .split("<volume>")
         .skip(1)
@@ -179,13 +182,13 @@ fn desired_bricks(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleErr
     if hosts.is_empty() && !args.bricks.is_empty() {
         hosts.push(match &args.host {
             Some(name) => name.clone(),
-            None => host.query(&Command::new(["hostname"]))?.text().trim().to_string(),
+            None => host.query(&Command::new(["hostname"]))?.stdout_text().trim().to_string(),
         });
     }
     let paths = args
         .bricks
         .iter()
-        .flat_map(|given| given.split(','))
+        .flat_map(|item| item.split(','))
         .map(str::trim)
         .filter(|path| !path.is_empty());
     Ok(paths.flat_map(|path| hosts.iter().map(move |name| format!("{name}:{path}"))).collect())
@@ -199,25 +202,25 @@ fn create(args: &Args, bricks: &[String], host: &mut Host) -> Result<Volume, Mod
         ("disperse", args.disperses),
         ("redundancy", args.redundancies),
     ];
-    let mut words: Vec<String> = vec!["volume".into(), "create".into(), name.into()];
+    let mut arguments: Vec<String> = vec!["volume".into(), "create".into(), name.into()];
     let mut change = Change::new(Action::Create, "gluster volume", name).field(
         "bricks",
         Value::Null,
         bricks.to_vec(),
     );
     for (word, count) in counts.into_iter().filter_map(|(word, count)| Some((word, count?))) {
-        words.extend([word.to_string(), count.to_string()]);
+        arguments.extend([word.to_string(), count.to_string()]);
         change = change.field(word, Value::Null, count);
     }
-    words.extend(["transport".to_string(), args.transport.word().to_string()]);
-    words.extend(bricks.iter().cloned());
-    words.extend(args.force.then(|| "force".to_string()));
+    arguments.extend(["transport".to_string(), args.transport.word().to_string()]);
+    arguments.extend(bricks.iter().cloned());
+    arguments.extend(args.force.then(|| "force".to_string()));
     let started = args.start_on_create;
-    let change = change.field("state", Value::Null, state(started));
+    let change = change.field("state", Value::Null, state_name(started));
     let planned =
         Value::map([("started", Value::Bool(started)), ("bricks", Value::from(bricks.to_vec()))]);
     host.perform_change(change, planned, |host| {
-        let words: Vec<&str> = words.iter().map(String::as_str).collect();
+        let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
         run_change(&words, host)?;
         if started { run_change(&["volume", "start", name], host) } else { Ok(()) }
     })?;
@@ -250,24 +253,26 @@ fn add_bricks(
     if new.is_empty() {
         return Ok(());
     }
-    let mut all = existing.bricks.clone();
-    all.extend(new.iter().map(|brick| brick.to_string()));
+    let mut all_bricks = existing.bricks.clone();
+    all_bricks.extend(new.iter().map(|brick| brick.to_string()));
     let change = Change::new(Action::Update, "gluster volume", name).field(
         "bricks",
         existing.bricks.clone(),
-        all.clone(),
+        all_bricks.clone(),
     );
-    let planned =
-        Value::map([("started", Value::Bool(existing.started)), ("bricks", Value::from(all))]);
+    let planned = Value::map([
+        ("started", Value::Bool(existing.started)),
+        ("bricks", Value::from(all_bricks)),
+    ]);
     host.perform_change(change, planned, |host| {
         let replicas = args.replicas.filter(|n| *n > 1).map(|n| n.to_string());
-        let mut words = vec!["volume", "add-brick", name];
+        let mut arguments = vec!["volume", "add-brick", name];
         if let Some(replicas) = &replicas {
-            words.extend(["replica", replicas]);
+            arguments.extend(["replica", replicas]);
         }
-        words.extend(new.iter().map(|brick| brick.as_str()));
-        words.extend(args.force.then_some("force"));
-        run_change(&words, host)?;
+        arguments.extend(new.iter().map(|brick| brick.as_str()));
+        arguments.extend(args.force.then_some("force"));
+        run_change(&arguments, host)?;
         if args.rebalance && existing.started {
             run_change(&["volume", "rebalance", name, "start"], host)
         } else {
@@ -338,9 +343,9 @@ fn set_options(args: &Args, existing: &Volume, host: &mut Host) -> Result<(), Mo
     if commands.is_empty() {
         return Ok(());
     }
-    host.record(change);
-    for words in &commands {
-        let words: Vec<&str> = words.iter().map(String::as_str).collect();
+    host.record_change(change);
+    for arguments in &commands {
+        let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
         run_change(&words, host)?;
     }
     Ok(())
@@ -349,7 +354,7 @@ fn set_options(args: &Args, existing: &Volume, host: &mut Host) -> Result<(), Mo
 /// Returns a directory's quota, converted from gluster's notation (`10.0GB`) to a task's (`10GB`).
 fn current_quota(name: &str, dir: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let output = query(&gluster(["volume", "quota", name, "list", dir]), host)?;
-    let text = output.text();
+    let text = output.stdout_text();
     let line = text.lines().find(|line| line.split_whitespace().next() == Some(dir));
     let size = line.and_then(|line| line.split_whitespace().nth(1));
     Ok(size.map(|size| {
@@ -378,33 +383,33 @@ fn parse_size(size: &str) -> Option<u64> {
 
 /// Starts or stops the volume for `state: started` or `stopped`, if needed.
 fn start_or_stop(args: &Args, existing: &Volume, host: &mut Host) -> Result<(), ModuleError> {
-    let wanted = match args.state {
+    let should_run = match args.state {
         State::Started => true,
         State::Stopped => false,
         _ => return Ok(()),
     };
-    if existing.started == wanted {
+    if existing.started == should_run {
         return Ok(());
     }
     let name = args.name.as_str();
     let change = Change::new(Action::Update, "gluster volume", name).field(
         "state",
-        state(existing.started),
-        state(wanted),
+        state_name(existing.started),
+        state_name(should_run),
     );
     let planned = Value::map([
-        ("started", Value::Bool(wanted)),
+        ("started", Value::Bool(should_run)),
         ("bricks", Value::from(existing.bricks.clone())),
     ]);
     host.perform_change(change, planned, |host| {
-        run_change(&["volume", if wanted { "start" } else { "stop" }, name], host)
+        run_change(&["volume", if should_run { "start" } else { "stop" }, name], host)
     })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged};
+    use contract::test_support::{ModuleHarness, merge_arguments};
     use serde_json::json;
 
     #[test]
@@ -413,14 +418,14 @@ mod tests {
             <volume><name>gvol0</name><statusStr>Started</statusStr><bricks><brick uuid=\"1\">m-0:/b<name>m-0:/b</name><isArbiter>0</isArbiter></brick>\
             <brick uuid=\"2\">m-1:/b<name>m-1:/b</name></brick></bricks><options><option><name>nfs.disable</name><value>on</value></option></options>\
             </volume><count>2</count></volumes></volInfo></cliOutput>";
-        let volume = parse(text, "gvol0").unwrap();
+        let volume = parse_volume_info(text, "gvol0").unwrap();
         assert_eq!(
             (volume.started, volume.bricks),
             (true, vec!["m-0:/b".to_string(), "m-1:/b".to_string()])
         );
         assert_eq!(volume.options, [("nfs.disable".to_string(), "on".to_string())]);
-        assert_eq!(parse(text, "other"), Some(Volume::default()));
-        assert_eq!(parse(text, "gone"), None);
+        assert_eq!(parse_volume_info(text, "other"), Some(Volume::default()));
+        assert_eq!(parse_volume_info(text, "gone"), None);
     }
 
     /// A fake `gluster` that reads its volume from a file and reports a quota once one is set.
@@ -435,10 +440,11 @@ esac
 
     #[test]
     fn volumes_are_created_grown_and_limited_as_requested() {
-        let mut bench = Bench::new();
-        bench.program("gluster", GLUSTER);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("gluster", GLUSTER);
         let mut run_task = |more: serde_json::Value, existing: &str| {
-            let given = merged(json!({"name": "a", "state": "present", "host": "me"}), &more);
+            let given =
+                merge_arguments(json!({"name": "a", "state": "present", "host": "me"}), &more);
             bench.write("volume", existing);
             bench.write("said", "");
             bench.apply(&MODULE, given);
@@ -497,8 +503,8 @@ esac
 
     #[test]
     fn striped_volumes_are_refused() {
-        let message =
-            Bench::new().failure(&MODULE, json!({"name": "a", "state": "present", "stripes": 2}));
+        let message = ModuleHarness::new()
+            .expect_failure(&MODULE, json!({"name": "a", "state": "present", "stripes": 2}));
         assert!(message.contains("no striped volumes"), "{message}");
     }
 }

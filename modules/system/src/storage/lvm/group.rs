@@ -1,11 +1,11 @@
 //! The `lvg` module: manages LVM volume groups.
 
 use super::{
-    Group, canonical_device, numeric_field, physical_volume_rows, query_report, split_options,
+    VolumeGroup, canonical_device, numeric_field, physical_volume_rows, query_report, split_options,
 };
 use crate::storage::filesystem::wipe_command;
 use contract::{arguments, module};
-use host::system::devices::described;
+use host::system::devices::describe_signatures;
 use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
@@ -61,7 +61,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let setting = Setting { kind: "volume group", name: &args.vg, field: "devices" };
     let vg = args.vg.clone();
     let observe = |host: &mut Host| {
-        if Group::read(&vg, host)?.is_none() {
+        if VolumeGroup::read(&vg, host)?.is_none() {
             return Ok(Value::Null);
         }
         let mut devices: Vec<String> = list_physical_volumes(host)?
@@ -72,11 +72,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         devices.sort();
         Ok(Value::from(devices))
     };
-    let current = host.setting(setting, observe)?;
+    let current = host.read_setting(setting, observe)?;
     if args.state == State::Absent {
-        let group = if current == Value::Null { None } else { Group::read(&args.vg, host)? };
+        let group = if current == Value::Null { None } else { VolumeGroup::read(&args.vg, host)? };
         let group_exists = group.is_some();
-        if !args.force && group.is_some_and(|group| group.volumes > 0) {
+        if !args.force && group.is_some_and(|group| group.volume_count > 0) {
             let message =
                 format!("Refuse to remove non-empty volume group {} without force=true", args.vg);
             return Err(host.defer_failure(Failure::new(message).hint("its volumes would be lost")));
@@ -88,7 +88,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             {
                 let name = format!("{}/{volume}", args.vg);
                 host.require_unmounted(&format!("/dev/{name}"))?;
-                host.record(Change::new(Action::Delete, "logical volume", name).field(
+                host.record_change(Change::new(Action::Delete, "logical volume", name).field(
                     "state",
                     "present",
                     Value::Null,
@@ -174,7 +174,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     }
     if matches!(args.state, State::Active | State::Inactive) {
-        activate(&args.vg, args.state == State::Active, host)?;
+        set_active(&args.vg, args.state == State::Active, host)?;
         // A new group is already created with the right setting.
         if current != Value::Null && supports_autoactivation(host)? {
             set_autoactivation(&args.vg, args.state == State::Active, host)?;
@@ -192,19 +192,19 @@ fn check_devices<'a>(
 ) -> Result<Vec<String>, ModuleError> {
     let mut devices_to_wipe = Vec::new();
     for device in devices {
-        if host.is_planned_physical(device) {
+        if host.is_planned_physical_volume(device) {
             continue;
         }
-        let found = host.claim_device(device, args.force)?;
-        if !found.is_empty() {
-            host.record(Change::new(Action::Update, "device", device.as_str()).field(
+        let signatures = host.require_overwritable_device(device, args.force)?;
+        if !signatures.is_empty() {
+            host.record_change(Change::new(Action::Update, "device", device.as_str()).field(
                 "holds",
-                described(&found),
+                describe_signatures(&signatures),
                 "a physical volume of LVM",
             ));
             devices_to_wipe.push(device.clone());
         }
-        host.plan_signatures(device, &["LVM2_member"]);
+        host.set_planned_signatures(device, &["LVM2_member"]);
     }
     Ok(devices_to_wipe)
 }
@@ -230,15 +230,18 @@ fn group_commands(
     devices_to_wipe: &[String],
     disable_autoactivation: bool,
 ) -> Vec<Command> {
-    let new: Vec<String> = wanted.iter().filter(|name| !existing.contains(name)).cloned().collect();
-    let old: Vec<String> = existing.iter().filter(|name| !wanted.contains(name)).cloned().collect();
-    let build_command = |words: &[&str], options: Vec<String>, names: &[String]| {
-        let words = words.iter().map(|word| word.to_string());
+    let added: Vec<String> =
+        wanted.iter().filter(|name| !existing.contains(name)).cloned().collect();
+    let removed: Vec<String> =
+        existing.iter().filter(|name| !wanted.contains(name)).cloned().collect();
+    let build_command = |arguments: &[&str], options: Vec<String>, names: &[String]| {
+        let words = arguments.iter().map(|word| word.to_string());
         Command::new(words.chain(options).chain(names.iter().cloned()))
     };
     let uninitialized: Vec<&String> =
-        new.iter().filter(|name| !physical_volumes.contains(name)).collect();
-    let mut steps: Vec<Command> = devices_to_wipe.iter().map(|name| wipe_command(name)).collect();
+        added.iter().filter(|name| !physical_volumes.contains(name)).collect();
+    let mut commands: Vec<Command> =
+        devices_to_wipe.iter().map(|name| wipe_command(name)).collect();
     // If pvcreate still finds a signature, it prompts, and without an answer it leaves the device
     // unchanged.
     let pvcreate_command = |name| {
@@ -248,7 +251,7 @@ fn group_commands(
             std::slice::from_ref(name),
         )
     };
-    steps.extend(uninitialized.into_iter().map(pvcreate_command));
+    commands.extend(uninitialized.into_iter().map(pvcreate_command));
     if *before == Value::Null {
         let size = args.pesize.to_lowercase();
         let size = if size.ends_with(|c: char| c.is_ascii_digit()) { size + "m" } else { size };
@@ -261,16 +264,16 @@ fn group_commands(
             .chain(autoactivation_args)
             .chain(["-s".to_string(), size, args.vg.clone()])
             .collect();
-        steps.push(build_command(&["vgcreate"], options, &new));
-        return steps;
+        commands.push(build_command(&["vgcreate"], options, &added));
+        return commands;
     }
-    if !new.is_empty() {
-        steps.push(build_command(&["vgextend", &args.vg], Vec::new(), &new));
+    if !added.is_empty() {
+        commands.push(build_command(&["vgextend", &args.vg], Vec::new(), &added));
     }
-    if !old.is_empty() {
-        steps.push(build_command(&["vgreduce", "--force", &args.vg], Vec::new(), &old));
+    if !removed.is_empty() {
+        commands.push(build_command(&["vgreduce", "--force", &args.vg], Vec::new(), &removed));
     }
-    steps
+    commands
 }
 
 /// Runs `pvresize` if the device has room for at least one more extent.
@@ -306,7 +309,7 @@ fn resize_physical_volume(device: &str, host: &mut Host) -> Result<(), ModuleErr
 }
 
 /// Activates or deactivates all volumes of a group.
-fn activate(vg: &str, active: bool, host: &mut Host) -> Result<(), ModuleError> {
+fn set_active(vg: &str, active: bool, host: &mut Host) -> Result<(), ModuleError> {
     let setting = Setting { kind: "volume group", name: vg, field: "active" };
     let observe = |host: &mut Host| {
         let rows = query_report("lvs", "lv_name,lv_attr", Some(vg), host)?;
@@ -318,16 +321,19 @@ fn activate(vg: &str, active: bool, host: &mut Host) -> Result<(), ModuleError> 
             rows.iter().any(is_active)
         }))
     };
-    let word = if active { "y" } else { "n" };
+    let yes_or_no = if active { "y" } else { "n" };
     host.converge_setting(setting, &active.into(), observe, |_| {
-        vec![Command::new(["vgchange", "--activate", word, vg])]
+        vec![Command::new(["vgchange", "--activate", yes_or_no, vg])]
     })
     .map(|_| ())
 }
 
 /// Returns true if the host's LVM supports `--setautoactivation`.
 fn supports_autoactivation(host: &mut Host) -> Result<bool, ModuleError> {
-    Ok(host.query(&Command::new(["vgcreate", "--help"]))?.text().contains("--setautoactivation"))
+    Ok(host
+        .query(&Command::new(["vgcreate", "--help"]))?
+        .stdout_text()
+        .contains("--setautoactivation"))
 }
 
 /// Sets whether a group's volumes are activated automatically at boot.
@@ -341,9 +347,9 @@ fn set_autoactivation(vg: &str, active: bool, host: &mut Host) -> Result<(), Mod
         };
         Ok(Value::Bool(rows.iter().any(has_autoactivation)))
     };
-    let word = if active { "y" } else { "n" };
+    let yes_or_no = if active { "y" } else { "n" };
     host.converge_setting(setting, &active.into(), observe, |_| {
-        vec![Command::new(["vgchange", "--setautoactivation", word, vg])]
+        vec![Command::new(["vgchange", "--setautoactivation", yes_or_no, vg])]
     })
     .map(|_| ())
 }
@@ -370,7 +376,7 @@ mod tests {
                 &[],
                 false,
             );
-            steps.iter().map(Command::line).collect::<Vec<_>>().join("; ")
+            steps.iter().map(Command::command_line).collect::<Vec<_>>().join("; ")
         };
         assert_eq!(
             lines(&Value::Null, "/dev/a /dev/b", "", "/dev/a"),

@@ -3,7 +3,7 @@
 pub mod group;
 pub mod volume;
 
-use host::overlay::makers::HostObject;
+use host::overlay::creators::HostObject;
 use host::{Command, Host};
 use protocol::outcome::{Failure, ModuleError};
 use std::path::Path;
@@ -17,17 +17,17 @@ fn query_report(
     host: &mut Host,
 ) -> Result<Vec<Vec<String>>, ModuleError> {
     if !host.has_program(tool) {
-        return Err(host.missing_program(tool, "install the package `lvm2`"));
+        return Err(host.missing_program_error(tool, "install the package `lvm2`"));
     }
     let mut argv =
         vec![tool, "--noheadings", "--nosuffix", "--units", "b", "--separator", ";", "-o", fields];
     argv.extend(target);
     let output = host.query(&Command::new(argv))?;
     // LVM exits with 5 and prints "not found" for a missing group.
-    if output.code == 5 && output.errors().contains("not found") {
+    if output.code == 5 && output.stderr_text().contains("not found") {
         return Ok(Vec::new());
     }
-    Ok(parse_rows(&output.require(&format!("{tool} failed"))?.text()))
+    Ok(parse_rows(&output.require_success(&format!("{tool} failed"))?.stdout_text()))
 }
 
 fn parse_rows(text: &str) -> Vec<Vec<String>> {
@@ -42,23 +42,23 @@ fn numeric_field(row: &[String], at: usize) -> u64 {
 
 /// A volume group.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Group {
+struct VolumeGroup {
     size: u64,
     free: u64,
-    extent: u64,
-    volumes: u64,
+    extent_size: u64,
+    volume_count: u64,
 }
 
-impl Group {
-    fn read(name: &str, host: &mut Host) -> Result<Option<Group>, ModuleError> {
+impl VolumeGroup {
+    fn read(name: &str, host: &mut Host) -> Result<Option<VolumeGroup>, ModuleError> {
         let rows =
             query_report("vgs", "vg_name,vg_size,vg_free,vg_extent_size,lv_count", None, host)?;
         let row = rows.iter().find(|row| row.first().is_some_and(|first| first == name));
-        Ok(row.map(|row| Group {
+        Ok(row.map(|row| VolumeGroup {
             size: numeric_field(row, 1),
             free: numeric_field(row, 2),
-            extent: numeric_field(row, 3).max(1),
-            volumes: numeric_field(row, 4),
+            extent_size: numeric_field(row, 3).max(1),
+            volume_count: numeric_field(row, 4),
         }))
     }
 }
@@ -75,8 +75,8 @@ pub(crate) fn canonical_device(name: &str, host: &mut Host) -> Result<String, Mo
             None => Failure::new(format!("Device {name} not found.")).into(),
         });
     }
-    let path = host.resolve(Path::new(name))?;
-    Ok(host.kernel_name(&path).display().to_string())
+    let path = host.follow_symlink(Path::new(name))?;
+    Ok(host.kernel_device_path(&path).display().to_string())
 }
 
 /// Lists physical volumes. Each row is the device name, as [`canonical_device`] resolves it,
@@ -86,9 +86,9 @@ fn physical_volume_rows(fields: &str, host: &mut Host) -> Result<Vec<Vec<String>
     for name in rows.iter_mut().filter_map(|row| row.first_mut()) {
         // LVM reports no path for a missing device.
         let path = std::path::absolute(&*name).ok().filter(|_| name.starts_with('/'));
-        let resolved_path = path.and_then(|path| host.files().followed(&path).ok());
+        let resolved_path = path.and_then(|path| host.files().resolve_symlinks(&path).ok());
         if let Some(resolved_path) = resolved_path {
-            *name = host.kernel_name(&resolved_path).display().to_string();
+            *name = host.kernel_device_path(&resolved_path).display().to_string();
         }
     }
     Ok(rows)

@@ -1,6 +1,6 @@
 //! The `lvol` module: manages LVM logical volumes.
 
-use super::{Group, canonical_device, numeric_field, query_report, split_options};
+use super::{VolumeGroup, canonical_device, numeric_field, query_report, split_options};
 use contract::{arguments, module};
 use host::system::settings::Setting;
 use host::{Command, Host};
@@ -117,7 +117,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let full_name = format!("{}/{name}", args.vg);
     let setting = Setting { kind: "logical volume", name: &full_name, field: "size" };
     let planned_size = host.planned_state(setting.kind, &format!("{full_name} size"));
-    let Some(group) = Group::read(&args.vg, host)? else {
+    let Some(group) = VolumeGroup::read(&args.vg, host)? else {
         let failure = Failure::new(format!("Volume group {} does not exist.", args.vg));
         return match (args.state, planned_size) {
             (State::Absent, _) => Ok(Outcome::new().with("stdout", failure.message)),
@@ -230,8 +230,8 @@ fn observed_size(
 
 /// Returns the tolerance for LVM's rounding. Stripes and mirrors allocate equally on each device,
 /// so they can round further.
-fn rounding_tolerance(args: &Args, group: &Group) -> u64 {
-    if args.opts.is_some() { 64 * group.extent } else { group.extent }
+fn rounding_tolerance(args: &Args, group: &VolumeGroup) -> u64 {
+    if args.opts.is_some() { 64 * group.extent_size } else { group.extent_size }
 }
 
 /// Creates the logical volume. `target` is the result of converting `size` to bytes, and `origin`
@@ -241,7 +241,7 @@ fn create(
     name: &str,
     size: Option<&Size>,
     target: Option<Result<Option<u64>, String>>,
-    group: &Group,
+    group: &VolumeGroup,
     origin: Option<&Volume>,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
@@ -275,29 +275,29 @@ fn lvcreate_command(args: &Args, name: &str, target: Option<u64>, thin_snapshot:
         argv.push("-an".into());
     }
     let size = target.map(|bytes| format!("{bytes}b"));
-    let flag = |flag: &str| {
+    let size_option = |flag: &str| {
         size.iter().flat_map(|size| [flag.to_string(), size.clone()]).collect::<Vec<_>>()
     };
     match (&args.snapshot, &args.lv, &args.thinpool) {
         (Some(_), lv, _) => {
-            argv.extend(if thin_snapshot { vec!["-kn".to_string()] } else { flag("-L") });
+            argv.extend(if thin_snapshot { vec!["-kn".to_string()] } else { size_option("-L") });
             argv.extend(["-s".into(), "-n".into(), name.into()]);
             argv.extend(split_options(args.opts.as_deref()));
             argv.push(format!("{}/{}", args.vg, lv.as_deref().unwrap_or_default()));
             return Command::new(argv);
         }
         (None, Some(_), Some(pool)) => {
-            argv.extend(["-n".into(), name.into()].into_iter().chain(flag("-V")));
+            argv.extend(["-n".into(), name.into()].into_iter().chain(size_option("-V")));
             argv.extend(split_options(args.opts.as_deref()));
             argv.extend(["-T".into(), format!("{}/{pool}", args.vg)]);
         }
         (None, None, Some(pool)) => {
-            argv.extend(flag("-L"));
+            argv.extend(size_option("-L"));
             argv.extend(split_options(args.opts.as_deref()));
             argv.extend(["-T".into(), format!("{}/{pool}", args.vg)]);
         }
         _ => {
-            argv.extend(["-n".into(), name.into()].into_iter().chain(flag("-L")));
+            argv.extend(["-n".into(), name.into()].into_iter().chain(size_option("-L")));
             argv.extend(split_options(args.opts.as_deref()));
             argv.push(args.vg.clone());
         }
@@ -313,7 +313,7 @@ fn resize(
     name: &str,
     existing: &Volume,
     target: u64,
-    group: &Group,
+    group: &VolumeGroup,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let full_name = format!("{}/{name}", args.vg);
@@ -412,10 +412,10 @@ impl Size {
     fn target_bytes(
         &self,
         current_size: Option<u64>,
-        group: &Group,
+        group: &VolumeGroup,
         origin: Option<u64>,
     ) -> Result<Option<u64>, String> {
-        let extent = group.extent;
+        let extent = group.extent_size;
         let amount = match &self.amount {
             Amount::Bytes(bytes) => (*bytes as u64).div_ceil(extent) * extent,
             Amount::Percent(percent, percent_base) => {
@@ -451,7 +451,8 @@ mod tests {
 
     #[test]
     fn sizes() {
-        let group = Group { size: 400 * MIB, free: 100 * MIB, extent: 4 * MIB, volumes: 1 };
+        let group =
+            VolumeGroup { size: 400 * MIB, free: 100 * MIB, extent_size: 4 * MIB, volume_count: 1 };
         let of = |text: &str, current_size: Option<u64>| {
             Size::parse(text).and_then(|size| {
                 size.target_bytes(current_size.map(|n| n * MIB), &group, Some(80 * MIB))
@@ -487,7 +488,7 @@ mod tests {
     fn commands_that_create_volumes() {
         let line = |json: serde_json::Value, name: &str, thin: bool| {
             let args = Args::parse("lvol", Value::from_json(&json).as_map().unwrap()).unwrap();
-            lvcreate_command(&args, name, (!thin).then_some(8 * MIB), thin).line()
+            lvcreate_command(&args, name, (!thin).then_some(8 * MIB), thin).command_line()
         };
         assert_eq!(
             line(json!({"vg": "v", "lv": "a", "opts": "-r 16", "pvs": ["/dev/b"]}), "a", false),
@@ -529,11 +530,11 @@ mod tests {
 
     #[test]
     fn device_names_can_contain_colons() {
-        let mut bench = contract::test_support::Bench::new();
+        let mut bench = contract::test_support::ModuleHarness::new();
         bench.write("sdb", "");
         let (device, link) = (bench.path("sdb"), bench.path("pci-0000:00:10.0-scsi-0:0:1:0"));
         std::os::unix::fs::symlink(&device, &link).unwrap();
-        bench.host.begin(true, Vec::new());
+        bench.host.begin_module_run(true, Vec::new());
         for ranges in ["", ":0-99", ":0-9:20+5"] {
             let names = [format!("{}{ranges}", link.display())];
             assert_eq!(

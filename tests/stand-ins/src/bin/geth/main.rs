@@ -9,10 +9,10 @@
 //! created only if there are transactions. Where Quorum would hang, on a wrong node list or a start
 //! before `raft_addPeer`, this program exits with an explanation.
 
-mod agreed;
-mod home;
+mod datadir;
 mod node;
 mod raft;
+mod replicated;
 mod rpc;
 mod wire;
 
@@ -30,7 +30,7 @@ enum Error {
     #[error("cannot listen on {address}: {cause}")]
     Listen { address: String, cause: std::io::Error },
     #[error("{0}")]
-    Words(String),
+    Message(String),
 }
 
 #[derive(Parser)]
@@ -95,19 +95,22 @@ enum Command {
 }
 
 fn run(cli: &Cli) -> Result<(), Error> {
-    let is_old = stand_ins::release::imitates("2.2.5")
+    let is_release_2_2_5 = stand_ins::release::imitates("2.2.5")
         .map_err(|cause| Error::Io { path: "/proc/self/exe".into(), cause })?;
-    if let Some(flag) = std::env::args().find(|word| is_old && word.starts_with("--http")) {
-        return Err(Error::Words(format!("flag provided but not defined: {flag}")));
+    if let Some(flag) = std::env::args().find(|word| is_release_2_2_5 && word.starts_with("--http"))
+    {
+        return Err(Error::Message(format!("flag provided but not defined: {flag}")));
     }
     match &cli.command {
-        Some(Command::Init { genesis }) => home::init(&cli.datadir, genesis)
+        Some(Command::Init { genesis }) => datadir::init(&cli.datadir, genesis)
             .map(|hash| println!("Successfully wrote genesis state, hash {hash}")),
         // 2.2.5 starts without a transaction manager and fails later; 2.4 to 21.1 refuse to start.
-        None if is_old && std::env::var_os("PRIVATE_CONFIG").is_none_or(|path| path.is_empty()) => {
-            Err(Error::Words("PRIVATE_CONFIG is not set".into()))
+        None if is_release_2_2_5
+            && std::env::var_os("PRIVATE_CONFIG").is_none_or(|path| path.is_empty()) =>
+        {
+            Err(Error::Message("PRIVATE_CONFIG is not set".into()))
         }
-        None => node::run(&cli.datadir, &cli.options, is_old),
+        None => node::run(&cli.datadir, &cli.options, is_release_2_2_5),
     }
 }
 

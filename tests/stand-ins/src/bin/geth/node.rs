@@ -1,11 +1,11 @@
 //! A running node: its Raft member, peer connections and services.
 
-use crate::home::{self, Ledger};
-use crate::raft::{Raft, Start};
+use crate::datadir::{self, Storage};
+use crate::raft::{Raft, StartOptions};
 use crate::{Error, Options, rpc};
 use serde_json::{Value, json};
 use stand_ins::geth_key::{Enode, Key, is_signed};
-use stand_ins::links::{Identity, Links};
+use stand_ins::links::{Identity, PeerConnections};
 use std::collections::BTreeSet;
 use std::net::TcpListener;
 use std::path::Path;
@@ -22,11 +22,11 @@ pub(crate) struct NodeIdentity {
 pub(crate) struct Node {
     pub(crate) enode: Enode,
     pub(crate) raft: Arc<Raft>,
-    pub(crate) links: Arc<Links<NodeIdentity>>,
+    pub(crate) links: Arc<PeerConnections<NodeIdentity>>,
     /// The JSON-RPC namespaces that are served.
     pub(crate) apis: Vec<String>,
     /// True if the node imitates 2.2.5.
-    pub(crate) is_old: bool,
+    pub(crate) is_release_2_2_5: bool,
 }
 
 impl Identity for NodeIdentity {
@@ -51,42 +51,42 @@ fn listen(address: &str) -> Result<TcpListener, Error> {
 }
 
 /// Runs until the node is killed, removed or rejected.
-pub(crate) fn run(datadir: &Path, options: &Options, is_old: bool) -> Result<(), Error> {
+pub(crate) fn run(datadir: &Path, options: &Options, is_release_2_2_5: bool) -> Result<(), Error> {
     if !options.raft {
-        return Err(Error::Words("this stand-in supports only --raft consensus".into()));
+        return Err(Error::Message("this stand-in supports only --raft consensus".into()));
     }
-    let (genesis, key, list) =
-        (home::genesis(datadir)?, home::key(datadir)?, home::static_nodes(datadir)?);
-    let enodes = list
+    let (genesis, key, static_nodes) =
+        (datadir::genesis_hash(datadir)?, datadir::key(datadir)?, datadir::static_nodes(datadir)?);
+    let enodes = static_nodes
         .iter()
         .map(|text| text.parse::<Enode>())
         .collect::<Result<Vec<_>, _>>()
-        .map_err(Error::Words)?;
-    let own = enodes.into_iter().find(|e| e.id == key.id());
-    let enode = own.ok_or_else(|| {
-        Error::Words("failed to find this node's enode in static-nodes.json".into())
+        .map_err(Error::Message)?;
+    let local_enode = enodes.into_iter().find(|e| e.id == key.id());
+    let enode = local_enode.ok_or_else(|| {
+        Error::Message("failed to find this node's enode in static-nodes.json".into())
     })?;
     if (enode.port, enode.raft_port) != (options.port, options.raftport) {
-        return Err(Error::Words(
+        return Err(Error::Message(
             "the ports do not match this node's enode in static-nodes.json".into(),
         ));
     }
     let block_time = Duration::from_millis(options.raftblocktime);
-    let start = Start {
+    let start = StartOptions {
         enode: enode.clone(),
         genesis: genesis.clone(),
-        list,
-        joins: options.raftjoinexisting,
+        static_nodes,
+        join_as: options.raftjoinexisting,
         block_time,
     };
-    let raft = Arc::new(Raft::open(start, Ledger::new(datadir)).map_err(Error::Words)?);
-    let links = Arc::new(Links::new(NodeIdentity { key, genesis }));
+    let raft = Arc::new(Raft::open(start, Storage::new(datadir)).map_err(Error::Message)?);
+    let links = Arc::new(PeerConnections::new(NodeIdentity { key, genesis }));
     let node = Arc::new(Node {
         enode,
         raft: Arc::clone(&raft),
         links: Arc::clone(&links),
         apis: options.http_api.clone(),
-        is_old,
+        is_release_2_2_5,
     });
     let (p2p, wire) = (
         listen(&format!("0.0.0.0:{}", options.port))?,
@@ -96,11 +96,11 @@ pub(crate) fn run(datadir: &Path, options: &Options, is_old: bool) -> Result<(),
         let service = listen(&format!("{}:{}", options.http_addr, options.http_port))?;
         let node = Arc::clone(&node);
         thread::spawn(move || {
-            stand_ins::http::serve(&service, move |request| rpc::answer(&node, request))
+            stand_ins::http::serve(&service, move |request| rpc::handle_request(&node, request))
         });
     }
     thread::spawn(move || links.accept(&p2p));
-    thread::spawn(move || node.keep_linked());
+    thread::spawn(move || node.maintain_connections());
     println!("raft id {}", raft.id);
     raft.run(wire);
     Ok(())
@@ -108,10 +108,10 @@ pub(crate) fn run(datadir: &Path, options: &Options, is_old: bool) -> Result<(),
 
 impl Node {
     /// Keeps a connection open to every other member.
-    fn keep_linked(self: &Arc<Self>) {
+    fn maintain_connections(self: &Arc<Self>) {
         let mut dialed: BTreeSet<u16> = BTreeSet::new();
         loop {
-            let members = self.raft.now().agreed.members.clone();
+            let members = self.raft.lock_state().replicated.members.clone();
             dialed.retain(|id| members.contains_key(id));
             for (id, member) in members {
                 if id != self.raft.id && dialed.insert(id) {
@@ -119,7 +119,7 @@ impl Node {
                     thread::spawn(move || {
                         let address = format!("{}:{}", member.enode.host, member.enode.port);
                         node.links.keep_dialing(&address, &member.enode.id, || {
-                            node.raft.now().agreed.members.contains_key(&id)
+                            node.raft.lock_state().replicated.members.contains_key(&id)
                         });
                     });
                 }

@@ -1,32 +1,32 @@
 //! The node's JSON-RPC.
 
-use crate::agreed::{Change, keccak};
 use crate::node::Node;
 use crate::raft::Role;
+use crate::replicated::{Change, keccak};
 use serde_json::{Value, json};
 use stand_ins::http::Request;
 
 /// Handles one request.
-pub(crate) fn answer(node: &Node, request: &Request) -> (u16, Value) {
+pub(crate) fn handle_request(node: &Node, request: &Request) -> (u16, Value) {
     // geth accepts an empty GET as a health check, and otherwise only JSON.
     if request.method == "GET" && request.body.is_empty() && request.query.is_empty() {
         return (200, Value::Null);
     }
-    if request.media.split(';').next() != Some("application/json") {
+    if request.content_type.split(';').next() != Some("application/json") {
         return (415, "invalid content type, only application/json is supported".into());
     }
-    let Ok(asked) = serde_json::from_slice::<Value>(&request.body) else {
+    let Ok(rpc_request) = serde_json::from_slice::<Value>(&request.body) else {
         return (
             200,
             json!({"jsonrpc": "2.0", "id": null, "error": {"code": -32700, "message": "parse error"}}),
         );
     };
-    let method = asked["method"].as_str().unwrap_or_default();
-    let (key, value) = match call(node, method, &asked["params"]) {
+    let method = rpc_request["method"].as_str().unwrap_or_default();
+    let (key, value) = match call(node, method, &rpc_request["params"]) {
         Ok(result) => ("result", result),
         Err(message) => ("error", json!({"code": -32000, "message": message})),
     };
-    (200, json!({"jsonrpc": "2.0", "id": asked["id"], key: value}))
+    (200, json!({"jsonrpc": "2.0", "id": rpc_request["id"], key: value}))
 }
 
 fn call(node: &Node, method: &str, params: &Value) -> Result<Value, String> {
@@ -37,18 +37,20 @@ fn call(node: &Node, method: &str, params: &Value) -> Result<Value, String> {
             .and_then(|n| u16::try_from(n).ok())
             .ok_or("the first parameter must be a raft id")
     };
-    let agreed = || node.raft.now().agreed.clone();
+    let replicated = || node.raft.lock_state().replicated.clone();
     let missing = || format!("the method {method} does not exist/is not available");
     let is_served = node.apis.iter().any(|api| method.split('_').next() == Some(api));
-    if !is_served || node.is_old && ["raft_addLearner", "raft_promoteToPeer"].contains(&method) {
+    if !is_served
+        || node.is_release_2_2_5 && ["raft_addLearner", "raft_promoteToPeer"].contains(&method)
+    {
         return Err(missing());
     }
     match method {
         "raft_cluster" => Ok(cluster(node)),
         "raft_role" => Ok(role(node, node.raft.id).into()),
         "raft_leader" => {
-            let now = node.raft.now();
-            let leader = now.leader.and_then(|id| now.agreed.members.get(&id));
+            let state = node.raft.lock_state();
+            let leader = state.leader.and_then(|id| state.replicated.members.get(&id));
             leader
                 .map(|m| m.enode.id.clone().into())
                 .ok_or_else(|| "no leader is currently elected".into())
@@ -67,30 +69,32 @@ fn call(node: &Node, method: &str, params: &Value) -> Result<Value, String> {
         "admin_nodeInfo" => {
             Ok(json!({"id": node.enode.id, "enode": node.enode.to_string(), "ip": node.enode.host,
             "name": format!("Geth/stand-in/{}", env!("CARGO_PKG_VERSION")), "ports": {"discovery": 0, "listener": node.enode.port},
-            "protocols": {"eth": {"genesis": agreed().blocks[0].hash}}}))
+            "protocols": {"eth": {"genesis": replicated().blocks[0].hash}}}))
         }
         "admin_peers" => Ok(node.links.connected().iter().map(|id| json!({"id": id})).collect()),
         "net_peerCount" => Ok(format!("0x{:x}", node.links.connected().len()).into()),
-        "eth_blockNumber" => Ok(format!("0x{:x}", agreed().blocks.len() - 1).into()),
+        "eth_blockNumber" => Ok(format!("0x{:x}", replicated().blocks.len() - 1).into()),
         "eth_getBlockByNumber" => {
-            let agreed = agreed();
+            let replicated = replicated();
             let number = match text()? {
-                "latest" => Some(agreed.blocks.len() - 1),
+                "latest" => Some(replicated.blocks.len() - 1),
                 "earliest" => Some(0),
                 hex => {
                     hex.strip_prefix("0x").and_then(|digits| usize::from_str_radix(digits, 16).ok())
                 }
             };
-            Ok(agreed.block(number.ok_or("the first parameter must be a block number")?))
+            Ok(replicated.block(number.ok_or("the first parameter must be a block number")?))
         }
-        "eth_getTransactionReceipt" => Ok(agreed().receipt(text()?)),
+        "eth_getTransactionReceipt" => Ok(replicated().receipt(text()?)),
         "eth_sendRawTransaction" => {
             let hash = keccak(text()?);
-            let mut now = node.raft.now();
-            if now.agreed.receipt(&hash) != Value::Null || now.pool.contains(&hash) {
+            let mut state = node.raft.lock_state();
+            if state.replicated.receipt(&hash) != Value::Null
+                || state.pending_transactions.contains(&hash)
+            {
                 return Err("already known".into());
             }
-            now.pool.push(hash.clone());
+            state.pending_transactions.push(hash.clone());
             Ok(hash.into())
         }
         _ => Err(missing()),
@@ -106,23 +110,25 @@ fn change_membership(node: &Node, change: Change) -> Result<u16, String> {
 
 /// Returns `minter`, `verifier` or `learner`, or an empty string while there is no leader.
 fn role(node: &Node, id: u16) -> &'static str {
-    let now = node.raft.now();
-    match now.agreed.members.get(&id) {
+    let state = node.raft.lock_state();
+    match state.replicated.members.get(&id) {
         Some(member) if member.learner => "learner",
-        Some(_) if now.leader == Some(id) && (id != node.raft.id || now.role == Role::Leader) => {
+        Some(_)
+            if state.leader == Some(id) && (id != node.raft.id || state.role == Role::Leader) =>
+        {
             "minter"
         }
-        Some(_) if now.leader.is_some() => "verifier",
+        Some(_) if state.leader.is_some() => "verifier",
         _ => "",
     }
 }
 
 fn cluster(node: &Node) -> Value {
-    let members = node.raft.now().agreed.members.clone();
+    let members = node.raft.lock_state().replicated.members.clone();
     let connected = node.links.connected();
-    let describe = |(id, member): (&u16, &crate::agreed::Member)| {
+    let describe = |(id, member): (&u16, &crate::replicated::Member)| {
         let enode = &member.enode;
-        if node.is_old {
+        if node.is_release_2_2_5 {
             return json!({"raftId": id, "nodeId": enode.id, "ip": enode.host, "p2pPort": enode.port, "raftPort": enode.raft_port});
         }
         json!({"raftId": id, "nodeId": enode.id, "hostname": enode.host, "p2pPort": enode.port, "raftPort": enode.raft_port,

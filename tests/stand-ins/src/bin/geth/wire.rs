@@ -1,8 +1,8 @@
 //! The protocol on the Raft port: one request and one response per connection, each a line of JSON.
 
-use crate::agreed::Change;
-use crate::home::Entry;
+use crate::datadir::Entry;
 use crate::raft::Raft;
+use crate::replicated::Change;
 use serde::{Deserialize, Serialize};
 use stand_ins::geth_key::Enode;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -54,7 +54,7 @@ pub(crate) enum Message {
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Answer {
+pub(crate) struct Response {
     pub(crate) term: u64,
     /// True if the vote was granted, or the entries, proposal or transactions were accepted.
     pub(crate) agrees: bool,
@@ -67,7 +67,7 @@ pub(crate) struct Answer {
 }
 
 /// Sends a message to a member. Returns `None` if it does not respond in time.
-pub(crate) fn ask(enode: &Enode, message: &Message) -> Option<Answer> {
+pub(crate) fn send_request(enode: &Enode, message: &Message) -> Option<Response> {
     let address = (enode.host.as_str(), enode.raft_port).to_socket_addrs().ok()?.next()?;
     let mut stream = TcpStream::connect_timeout(&address, CONNECT_TIMEOUT).ok()?;
     stream.set_read_timeout(Some(RESPONSE_TIMEOUT)).ok()?;
@@ -86,7 +86,9 @@ pub(crate) fn serve(listener: &TcpListener, raft: &Arc<Raft>) {
             let mut line = String::new();
             BufReader::new(stream.try_clone()?).take(MAX_MESSAGE_BYTES).read_line(&mut line)?;
             let message = serde_json::from_str(&line)?;
-            stream.write_all(format!("{}\n", serde_json::json!(raft.answer(message))).as_bytes())
+            stream.write_all(
+                format!("{}\n", serde_json::json!(raft.handle_message(message))).as_bytes(),
+            )
         });
     }
 }

@@ -58,7 +58,7 @@ struct Options {
 /// The program being simulated.
 #[derive(Debug, Clone, PartialEq)]
 enum Kind {
-    Visor,
+    Supervisor,
     Server(String),
     Proxy(String),
 }
@@ -66,7 +66,7 @@ enum Kind {
 impl Kind {
     fn of(program: &str) -> Option<Kind> {
         match program.strip_prefix("juba")? {
-            "visor" => Some(Kind::Visor),
+            "visor" => Some(Kind::Supervisor),
             "" | "tus" | "ctl" => None,
             rest => Some(
                 rest.strip_suffix("_proxy")
@@ -76,9 +76,9 @@ impl Kind {
     }
 
     /// Returns the ZooKeeper path under which this kind of program registers.
-    fn folder(&self, name: &str) -> String {
+    fn registration_path(&self, name: &str) -> String {
         match self {
-            Kind::Visor => "/jubatus/supervisors".into(),
+            Kind::Supervisor => "/jubatus/supervisors".into(),
             Kind::Server(kind) => format!("/jubatus/actors/{kind}/{name}/nodes"),
             Kind::Proxy(kind) => format!("/jubatus/jubaproxies/{kind}"),
         }
@@ -108,25 +108,25 @@ fn configuration(
     options: &Options,
     session: Option<&mut Session>,
 ) -> Result<Value, Error> {
-    let (place, text) = match (session, &options.configpath) {
+    let (source, text) = match (session, &options.configpath) {
         (Some(session), _) if !options.name.is_empty() => {
             let path = format!("/jubatus/config/{kind}/{}", options.name);
             let bytes = session.read(&path)?.ok_or_else(|| Error::Unconfigured(path.clone()))?;
             (path, String::from_utf8_lossy(&bytes).into_owned())
         }
         (None, Some(path)) => {
-            let place = path.display().to_string();
-            let text = std::fs::read_to_string(path).map_err(|e| Error::Io(place.clone(), e))?;
-            (place, text)
+            let source = path.display().to_string();
+            let text = std::fs::read_to_string(path).map_err(|e| Error::Io(source.clone(), e))?;
+            (source, text)
         }
         _ => return Err(Error::Arguments),
     };
-    serde_json::from_str(&text).map_err(|e| Error::Configuration(place, e))
+    serde_json::from_str(&text).map_err(|e| Error::Configuration(source, e))
 }
 
 /// Sends the program's identity to a client.
-fn send_identity(mut stream: TcpStream, who: &Value) -> std::io::Result<()> {
-    stream.write_all(format!("{who}\n").as_bytes())
+fn send_identity(mut stream: TcpStream, identity: &Value) -> std::io::Result<()> {
+    stream.write_all(format!("{identity}\n").as_bytes())
 }
 
 /// Forwards the response of one of the named cluster's servers, chosen round-robin.
@@ -134,23 +134,24 @@ fn proxy_request(
     mut stream: TcpStream,
     kind: &Kind,
     session: &Mutex<Session>,
-    turn: &AtomicUsize,
+    next_server: &AtomicUsize,
 ) -> Result<(), Error> {
     let io = |e| Error::Io("the connection".into(), e);
     stream.set_read_timeout(Some(Duration::from_secs(5))).map_err(io)?;
     let mut name = String::new();
     BufReader::new(stream.try_clone().map_err(io)?).take(200).read_line(&mut name).map_err(io)?;
     let Kind::Proxy(kind) = kind else { return Ok(()) };
-    let nodes = lock(session).children(&Kind::Server(kind.clone()).folder(name.trim()))?;
+    let nodes =
+        lock(session).children(&Kind::Server(kind.clone()).registration_path(name.trim()))?;
     let count = nodes.len().max(1);
-    let from = turn.fetch_add(1, Ordering::Relaxed);
+    let from = next_server.fetch_add(1, Ordering::Relaxed);
     let mut output = format!("{}\n", json!({"error": "no server is alive"}));
     // A registered server may already be dead, so fall through to the next one.
     for node in (0..nodes.len()).map(|i| &nodes[(from + i) % count]) {
         let Ok(mut server) = dial(&node.replace('_', ":")) else { continue };
-        let mut answer = String::new();
-        if server.read_to_string(&mut answer).is_ok() {
-            output = answer;
+        let mut response = String::new();
+        if server.read_to_string(&mut response).is_ok() {
+            output = response;
             break;
         }
     }
@@ -168,11 +169,11 @@ fn first_address() -> Result<IpAddr, Error> {
 
 fn run(program: &str) -> Result<(), Error> {
     if program == "jubactl" {
-        return supervisor::control();
+        return supervisor::run_jubactl();
     }
     let kind = Kind::of(program).ok_or(Error::Name)?;
     let options = match kind {
-        Kind::Visor => return supervisor::run(),
+        Kind::Supervisor => return supervisor::run(),
         Kind::Server(_) => Options::parse(),
         Kind::Proxy(_) => Options {
             network: NetworkOptions::parse(),
@@ -185,28 +186,30 @@ fn run(program: &str) -> Result<(), Error> {
     let address = format!("{}:{rpc_port}", listen_addr.unwrap_or(Ipv4Addr::UNSPECIFIED.into()));
     let node = format!("{}_{rpc_port}", listen_addr.map_or_else(first_address, Ok)?);
     let mut session = if zookeeper.is_empty() { None } else { Some(Session::open(zookeeper)?) };
-    let mut who = json!({"program": program, "name": options.name, "node": node});
-    if let Kind::Server(of) = &kind {
-        who["method"] = configuration(of, &options, session.as_mut())?["method"].clone();
+    let mut identity = json!({"program": program, "name": options.name, "node": node});
+    if let Kind::Server(server_type) = &kind {
+        identity["method"] =
+            configuration(server_type, &options, session.as_mut())?["method"].clone();
         std::fs::create_dir_all(&options.datadir)
             .map_err(|e| Error::Io(options.datadir.display().to_string(), e))?;
     }
     let listener = TcpListener::bind(&address).map_err(|e| Error::Io(address, e))?;
     if let Some(session) = &mut session {
-        session.register(&format!("{}/{node}", kind.folder(&options.name)))?;
+        session.register(&format!("{}/{node}", kind.registration_path(&options.name)))?;
     }
     println!("{program} is {node}");
     let session = session.map(|session| Arc::new(Mutex::new(session)));
-    let kept = session.clone();
+    let shared_session = session.clone();
     thread::spawn(move || {
-        let turn = AtomicUsize::new(0);
+        let next_server = AtomicUsize::new(0);
         for stream in listener.incoming().flatten() {
             // Only log errors, such as a client that disconnects early.
-            let _ = match (&kind, &kept) {
+            let _ = match (&kind, &shared_session) {
                 (Kind::Proxy(_), Some(session)) => {
-                    proxy_request(stream, &kind, session, &turn).map_err(|e| eprintln!("{e}"))
+                    proxy_request(stream, &kind, session, &next_server)
+                        .map_err(|e| eprintln!("{e}"))
                 }
-                _ => send_identity(stream, &who).map_err(|e| eprintln!("{e}")),
+                _ => send_identity(stream, &identity).map_err(|e| eprintln!("{e}")),
             };
         }
     });
@@ -244,12 +247,12 @@ mod tests {
 
     #[test]
     fn programs_are_identified_by_name() {
-        assert_eq!(Kind::of("jubavisor"), Some(Kind::Visor));
+        assert_eq!(Kind::of("jubavisor"), Some(Kind::Supervisor));
         assert_eq!(Kind::of("jubaclassifier"), Some(Kind::Server("classifier".into())));
         assert_eq!(Kind::of("jubaclassifier_proxy"), Some(Kind::Proxy("classifier".into())));
         assert_eq!((Kind::of("jubatus"), Kind::of("geth")), (None, None));
         assert_eq!(
-            Kind::Server("classifier".into()).folder("demo"),
+            Kind::Server("classifier".into()).registration_path("demo"),
             "/jubatus/actors/classifier/demo/nodes"
         );
     }

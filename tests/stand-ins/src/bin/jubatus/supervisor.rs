@@ -103,15 +103,16 @@ impl Supervisor {
 
     fn perform(&mut self, request: &Request) -> io::Result<()> {
         self.reap();
-        let own = self.servers.iter_mut().filter(|server| server.cluster == request.name);
+        let cluster_servers =
+            self.servers.iter_mut().filter(|server| server.cluster == request.name);
         if request.cmd == Action::Stop {
-            for server in own {
+            for server in cluster_servers {
                 server.process.kill()?;
                 server.process.wait()?;
             }
             return Ok(());
         }
-        let missing = request.num.checked_sub(own.count());
+        let missing = request.num.checked_sub(cluster_servers.count());
         for _ in 0..missing.ok_or_else(|| io::Error::other("more servers are already running"))? {
             let port =
                 self.free_ports.pop_front().ok_or_else(|| io::Error::other("no free port"))?;
@@ -129,7 +130,11 @@ impl Supervisor {
 pub(crate) fn run() -> Result<(), Error> {
     let SupervisorOptions { zookeeper, rpc_port } = SupervisorOptions::parse();
     let mut session = Session::open(&zookeeper)?;
-    session.register(&format!("{}/{}_{rpc_port}", Kind::Visor.folder(""), first_address()?))?;
+    session.register(&format!(
+        "{}/{}_{rpc_port}",
+        Kind::Supervisor.registration_path(""),
+        first_address()?
+    ))?;
     let address = format!("0.0.0.0:{rpc_port}");
     let listener = TcpListener::bind(&address).map_err(|e| Error::Io(address, e))?;
     let free_ports = (1..=MAX_SERVERS).filter_map(|offset| rpc_port.checked_add(offset)).collect();
@@ -153,9 +158,10 @@ pub(crate) fn run() -> Result<(), Error> {
 }
 
 /// Runs `jubactl`. As in Jubatus, a supervisor that reports a failure does not affect the exit code.
-pub(crate) fn control() -> Result<(), Error> {
+pub(crate) fn run_jubactl() -> Result<(), Error> {
     let request = Request::parse();
-    let supervisors = Session::open(&request.zookeeper)?.children(&Kind::Visor.folder(""))?;
+    let supervisors =
+        Session::open(&request.zookeeper)?.children(&Kind::Supervisor.registration_path(""))?;
     let count = supervisors.len();
     if count == 0 {
         return Err(Error::NoSupervisor);

@@ -30,7 +30,7 @@ pub(crate) enum SessionError {
     #[error("ZooKeeper rejected the request with {0}")]
     Refused(i32),
     #[error("invalid ZooKeeper response")]
-    Answer,
+    InvalidResponse,
 }
 
 /// One session.
@@ -51,25 +51,27 @@ impl Session {
 
     /// Keeps the session alive.
     pub(crate) fn ping(&mut self) -> Result<(), SessionError> {
-        self.ask(PING, &[]).map(|_| ())
+        self.request(PING, &[]).map(|_| ())
     }
 
     /// Returns a node's data.
     pub(crate) fn read(&mut self, path: &str) -> Result<Option<Vec<u8>>, SessionError> {
-        let answer = self.ask(GET, &with_path(path, &[0]))?;
-        answer.map(|bytes| Fields(&bytes).buffer().ok_or(SessionError::Answer)).transpose()
+        let response = self.request(GET, &encode_path_request(path, &[0]))?;
+        response
+            .map(|bytes| RecordReader(&bytes).buffer().ok_or(SessionError::InvalidResponse))
+            .transpose()
     }
 
     /// Returns the names of a node's children.
     pub(crate) fn children(&mut self, path: &str) -> Result<Vec<String>, SessionError> {
-        let Some(bytes) = self.ask(CHILDREN, &with_path(path, &[0]))? else {
+        let Some(bytes) = self.request(CHILDREN, &encode_path_request(path, &[0]))? else {
             return Ok(Vec::new());
         };
-        let mut fields = Fields(&bytes);
-        let count = fields.int().ok_or(SessionError::Answer)?;
+        let mut fields = RecordReader(&bytes);
+        let count = fields.int().ok_or(SessionError::InvalidResponse)?;
         let names = (0..count)
             .map(|_| fields.buffer().map(|name| String::from_utf8_lossy(&name).into_owned()));
-        names.collect::<Option<Vec<_>>>().ok_or(SessionError::Answer)
+        names.collect::<Option<Vec<_>>>().ok_or(SessionError::InvalidResponse)
     }
 
     /// Creates an ephemeral node and its persistent parents. Waits for any node left by an earlier
@@ -87,30 +89,33 @@ impl Session {
 
     /// Creates a node. Returns `false` if it already exists.
     fn create(&mut self, path: &str, ephemeral: bool) -> Result<bool, SessionError> {
-        let mut more = Record::default();
-        more.buffer(b"")
+        let mut fields = Record::default();
+        fields
+            .buffer(b"")
             .int(1)
             .int(31)
             .buffer(b"world")
             .buffer(b"anyone")
             .int(i32::from(ephemeral));
-        match self.ask(CREATE, &with_path(path, &more.0)) {
+        match self.request(CREATE, &encode_path_request(path, &fields.0)) {
             Err(SessionError::Refused(NODE_EXISTS)) => Ok(false),
-            answer => answer.map(|_| true),
+            response => response.map(|_| true),
         }
     }
 
     /// Returns the session that owns an ephemeral node.
     fn owner(&mut self, path: &str) -> Result<Option<i64>, SessionError> {
-        let Some(bytes) = self.ask(EXISTS, &with_path(path, &[0]))? else { return Ok(None) };
+        let Some(bytes) = self.request(EXISTS, &encode_path_request(path, &[0]))? else {
+            return Ok(None);
+        };
         // The owner follows four 8-byte fields and three 4-byte versions.
         let owner = bytes.get(44..52).and_then(|b| b.try_into().ok()).map(i64::from_be_bytes);
-        owner.ok_or(SessionError::Answer).map(Some)
+        owner.ok_or(SessionError::InvalidResponse).map(Some)
     }
 
     /// Sends a request, failing over to another server if necessary. Returns `None` if the node
     /// does not exist.
-    fn ask(&mut self, kind: i32, body: &[u8]) -> Result<Option<Vec<u8>>, SessionError> {
+    fn request(&mut self, kind: i32, body: &[u8]) -> Result<Option<Vec<u8>>, SessionError> {
         loop {
             match self.exchange(kind, body) {
                 Ok((0, bytes)) => return Ok(Some(bytes)),
@@ -133,10 +138,10 @@ impl Session {
         send(&mut self.stream, &record.0)?;
         loop {
             let bytes = receive(&mut self.stream)?;
-            let mut fields = Fields(&bytes);
+            let mut fields = RecordReader(&bytes);
             let head = (|| Some((fields.int()?, fields.long()?, fields.int()?)))();
-            let (given, _, code) = head.ok_or(std::io::ErrorKind::InvalidData)?;
-            if given == xid {
+            let (response_xid, _, code) = head.ok_or(std::io::ErrorKind::InvalidData)?;
+            if response_xid == xid {
                 return Ok((code, fields.0.to_vec()));
             }
         }
@@ -149,25 +154,25 @@ fn attach(
     id: i64,
     password: &[u8],
 ) -> Result<(TcpStream, i64, Vec<u8>), SessionError> {
-    let end = Instant::now() + SESSION_TIMEOUT;
-    let mut why = String::from("none is named");
+    let deadline = Instant::now() + SESSION_TIMEOUT;
+    let mut last_error = String::from("none is named");
     loop {
         for server in servers.split(',') {
-            match greet(server, id, password) {
+            match handshake(server, id, password) {
                 // A timeout of zero means that the session has expired.
                 Ok((_, 0, ..)) => return Err(SessionError::Expired),
                 Ok((stream, _, id, password)) => return Ok((stream, id, password)),
-                Err(error) => why = format!("{server}: {error}"),
+                Err(error) => last_error = format!("{server}: {error}"),
             }
         }
-        if Instant::now() > end {
-            return Err(SessionError::Lost(servers.to_owned(), why));
+        if Instant::now() > deadline {
+            return Err(SessionError::Lost(servers.to_owned(), last_error));
         }
         std::thread::sleep(Duration::from_millis(200));
     }
 }
 
-fn greet(
+fn handshake(
     server: &str,
     id: i64,
     password: &[u8],
@@ -184,12 +189,12 @@ fn greet(
         .buffer(password);
     send(&mut stream, &hello.0)?;
     let bytes = receive(&mut stream)?;
-    let mut fields = Fields(&bytes);
-    let answer = (|| {
+    let mut fields = RecordReader(&bytes);
+    let response = (|| {
         fields.int()?;
         Some((fields.int()?, fields.long()?, fields.buffer()?))
     })();
-    let (timeout, id, password) = answer.ok_or(std::io::ErrorKind::InvalidData)?;
+    let (timeout, id, password) = response.ok_or(std::io::ErrorKind::InvalidData)?;
     Ok((stream, timeout, id, password))
 }
 
@@ -211,10 +216,10 @@ fn receive(stream: &mut TcpStream) -> std::io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-fn with_path(path: &str, more: &[u8]) -> Vec<u8> {
+fn encode_path_request(path: &str, fields: &[u8]) -> Vec<u8> {
     let mut record = Record::default();
     record.buffer(path.as_bytes());
-    record.0.extend_from_slice(more);
+    record.0.extend_from_slice(fields);
     record.0
 }
 
@@ -238,9 +243,9 @@ impl Record {
 }
 
 /// The unread remainder of a record.
-struct Fields<'a>(&'a [u8]);
+struct RecordReader<'a>(&'a [u8]);
 
-impl Fields<'_> {
+impl RecordReader<'_> {
     fn bytes<const N: usize>(&mut self) -> Option<[u8; N]> {
         let (head, rest) = self.0.split_first_chunk()?;
         self.0 = rest;

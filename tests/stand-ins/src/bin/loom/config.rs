@@ -6,7 +6,7 @@ use serde::Deserialize;
 use std::path::Path;
 
 /// Tendermint's configuration file.
-pub(crate) const TENDERMINT: &str = "chaindata/config/config.toml";
+pub(crate) const TENDERMINT_CONFIG: &str = "chaindata/config/config.toml";
 
 /// The build of Loom to imitate.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -67,7 +67,7 @@ pub(crate) fn read(home: &Path) -> Result<Config, Error> {
 
 /// Returns `laddr` of the `[p2p]` table in `config.toml`, or the build's default.
 pub(crate) fn peer_url(home: &Path, build: Build) -> Result<String, Error> {
-    let path = home.join(TENDERMINT);
+    let path = home.join(TENDERMINT_CONFIG);
     let text = match std::fs::read_to_string(&path) {
         Ok(text) => text,
         Err(cause) if cause.kind() == std::io::ErrorKind::NotFound => String::new(),
@@ -120,9 +120,9 @@ mod tests {
         assert_eq!(url().unwrap(), "tcp://0.0.0.0:26656");
         std::fs::create_dir_all(home.path().join("chaindata/config")).unwrap();
         let text = "[rpc]\nladdr = \"tcp://a:1\"\n[p2p]\nladdr = \"tcp://b:2\"\n";
-        std::fs::write(home.path().join(TENDERMINT), text).unwrap();
+        std::fs::write(home.path().join(TENDERMINT_CONFIG), text).unwrap();
         assert_eq!(url().unwrap(), "tcp://b:2");
-        std::fs::write(home.path().join(TENDERMINT), text.replace('"', "")).unwrap();
+        std::fs::write(home.path().join(TENDERMINT_CONFIG), text.replace('"', "")).unwrap();
         assert!(matches!(url(), Err(Error::Content { .. })));
     }
 

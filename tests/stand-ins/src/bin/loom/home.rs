@@ -1,7 +1,7 @@
 //! A node's data directory, which `init` writes and `run` reads.
 
 use crate::Error;
-use crate::config::{Build, TENDERMINT};
+use crate::config::{Build, TENDERMINT_CONFIG};
 use crate::key::Key;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
@@ -9,8 +9,8 @@ use stand_ins::links::hex;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
-const CHAIN: &str = "chaindata/config/genesis.json";
-const CONTRACTS: &str = "genesis.json";
+const CHAIN_GENESIS: &str = "chaindata/config/genesis.json";
+const CONTRACT_GENESIS: &str = "genesis.json";
 const NODE_KEY: &str = "chaindata/config/node_key.json";
 const VALIDATOR_KEY: &str = "chaindata/config/priv_validator.json";
 
@@ -42,14 +42,14 @@ fn read(path: PathBuf) -> Result<Value, Error> {
 /// Generates the keys and both genesis files. Fails if any of them exists, unless `force` is set.
 pub(crate) fn init(home: &Path, force: bool) -> Result<(), Error> {
     if !force {
-        for name in [CONTRACTS, CHAIN, VALIDATOR_KEY, NODE_KEY] {
+        for name in [CONTRACT_GENESIS, CHAIN_GENESIS, VALIDATOR_KEY, NODE_KEY] {
             if home.join(name).exists() {
                 return Err(Error::Initialized(home.join(name)));
             }
         }
     }
-    for folder in ["chaindata/config", "chaindata/data"] {
-        let path = home.join(folder);
+    for directory in ["chaindata/config", "chaindata/data"] {
+        let path = home.join(directory);
         std::fs::create_dir_all(&path).map_err(|cause| Error::Io { path, cause })?;
     }
     let generate =
@@ -57,13 +57,13 @@ pub(crate) fn init(home: &Path, force: bool) -> Result<(), Error> {
     let (validator, node) = (generate()?, generate()?);
     write(home.join(VALIDATOR_KEY), 0o600, &validator_file(&validator))?;
     write(home.join(NODE_KEY), 0o600, &json!({"priv_key": node.private_json()}))?;
-    write(home.join(CHAIN), 0o644, &chain_genesis(&validator))?;
-    write(home.join(CONTRACTS), 0o644, &contract_genesis(&validator))
+    write(home.join(CHAIN_GENESIS), 0o644, &chain_genesis(&validator))?;
+    write(home.join(CONTRACT_GENESIS), 0o644, &contract_genesis(&validator))
 }
 
 /// Writes Tendermint's `config.toml` with the build's defaults, unless it exists.
 pub(crate) fn init_tendermint(home: &Path, build: Build) -> Result<(), Error> {
-    let path = home.join(TENDERMINT);
+    let path = home.join(TENDERMINT_CONFIG);
     if path.exists() {
         return Ok(());
     }
@@ -110,34 +110,34 @@ pub(crate) fn validator_key(home: &Path) -> Result<String, Error> {
 
 /// Reads both genesis files; each must list this node's own validator.
 pub(crate) fn genesis(home: &Path) -> Result<Genesis, Error> {
-    let (chain, contracts) = (read(home.join(CHAIN))?, read(home.join(CONTRACTS))?);
-    let own = validator_key(home)?;
-    let in_chain = validators(
-        home.join(CHAIN),
+    let (chain, contracts) = (read(home.join(CHAIN_GENESIS))?, read(home.join(CONTRACT_GENESIS))?);
+    let local_key = validator_key(home)?;
+    let in_chain = count_validators(
+        home.join(CHAIN_GENESIS),
         &chain["validators"],
         |v| v["pub_key"]["value"].as_str(),
-        &own,
+        &local_key,
     )?;
     let dpos = contracts["contracts"]
         .as_array()
         .and_then(|all| all.iter().find(|c| c["name"] == "dpos"))
         .unwrap_or(&Value::Null);
-    let in_contract = validators(
-        home.join(CONTRACTS),
+    let in_contract = count_validators(
+        home.join(CONTRACT_GENESIS),
         &dpos["init"]["validators"],
         |v| v["pubKey"].as_str(),
-        &own,
+        &local_key,
     )?;
     let digest = hex(&Sha256::digest(format!("{}\n{}", canonical(&chain), canonical(&contracts))));
     Ok(Genesis { validators: in_chain, contract_validators: in_contract, digest })
 }
 
 /// Counts the validators, which must be distinct and include this node's.
-fn validators(
+fn count_validators(
     path: PathBuf,
     list: &Value,
     key: fn(&Value) -> Option<&str>,
-    own: &str,
+    local_key: &str,
 ) -> Result<usize, Error> {
     let keys: Option<Vec<&str>> = list.as_array().and_then(|all| all.iter().map(key).collect());
     let fail = |cause: String| Err(Error::Content { path, cause });
@@ -148,7 +148,7 @@ fn validators(
     if unique.len() != keys.len() {
         return fail("it lists a validator twice".into());
     }
-    if !keys.contains(&own) {
+    if !keys.contains(&local_key) {
         return fail("this node's own validator is missing".into());
     }
     Ok(keys.len())
@@ -202,12 +202,12 @@ mod tests {
         let (a, b) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         init(a.path(), false).unwrap();
         init(b.path(), false).unwrap();
-        let own = read(a.path().join(CHAIN)).unwrap();
-        std::fs::copy(b.path().join(CHAIN), a.path().join(CHAIN)).unwrap();
+        let own = read(a.path().join(CHAIN_GENESIS)).unwrap();
+        std::fs::copy(b.path().join(CHAIN_GENESIS), a.path().join(CHAIN_GENESIS)).unwrap();
         assert!(genesis(a.path()).unwrap_err().to_string().contains("own validator is missing"));
         let mut twice = own.clone();
         twice["validators"] = json!([own["validators"][0], own["validators"][0]]);
-        write(a.path().join(CHAIN), 0o644, &twice).unwrap();
+        write(a.path().join(CHAIN_GENESIS), 0o644, &twice).unwrap();
         assert!(genesis(a.path()).unwrap_err().to_string().contains("twice"));
     }
 

@@ -9,13 +9,13 @@ use std::sync::Arc;
 /// Serves requests forever.
 pub(crate) fn serve(listener: &TcpListener, node: &Arc<Node>) {
     let node = Arc::clone(node);
-    stand_ins::http::serve(listener, move |request| match answer(&request.path, &node) {
+    stand_ins::http::serve(listener, move |request| match response_for(&request.path, &node) {
         Some(body) => (200, body),
         None => (404, json!({"error": format!("there is no {}", request.path)})),
     });
 }
 
-fn answer(path: &str, node: &Node) -> Option<Value> {
+fn response_for(path: &str, node: &Node) -> Option<Value> {
     match path {
         "/status" => Some(status(node)),
         "/net_info" => {

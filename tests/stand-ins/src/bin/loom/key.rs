@@ -56,7 +56,7 @@ impl Key {
 
 /// Verifies a signature with a base64 public key and returns the signer's ID. Returns `None` if the
 /// key or signature is invalid.
-pub(crate) fn signer(public: &str, message: &[u8], signature: &str) -> Option<String> {
+pub(crate) fn verified_signer(public: &str, message: &[u8], signature: &str) -> Option<String> {
     let public: [u8; 32] = BASE64.decode(public).ok()?.try_into().ok()?;
     let signature = Signature::from_slice(&BASE64.decode(signature).ok()?).ok()?;
     VerifyingKey::from_bytes(&public).ok()?.verify(message, &signature).ok()?;
@@ -73,15 +73,15 @@ mod tests {
         let again = Key::from_private_json(&key.private_json()).unwrap();
         assert_eq!(key.id(), again.id());
         assert_eq!(key.id().len(), 40);
-        assert_eq!(signer(&key.public(), b"hello", &again.sign(b"hello")), Some(key.id()));
+        assert_eq!(verified_signer(&key.public(), b"hello", &again.sign(b"hello")), Some(key.id()));
     }
 
     #[test]
     fn invalid_proof_is_rejected() {
         let (key, other) = (Key::generate().unwrap(), Key::generate().unwrap());
-        assert_eq!(signer(&key.public(), b"hello", &key.sign(b"other")), None);
-        assert_eq!(signer(&key.public(), b"hello", &other.sign(b"hello")), None);
-        assert_eq!(signer("no key", b"hello", &key.sign(b"hello")), None);
+        assert_eq!(verified_signer(&key.public(), b"hello", &key.sign(b"other")), None);
+        assert_eq!(verified_signer(&key.public(), b"hello", &other.sign(b"hello")), None);
+        assert_eq!(verified_signer("no key", b"hello", &key.sign(b"hello")), None);
         assert!(Key::from_private_json(&json!({"value": "AAAA"})).is_none());
     }
 }

@@ -3,10 +3,10 @@
 
 use crate::config::{self, Build, address};
 use crate::home::{self, Genesis};
-use crate::key::{Key, signer};
+use crate::key::{Key, verified_signer};
 use crate::{Error, http};
 use serde_json::{Value, json};
-use stand_ins::links::{Identity, Links};
+use stand_ins::links::{Identity, PeerConnections};
 use std::net::TcpListener;
 use std::path::Path;
 use std::sync::Arc;
@@ -26,7 +26,7 @@ pub(crate) struct Validator {
 }
 
 /// The state of a running node.
-pub(crate) type Node = Links<Validator>;
+pub(crate) type Node = PeerConnections<Validator>;
 
 /// `tcp://ID@HOST:PORT`
 fn parse_peer(text: &str) -> Result<Peer, Error> {
@@ -43,18 +43,18 @@ fn listen(address: &str) -> Result<TcpListener, Error> {
 }
 
 /// Runs until killed.
-pub(crate) fn run(folder: &Path, build: Build, peers: &[String]) -> Result<(), Error> {
-    let config = config::read(folder)?;
+pub(crate) fn run(directory: &Path, build: Build, peers: &[String]) -> Result<(), Error> {
+    let config = config::read(directory)?;
     let peers = peers
         .iter()
         .filter(|p| !p.is_empty())
         .map(|p| parse_peer(p))
         .collect::<Result<Vec<_>, _>>()?;
-    let node = Arc::new(Links::new(Validator {
-        key: home::node_key(folder)?,
-        genesis: home::genesis(folder)?,
+    let node = Arc::new(PeerConnections::new(Validator {
+        key: home::node_key(directory)?,
+        genesis: home::genesis(directory)?,
     }));
-    let p2p = listen(address(&config::peer_url(folder, build)?)?)?;
+    let p2p = listen(address(&config::peer_url(directory, build)?)?)?;
     let urls = match build {
         Build::Of2018 => vec![
             config.query_server_host,
@@ -89,7 +89,7 @@ impl Identity for Validator {
 
     fn check(&self, proof: &Value, challenge: &str) -> Result<String, String> {
         let field = |name: &str| proof[name].as_str().unwrap_or_default();
-        let id = signer(field("key"), challenge.as_bytes(), field("signature"))
+        let id = verified_signer(field("key"), challenge.as_bytes(), field("signature"))
             .ok_or("its signature is wrong")?;
         if field("genesis") != self.genesis.digest {
             return Err(format!("{id} has another genesis"));
@@ -103,7 +103,7 @@ pub(crate) fn status(node: &Node) -> Value {
     let Validator { key, genesis } = node.identity();
     json!({
         "id": key.id(),
-        "peers": node.reached(),
+        "peers": node.outgoing_peers(),
         "connected": node.connected(),
         "validators": genesis.validators,
         "contract_validators": genesis.contract_validators,
@@ -119,7 +119,7 @@ mod tests {
 
     fn node(digest: &str) -> Arc<Node> {
         let genesis = Genesis { validators: 2, contract_validators: 2, digest: digest.into() };
-        Arc::new(Links::new(Validator { key: Key::generate().unwrap(), genesis }))
+        Arc::new(PeerConnections::new(Validator { key: Key::generate().unwrap(), genesis }))
     }
 
     fn id(node: &Node) -> String {
@@ -152,21 +152,21 @@ mod tests {
         let stream = dial(&serve(&b)).unwrap();
         let end = stream.try_clone().unwrap();
         let (dialer, expected) = (Arc::clone(&a), id(&b));
-        thread::spawn(move || dialer.converse(stream, Some(&expected)));
-        assert!(eventually(|| a.reached() == [id(&b)] && b.connected() == [id(&a)]));
-        assert_eq!(b.reached(), Vec::<String>::new());
+        thread::spawn(move || dialer.run_connection(stream, Some(&expected)));
+        assert!(eventually(|| a.outgoing_peers() == [id(&b)] && b.connected() == [id(&a)]));
+        assert_eq!(b.outgoing_peers(), Vec::<String>::new());
         assert_eq!(status(&a)["peers"], json!([id(&b)]));
         end.shutdown(std::net::Shutdown::Both).unwrap();
-        assert!(eventually(|| a.reached().is_empty() && b.connected().is_empty()));
+        assert!(eventually(|| a.outgoing_peers().is_empty() && b.connected().is_empty()));
     }
 
     #[test]
     fn another_id_or_genesis_is_refused() {
         let (a, b, c) = (node("g"), node("g"), node("other"));
         let (at_b, at_c) = (serve(&b), serve(&c));
-        let wrong_id = a.converse(dial(&at_b).unwrap(), Some(&id(&c))).unwrap_err();
+        let wrong_id = a.run_connection(dial(&at_b).unwrap(), Some(&id(&c))).unwrap_err();
         assert_eq!(wrong_id, format!("it is {}, not {}", id(&b), id(&c)));
-        let wrong_genesis = a.converse(dial(&at_c).unwrap(), Some(&id(&c))).unwrap_err();
+        let wrong_genesis = a.run_connection(dial(&at_c).unwrap(), Some(&id(&c))).unwrap_err();
         assert!(wrong_genesis.ends_with("has another genesis"), "{wrong_genesis}");
         assert!(a.connected().is_empty());
     }

@@ -22,10 +22,13 @@ fn standard_files(stem: &str, options: &Options<'_>) -> Vec<PathBuf> {
     let environment = &options.environment;
     let mut directories = vec![PathBuf::from(".")];
     directories.extend(
-        environment.get("XDG_CONFIG_HOME").map(|home| environment.path(home).join("openstack")),
+        environment
+            .get("XDG_CONFIG_HOME")
+            .map(|home| environment.expand_path(home).join("openstack")),
     );
-    directories
-        .extend(["~/.config/openstack", "/etc/openstack"].map(|path| environment.path(path)));
+    directories.extend(
+        ["~/.config/openstack", "/etc/openstack"].map(|path| environment.expand_path(path)),
+    );
     directories
         .iter()
         .flat_map(|directory| {
@@ -36,13 +39,15 @@ fn standard_files(stem: &str, options: &Options<'_>) -> Vec<PathBuf> {
 
 /// Returns the paths to search for `clouds.yaml`, `secure.yaml` and `clouds-public.yaml` (vendor
 /// profiles), in that order.
-fn candidates(options: &Options<'_>) -> Result<[Vec<PathBuf>; 3]> {
+fn config_file_candidates(options: &Options<'_>) -> Result<[Vec<PathBuf>; 3]> {
     let environment = &options.environment;
     let path_from_env = |variable: &str| -> Vec<PathBuf> {
-        environment.get(variable).map(|path| environment.path(path)).into_iter().collect()
+        environment.get(variable).map(|path| environment.expand_path(path)).into_iter().collect()
     };
     let mut clouds = path_from_env("OS_CLIENT_CONFIG_FILE");
-    clouds.extend(options.texts("clouds_yaml_path")?.iter().map(|path| environment.path(path)));
+    clouds.extend(
+        options.strings("clouds_yaml_path")?.iter().map(|path| environment.expand_path(path)),
+    );
     clouds.extend(standard_files("clouds", options));
     clouds.extend(["/etc/ansible/openstack.yaml", "/etc/ansible/openstack.yml"].map(PathBuf::from));
     let mut secrets = path_from_env("OS_CLIENT_SECURE_FILE");
@@ -55,7 +60,7 @@ fn candidates(options: &Options<'_>) -> Result<[Vec<PathBuf>; 3]> {
 
 /// Returns every file that may configure a cloud.
 pub(super) fn all_files(options: &Options<'_>) -> Result<Vec<PathBuf>> {
-    Ok(candidates(options)?.concat())
+    Ok(config_file_candidates(options)?.concat())
 }
 
 /// Parses the first of these files that exists, or returns an empty object.
@@ -82,7 +87,7 @@ fn merge(base: &mut Json, overlay: Json) {
 
 /// Returns the configured clouds by name.
 fn clouds(options: &Options<'_>) -> Result<Map<String, Json>> {
-    let [clouds, secrets, profiles] = candidates(options)?;
+    let [clouds, secrets, profiles] = config_file_candidates(options)?;
     let mut config = read_first(&clouds, options)?;
     merge(&mut config, read_first(&secrets, options)?);
     let profiles = read_first(&profiles, options)?;
@@ -132,7 +137,7 @@ fn regions(cloud_name: &str, cloud: &Json) -> Vec<Region> {
 /// Returns the regions to query: the first region of each cloud in `only_clouds`, or else all
 /// regions of all clouds.
 pub(super) fn selected_regions(options: &Options<'_>) -> Result<Vec<Region>> {
-    let (clouds, only_clouds) = (clouds(options)?, options.texts("only_clouds")?);
+    let (clouds, only_clouds) = (clouds(options)?, options.strings("only_clouds")?);
     let missing_error = |summary: String| {
         options.service_error(Failure::new(summary).hint("describe it in `clouds.yaml`"))
     };

@@ -16,17 +16,17 @@ const PARENT_VAPP: &str = "parentVApp";
 const PARENT_FOLDER: &str = "parentFolder";
 
 /// Returns the ID of the object that precedes this one in its inventory path.
-fn container_id(object: &vsphere::Found) -> &str {
+fn container_id(object: &vsphere::RetrievedObject) -> &str {
     [PARENT_FOLDER, PARENT, PARENT_VAPP]
         .into_iter()
-        .map(|path| identifier(object, path))
+        .map(|path| referenced_id(object, path))
         .find(|id| !id.is_empty())
         .unwrap_or_default()
 }
 
 /// Returns the ID of the object that a property refers to. The property may be nested in one that
 /// was fetched as a whole.
-fn identifier<'a>(object: &'a vsphere::Found, path: &str) -> &'a str {
+fn referenced_id<'a>(object: &'a vsphere::RetrievedObject, path: &str) -> &'a str {
     let (mut property_path, mut rest) = (path, "");
     loop {
         if let Some(value) = object.properties.get(property_path) {
@@ -52,8 +52,8 @@ struct Account {
 
 fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
     let host =
-        options.required_text("vSphere", &["hostname"], &["VMWARE_HOST", "VMWARE_SERVER"])?;
-    let port = options.text_or_env(&["port"], &["VMWARE_PORT"])?.unwrap_or_else(|| "443".into());
+        options.required_string("vSphere", &["hostname"], &["VMWARE_HOST", "VMWARE_SERVER"])?;
+    let port = options.string_or_env(&["port"], &["VMWARE_PORT"])?.unwrap_or_else(|| "443".into());
     // A full URL allows endpoints without TLS, such as a simulator.
     let root = if host.contains("://") { host } else { format!("https://{host}:{port}") };
     let api = Api::new("vSphere", root, &options.environment);
@@ -67,22 +67,23 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
 /// machines or ESXi hosts.
 pub(super) fn query_service(options: &Options<'_>, profile: &PluginProfile) -> Result<Value> {
     let account = Account {
-        user: options.required_text(
+        user: options.required_string(
             "vSphere",
             &["username", "user", "admin"],
             &["VMWARE_USER", "VMWARE_USERNAME"],
         )?,
-        password: options.required_text(
+        password: options.required_string(
             "vSphere",
             &["password", "pass", "pwd"],
             &["VMWARE_PASSWORD"],
         )?,
     };
     let (api, paths, search_paths) =
-        (api(options)?, profile.properties(options)?, options.texts("search_paths")?);
+        (api(options)?, profile.properties(options)?, options.strings("search_paths")?);
     let extras = Extras {
-        paths: !profile.is_legacy && options.flag("gather_path", true)?,
-        compute: !profile.is_host() && options.flag("gather_compute_objects", false)?,
+        inventory_paths: !profile.is_legacy && options.flag("gather_path", true)?,
+        compute_objects: !profile.is_esxi_host()
+            && options.flag("gather_compute_objects", false)?,
         tags: options.flag(if profile.is_legacy { "with_tags" } else { "gather_tags" }, false)?,
     };
     fetch_objects(api, &account, profile, &paths, &search_paths, &extras)
@@ -92,8 +93,8 @@ pub(super) fn query_service(options: &Options<'_>, profile: &PluginProfile) -> R
 
 /// What to fetch in addition to properties.
 struct Extras {
-    paths: bool,
-    compute: bool,
+    inventory_paths: bool,
+    compute_objects: bool,
     tags: bool,
 }
 
@@ -110,7 +111,7 @@ fn fetch_objects(
     let session = Session::begin(api, &account.user, &account.password)?;
     let mut containers = Vec::new();
     for search_path in search_paths {
-        let found = session.at(search_path)?;
+        let found = session.find_by_path(search_path)?;
         let hint = "a path begins with a datacenter: `/DC1/vm/production`";
         containers.push(found.ok_or_else(|| {
             Box::new(Failure::new(format!("vSphere has nothing at `{search_path}`")).hint(hint))
@@ -122,16 +123,16 @@ fn fetch_objects(
     let mut requested_properties = paths.to_vec();
     // These are fetched only to compute the inventory path, and do not become variables.
     let mut hidden_properties =
-        if profile.is_host() { vec![PARENT] } else { vec![PARENT, PARENT_VAPP] };
+        if profile.is_esxi_host() { vec![PARENT] } else { vec![PARENT, PARENT_VAPP] };
     hidden_properties.retain(|name| !paths.is_empty() && !paths.iter().any(|path| path == name));
-    if extras.paths {
+    if extras.inventory_paths {
         requested_properties.extend(hidden_properties.iter().copied().map(str::to_owned));
     }
     let (mut found, mut seen) = (Vec::new(), HashSet::new());
     for container in &containers {
         found.extend(
             session
-                .below(container, profile.kind, &requested_properties)?
+                .objects_under(container, profile.object_type, &requested_properties)?
                 .into_iter()
                 .filter(|entry| seen.insert(entry.object.clone())),
         );
@@ -139,7 +140,7 @@ fn fetch_objects(
     let names = if requested_properties.is_empty()
         || requested_properties.iter().any(|path| path == CUSTOM_ATTRIBUTES_PROPERTY)
     {
-        Some(session.attributes()?)
+        Some(session.custom_attribute_names()?)
     } else {
         None
     };
@@ -174,17 +175,17 @@ fn fetch_objects(
             ])
         })
         .collect();
-    if extras.paths || extras.compute {
-        let mut tree = Tree::of(&session, extras, profile)?;
-        if found.iter().any(|entry| !identifier(entry, PARENT_VAPP).is_empty()) {
-            tree.fetch(&session, "VirtualApp", &["name", PARENT, PARENT_FOLDER])?;
+    if extras.inventory_paths || extras.compute_objects {
+        let mut tree = AncestorTree::fetch(&session, extras, profile)?;
+        if found.iter().any(|entry| !referenced_id(entry, PARENT_VAPP).is_empty()) {
+            tree.fetch_object_type(&session, "VirtualApp", &["name", PARENT, PARENT_FOLDER])?;
         }
         for (record, entry) in records.iter_mut().zip(&found) {
-            if extras.paths {
+            if extras.inventory_paths {
                 record.insert(Value::str("path"), Value::from(tree.path(container_id(entry))));
             }
-            if extras.compute {
-                let host = identifier(entry, RUNTIME_HOST_PROPERTY);
+            if extras.compute_objects {
+                let host = referenced_id(entry, RUNTIME_HOST_PROPERTY);
                 let cluster = tree.parent(host).unwrap_or_default();
                 record.insert(Value::str("esxi_host"), tree.name_and_moid(host));
                 record.insert(Value::str("cluster"), tree.name_and_moid(cluster));
@@ -207,39 +208,39 @@ fn fetch_objects(
 }
 
 /// The ancestors of virtual machines and hosts: each object's name and parent, by ID.
-struct Tree {
+struct AncestorTree {
     nodes: HashMap<String, (String, String)>,
 }
 
-impl Tree {
+impl AncestorTree {
     /// Fetches the names and parents of the folders and datacenters and, if needed, of the compute
     /// resources and hosts.
-    fn of(
+    fn fetch(
         session: &Session<'_>,
         extras: &Extras,
         profile: &PluginProfile,
-    ) -> services::Result<Tree> {
-        let kinds: &[&str] = match (extras.compute, profile.is_host()) {
+    ) -> services::Result<AncestorTree> {
+        let kinds: &[&str] = match (extras.compute_objects, profile.is_esxi_host()) {
             (true, _) => &["Folder", "Datacenter", "ComputeResource", "HostSystem"],
             (_, true) => &["Folder", "Datacenter", "ComputeResource"],
             _ => &["Folder", "Datacenter"],
         };
-        let mut tree = Tree { nodes: HashMap::new() };
+        let mut tree = AncestorTree { nodes: HashMap::new() };
         for kind in kinds {
-            tree.fetch(session, kind, &["name", PARENT])?;
+            tree.fetch_object_type(session, kind, &["name", PARENT])?;
         }
         Ok(tree)
     }
 
     /// Adds all objects of one type.
-    fn fetch(
+    fn fetch_object_type(
         &mut self,
         session: &Session<'_>,
         kind: &str,
         properties: &[&str],
     ) -> services::Result<()> {
         let paths: Vec<String> = properties.iter().copied().map(str::to_owned).collect();
-        for entry in session.below(&session.root()?, kind, &paths)? {
+        for entry in session.objects_under(&session.root()?, kind, &paths)? {
             let name = entry.properties.get("name").and_then(Value::as_str).unwrap_or_default();
             self.nodes.insert(
                 entry.object.id.clone(),

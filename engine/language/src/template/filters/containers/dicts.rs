@@ -58,8 +58,8 @@ fn dictsort(call: &Call) -> Result<JinjaValue, Error> {
 }
 
 fn combine(value: &Value, call: &Call) -> Result<Value, Error> {
-    let recursive = call.by_name("recursive").is_some_and(JinjaValue::is_true);
-    let list_merge = match call.by_name("list_merge").map(to_plain_data).transpose()? {
+    let recursive = call.keyword_arg("recursive").is_some_and(JinjaValue::is_true);
+    let list_merge = match call.keyword_arg("list_merge").map(to_plain_data).transpose()? {
         Some(v) => v.to_string(),
         None => "replace".into(),
     };
@@ -134,10 +134,13 @@ fn merge_lists(old: &[Value], new: &[Value], list_merge: &str) -> Vec<Value> {
 }
 
 fn dict2items(value: &Value, call: &Call) -> Result<Value, Error> {
-    let key = call.data(0, "key_name")?.unwrap_or_else(|| "key".into());
-    let item = call.data(1, "value_name")?.unwrap_or_else(|| "value".into());
+    let key_name = call.data(0, "key_name")?.unwrap_or_else(|| "key".into());
+    let value_name = call.data(1, "value_name")?.unwrap_or_else(|| "value".into());
     let entry = |(k, v): (&Value, &Value)| {
-        Value::from(Map::from_iter([(key.clone(), k.clone()), (item.clone(), v.clone())]))
+        Value::from(Map::from_iter([
+            (key_name.clone(), k.clone()),
+            (value_name.clone(), v.clone()),
+        ]))
     };
     Ok(Value::list(require_dict(value, "dict2items")?.iter().map(entry)))
 }

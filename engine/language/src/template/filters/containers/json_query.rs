@@ -3,7 +3,7 @@
 mod parser;
 
 use crate::python::order::compare_values;
-use crate::template::values::call_arguments::{DataFilter, float};
+use crate::template::values::call_arguments::{DataFilter, to_float};
 use crate::template::values::errors::template_error;
 use minijinja::Error;
 use parser::parse;
@@ -161,7 +161,7 @@ fn compare(operator: &str, a: &Value, b: &Value) -> Value {
 /// Converts an integer or float to `f64`. Returns `None` for anything else, including numeric
 /// strings and booleans.
 fn number_as_f64(value: &Value) -> Option<f64> {
-    matches!(value, Value::Int(_) | Value::Float(_)).then(|| float(value)).flatten()
+    matches!(value, Value::Int(_) | Value::Float(_)).then(|| to_float(value)).flatten()
 }
 
 /// Evaluates the JMESPath function `name`, with its arguments evaluated on `value`.
@@ -255,12 +255,12 @@ fn call_function(name: &str, args: &[Query], value: &Value) -> Result<Value, Err
             Value::Str(s) => Value::from(s.chars().rev().collect::<String>()),
             v => Value::list(items(v)?.into_iter().rev()),
         },
-        "sum" => Value::Float(items(arg(0)?)?.iter().filter_map(float).sum()),
+        "sum" => Value::Float(items(arg(0)?)?.iter().filter_map(to_float).sum()),
         "avg" => {
             let all = items(arg(0)?)?;
-            Value::Float(all.iter().filter_map(float).sum::<f64>() / all.len() as f64)
+            Value::Float(all.iter().filter_map(to_float).sum::<f64>() / all.len() as f64)
         }
-        "abs" => float(&arg(0)?).map_or(Value::Null, |f| Value::Float(f.abs())),
+        "abs" => to_float(&arg(0)?).map_or(Value::Null, |f| Value::Float(f.abs())),
         "to_string" => match arg(0)? {
             s @ Value::Str(_) => s,
             v => Value::from(v.to_json().to_string()),

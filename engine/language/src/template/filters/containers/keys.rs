@@ -103,7 +103,9 @@ impl KeyMatcher {
                 // The pattern must match at the start of the key, as with Python's `re.match`.
                 "regex" => {
                     let flags = Flags { ignorecase: false, multiline: false, dotall: false };
-                    Pattern::at_start(target, flags).map_err(template_error)?.found(&key)
+                    Pattern::anchored_at_start(target, flags)
+                        .map_err(template_error)?
+                        .is_found_in(&key)
                 }
                 _ => key == *target,
             };

@@ -3,7 +3,7 @@
 use super::{select, subelements};
 use crate::diagnostic::{Diagnostic, Kind};
 use crate::template::scope::omit::is_omitted;
-use crate::template::values::call_arguments::{Call, ValueFilter, int};
+use crate::template::values::call_arguments::{Call, ValueFilter, to_int};
 use crate::template::values::containers::list;
 use crate::template::values::convert::{list_of, python_type, text_of, to_jinja, to_plain_data};
 use crate::template::values::errors::{record_missing_variable, template_error};
@@ -160,7 +160,7 @@ fn permutations(call: &Call) -> Result<JinjaValue, Error> {
 
 fn combinations(call: &Call) -> Result<JinjaValue, Error> {
     let items = items(&call.value)?;
-    let size = usize::try_from(int(&call.required_data(0, "r")?).unwrap_or(0)).unwrap_or(0);
+    let size = usize::try_from(to_int(&call.required_data(0, "r")?).unwrap_or(0)).unwrap_or(0);
     if size <= items.len() {
         // There are C(n, r) = C(n, n - r) rows. With the smaller of the two, no intermediate value
         // exceeds n times the result.
@@ -264,7 +264,7 @@ fn zip(call: &Call, longest: bool) -> Result<JinjaValue, Error> {
     }
     let lengths = lists.iter().map(Vec::len);
     let rows = if longest { lengths.max() } else { lengths.min() }.unwrap_or(0);
-    let fill = call.by_name("fillvalue").cloned().unwrap_or_else(|| JinjaValue::from(()));
+    let fill = call.keyword_arg("fillvalue").cloned().unwrap_or_else(|| JinjaValue::from(()));
     let row =
         |i: usize| tuple(lists.iter().map(|l| l.get(i).cloned().unwrap_or_else(|| fill.clone())));
     Ok(list((0..rows).map(row)))
@@ -275,8 +275,13 @@ fn product(call: &Call) -> Result<JinjaValue, Error> {
     for other in &call.positional {
         lists.push(items(other)?);
     }
-    let repeat =
-        call.by_name("repeat").map(to_plain_data).transpose()?.as_ref().and_then(int).unwrap_or(1);
+    let repeat = call
+        .keyword_arg("repeat")
+        .map(to_plain_data)
+        .transpose()?
+        .as_ref()
+        .and_then(to_int)
+        .unwrap_or(1);
     let repeat = usize::try_from(repeat).unwrap_or(0);
     limits::check_item_count(repeat.saturating_mul(lists.len()))?;
     let factors: Vec<_> = (0..repeat).flat_map(|_| lists.clone()).collect();

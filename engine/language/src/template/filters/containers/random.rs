@@ -5,7 +5,7 @@ use super::lists;
 use crate::template::values::call_arguments::{Call, ValueFilter};
 use crate::template::values::containers::list;
 use crate::template::values::errors::template_error;
-use crate::template::values::frame::use_volatile;
+use crate::template::values::frame::record_volatile_use;
 use crate::template::values::integers;
 use crate::template::values::sequences::items;
 use minijinja::value::ValueKind;
@@ -67,7 +67,7 @@ impl PythonRandom {
 
     /// Creates a generator seeded from the random keys of the standard library's hasher.
     pub(crate) fn unseeded() -> PythonRandom {
-        use_volatile("a random value");
+        record_volatile_use("a random value");
         use std::hash::{BuildHasher, Hasher};
         let word = || std::collections::hash_map::RandomState::new().build_hasher().finish() as u32;
         PythonRandom::from_key(&std::array::from_fn::<u32, 8, _>(|_| word()))
@@ -126,7 +126,7 @@ impl PythonRandom {
     }
 
     /// Returns a random number less than `bound`, which must be positive.
-    pub(crate) fn below(&mut self, bound: u64) -> u64 {
+    pub(crate) fn random_below(&mut self, bound: u64) -> u64 {
         self.big_integer_below(&bound.max(1).into()).iter_u64_digits().next().unwrap_or(0)
     }
 
@@ -164,7 +164,7 @@ fn random(call: &Call) -> Result<JinjaValue, Error> {
         let start = match call
             .positional
             .first()
-            .or(call.by_name("start"))
+            .or(call.keyword_arg("start"))
             .and_then(integers::from_jinja)
         {
             Some(start) => start,
@@ -191,7 +191,7 @@ fn random(call: &Call) -> Result<JinjaValue, Error> {
     if items.is_empty() {
         return Ok(lists::empty_list_undefined("random", "random"));
     }
-    let chosen = rng.below(items.len() as u64) as usize;
+    let chosen = rng.random_below(items.len() as u64) as usize;
     Ok(items.swap_remove(chosen))
 }
 
@@ -205,7 +205,7 @@ fn shuffle(call: &Call) -> Result<JinjaValue, Error> {
     }
     let mut items = items(&call.value)?;
     for i in (1..items.len()).rev() {
-        items.swap(i, rng.below(i as u64 + 1) as usize);
+        items.swap(i, rng.random_below(i as u64 + 1) as usize);
     }
     Ok(list(items))
 }

@@ -172,10 +172,10 @@ fn items_or_empty(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
 
 fn map(state: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
     let items = items_or_empty(&call.value)?;
-    if let Some(path) = call.by_name("attribute") {
+    if let Some(path) = call.keyword_arg("attribute") {
         return items
             .iter()
-            .map(|item| attribute_or(item, path, call.by_name("default")))
+            .map(|item| attribute_or(item, path, call.keyword_arg("default")))
             .collect::<Result<Vec<_>, _>>()
             .map(list);
     }
@@ -191,7 +191,8 @@ fn map(state: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
             .map(list);
     }
     let name = plugins::builtin_name(Kind::Filter, name, native).unwrap_or_else(|| name.into());
-    let mapped = items.into_iter().map(|item| state.apply_filter(&name, &call.apply_to(item, 1)));
+    let mapped =
+        items.into_iter().map(|item| state.apply_filter(&name, &call.to_jinja_args(item, 1)));
     mapped.collect::<Result<Vec<_>, _>>().map(list)
 }
 
@@ -245,7 +246,7 @@ fn select_items(
             Some(name) => {
                 let name =
                     plugins::builtin_name(Kind::Test, name, native).unwrap_or_else(|| name.into());
-                state.perform_test(&name, &call.apply_to(subject, skip + 1))?
+                state.perform_test(&name, &call.to_jinja_args(subject, skip + 1))?
             }
         };
         if passes == keep_if {

@@ -5,36 +5,44 @@ use crate::template::values::call_arguments::{Call, DataFilter};
 use crate::template::values::errors::template_error;
 use crate::template::values::taint;
 use certificates::x509::asn1::serials;
-use certificates::x509::{Description, Unreadable, certificate, crl, csr, private_key, public_key};
+use certificates::x509::{
+    ParseError, ParsedFields, certificate, crl, csr, private_key, public_key,
+};
 use host::files::content::large_content::LargeContent;
-use host::{Blobs, Host};
+use host::{BlobSource, Host};
 use minijinja::Error;
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
-    ("x509_certificate_info", |v, _| description_value(certificate::describe(string_bytes(v)?))),
-    ("openssl_csr_info", |v, _| description_value(csr::describe(string_bytes(v)?))),
+    ("x509_certificate_info", |v, _| {
+        description_value(certificate::parse_certificate(string_bytes(v)?))
+    }),
+    ("openssl_csr_info", |v, _| description_value(csr::parse_csr(string_bytes(v)?))),
     ("x509_crl_info", |v, c| {
-        description_value(crl::describe(
+        description_value(crl::parse_crl(
             string_bytes(v)?,
             c.flag_or_none(0, "list_revoked_certificates")?.unwrap_or(true),
         ))
     }),
-    ("openssl_publickey_info", |v, _| description_value(public_key::describe(string_bytes(v)?))),
+    ("openssl_publickey_info", |v, _| {
+        description_value(public_key::parse_public_key(string_bytes(v)?))
+    }),
     ("openssl_privatekey_info", private_key_info),
     ("split_pem", |v, _| {
         Ok(Value::list(
-            serials::parts(&String::from_utf8_lossy(string_bytes(v)?)).into_iter().map(Value::from),
+            serials::split_pem_blocks(&String::from_utf8_lossy(string_bytes(v)?))
+                .into_iter()
+                .map(Value::from),
         ))
     }),
     ("to_serial", |v, _| {
-        serials::written(&v.to_string())
+        serials::decimal_to_colon_hex(&v.to_string())
             .map(Value::from)
             .ok_or_else(|| template_error(format!("{v} is not a non-negative integer")))
     }),
     ("parse_serial", |v, _| {
-        serials::read(&v.to_string()).ok_or_else(|| {
+        serials::parse_colon_hex(&v.to_string()).ok_or_else(|| {
             template_error(format!("{v} is not a number in hexadecimal, such as 01:ff"))
         })
     }),
@@ -49,14 +57,14 @@ fn string_bytes(value: &Value) -> Result<&[u8], Error> {
 
 /// Converts the description of a certificate, CSR, CRL or key to a dictionary, and a parse failure
 /// to a template error.
-fn description_value(found: Result<Description, Unreadable>) -> Result<Value, Error> {
+fn description_value(found: Result<ParsedFields, ParseError>) -> Result<Value, Error> {
     found.map(Value::map).map_err(|reason| template_error(reason.to_string()))
 }
 
 /// An empty blob store, for a module that only reads its arguments.
 struct NoBlobs;
 
-impl Blobs for NoBlobs {
+impl BlobSource for NoBlobs {
     fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
         Err(ModuleError::failed(format!("there is no content {hash}")))
     }

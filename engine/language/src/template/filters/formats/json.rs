@@ -13,15 +13,15 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("to_json", |v, c| {
         let style = JsonStyle {
             indent: indent_unit(c, usize::MAX, None)?,
-            key_order: if flag(c, "sort_keys", false)? {
+            key_order: if keyword_flag(c, "sort_keys", false)? {
                 KeyOrder::AsStrings
             } else {
                 KeyOrder::Insertion
             },
-            ascii: flag(c, "ensure_ascii", true)?,
+            ascii: keyword_flag(c, "ensure_ascii", true)?,
             separators: separators(c)?,
         };
-        Ok(Value::from(style.text(v)))
+        Ok(Value::from(style.serialise(v)))
     }),
     ("to_nice_json", |v, c| {
         let style = JsonStyle {
@@ -31,11 +31,11 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
             } else {
                 KeyOrder::Insertion
             },
-            ascii: flag(c, "ensure_ascii", true)?,
+            ascii: keyword_flag(c, "ensure_ascii", true)?,
             // Ansible ignores the argument `separators` here.
             separators: Some((",".into(), ": ".into())),
         };
-        Ok(Value::from(style.text(v)))
+        Ok(Value::from(style.serialise(v)))
     }),
     ("tojson", |v, c| {
         let style = JsonStyle {
@@ -44,7 +44,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
             ascii: true,
             separators: None,
         };
-        let text = style.text(v);
+        let text = style.serialise(v);
         Ok(Value::from(
             text.replace('<', "\\u003c")
                 .replace('>', "\\u003e")
@@ -80,7 +80,7 @@ fn indent_unit(
 }
 
 /// Returns a boolean keyword argument, or `default` if it is absent.
-pub(super) fn flag(call: &Call, name: &str, default: bool) -> Result<bool, Error> {
+pub(super) fn keyword_flag(call: &Call, name: &str, default: bool) -> Result<bool, Error> {
     Ok(call.flag_or_none(usize::MAX, name)?.unwrap_or(default))
 }
 
@@ -120,7 +120,7 @@ struct JsonStyle {
 
 impl JsonStyle {
     /// Serialises a value as JSON in this style.
-    fn text(&self, value: &Value) -> String {
+    fn serialise(&self, value: &Value) -> String {
         let mut out = String::new();
         self.write(value, 0, &mut out);
         out
@@ -149,11 +149,11 @@ impl JsonStyle {
                         pairs.sort_by(|a, b| compare_values(a.0, b.0))
                     }
                     KeyOrder::AsValues | KeyOrder::AsStrings => {
-                        pairs.sort_by_cached_key(|(k, _)| key(k))
+                        pairs.sort_by_cached_key(|(k, _)| key_to_string(k))
                     }
                 }
                 self.write_entries(
-                    pairs.into_iter().map(|(k, v)| (Some(key(k)), v)),
+                    pairs.into_iter().map(|(k, v)| (Some(key_to_string(k)), v)),
                     ('{', '}'),
                     depth,
                     out,
@@ -162,9 +162,9 @@ impl JsonStyle {
             _ if let Some(text) =
                 Temporal::from_data(value).and_then(|temporal| temporal.isoformat("T", "auto")) =>
             {
-                self.quote(&text, out)
+                self.write_string(&text, out)
             }
-            other => self.quote(&other.to_string(), out),
+            other => self.write_string(&other.to_string(), out),
         }
     }
 
@@ -183,7 +183,7 @@ impl JsonStyle {
             (None, None) => ", ",
         };
         let colon = self.separators.as_ref().map_or(": ", |(_, colon)| colon);
-        let line = |depth: usize, out: &mut String| {
+        let write_newline = |depth: usize, out: &mut String| {
             if let Some(indent) = &self.indent {
                 out.push('\n');
                 out.push_str(&indent.repeat(depth));
@@ -196,20 +196,20 @@ impl JsonStyle {
                 out.push_str(comma);
             }
             empty = false;
-            line(depth + 1, out);
+            write_newline(depth + 1, out);
             if let Some(key) = key {
-                self.quote(&key, out);
+                self.write_string(&key, out);
                 out.push_str(colon);
             }
             self.write(value, depth + 1, out);
         }
         if !empty {
-            line(depth, out);
+            write_newline(depth, out);
         }
         out.push(brackets.1);
     }
 
-    fn quote(&self, text: &str, out: &mut String) {
+    fn write_string(&self, text: &str, out: &mut String) {
         out.push('"');
         for c in text.chars() {
             match c {
@@ -236,7 +236,7 @@ impl JsonStyle {
 }
 
 /// Converts a dictionary key to the string that `json.dumps` uses for it.
-fn key(value: &Value) -> String {
+fn key_to_string(value: &Value) -> String {
     match value {
         Value::Null => "null".into(),
         Value::Bool(b) => b.to_string(),

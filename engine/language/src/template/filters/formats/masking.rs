@@ -1,6 +1,6 @@
 //! The filters `register_secret` and `mask_secrets` of ansible-core 2.22.
 
-use crate::template::scope::guess::is_speculative;
+use crate::template::scope::speculation::is_speculative;
 use crate::template::values::call_arguments::{Call, DataFilter};
 use crate::template::values::errors::template_error;
 use crate::template::values::frame::{self, Frame};
@@ -14,7 +14,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] =
     &[("register_secret", register_secret), ("mask_secrets", mask_secrets)];
 
 fn running_frame() -> Result<Arc<Frame>, Error> {
-    Frame::running()
+    Frame::current()
         .ok_or_else(|| template_error("secrets are only available while a template is rendered"))
 }
 
@@ -24,7 +24,7 @@ fn register_secret(value: &Value, call: &Call) -> Result<Value, Error> {
         None => "Secret must be a string",
         Some("") => "Secret must not be empty after trimming whitespace",
         Some(secret) => {
-            running_frame()?.engine().vault().register(secret);
+            running_frame()?.engine().vault().register_secret(secret);
             taint::record_secret(&LazyValue::Data(value.clone()));
             return Ok(value.clone());
         }

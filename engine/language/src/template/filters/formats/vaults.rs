@@ -1,14 +1,14 @@
 //! The `vault` and `unvault` filters, which use the Ansible Vault format with a password supplied
 //! by the template.
 
-use crate::source::Place;
+use crate::source::SourceLocation;
 use crate::template::scope::omit::without_omitted;
 use crate::template::values::call_arguments::{Call, DataFilter};
-use crate::template::values::convert::{data, to_plain_data};
+use crate::template::values::convert::{to_data, to_plain_data};
 use crate::template::values::errors::template_error;
-use crate::template::values::frame::{Frame, use_volatile};
+use crate::template::values::frame::{Frame, record_volatile_use};
 use crate::template::values::taint;
-use crate::vault::{self, DEFAULT_ID, Secret, Vault};
+use crate::vault::{self, DEFAULT_ID, Vault, VaultPassword};
 use minijinja::{Error, Value as JinjaValue};
 use protocol::byte_text;
 use protocol::value::{Map, Value};
@@ -38,9 +38,9 @@ pub(crate) fn with_vault_behaviour(
     if behaviour == "decrypt" {
         return to_plain_data(value).map(without_omitted);
     }
-    let value = without_omitted(data(value)?);
+    let value = without_omitted(to_data(value)?);
     match value.first_unknown() {
-        Some(label) => Err(taint::unknown(label)),
+        Some(label) => Err(taint::unknown_error(label)),
         None => apply_vault_behaviour(&value, behaviour, false),
     }
 }
@@ -50,8 +50,9 @@ pub(crate) fn with_vault_behaviour(
 fn contains_decrypted_secret(value: &Value) -> bool {
     const MIN_SECRET_BYTES: usize = 4;
     let contains_secret = |text: &str| {
-        let found_secrets =
-            Frame::running().map(|frame| frame.engine().vault().within(text)).unwrap_or_default();
+        let found_secrets = Frame::current()
+            .map(|frame| frame.engine().vault().secrets_in(text))
+            .unwrap_or_default();
         found_secrets
             .iter()
             .any(|secret| secret.len() >= MIN_SECRET_BYTES || secret.as_ref() == text)
@@ -63,7 +64,7 @@ fn contains_decrypted_secret(value: &Value) -> bool {
 /// a secret container.
 fn apply_vault_behaviour(value: &Value, behaviour: &str, secret: bool) -> Result<Value, Error> {
     match value {
-        Value::Secret(inner) => match (inner.sealed(), behaviour) {
+        Value::Secret(inner) => match (inner.ciphertext(), behaviour) {
             (Some(_), "keep_encrypted") => Ok(value.clone()),
             _ => apply_vault_behaviour(inner.reveal(), behaviour, true),
         },
@@ -87,10 +88,11 @@ fn apply_vault_behaviour(value: &Value, behaviour: &str, secret: bool) -> Result
         _ if behaviour == "redact" => Ok("<redacted>".into()),
         _ if behaviour == "fail" => Err(template_error("Attempted to dump a vaulted value")),
         _ => {
-            let text =
-                Frame::running().and_then(|frame| frame.engine().vault().sealed(value.as_str()?));
+            let text = Frame::current()
+                .and_then(|frame| frame.engine().vault().ciphertext_of(value.as_str()?));
             let reason = "a secret cannot stay encrypted: it is not a separately encrypted string (`engine vault encrypt-string` makes one)";
-            text.map(|text| value.clone().into_sealed(text)).ok_or_else(|| template_error(reason))
+            text.map(|text| value.clone().into_secret_with_ciphertext(text))
+                .ok_or_else(|| template_error(reason))
         }
     }
 }
@@ -114,10 +116,10 @@ fn vault_filter(value: &Value, call: &Call) -> Result<Value, Error> {
         return Err(template_error("Unable to encrypt: Empty or invalid salt passed to encrypt()"));
     }
     if salt.is_none() {
-        use_volatile("a random salt");
+        record_volatile_use("a random salt");
     }
-    let encrypted = vault::seal_with(
-        &byte_text::restored(plaintext),
+    let encrypted = vault::encrypt_with(
+        &byte_text::to_raw_bytes(plaintext),
         &secret,
         salt.as_deref().map(str::as_bytes),
     );
@@ -139,14 +141,15 @@ fn unvault_filter(value: &Value, call: &Call) -> Result<Value, Error> {
     if !vault::is_encrypted(text.as_bytes()) {
         return Ok(value.clone());
     }
-    let plaintext =
-        Vault::new(vec![secret]).text(text, &Place::synthetic("unvault")).map_err(|e| {
+    let plaintext = Vault::new(vec![secret])
+        .decrypt_string(text, &SourceLocation::synthetic("unvault"))
+        .map_err(|e| {
             let details =
                 e.notes.iter().fold(e.summary.clone(), |all, note| format!("{all}: {note}"));
             template_error(format!("Unable to decrypt: {details}"))
         })?;
-    if let Some(frame) = Frame::running() {
-        frame.engine().vault().remember(plaintext.clone());
+    if let Some(frame) = Frame::current() {
+        frame.engine().vault().record_secret(plaintext.clone());
     }
     taint::mark_secret();
     Ok(Value::Str(plaintext))
@@ -154,10 +157,14 @@ fn unvault_filter(value: &Value, call: &Call) -> Result<Value, Error> {
 
 /// Returns the password and vault ID of a `vault` or `unvault` call. `vault_id_positions` are those
 /// of the argument `vault_id` and its older name, `vaultid`.
-fn password_and_vault_id(call: &Call, vault_id_positions: [usize; 2]) -> Result<Secret, Error> {
+fn password_and_vault_id(
+    call: &Call,
+    vault_id_positions: [usize; 2],
+) -> Result<VaultPassword, Error> {
     let password = match call.required_data(0, "secret")? {
         Value::Str(password) => {
-            Frame::running().inspect(|frame| frame.engine().vault().remember(password.clone()));
+            Frame::current()
+                .inspect(|frame| frame.engine().vault().record_secret(password.clone()));
             password.as_bytes().to_vec()
         }
         other => {
@@ -171,5 +178,5 @@ fn password_and_vault_id(call: &Call, vault_id_positions: [usize; 2]) -> Result<
         .text(vault_id_positions[0], "vault_id")?
         .or(call.text(vault_id_positions[1], "vaultid")?);
     let id = id.unwrap_or_else(|| DEFAULT_FILTER_VAULT_ID.into());
-    Ok(Secret { id: if id.is_empty() { DEFAULT_ID.into() } else { id }, password })
+    Ok(VaultPassword { id: if id.is_empty() { DEFAULT_ID.into() } else { id }, password })
 }

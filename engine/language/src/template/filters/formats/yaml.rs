@@ -1,6 +1,6 @@
 //! Filters that parse and serialise YAML.
 
-use super::json::{excerpt, flag};
+use super::json::{excerpt, keyword_flag};
 use super::vaults::with_vault_behaviour;
 use super::yaml_aliases;
 use crate::source::Source;
@@ -26,10 +26,10 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
 
 /// The filters that can keep vault-encrypted strings encrypted.
 pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[
-    ("to_yaml", |_, c| yaml_text(c, 2, None)),
-    ("to_nice_yaml", |_, c| yaml_text(c, c.int(0, "indent")?.unwrap_or(4), Some(false))),
-    ("community.general.to_yaml", |_, c| general_yaml_text(c, None)),
-    ("community.general.to_nice_yaml", |_, c| general_yaml_text(c, Some(false))),
+    ("to_yaml", |_, c| dump_yaml(c, 2, None)),
+    ("to_nice_yaml", |_, c| dump_yaml(c, c.int(0, "indent")?.unwrap_or(4), Some(false))),
+    ("community.general.to_yaml", |_, c| dump_yaml_community_general(c, None)),
+    ("community.general.to_nice_yaml", |_, c| dump_yaml_community_general(c, Some(false))),
 ];
 
 /// The keyword arguments of PyYAML's dumper.
@@ -50,7 +50,7 @@ const DUMPER_ARGUMENTS: [&str; 13] = [
 ];
 
 /// Serialises the filter's input. `indent` and `flow_style` are the filter's defaults.
-fn yaml_text(call: &Call, indent: i64, flow_style: Option<bool>) -> Result<JinjaValue, Error> {
+fn dump_yaml(call: &Call, indent: i64, flow_style: Option<bool>) -> Result<JinjaValue, Error> {
     if let Some((name, _)) = call
         .named
         .iter()
@@ -62,44 +62,44 @@ fn yaml_text(call: &Call, indent: i64, flow_style: Option<bool>) -> Result<Jinja
     }
     let mut value =
         with_vault_behaviour(&call.value, call.text(usize::MAX, "vault_behavior")?.as_deref())?;
-    let layout = writer::Layout {
+    let layout = writer::DumpOptions {
         indent: call.int(usize::MAX, "indent")?.unwrap_or(indent).try_into().unwrap_or(2),
         width: call.int(usize::MAX, "width")?.unwrap_or(80).try_into().unwrap_or(-1),
-        sort_keys: flag(call, "sort_keys", true)?,
+        sort_keys: keyword_flag(call, "sort_keys", true)?,
         flow_style: call
             .data(usize::MAX, "default_flow_style")?
             .map_or(flow_style, |given| (given != Value::Null).then(|| given.truthy())),
         scalar_style: call
             .text(usize::MAX, "default_style")?
             .and_then(|style| style.chars().next()),
-        readable_lines: false,
-        explicit_start: flag(call, "explicit_start", false)?,
-        explicit_end: flag(call, "explicit_end", false)?,
-        canonical: flag(call, "canonical", false)?,
+        literal_multiline: false,
+        explicit_start: keyword_flag(call, "explicit_start", false)?,
+        explicit_end: keyword_flag(call, "explicit_end", false)?,
+        canonical: keyword_flag(call, "canonical", false)?,
         line_break: match call.text(usize::MAX, "line_break")?.as_deref() {
             Some("\r") => Break::Cr,
             Some("\r\n") => Break::CrLn,
             _ => Break::Ln,
         },
-        version: version(call)?,
+        version: version_directive(call)?,
         shared: yaml_aliases::share_repeated(&call.value, &mut value),
     };
-    Ok(JinjaValue::from(layout.text(&value)))
+    Ok(JinjaValue::from(layout.dump(&value)))
 }
 
 /// Implements the filters of `community.general`, which indent by two and have
 /// `redact_sensitive_values` instead of `vault_behavior`.
-fn general_yaml_text(call: &Call, flow_style: Option<bool>) -> Result<JinjaValue, Error> {
+fn dump_yaml_community_general(call: &Call, flow_style: Option<bool>) -> Result<JinjaValue, Error> {
     const REDACT: &str = "redact_sensitive_values";
     let mut named: Vec<_> = call.named.iter().filter(|(name, _)| name != REDACT).cloned().collect();
-    if flag(call, REDACT, false)? {
+    if keyword_flag(call, REDACT, false)? {
         named.insert(0, ("vault_behavior".to_owned(), JinjaValue::from("redact")));
     }
-    yaml_text(&Call { value: call.value.clone(), positional: Vec::new(), named }, 2, flow_style)
+    dump_yaml(&Call { value: call.value.clone(), positional: Vec::new(), named }, 2, flow_style)
 }
 
 /// Converts the `version` argument to a `%YAML` directive.
-fn version(call: &Call) -> Result<Option<VersionDirective>, Error> {
+fn version_directive(call: &Call) -> Result<Option<VersionDirective>, Error> {
     let Some(given) = call.data(usize::MAX, "version")?.filter(Value::truthy) else {
         return Ok(None);
     };

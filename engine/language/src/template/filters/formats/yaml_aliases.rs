@@ -2,7 +2,7 @@
 //! these with anchors and aliases.
 
 use crate::template::values::containers::{Dict, List};
-use crate::template::values::convert::data;
+use crate::template::values::convert::to_data;
 use crate::template::values::lazy_value::LazyValue;
 use crate::yaml::writer::address;
 use minijinja::Value as JinjaValue;
@@ -11,7 +11,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 #[derive(Default)]
-struct Search {
+struct AliasFinder {
     /// The data of each template object that has been visited, by the object's address.
     visited: HashMap<usize, Value>,
     shared: HashSet<usize>,
@@ -20,12 +20,12 @@ struct Search {
 /// Makes the parts of `converted` that come from the same object in `original` share one
 /// allocation, and returns their addresses.
 pub(super) fn share_repeated(original: &JinjaValue, converted: &mut Value) -> HashSet<usize> {
-    let mut search = Search::default();
-    search.visit(original, converted);
-    search.shared
+    let mut finder = AliasFinder::default();
+    finder.visit(original, converted);
+    finder.shared
 }
 
-impl Search {
+impl AliasFinder {
     /// Walks a template value and its converted data together. If a list or dictionary was visited
     /// before, reuses its first conversion and records it as shared.
     fn visit(&mut self, original: &JinjaValue, converted: &mut Value) {
@@ -45,8 +45,8 @@ impl Search {
         // Ansible copies a literal each time it is read, so literals never get aliases. A literal
         // can be recognised because none of its entries is evaluated lazily.
         let slots = list
-            .map(List::slots)
-            .or_else(|| Some(dict?.slots().into_iter().map(|(_, slot)| slot).collect()))
+            .map(List::lazy_items)
+            .or_else(|| Some(dict?.lazy_entries().into_iter().map(|(_, slot)| slot).collect()))
             .unwrap_or_default();
         let is_literal =
             !slots.is_empty() && slots.iter().all(|slot| matches!(slot, LazyValue::Ready(_)));
@@ -58,9 +58,9 @@ impl Search {
                     .for_each(|(slot, item)| self.visit_slot(slot, item));
             }
             (Some(dict), Value::Map(map)) => {
-                for (key, slot) in dict.slots() {
+                for (key, slot) in dict.lazy_entries() {
                     if let Some(item) =
-                        data(&key).ok().and_then(|key| Arc::make_mut(map).get_mut(&key))
+                        to_data(&key).ok().and_then(|key| Arc::make_mut(map).get_mut(&key))
                     {
                         self.visit_slot(&slot, item);
                     }

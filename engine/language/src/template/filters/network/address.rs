@@ -15,7 +15,7 @@ pub(crate) struct Address {
     /// The prefix length in bits.
     pub(crate) prefix: u32,
     /// Whether the input had no prefix length.
-    pub(crate) is_bare: bool,
+    pub(crate) has_no_prefix: bool,
 }
 
 impl Address {
@@ -37,7 +37,7 @@ impl Address {
             is_v6,
             value,
             prefix: if is_v6 { 128 } else { 32 },
-            is_bare: suffix.is_none(),
+            has_no_prefix: suffix.is_none(),
         };
         if let Some(suffix) = suffix {
             parsed.prefix = suffix.trim().parse().ok().or_else(|| parsed.prefix_of_mask(suffix))?;
@@ -48,20 +48,22 @@ impl Address {
     /// Parses an address, or a network without host bits, as Python's `ip_network` does.
     pub(crate) fn parse_strict(text: &str) -> Option<Address> {
         Address::parse(text)
-            .filter(|address| text.contains(['.', ':']) && address.value == address.first())
+            .filter(|address| text.contains(['.', ':']) && address.value == address.first_address())
     }
 
     fn prefix_of_mask(&self, mask: &str) -> Option<u32> {
-        Address::parse_as(mask, self.is_v6).filter(|mask| mask.is_bare)?.as_mask()
+        Address::parse_as(mask, self.is_v6)
+            .filter(|mask| mask.has_no_prefix)?
+            .mask_to_prefix_length()
     }
 
     /// Returns the prefix length for which this address is the netmask, or else the hostmask.
-    fn as_mask(&self) -> Option<u32> {
+    fn mask_to_prefix_length(&self) -> Option<u32> {
         let find = |mask: fn(&Address) -> u128| {
             (0..=self.bits())
                 .find(|prefix| mask(&Address { prefix: *prefix, ..*self }) == self.value)
         };
-        find(Address::mask).or_else(|| find(Address::host_mask))
+        find(Address::netmask).or_else(|| find(Address::host_mask))
     }
 
     /// Returns the address width in bits: 32 or 128.
@@ -83,31 +85,31 @@ impl Address {
     }
 
     /// Returns the netmask.
-    pub(crate) fn mask(&self) -> u128 {
+    pub(crate) fn netmask(&self) -> u128 {
         self.max_address() & !self.host_mask()
     }
 
     /// Returns the first address of the network.
-    pub(crate) fn first(&self) -> u128 {
-        self.value & self.mask()
+    pub(crate) fn first_address(&self) -> u128 {
+        self.value & self.netmask()
     }
 
     /// Returns the last address of the network.
-    pub(crate) fn last(&self) -> u128 {
+    pub(crate) fn last_address(&self) -> u128 {
         self.value | self.host_mask()
     }
 
     /// Returns true if this is a network address, not a host address.
     pub(crate) fn is_network(&self) -> bool {
-        !self.is_bare && self.prefix < self.bits() && self.value == self.first()
+        !self.has_no_prefix && self.prefix < self.bits() && self.value == self.first_address()
     }
 
     /// Returns the first and last usable host addresses.
     pub(crate) fn usable_bounds(&self) -> Option<(u128, u128)> {
         match self.host_mask() {
             0 => None,
-            1 => Some((self.first(), self.last())),
-            _ => Some((self.first() + 1, self.last() - 1)),
+            1 => Some((self.first_address(), self.last_address())),
+            _ => Some((self.first_address() + 1, self.last_address() - 1)),
         }
     }
 
@@ -123,15 +125,19 @@ impl Address {
     /// Returns the address at an index in the network. A negative index counts from the end.
     pub(crate) fn nth(&self, index: i64) -> Option<Address> {
         let value = match u128::try_from(index) {
-            Ok(increment) => self.first().checked_add(increment)?,
-            Err(_) => self.last().checked_sub(u128::from(index.unsigned_abs()) - 1)?,
+            Ok(increment) => self.first_address().checked_add(increment)?,
+            Err(_) => self.last_address().checked_sub(u128::from(index.unsigned_abs()) - 1)?,
         };
-        (self.first()..=self.last()).contains(&value).then_some(Address { value, ..*self })
+        (self.first_address()..=self.last_address())
+            .contains(&value)
+            .then_some(Address { value, ..*self })
     }
 
     /// Returns true if this network contains all of `other`'s network.
     pub(crate) fn contains_network(&self, other: &Address) -> bool {
-        self.is_v6 == other.is_v6 && self.first() <= other.first() && other.last() <= self.last()
+        self.is_v6 == other.is_v6
+            && self.first_address() <= other.first_address()
+            && other.last_address() <= self.last_address()
     }
 
     /// Formats a number as an address of the same IP version.
@@ -145,18 +151,18 @@ impl Address {
     }
 
     /// Formats the address without its prefix length.
-    pub(crate) fn host(&self) -> String {
+    pub(crate) fn format_host(&self) -> String {
         self.format_number(self.value)
     }
 
     /// Formats the address with its prefix length.
-    pub(crate) fn with_prefix(&self) -> String {
-        format!("{}/{}", self.host(), self.prefix)
+    pub(crate) fn format_with_prefix(&self) -> String {
+        format!("{}/{}", self.format_host(), self.prefix)
     }
 
     /// Formats the network in CIDR notation.
-    pub(crate) fn subnet(&self) -> String {
-        format!("{}/{}", self.format_number(self.first()), self.prefix)
+    pub(crate) fn format_subnet(&self) -> String {
+        format!("{}/{}", self.format_number(self.first_address()), self.prefix)
     }
 
     /// Returns true if the address is in one of these CIDR networks.
@@ -222,12 +228,16 @@ impl Address {
     /// Returns true for a globally reachable unicast address that is neither a netmask nor a
     /// hostmask.
     pub(crate) fn is_public(&self) -> bool {
-        !self.is_private() && !self.is_multicast() && self.as_mask().is_none()
+        !self.is_private() && !self.is_multicast() && self.mask_to_prefix_length().is_none()
     }
 }
 
 impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&if self.is_bare { self.host() } else { self.with_prefix() })
+        f.write_str(&if self.has_no_prefix {
+            self.format_host()
+        } else {
+            self.format_with_prefix()
+        })
     }
 }

@@ -13,7 +13,7 @@ const MAX_LISTED_ADDRESSES: u128 = 1 << 16;
 /// Returns all addresses in a network, and their count.
 pub(crate) fn usable_range(value: &Value, _: &Call) -> Result<Value, Error> {
     let a = network::require_address(value)?;
-    let (first, last) = (a.first(), a.last());
+    let (first, last) = (a.first_address(), a.last_address());
     if last - first >= MAX_LISTED_ADDRESSES {
         return Err(template_error(format!(
             "{value} has more than {MAX_LISTED_ADDRESSES} addresses, too many to list"
@@ -60,7 +60,7 @@ pub(crate) fn ipv6form(value: &Value, call: &Call) -> Result<Value, Error> {
     Ok(Value::from(match call.text(0, "format")?.as_deref() {
         Some("expand") => groups.map(|g| format!("{g:04x}")).collect::<Vec<_>>().join(":"),
         Some("x509") => groups.map(|g| format!("{g:x}")).collect::<Vec<_>>().join(":"),
-        Some("compress") | None => a.host(),
+        Some("compress") | None => a.format_host(),
         Some(other) => {
             return Err(template_error(format!(
                 "ipv6form supports compress, expand and x509, not {other}"

@@ -68,6 +68,6 @@ pub(crate) fn slaac(value: &Value, call: &Call) -> Result<Value, Error> {
     let [a, b, c, d, e, f] = parse_mac(&mac)
         .ok_or_else(|| template_error(format!("{mac} is not a hardware address")))?;
     let host = u64::from_be_bytes([a ^ 2, b, c, 0xff, 0xfe, d, e, f]);
-    let sum = Address { value: network.first(), ..network }.offset_by(host.into());
-    Ok(Value::from(sum.map_or(require_address(value)?.host(), |s| s.host())))
+    let sum = Address { value: network.first_address(), ..network }.offset_by(host.into());
+    Ok(Value::from(sum.map_or(require_address(value)?.format_host(), |s| s.format_host())))
 }

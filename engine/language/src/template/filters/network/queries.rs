@@ -8,7 +8,7 @@ use protocol::value::Value;
 
 /// Returns an address or a size as an integer.
 pub(crate) fn number(value: u128) -> Value {
-    Value::integer(&value.to_string()).unwrap_or_default()
+    Value::parse_integer(&value.to_string()).unwrap_or_default()
 }
 
 fn or_false(result: Option<String>) -> Value {
@@ -17,10 +17,10 @@ fn or_false(result: Option<String>) -> Value {
 
 /// Formats an address, in brackets if it is IPv6.
 pub(super) fn bracket_ipv6(a: &Address) -> String {
-    match (a.is_v6, a.is_bare) {
+    match (a.is_v6, a.has_no_prefix) {
         (false, _) => a.to_string(),
-        (true, true) => format!("[{}]", a.host()),
-        (true, false) => format!("[{}]/{}", a.host(), a.prefix),
+        (true, true) => format!("[{}]", a.format_host()),
+        (true, false) => format!("[{}]/{}", a.format_host(), a.prefix),
     }
 }
 
@@ -35,40 +35,43 @@ pub(crate) fn evaluate_query(a: &Address, original: &str, query: &str) -> Result
     let original_if = |is_match: bool| text(is_match.then(|| original.into()));
     Ok(match query {
         "" => Value::from(a.to_string()),
-        "address" | "ip" => text(host.or(a.is_v6.then_some(a)).map(Address::host)),
-        "host" => text(host.map(Address::with_prefix)),
+        "address" | "ip" => text(host.or(a.is_v6.then_some(a)).map(Address::format_host)),
+        "host" => text(host.map(Address::format_with_prefix)),
         "address/prefix" | "host/prefix" | "gateway" | "gw" | "hostnet" | "router" => or_false(
-            host.filter(|_| a.host_mask() <= 1 || a.value != a.last()).map(Address::with_prefix),
+            host.filter(|_| a.host_mask() <= 1 || a.value != a.last_address())
+                .map(Address::format_with_prefix),
         ),
-        "ip/prefix" => text(host_in_network.map(Address::with_prefix)),
-        "ip_netmask" => {
-            text(host_in_network.map(|h| format!("{} {}", h.host(), h.format_number(h.mask()))))
-        }
+        "ip/prefix" => text(host_in_network.map(Address::format_with_prefix)),
+        "ip_netmask" => text(
+            host_in_network
+                .map(|h| format!("{} {}", h.format_host(), h.format_number(h.netmask()))),
+        ),
         "first_usable" | "last_usable" | "range_usable" | "next_usable" | "previous_usable"
-            if a.is_bare =>
+            if a.has_no_prefix =>
         {
             return Err(template_error(format!("Not a network address: {a}")));
         }
-        "cidr" => Value::from(a.with_prefix()),
-        "net" => text(a.is_network().then(|| a.subnet())),
-        "subnet" | "network/prefix" => Value::from(a.subnet()),
-        "network" | "network_id" => Value::from(a.format_number(a.first())),
-        "network_netmask" => {
-            Value::from(format!("{} {}", a.format_number(a.first()), a.format_number(a.mask())))
-        }
+        "cidr" => Value::from(a.format_with_prefix()),
+        "net" => text(a.is_network().then(|| a.format_subnet())),
+        "subnet" | "network/prefix" => Value::from(a.format_subnet()),
+        "network" | "network_id" => Value::from(a.format_number(a.first_address())),
+        "network_netmask" => Value::from(format!(
+            "{} {}",
+            a.format_number(a.first_address()),
+            a.format_number(a.netmask())
+        )),
         "network_wildcard" => Value::from(format!(
             "{} {}",
-            a.format_number(a.first()),
+            a.format_number(a.first_address()),
             a.format_number(a.host_mask())
         )),
-        "netmask" => Value::from(a.format_number(a.mask())),
+        "netmask" => Value::from(a.format_number(a.netmask())),
         "hostmask" | "wildcard" => Value::from(a.format_number(a.host_mask())),
         "prefix" => Value::from(i64::from(a.prefix)),
-        "broadcast" => text((a.host_mask() > 1).then(|| a.format_number(a.last()))),
+        "broadcast" => text((a.host_mask() > 1).then(|| a.format_number(a.last_address()))),
         "peer" => Value::from(peer(a)?),
-        "size" => {
-            Value::integer(&(BigUint::from(a.host_mask()) + 1u8).to_string()).unwrap_or_default()
-        }
+        "size" => Value::parse_integer(&(BigUint::from(a.host_mask()) + 1u8).to_string())
+            .unwrap_or_default(),
         "size_usable" => number(a.usable_bounds().map_or(0, |(from, to)| to - from + 1)),
         "first_usable" => text(a.usable_bounds().map(|(from, _)| a.format_number(from))),
         "last_usable" => text(a.usable_bounds().map(|(_, to)| a.format_number(to))),
@@ -81,7 +84,7 @@ pub(crate) fn evaluate_query(a: &Address, original: &str, query: &str) -> Result
         "type" => Value::str(if a.is_network() { "network" } else { "address" }),
         "version" => Value::Int(if a.is_v6 { 6 } else { 4 }),
         "bool" => Value::Bool(true),
-        "int" if a.is_bare => number(a.value),
+        "int" if a.has_no_prefix => number(a.value),
         "int" => Value::from(format!("{}/{}", a.value, a.prefix)),
         "revdns" => Value::from(reverse_dns_name(a)),
         "6to4" if a.is_v6 => or_false(a.is_in(&["2002::/16"]).then(|| original.into())),
@@ -96,7 +99,7 @@ pub(crate) fn evaluate_query(a: &Address, original: &str, query: &str) -> Result
         "ipv4" if a.is_v6 => or_false(as_v4(a)),
         "ipv4" | "wrap" => Value::str(original),
         "ipv6" if a.is_v6 => Value::str(original),
-        "ipv6" => Value::from(format!("::ffff:{}/{}", a.host(), a.prefix + 96)),
+        "ipv6" => Value::from(format!("::ffff:{}/{}", a.format_host(), a.prefix + 96)),
         "private" => original_if(a.is_private()),
         "public" => original_if(a.is_public()),
         "loopback" | "lo" => original_if(a.is_loopback()),
@@ -114,7 +117,7 @@ fn index_or_network_query(a: &Address, original: &str, query: &str) -> Result<Va
         return Ok(or_false(if a.host_mask() == 0 {
             Some(a.to_string())
         } else {
-            a.nth(index).map(|n| n.with_prefix())
+            a.nth(index).map(|n| n.format_with_prefix())
         }));
     }
     let network = Address::parse(query).ok_or_else(|| {
@@ -129,9 +132,9 @@ fn index_or_network_query(a: &Address, original: &str, query: &str) -> Result<Va
 
 /// Returns the address plus `delta`, if that is a usable host address of its network.
 pub(crate) fn usable_at_offset(a: &Address, delta: i128) -> Option<String> {
-    let (from, to) = a.usable_bounds().filter(|_| !a.is_bare)?;
+    let (from, to) = a.usable_bounds().filter(|_| !a.has_no_prefix)?;
     let found = a.offset_by(delta)?;
-    (from..=to).contains(&found.value).then(|| found.host())
+    (from..=to).contains(&found.value).then(|| found.format_host())
 }
 
 /// Returns the other address of a point-to-point network (/31 or /30 in IPv4); fails for any other.
@@ -150,9 +153,9 @@ fn as_v4(a: &Address) -> Option<String> {
         is_v6: false,
         value: a.value & 0xffff_ffff,
         prefix: a.prefix.saturating_sub(96),
-        is_bare: false,
+        has_no_prefix: false,
     };
-    embeds_v4.then(|| v4.with_prefix())
+    embeds_v4.then(|| v4.format_with_prefix())
 }
 
 /// Returns the address's reverse DNS name, under `in-addr.arpa.` or `ip6.arpa.`.

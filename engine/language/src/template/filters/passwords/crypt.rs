@@ -40,7 +40,7 @@ pub(crate) fn sha(
     rounds: u32,
 ) -> String {
     let digest = |bytes: &[u8]| ring::digest::digest(algorithm, bytes);
-    let (key, salt_bytes) = (&byte_text::restored(password)[..], salt.as_bytes());
+    let (key, salt_bytes) = (&byte_text::to_raw_bytes(password)[..], salt.as_bytes());
     let b = digest(&[key, salt_bytes, key].concat());
     let mut start = [key, salt_bytes, &repeat_to_length(b.as_ref(), key.len())].concat();
     let mut length = key.len();
@@ -91,7 +91,7 @@ pub(crate) fn sha(
 
 /// Computes a `$1$` (MD5) hash.
 pub(crate) fn md5(password: &str, salt: &str) -> String {
-    let (key, salt_bytes) = (&byte_text::restored(password)[..], salt.as_bytes());
+    let (key, salt_bytes) = (&byte_text::to_raw_bytes(password)[..], salt.as_bytes());
     let b = md5_digest(&[key, salt_bytes, key]);
     let mut start = [key, b"$1$", salt_bytes, &repeat_to_length(&b, key.len())].concat();
     let mut length = key.len();

@@ -76,7 +76,7 @@ impl Charset {
     }
 
     /// Appends a character's bytes. Returns `None` if the encoding cannot represent the character.
-    fn push(&self, c: char, out: &mut Vec<u8>) -> Option<()> {
+    fn encode_char(&self, c: char, out: &mut Vec<u8>) -> Option<()> {
         let byte = u8::try_from(c).ok();
         match self {
             _ if byte_text::surrogate(c).is_some() => return None,
@@ -161,14 +161,14 @@ pub(crate) fn encode(text: &str, name: &str, on_error: OnError) -> Result<Vec<u8
     let charset = from_name(name)?;
     let mut out = Vec::new();
     if charset.has_byte_order_mark() {
-        charset.push(BYTE_ORDER_MARK, &mut out);
+        charset.encode_char(BYTE_ORDER_MARK, &mut out);
     }
     if matches!(charset, Charset::Utf8 { .. }) && on_error == OnError::Default {
-        out.append(&mut byte_text::restored(text));
+        out.append(&mut byte_text::to_raw_bytes(text));
         return Ok(out);
     }
     for c in text.chars() {
-        if charset.push(c, &mut out).is_some() {
+        if charset.encode_char(c, &mut out).is_some() {
             continue;
         }
         let replacement = match on_error {
@@ -184,7 +184,7 @@ pub(crate) fn encode(text: &str, name: &str, on_error: OnError) -> Result<Vec<u8
             }
         };
         for c in replacement.chars() {
-            charset.push(c, &mut out);
+            charset.encode_char(c, &mut out);
         }
     }
     Ok(out)
@@ -211,11 +211,11 @@ pub(crate) fn decode(mut bytes: &[u8], name: &str, on_error: OnError) -> Result<
     };
     if charset.has_byte_order_mark() {
         let mut bom = Vec::new();
-        charset.push(BYTE_ORDER_MARK, &mut bom);
+        charset.encode_char(BYTE_ORDER_MARK, &mut bom);
         bytes = bytes.strip_prefix(bom.as_slice()).unwrap_or(bytes);
     }
     if matches!(charset, Charset::Utf8 { .. }) && on_error == OnError::Default {
-        return Ok(byte_text::lossless(bytes));
+        return Ok(byte_text::decode_lossless(bytes));
     }
     let mut out = String::new();
     while !bytes.is_empty() {

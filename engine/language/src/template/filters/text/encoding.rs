@@ -88,7 +88,7 @@ fn b64decode(value: &Value, call: &Call) -> Result<Value, Error> {
 }
 
 fn bytes_of(value: &Value) -> Vec<u8> {
-    byte_text::restored(&value.to_string())
+    byte_text::to_raw_bytes(&value.to_string())
 }
 
 /// Returns the hex digest of the data, using the hash algorithm `name`.
@@ -121,7 +121,7 @@ fn to_uuid(value: &Value, call: &Call) -> Result<Value, Error> {
 }
 
 fn urlencode(value: &Value, _: &Call) -> Result<Value, Error> {
-    let form_encode = |v: &Value| percent::encode_form(&byte_text::restored(&v.to_string()));
+    let form_encode = |v: &Value| percent::encode_form(&byte_text::to_raw_bytes(&v.to_string()));
     let pair = |k: &Value, v: &Value| format!("{}={}", form_encode(k), form_encode(v));
     Ok(Value::from(match value {
         Value::Map(m) => m.iter().map(|(k, v)| pair(k, v)).collect::<Vec<_>>().join("&"),
@@ -134,7 +134,7 @@ fn urlencode(value: &Value, _: &Call) -> Result<Value, Error> {
             });
             pairs.collect::<Result<Vec<_>, _>>()?.join("&")
         }
-        other => percent::encode_except(&byte_text::restored(&other.to_string()), b"/"),
+        other => percent::encode_except(&byte_text::to_raw_bytes(&other.to_string()), b"/"),
     }))
 }
 

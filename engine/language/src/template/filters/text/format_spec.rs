@@ -12,7 +12,7 @@ use protocol::value::python_float;
 const MAX_FLOAT_PRECISION: usize = 10_000;
 
 #[derive(Debug, Default)]
-pub(crate) struct Spec {
+pub(crate) struct FormatSpec {
     pub(crate) fill: Option<char>,
     /// `<`, `>`, `^`, or `=` to pad between the sign and the digits.
     pub(crate) align: Option<char>,
@@ -26,7 +26,7 @@ pub(crate) struct Spec {
     /// For an integer, the minimum number of digits.
     pub(crate) precision: Option<usize>,
     /// The presentation type, such as `d`, `f` or `x`.
-    pub(crate) kind: Option<char>,
+    pub(crate) format_code: Option<char>,
 }
 
 /// Applies the conversion `s`, `r` or `a`.
@@ -39,7 +39,7 @@ pub(crate) fn convert(value: &JinjaValue, conversion: char) -> Result<String, Er
 }
 
 /// Removes the first character of `rest` and returns it, if it is one of `options`.
-pub(crate) fn take(rest: &mut &str, options: &str) -> Option<char> {
+pub(crate) fn take_one_of(rest: &mut &str, options: &str) -> Option<char> {
     let first = rest.chars().next().filter(|c| options.contains(*c))?;
     *rest = &rest[first.len_utf8()..];
     Some(first)
@@ -48,36 +48,36 @@ pub(crate) fn take(rest: &mut &str, options: &str) -> Option<char> {
 /// Removes the leading digits of `rest` and returns their value, which is zero if there are none.
 pub(crate) fn take_size(rest: &mut &str) -> Result<usize, Error> {
     let mut size = 0_usize;
-    while let Some(digit) = take(rest, "0123456789").and_then(|c| c.to_digit(10)) {
+    while let Some(digit) = take_one_of(rest, "0123456789").and_then(|c| c.to_digit(10)) {
         size = size * 10 + digit as usize;
         limits::check_text_length(size)?;
     }
     Ok(size)
 }
 
-impl Spec {
-    pub(crate) fn parse(text: &str) -> Result<Spec, Error> {
+impl FormatSpec {
+    pub(crate) fn parse(text: &str) -> Result<FormatSpec, Error> {
         const ALIGNMENTS: &str = "<>^=";
         let mut characters = text.chars();
         let fill = characters
             .next()
             .filter(|_| characters.as_str().starts_with(|c| ALIGNMENTS.contains(c)));
         let rest = &mut if fill.is_some() { characters.as_str() } else { text };
-        let spec = Spec {
+        let spec = FormatSpec {
             fill,
-            align: take(rest, ALIGNMENTS),
-            positive_sign: match take(rest, "+- ") {
+            align: take_one_of(rest, ALIGNMENTS),
+            positive_sign: match take_one_of(rest, "+- ") {
                 Some('+') => "+",
                 Some(' ') => " ",
                 _ => "",
             },
-            no_negative_zero: take(rest, "z").is_some(),
-            alternate: take(rest, "#").is_some(),
-            zero_padded: fill.is_none() && take(rest, "0").is_some(),
+            no_negative_zero: take_one_of(rest, "z").is_some(),
+            alternate: take_one_of(rest, "#").is_some(),
+            zero_padded: fill.is_none() && take_one_of(rest, "0").is_some(),
             width: take_size(rest)?,
-            separator: take(rest, ",_"),
-            precision: take(rest, ".").map(|_| take_size(rest)).transpose()?,
-            kind: take(rest, "bcdeEfFgGnosxX%"),
+            separator: take_one_of(rest, ",_"),
+            precision: take_one_of(rest, ".").map(|_| take_size(rest)).transpose()?,
+            format_code: take_one_of(rest, "bcdeEfFgGnosxX%"),
         };
         if rest.is_empty() {
             Ok(spec)
@@ -89,7 +89,7 @@ impl Spec {
     fn unsupported_code_error(&self, python_type: &str) -> Error {
         template_error(format!(
             "the format code '{}' is not valid for a value of type '{python_type}'",
-            self.kind.unwrap_or(' ')
+            self.format_code.unwrap_or(' ')
         ))
     }
 
@@ -113,8 +113,8 @@ impl Spec {
         })
     }
 
-    pub(crate) fn string(&self, text: &str) -> Result<String, Error> {
-        if !matches!(self.kind, None | Some('s')) {
+    pub(crate) fn format_string(&self, text: &str) -> Result<String, Error> {
+        if !matches!(self.format_code, None | Some('s')) {
             return Err(self.unsupported_code_error("str"));
         }
         self.pad(
@@ -124,22 +124,22 @@ impl Spec {
         )
     }
 
-    pub(crate) fn number(&self, value: &JinjaValue) -> Result<String, Error> {
+    pub(crate) fn format_number(&self, value: &JinjaValue) -> Result<String, Error> {
         if !integers::is_number(value) {
             to_plain_data(value)?;
             return Err(self.unsupported_code_error(python_type(value)));
         }
         match integers::from_jinja(value) {
-            Some(integer) if self.kind.is_some_and(|kind| "eEfFgG%".contains(kind)) => {
-                self.float(integers::to_float(&integer)?)
+            Some(integer) if self.format_code.is_some_and(|kind| "eEfFgG%".contains(kind)) => {
+                self.format_float(integers::to_float(&integer)?)
             }
-            Some(integer) => self.integer(&integer),
-            None => self.float(f64::try_from(value.clone())?),
+            Some(integer) => self.format_integer(&integer),
+            None => self.format_float(f64::try_from(value.clone())?),
         }
     }
 
-    pub(crate) fn integer(&self, integer: &BigInt) -> Result<String, Error> {
-        let (radix, prefix) = match self.kind {
+    pub(crate) fn format_integer(&self, integer: &BigInt) -> Result<String, Error> {
+        let (radix, prefix) = match self.format_code {
             None | Some('d' | 'i' | 'u' | 'n' | 's') => (10, ""),
             Some('b') => (2, "0b"),
             Some('o') => (8, "0o"),
@@ -166,16 +166,19 @@ impl Spec {
         )
     }
 
-    fn float(&self, float: f64) -> Result<String, Error> {
+    fn format_float(&self, float: f64) -> Result<String, Error> {
         let precision = self.precision.unwrap_or(6);
         if precision > MAX_FLOAT_PRECISION {
             return Err(template_error(format!(
                 "a float's precision may be at most {MAX_FLOAT_PRECISION}"
             )));
         }
-        let (magnitude, suffix) =
-            if self.kind == Some('%') { (float.abs() * 100.0, "%") } else { (float.abs(), "") };
-        let mut text = match self.kind {
+        let (magnitude, suffix) = if self.format_code == Some('%') {
+            (float.abs() * 100.0, "%")
+        } else {
+            (float.abs(), "")
+        };
+        let mut text = match self.format_code {
             _ if !magnitude.is_finite() => python_float(magnitude),
             None if self.precision.is_none() => python_float(magnitude),
             None | Some('g' | 'G' | 'n') => self.format_general(magnitude, precision.max(1)),
@@ -210,10 +213,12 @@ impl Spec {
         };
         let (mantissa, exponent) = scientific(magnitude, digits - 1);
         let decimals = (digits - 1).checked_add_signed(-exponent);
-        match decimals.filter(|decimals| exponent >= -4 && (self.kind.is_some() || *decimals > 0)) {
+        match decimals
+            .filter(|decimals| exponent >= -4 && (self.format_code.is_some() || *decimals > 0))
+        {
             Some(decimals) => {
                 let text = trim(&format!("{magnitude:.decimals$}"));
-                if self.kind.is_none() && !text.contains('.') { text + ".0" } else { text }
+                if self.format_code.is_none() && !text.contains('.') { text + ".0" } else { text }
             }
             None => format!("{}e{exponent:+03}", trim(&mantissa)),
         }
@@ -239,10 +244,10 @@ impl Spec {
             } else {
                 0
             };
-            body = group(digits, separator, group_size, width);
+            body = group_digits(digits, separator, group_size, width);
         }
         body.push_str(remainder);
-        if self.kind.is_some_and(|kind| kind.is_ascii_uppercase()) {
+        if self.format_code.is_some_and(|kind| kind.is_ascii_uppercase()) {
             prefix.make_ascii_uppercase();
             body.make_ascii_uppercase();
         }
@@ -258,7 +263,7 @@ fn scientific(magnitude: f64, decimals: usize) -> (String, isize) {
 }
 
 /// Separates groups of digits, with leading zeros up to `width`.
-fn group(digits: &str, separator: char, size: usize, width: usize) -> String {
+fn group_digits(digits: &str, separator: char, size: usize, width: usize) -> String {
     let mut reversed = String::new();
     for (index, digit) in digits.chars().rev().chain(std::iter::repeat('0')).enumerate() {
         if index >= digits.len() && reversed.len() >= width {

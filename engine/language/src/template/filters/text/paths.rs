@@ -165,7 +165,7 @@ fn commonpath(value: &Value, _: &Call) -> Result<Value, Error> {
 /// Call this before reading controller files. It disables caching of the current render, and fails
 /// if earlier tasks have not finished.
 fn require_file_access() -> Result<(), Error> {
-    frame::require_task_started(frame::Frame::running().as_deref())
+    frame::require_task_started(frame::Frame::current().as_deref())
 }
 
 fn home_dir(user: &str) -> Option<String> {
@@ -226,8 +226,9 @@ pub(crate) fn glob(pattern: &Path) -> Vec<PathBuf> {
         }
         let matcher = patterns::glob_to_regex(&part);
         let mut next = Vec::new();
-        for folder in found {
-            let current_dir = if folder.as_os_str().is_empty() { Path::new(".") } else { &folder };
+        for directory in found {
+            let current_dir =
+                if directory.as_os_str().is_empty() { Path::new(".") } else { &directory };
             let Ok(entries) = std::fs::read_dir(current_dir) else { continue };
             let names = entries.flatten().map(|e| e.file_name().to_string_lossy().into_owned());
             next.extend(
@@ -236,7 +237,7 @@ pub(crate) fn glob(pattern: &Path) -> Vec<PathBuf> {
                         n.starts_with('.') == part.starts_with('.')
                             && matcher.as_ref().is_some_and(|m| m.is_match(n).unwrap_or(false))
                     })
-                    .map(|n| folder.join(n)),
+                    .map(|n| directory.join(n)),
             );
         }
         found = next;

@@ -40,8 +40,8 @@ pub(crate) fn compile_pattern(
 /// gives none.
 pub(crate) fn regex_test(call: &Call, default: &str) -> Result<bool, Error> {
     let compile = match call.text(3, "match_type")?.as_deref().unwrap_or(default) {
-        "match" => Pattern::at_start,
-        "fullmatch" => Pattern::whole,
+        "match" => Pattern::anchored_at_start,
+        "fullmatch" => Pattern::full_match,
         "search" => Pattern::new,
         other => {
             return Err(template_error(format!(
@@ -153,7 +153,7 @@ fn regex_search(value: &Value, call: &Call) -> Result<Value, Error> {
         })?;
         let group = match name.parse() {
             Ok(number) if number < found.len() => found.get(number),
-            _ if regex.names().any(|group_name| group_name == name) => found.name(name),
+            _ if regex.group_names().any(|group_name| group_name == name) => found.name(name),
             _ => return Err(template_error(format!("no such group: {arg}"))),
         };
         groups.push(group.map_or(Value::Null, |m| Value::str(m.as_str())));

@@ -1,6 +1,6 @@
 //! Formats text as Python does with `%`.
 
-use super::format_spec::{self, Spec, take, take_size};
+use super::format_spec::{self, FormatSpec, take_one_of, take_size};
 use crate::template::values::convert::{python_type, to_plain_data};
 use crate::template::values::errors::template_error;
 use crate::template::values::{integers, limits, sequences};
@@ -32,7 +32,7 @@ impl Arguments<'_> {
     /// Reads a width or precision, which `*` takes from the arguments. Returns whether it is
     /// negative, and its magnitude.
     fn read_width_or_precision(&mut self, rest: &mut &str) -> Result<(bool, usize), Error> {
-        if take(rest, "*").is_none() {
+        if take_one_of(rest, "*").is_none() {
             return Ok((false, take_size(rest)?));
         }
         let size = sequences::slice_bound(Some(&self.next()?))?
@@ -51,7 +51,7 @@ pub(crate) fn percent_format(pattern: &str, args: &[JinjaValue]) -> Result<Strin
     while let Some((literal, after)) = rest.split_once('%') {
         out.push_str(literal);
         rest = after;
-        match take(&mut rest, "%") {
+        match take_one_of(&mut rest, "%") {
             Some(percent) => out.push(percent),
             None => out.push_str(&format_field(&mut rest, &mut arguments)?),
         }
@@ -70,44 +70,44 @@ fn format_field(rest: &mut &str, arguments: &mut Arguments<'_>) -> Result<String
         keyed = Some(arguments.by_key(key)?);
         *rest = after;
     }
-    let flags: String = std::iter::from_fn(|| take(rest, "-+ #0")).collect();
+    let flags: String = std::iter::from_fn(|| take_one_of(rest, "-+ #0")).collect();
     let (is_negative, width) = arguments.read_width_or_precision(rest)?;
-    let precision = take(rest, ".")
+    let precision = take_one_of(rest, ".")
         .map(|_| arguments.read_width_or_precision(rest))
         .transpose()?
         .map(|(is_negative, size)| if is_negative { 0 } else { size });
-    take(rest, "hlL");
-    let kind = take(rest, "diouxXeEfFgGcrsa").ok_or_else(|| {
+    take_one_of(rest, "hlL");
+    let kind = take_one_of(rest, "diouxXeEfFgGcrsa").ok_or_else(|| {
         template_error("the format string has an incomplete or unsupported `%` field")
     })?;
     let value = keyed.map_or_else(|| arguments.next(), Ok)?;
     let is_left_aligned = is_negative || flags.contains('-');
-    let text_spec = Spec {
+    let text_spec = FormatSpec {
         align: Some(if is_left_aligned { '<' } else { '>' }),
         width,
         precision,
-        ..Spec::default()
+        ..FormatSpec::default()
     };
     let zero_padded = flags.contains('0') && !is_left_aligned;
-    let number_spec = Spec {
+    let number_spec = FormatSpec {
         align: text_spec.align.filter(|_| !zero_padded),
         positive_sign: ["+", " "].into_iter().find(|sign| flags.contains(sign)).unwrap_or(""),
         alternate: flags.contains('#'),
         zero_padded,
-        kind: Some(kind),
+        format_code: Some(kind),
         ..text_spec
     };
     match kind {
-        's' | 'r' | 'a' => text_spec.string(&format_spec::convert(&value, kind)?),
+        's' | 'r' | 'a' => text_spec.format_string(&format_spec::convert(&value, kind)?),
         'c' if let Some(character) = value.as_str().filter(|text| text.chars().count() == 1) => {
-            text_spec.string(character)
+            text_spec.format_string(character)
         }
         'd' | 'i' | 'u' if python_type(&value) == "float" => {
             let whole = integers::from_float(f64::try_from(value)?)
                 .ok_or_else(|| template_error("cannot convert this float to an integer"))?;
-            number_spec.integer(&whole)
+            number_spec.format_integer(&whole)
         }
-        _ if integers::is_number(&value) => number_spec.number(&value),
+        _ if integers::is_number(&value) => number_spec.format_number(&value),
         _ => {
             to_plain_data(&value)?;
             Err(template_error(format!(

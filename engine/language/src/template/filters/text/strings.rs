@@ -51,7 +51,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("e", |v, _| Ok(Value::from(html::escape(&v.to_string())))),
     ("forceescape", |v, _| Ok(Value::from(html::escape(&v.to_string())))),
     ("safe", |v, _| Ok(v.clone())),
-    ("filesizeformat", |v, c| Ok(Value::from(file_size(v, c.flag(0, "binary")?)?))),
+    ("filesizeformat", |v, c| Ok(Value::from(format_file_size(v, c.flag(0, "binary")?)?))),
     ("striptags", |v, _| Ok(Value::from(html::strip_tags(&v.to_string())))),
     ("xmlattr", html::xmlattr),
     ("pprint", |_, c| repr(&c.value).map(Value::from)),
@@ -126,7 +126,7 @@ fn indent(value: &Value, call: &Call) -> Result<Value, Error> {
         Some(Value::Str(s)) => s.to_string(),
         Some(v) => limits::checked_repeat(
             " ",
-            usize::try_from(call_arguments::int(&v).unwrap_or(4)).unwrap_or(0),
+            usize::try_from(call_arguments::to_int(&v).unwrap_or(4)).unwrap_or(0),
         )?,
         None => "    ".into(),
     };
@@ -253,8 +253,8 @@ fn format(value: &Value, call: &Call) -> Result<Value, Error> {
     printf::percent_format(&value.to_string(), &args).map(Value::from)
 }
 
-fn file_size(value: &Value, binary: bool) -> Result<String, Error> {
-    let bytes = call_arguments::float(value)
+fn format_file_size(value: &Value, binary: bool) -> Result<String, Error> {
+    let bytes = call_arguments::to_float(value)
         .ok_or_else(|| template_error(format!("{value} is not a number of bytes")))?;
     let base = if binary { 1024.0 } else { 1000.0 };
     if bytes == 1.0 {

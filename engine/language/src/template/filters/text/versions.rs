@@ -171,7 +171,7 @@ fn validate(kind: &str, text: &str) -> Result<(), Error> {
 }
 
 /// Implements `version(other, operator, strict, version_type)`.
-pub(crate) fn version(call: &Call) -> Result<bool, Error> {
+pub(crate) fn version_test(call: &Call) -> Result<bool, Error> {
     let (a, b) =
         (to_plain_data(&call.value)?.to_string(), call.required_data(0, "version")?.to_string());
     let operator = call.text(1, "operator")?.unwrap_or_else(|| "eq".into());

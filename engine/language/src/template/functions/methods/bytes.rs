@@ -13,13 +13,14 @@ use minijinja::{Error, Value as JinjaValue};
 /// The offset that maps a byte to a private-use character, which has no case and is not whitespace.
 /// It applies to the bytes that string methods would otherwise treat as letters or whitespace: 0x1c
 /// to 0x1f, and all non-ASCII bytes.
-const PRIVATE_USE: u32 = 0xe000;
+const PRIVATE_USE_OFFSET: u32 = 0xe000;
 
 /// Maps each byte to one character, so that string methods can be applied to bytes.
 fn bytes_to_text(bytes: &[u8]) -> String {
     let character = |byte: &u8| {
         char::from_u32(
-            u32::from(*byte) + if matches!(byte, 0x1c..=0x1f | 0x80..) { PRIVATE_USE } else { 0 },
+            u32::from(*byte)
+                + if matches!(byte, 0x1c..=0x1f | 0x80..) { PRIVATE_USE_OFFSET } else { 0 },
         )
     };
     bytes.iter().filter_map(character).collect()

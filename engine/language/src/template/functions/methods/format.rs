@@ -1,6 +1,6 @@
 //! `str.format` and `str.format_map`.
 
-use crate::template::filters::text::format_spec::{self, Spec};
+use crate::template::filters::text::format_spec::{self, FormatSpec};
 use crate::template::values::call_arguments::Call;
 use crate::template::values::containers::dict;
 use crate::template::values::convert::{python_type, text_of};
@@ -71,7 +71,7 @@ impl Formatter<'_> {
                 return Err(template_error("the format string has a single '}'"));
             } else {
                 let (field, after) = split_field(rest)?;
-                out.push_str(&self.field(state, field, nesting)?);
+                out.push_str(&self.format_field(state, field, nesting)?);
                 limits::check_text_length(out.len())?;
                 rest = after;
             }
@@ -80,7 +80,7 @@ impl Formatter<'_> {
     }
 
     /// Formats `name!conversion:specification`.
-    fn field(
+    fn format_field(
         &mut self,
         state: &mut State<'_, '_>,
         field: &str,
@@ -110,8 +110,8 @@ impl Formatter<'_> {
             "datetime" | "date" | "time" => {
                 text_of(&value.call_method(state, "strftime", &[spec.into()])?)
             }
-            _ if integers::is_number(&value) => Spec::parse(&spec)?.number(&value),
-            _ => Spec::parse(&spec)?.string(&text_of(&value)?),
+            _ if integers::is_number(&value) => FormatSpec::parse(&spec)?.format_number(&value),
+            _ => FormatSpec::parse(&spec)?.format_string(&text_of(&value)?),
         }
     }
 

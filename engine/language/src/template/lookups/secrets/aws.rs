@@ -6,16 +6,16 @@
 //! <https://docs.aws.amazon.com/secretsmanager/latest/apireference/API_GetSecretValue.html>.
 
 use super::{StoreResponse, cached_response, store_error};
-use crate::configuration::Origin::{Argument, Env};
-use crate::template::lookups::Request;
-use crate::template::lookups::settings::Settings;
+use crate::configuration::OptionOrigin::{Argument, Env};
+use crate::template::lookups::LookupRequest;
+use crate::template::lookups::settings::LookupOptions;
 use crate::template::values::errors::template_error;
 use data_encoding::BASE64;
 use minijinja::Error;
 use protocol::byte_text;
 use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
-use services::aws::{Chain, Chosen, Client, endpoint};
+use services::aws::{Client, CredentialChain, CredentialOptions, resolve_endpoint};
 use services::{Failure, Result as ServiceResult};
 
 const ACCESS_KEY: &[&str] = &["access_key", "aws_access_key_id", "aws_access_key"];
@@ -27,25 +27,27 @@ const ENDPOINT_URL: &[&str] = &["endpoint_url", "aws_endpoint_url"];
 
 /// Returns the credentials that the options select. Each part of a key may come from an argument or
 /// from the environment.
-fn read_auth_options(settings: &Settings<'_>) -> Result<Chosen, Error> {
+fn read_auth_options(settings: &LookupOptions<'_>) -> Result<CredentialOptions, Error> {
     if let Some(profile) = settings.argument(PROFILE)? {
         if settings.argument(ACCESS_KEY)?.is_some() || settings.argument(SECRET_KEY)?.is_some() {
             return Err(template_error("set `profile` or `access_key`, not both"));
         }
-        return Ok(Chosen { profile: Some(profile), ..Chosen::default() });
+        return Ok(CredentialOptions { profile: Some(profile), ..CredentialOptions::default() });
     }
     let part = |names: &[&str], variables: &[&str]| {
         let arguments = names.iter().map(|name| Argument(name));
-        settings.text(&arguments.chain(variables.iter().map(|name| Env(name))).collect::<Vec<_>>())
+        settings
+            .string(&arguments.chain(variables.iter().map(|name| Env(name))).collect::<Vec<_>>())
     };
     let key = part(ACCESS_KEY, &["AWS_ACCESS_KEY", "AWS_ACCESS_KEY_ID"])?;
     let secret = part(SECRET_KEY, &["AWS_SECRET_KEY", "AWS_SECRET_ACCESS_KEY"])?;
     let token = part(SESSION_TOKEN, &["AWS_SESSION_TOKEN", "AWS_SECURITY_TOKEN"])?;
     match (key, secret) {
-        (Some(key), Some(secret)) => {
-            Ok(Chosen { key: Some((key, secret, token)), ..Chosen::default() })
-        }
-        (None, None) => Ok(Chosen::default()),
+        (Some(key), Some(secret)) => Ok(CredentialOptions {
+            key: Some((key, secret, token)),
+            ..CredentialOptions::default()
+        }),
+        (None, None) => Ok(CredentialOptions::default()),
         // Other credentials could belong to another account.
         _ => Err(template_error("set both `access_key` and `secret_key`, or neither")),
     }
@@ -53,10 +55,10 @@ fn read_auth_options(settings: &Settings<'_>) -> Result<Chosen, Error> {
 
 /// An AWS service and the credentials used to call it.
 struct AwsService<'a> {
-    settings: Settings<'a>,
+    settings: LookupOptions<'a>,
     /// The service name used to look up endpoint settings.
     name: &'static str,
-    auth_options: Chosen,
+    auth_options: CredentialOptions,
     region: String,
     url: Option<String>,
 }
@@ -64,14 +66,14 @@ struct AwsService<'a> {
 impl<'a> AwsService<'a> {
     /// Reads the options of a lookup. `specific_options` are those that the other AWS lookup lacks.
     fn new(
-        request: &'a Request<'a>,
+        request: &'a LookupRequest<'a>,
         name: &'static str,
         lookup: &str,
         specific_options: &[&str],
     ) -> Result<AwsService<'a>, Error> {
-        let settings = Settings::new(request);
+        let settings = LookupOptions::new(request);
         let shared: &[&str] = &["bypath", "on_missing", "on_denied"];
-        settings.warn_of_unknown(
+        settings.warn_unknown_options(
             lookup,
             &[
                 ACCESS_KEY,
@@ -85,11 +87,11 @@ impl<'a> AwsService<'a> {
             ],
         );
         let text = |names: &[&str], variables: &[&str]| {
-            let in_environment = || settings.environment.first(variables).map(str::to_owned);
+            let in_environment = || settings.environment.first_set(variables).map(str::to_owned);
             Ok::<_, Error>(settings.argument(names)?.or_else(in_environment))
         };
         let auth_options = read_auth_options(&settings)?;
-        let chain = Chain::new(&settings.environment, "");
+        let chain = CredentialChain::new(&settings.environment, "");
         let profile_region =
             || chain.profiles.get(chain.profile(&auth_options), "region").map(str::to_owned);
         let region = text(REGION, &["AWS_REGION", "AWS_DEFAULT_REGION"])?.or_else(profile_region).ok_or_else(|| {
@@ -113,9 +115,9 @@ impl<'a> AwsService<'a> {
             self.name, self.region, self.url, self.auth_options.key, self.auth_options.profile
         );
         cached_response(self.settings.request, &format!("{identity} {cache_key}"), || {
-            let chain = Chain::new(&self.settings.environment, &self.region);
+            let chain = CredentialChain::new(&self.settings.environment, &self.region);
             let default_endpoint = || {
-                endpoint(
+                resolve_endpoint(
                     self.name,
                     &self.region,
                     chain.profile(&self.auth_options),
@@ -127,7 +129,7 @@ impl<'a> AwsService<'a> {
                 service: if self.name == "ssm" { "ssm" } else { "secretsmanager" },
                 region: self.region.clone(),
                 endpoint: self.url.clone().unwrap_or_else(default_endpoint),
-                credentials: chain.find(&self.auth_options)?,
+                credentials: chain.resolve(&self.auth_options)?,
                 around: &self.settings.environment,
             };
             send(&client).map(|value| (value, None))
@@ -192,7 +194,7 @@ fn fetch_all_pages(
 ) -> ServiceResult<Vec<Json>> {
     let mut found = Vec::new();
     loop {
-        let mut page = client.json(action, &body)?;
+        let mut page = client.call_json(action, &body)?;
         found.extend(
             page.get_mut(field)
                 .and_then(Json::as_array_mut)
@@ -211,7 +213,7 @@ fn string_field(json: &Json, name: &str) -> String {
 }
 
 /// Implements `ssm_parameter`: returns a parameter, or with `bypath` all parameters under a path.
-pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+pub(super) fn ssm_parameter_lookup(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
     let store = AwsService::new(
         request,
         "ssm",
@@ -228,10 +230,10 @@ pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         ));
     }
     let mut out = Vec::new();
-    for term in request.texts() {
+    for term in request.term_strings() {
         if !by_path {
             let outcome = store.cached_request(&format!("{term} {decrypt}"), |client| {
-                let response = client.json(
+                let response = client.call_json(
                     "AmazonSSM.GetParameter",
                     &json!({"Name": term, "WithDecryption": decrypt}),
                 )?;
@@ -283,7 +285,7 @@ pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 
 /// Implements `secretsmanager_secret`: returns a secret, a value inside it (`nested`), or all
 /// secrets under a path (`bypath`).
-pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+pub(super) fn secretsmanager_lookup(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
     let store = AwsService::new(
         request,
         "secrets manager",
@@ -293,12 +295,12 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let flag = |name: &str| store.settings.flag(name, false);
     let (by_path, nested, join) = (flag("bypath")?, flag("nested")?, flag("join")?);
     if by_path {
-        return request.texts().map(|path| secrets_below(&store, &path)).collect();
+        return request.term_strings().map(|path| secrets_below(&store, &path)).collect();
     }
     let version = |name: &str| store.settings.argument(&[name]);
     let (id, stage) = (version("version_id")?, version("version_stage")?);
     let mut out = Vec::new();
-    for term in request.texts() {
+    for term in request.term_strings() {
         let (name, key_path) = match term.split_once('.') {
             _ if !nested => (term.as_str(), ""),
             Some(parts) => parts,
@@ -359,7 +361,7 @@ fn secrets_below(store: &AwsService<'_>, path: &str) -> Result<Value, Error> {
         let body = json!({"Filters": [{"Key": "name", "Values": [path]}]});
         let listed = fetch_all_pages(client, "secretsmanager.ListSecrets", body, "SecretList")?;
         let names: Vec<String> = listed.iter().map(|secret| string_field(secret, "Name")).collect();
-        let values = services::side_by_side(&names, |name| {
+        let values = services::map_parallel(&names, |name| {
             match get_secret_value(client, &json!({"SecretId": name})) {
                 Err(failure) if error_option_for(&failure).is_some() => Ok(Value::Null),
                 result => result,
@@ -381,12 +383,12 @@ fn secrets_below(store: &AwsService<'_>, path: &str) -> Result<Value, Error> {
 
 /// Calls `GetSecretValue` and returns the secret's string, or its binary value decoded as text.
 fn get_secret_value(client: &Client<'_>, body: &Json) -> ServiceResult<Value> {
-    let response = client.json("secretsmanager.GetSecretValue", body)?;
+    let response = client.call_json("secretsmanager.GetSecretValue", body)?;
     if let Some(text) = response.get("SecretString").and_then(Json::as_str) {
         return Ok(Value::str(text));
     }
     let bytes = BASE64
         .decode(string_field(&response, "SecretBinary").as_bytes())
         .map_err(|e| Failure::new("the binary secret is not valid Base64").note(e.to_string()))?;
-    Ok(Value::from(byte_text::lossless(&bytes)))
+    Ok(Value::from(byte_text::decode_lossless(&bytes)))
 }

@@ -7,14 +7,14 @@
 //! service.
 
 use super::{cached_response, store_error};
-use crate::configuration::Origin::{Argument, Env};
-use crate::template::lookups::Request;
-use crate::template::lookups::settings::Settings;
+use crate::configuration::OptionOrigin::{Argument, Env};
+use crate::template::lookups::LookupRequest;
+use crate::template::lookups::settings::LookupOptions;
 use crate::template::values::errors::template_error;
 use minijinja::Error;
 use protocol::value::Value;
-use services::azure::{Account, Chosen, FIELDS};
-use services::{Api, Environment, Failure, encoded};
+use services::azure::{AUTH_OPTIONS, Account, CredentialOptions};
+use services::{Api, Environment, Failure, percent_encode};
 use std::collections::BTreeMap;
 
 const OPTIONS: &[&str] =
@@ -22,10 +22,10 @@ const OPTIONS: &[&str] =
 
 /// Returns the logins to try, in order. The machine's managed identity comes first if `use_msi` is
 /// set. By default it comes last, because probing for it is slow outside Azure.
-fn logins(settings: &Settings<'_>) -> Result<Vec<Chosen>, Error> {
-    let source = settings.text(&[Argument("auth_source"), Env("ANSIBLE_AZURE_AUTH_SOURCE")])?;
-    let mut auth_options = Chosen { source, ..Chosen::default() };
-    for (name, _) in FIELDS {
+fn login_candidates(settings: &LookupOptions<'_>) -> Result<Vec<CredentialOptions>, Error> {
+    let source = settings.string(&[Argument("auth_source"), Env("ANSIBLE_AZURE_AUTH_SOURCE")])?;
+    let mut auth_options = CredentialOptions { source, ..CredentialOptions::default() };
+    for (name, _) in AUTH_OPTIONS {
         let names: &[&str] = if name == "tenant" { &["tenant", "tenant_id"] } else { &[name] };
         auth_options.fields.extend(settings.argument(names)?.map(|value| (name, value)));
     }
@@ -41,12 +41,13 @@ fn logins(settings: &Settings<'_>) -> Result<Vec<Chosen>, Error> {
     if settings.flag("use_cli", false)? {
         auth_options.source = Some("cli".into());
     }
-    let mut managed_identity = Chosen { source: Some("msi".into()), ..auth_options.clone() };
+    let mut managed_identity =
+        CredentialOptions { source: Some("msi".into()), ..auth_options.clone() };
     if settings.choice(&[Argument("cloud_type")], &["azure", "usgovcloudapi"])? == "usgovcloudapi" {
         managed_identity.fields.insert("cloud_environment", "AzureUSGovernment".into());
     }
     let is_automatic = auth_options.source.as_deref().is_none_or(|source| source == "auto");
-    Ok(match settings.typed::<bool>(&[Argument("use_msi")])? {
+    Ok(match settings.parse_as::<bool>(&[Argument("use_msi")])? {
         Some(true) => vec![managed_identity, auth_options],
         None if is_automatic => vec![auth_options, managed_identity],
         _ => vec![auth_options],
@@ -55,14 +56,15 @@ fn logins(settings: &Settings<'_>) -> Result<Vec<Chosen>, Error> {
 
 /// Returns a client for a key vault, with the first login that succeeds.
 fn connect<'a>(
-    logins: &[Chosen],
+    logins: &[CredentialOptions],
     url: &str,
     environment: &'a Environment,
 ) -> services::Result<Api<'a>> {
     let mut failure: Option<Failure> = None;
     for auth_options in logins {
         match (
-            Account::find(auth_options, environment).and_then(|account| account.vault(url)),
+            Account::find(auth_options, environment)
+                .and_then(|account| account.key_vault_client(url)),
             failure,
         ) {
             (Ok(api), _) => return Ok(api),
@@ -75,12 +77,15 @@ fn connect<'a>(
 
 /// Implements `azure_keyvault_secret`. Each term is a secret name, or `name/version` for a version
 /// other than the latest.
-pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let settings = Settings::new(request);
-    settings.warn_of_unknown("azure_keyvault_secret", &[OPTIONS, &FIELDS.map(|(name, _)| name)]);
+pub(super) fn keyvault_lookup(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
+    let settings = LookupOptions::new(request);
+    settings.warn_unknown_options(
+        "azure_keyvault_secret",
+        &[OPTIONS, &AUTH_OPTIONS.map(|(name, _)| name)],
+    );
     let url = settings.argument(&["vault_url"])?;
     let url = url.ok_or_else(|| template_error("Failed to get valid vault url."))?;
-    let logins = logins(&settings)?;
+    let logins = login_candidates(&settings)?;
     let identity: Vec<_> = logins
         .iter()
         .map(|auth_options| {
@@ -88,10 +93,10 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         })
         .collect();
     let mut out = Vec::new();
-    for term in request.texts() {
+    for term in request.term_strings() {
         let path = format!(
             "/secrets/{}?api-version=7.4",
-            term.split('/').map(encoded).collect::<Vec<_>>().join("/")
+            term.split('/').map(percent_encode).collect::<Vec<_>>().join("/")
         );
         let outcome =
             cached_response(request, &format!("azure {url} {path} {identity:?}"), || {

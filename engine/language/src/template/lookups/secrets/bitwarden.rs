@@ -2,11 +2,11 @@
 //!
 //! Source: <https://bitwarden.com/help/cli/>.
 
-use super::program::{Program, stderr_contains};
+use super::program::{PasswordManagerCli, stderr_contains};
 use super::{StoreResponse, store_error};
-use crate::configuration::Origin::Argument;
-use crate::template::lookups::Request;
-use crate::template::lookups::settings::Settings;
+use crate::configuration::OptionOrigin::Argument;
+use crate::template::lookups::LookupRequest;
+use crate::template::lookups::settings::LookupOptions;
 use crate::template::values::errors::template_error;
 use minijinja::Error;
 use protocol::value::Value;
@@ -23,7 +23,7 @@ const OPTIONS: &[&str] = &[
 ];
 
 struct Bitwarden<'a> {
-    program: Program<'a>,
+    program: PasswordManagerCli<'a>,
     organization: Option<String>,
 }
 
@@ -33,7 +33,7 @@ impl Bitwarden<'_> {
         let mut args = args.to_vec();
         args.extend(self.organization.iter().flat_map(|id| ["--organizationid", id.as_str()]));
         args.push("--nointeraction");
-        let output = match self.program.stdout(&args)? {
+        let output = match self.program.run_cached(&args)? {
             Err(failure)
                 if args.first() == Some(&"get") && stderr_contains(&failure, "Not found.") =>
             {
@@ -63,7 +63,7 @@ impl Bitwarden<'_> {
 
     /// Returns the items whose property `search` equals `term`. An empty `term` returns all items.
     /// An empty `search` returns all of Bitwarden's search results for the term.
-    fn items(
+    fn search_items(
         &self,
         term: &str,
         search: &str,
@@ -104,20 +104,20 @@ fn field_of(item: &Value, field: &str) -> Option<Value> {
 
 /// Implements `bitwarden`: returns, for each collection and term, the matching items or one field
 /// of each.
-pub(super) fn items(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let settings = Settings::new(request);
-    settings.warn_of_unknown("bitwarden", &[OPTIONS]);
+pub(super) fn bitwarden_lookup(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
+    let settings = LookupOptions::new(request);
+    settings.warn_unknown_options("bitwarden", &[OPTIONS]);
     let sync = settings.flag("sync", false)?;
     let session = settings.argument(&["bw_session"])?;
-    let program = Program {
+    let program = PasswordManagerCli {
         request,
         name: "bw",
-        variables: session.into_iter().map(|key| ("BW_SESSION", key)).collect(),
+        env_vars: session.into_iter().map(|key| ("BW_SESSION", key)).collect(),
         install_hint: "install Bitwarden's command line program",
-        state: format!("synchronised: {sync}"),
+        cache_version: format!("synchronised: {sync}"),
     };
     if sync {
-        stdout_or_error(program.stdout(&["sync", "--nointeraction"])?)?;
+        stdout_or_error(program.run_cached(&["sync", "--nointeraction"])?)?;
     }
     let bitwarden = Bitwarden { program, organization: settings.argument(&["organization_id"])? };
     let collections: Vec<Option<String>> =
@@ -131,7 +131,7 @@ pub(super) fn items(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let search = settings.value(&[Argument("search")])?;
     let search = search.map_or_else(|| "name".to_owned(), |search| search.to_string());
     let field = settings.argument(&["field"])?;
-    let expected_count: Option<i64> = settings.typed(&[Argument("result_count")])?;
+    let expected_count: Option<i64> = settings.parse_as(&[Argument("result_count")])?;
     let term_text = |term: &Value| if term.truthy() { term.to_string() } else { String::new() };
     let mut terms: Vec<String> = request.terms.iter().map(term_text).collect();
     if terms.is_empty() {
@@ -140,7 +140,7 @@ pub(super) fn items(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let mut out = Vec::new();
     for collection in &collections {
         for term in &terms {
-            let mut found = bitwarden.items(term, &search, collection.as_deref())?;
+            let mut found = bitwarden.search_items(term, &search, collection.as_deref())?;
             if let Some(field) = field.as_deref().filter(|_| !found.is_empty()) {
                 found = found.iter().filter_map(|item| field_of(item, field)).collect();
                 if found.is_empty() {

@@ -7,16 +7,16 @@
 //! for the service.
 
 use super::{cached_response, store_error};
-use crate::configuration::Origin::{Argument, Env};
-use crate::template::lookups::Request;
-use crate::template::lookups::settings::Settings;
+use crate::configuration::OptionOrigin::{Argument, Env};
+use crate::template::lookups::LookupRequest;
+use crate::template::lookups::settings::LookupOptions;
 use crate::template::values::errors::template_error;
 use data_encoding::BASE64;
 use minijinja::Error;
 use protocol::byte_text;
 use protocol::value::Value;
-use services::google::{self, Chosen};
-use services::{Api, Failure, Result as ServiceResult, encoded};
+use services::google::{self, CredentialOptions};
+use services::{Api, Failure, Result as ServiceResult, percent_encode};
 
 const KEY: &[&str] = &["key", "name", "secret", "secret_id"];
 const OPTIONS: &[&str] = &[
@@ -34,24 +34,24 @@ const OPTIONS: &[&str] = &[
 ];
 
 /// Implements `gcp_secret_manager`: returns the secrets named by the terms and the `key` option.
-pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let settings = Settings::new(request);
-    settings.warn_of_unknown("gcp_secret_manager", &[KEY, OPTIONS]);
+pub(super) fn secret_manager_lookup(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
+    let settings = LookupOptions::new(request);
+    settings.warn_unknown_options("gcp_secret_manager", &[KEY, OPTIONS]);
     // In this collection, an empty argument falls back to the environment.
     let text = |names: &[&str], variables: &[&str]| {
-        let in_environment = || settings.environment.first(variables).map(str::to_owned);
+        let in_environment = || settings.environment.first_set(variables).map(str::to_owned);
         Ok::<_, Error>(settings.argument(names)?.or_else(in_environment))
     };
     let contents = settings
         .non_empty(&[Argument("service_account_contents"), Argument("service_account_info")])?
         .or(settings.non_empty(&[Env("GCP_SERVICE_ACCOUNT_CONTENTS")])?);
-    let auth_options = Chosen {
+    let auth_options = CredentialOptions {
         kind: text(&["auth_kind"], &["GCP_AUTH_KIND"])?,
         file: text(&["service_account_file"], &["GCP_SERVICE_ACCOUNT_FILE"])?,
         // Templating may already have converted the JSON to a dictionary.
         contents: contents.map(|value| {
             if value.as_map().is_some() {
-                value.revealed().to_json().to_string()
+                value.reveal_deep().to_json().to_string()
             } else {
                 value.reveal().to_string()
             }
@@ -73,7 +73,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let version = text(&["version"], &[])?.unwrap_or_else(|| "latest".into());
     let location = text(&["location"], &[])?;
     let on_error = settings.choice(&[Argument("on_error")], &["strict", "warn", "ignore"])?;
-    let mut names: Vec<String> = request.texts().collect();
+    let mut names: Vec<String> = request.term_strings().collect();
     names.extend(text(KEY, &[])?);
     if names.is_empty() {
         return Err(template_error("the lookup `gcp_secret_manager` needs the `key` of a secret"));
@@ -82,7 +82,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let (default_url, location_path) = match &location {
         Some(location) => (
             format!("https://secretmanager.{location}.rep.googleapis.com/v1"),
-            format!("/locations/{}", encoded(location)),
+            format!("/locations/{}", percent_encode(location)),
         ),
         None => ("https://secretmanager.googleapis.com/v1".to_owned(), String::new()),
     };
@@ -90,9 +90,9 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     for name in names {
         let path = format!(
             "/projects/{}{location_path}/secrets/{}/versions/{}:access",
-            encoded(&project),
-            encoded(&name),
-            encoded(&version)
+            percent_encode(&project),
+            percent_encode(&name),
+            percent_encode(&version)
         );
         let identity = format!(
             "{:?} {:?} {:?} {:?} {:?}",
@@ -126,7 +126,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                     Failure::new(format!("the secret `{name}` is not valid Base64"))
                         .note(e.to_string())
                 })?;
-                Ok((Value::from(byte_text::lossless(&bytes)), None))
+                Ok((Value::from(byte_text::decode_lossless(&bytes)), None))
             })?;
         match outcome {
             Ok(secret) => out.push(secret),
@@ -140,12 +140,12 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 out.push(Value::str(""));
             }
             Err(failure) => {
-                let code = failure.status.map(|status| {
+                let ansible_message = failure.status.map(|status| {
                     format!(
                         "client error encountered while looking for secret '{name}', code: {status}"
                     )
                 });
-                return Err(store_error(failure, code));
+                return Err(store_error(failure, ansible_message));
             }
         }
     }

@@ -7,9 +7,9 @@ mod client;
 mod retries;
 
 use super::{delegate_to_collection, store_error};
-use crate::configuration::Origin::{Argument, Variable};
-use crate::template::lookups::Request;
-use crate::template::lookups::settings::Settings;
+use crate::configuration::OptionOrigin::{Argument, Variable};
+use crate::template::lookups::LookupRequest;
+use crate::template::lookups::settings::LookupOptions;
 use crate::template::values::errors::template_error;
 use client::{VaultClient, auth_method};
 use host::formats::percent;
@@ -21,7 +21,7 @@ use services::Failure;
 const DELEGATED_AUTH_METHODS: [&str; 3] = ["aws_iam", "azure", "gcp"];
 
 /// Returns a description of the configured `auth_method` if only the Python collection supports it.
-fn delegated_auth_method(settings: &Settings<'_>) -> Result<Option<String>, Error> {
+fn delegated_auth_method(settings: &LookupOptions<'_>) -> Result<Option<String>, Error> {
     let method = auth_method(settings)?;
     Ok(DELEGATED_AUTH_METHODS.contains(&method).then(|| format!("the `auth_method` {method}")))
 }
@@ -48,10 +48,10 @@ fn missing_path_error(path: &str, ansible_message: String) -> Error {
 }
 
 /// Implements the `hashi_vault` lookup, whose terms look like `secret/data/hello:field token=…`.
-pub(super) fn hashi_vault_lookup(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+pub(super) fn hashi_vault_lookup(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
     let mut out = Vec::new();
-    for term in request.texts() {
-        let mut settings = Settings::new(request);
+    for term in request.term_strings() {
+        let mut settings = LookupOptions::new(request);
         for (number, word) in term.split_whitespace().enumerate() {
             let pair = word.split_once('=').or((number == 0).then_some(("secret", word)));
             let (name, value) = pair.ok_or_else(|| {
@@ -59,12 +59,14 @@ pub(super) fn hashi_vault_lookup(request: &Request<'_>) -> Result<Vec<Value>, Er
                     "hashi_vault lookup plugin needs key=value pairs, but received {word}"
                 ))
             })?;
-            if settings.term.insert(name.to_owned(), value.to_owned()).is_some() {
+            if settings.inline_options.insert(name.to_owned(), value.to_owned()).is_some() {
                 return Err(template_error(format!("the term sets `{name}` twice")));
             }
         }
-        settings
-            .warn_of_unknown("hashi_vault", &[client::OPTIONS, &["secret", "return_format", "as"]]);
+        settings.warn_unknown_options(
+            "hashi_vault",
+            &[client::OPTIONS, &["secret", "return_format", "as"]],
+        );
         if let Some(feature) = delegated_auth_method(&settings)? {
             return delegate_to_collection(request, "community.hashi_vault.hashi_vault", &feature);
         }
@@ -109,21 +111,21 @@ pub(super) fn hashi_vault_lookup(request: &Request<'_>) -> Result<Vec<Value>, Er
 fn read_terms(
     name: &str,
     specific_options: &[&str],
-    request: &Request<'_>,
+    request: &LookupRequest<'_>,
     path: impl Fn(&str) -> String,
     convert: impl Fn(&str, Option<Value>) -> Result<Value, Error>,
 ) -> Result<Vec<Value>, Error> {
-    let settings = Settings::new(request);
-    settings.warn_of_unknown(name, &[client::OPTIONS, specific_options]);
+    let settings = LookupOptions::new(request);
+    settings.warn_unknown_options(name, &[client::OPTIONS, specific_options]);
     if let Some(feature) = delegated_auth_method(&settings)? {
         return delegate_to_collection(request, name, &feature);
     }
     let client = VaultClient::log_in(settings)?;
-    request.texts().map(|term| convert(&term, client.read(&path(&term))?)).collect()
+    request.term_strings().map(|term| convert(&term, client.read(&path(&term))?)).collect()
 }
 
 /// Implements the `vault_read` lookup: returns Vault's whole response for each path.
-pub(super) fn read(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+pub(super) fn read(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
     let require_response = |path: &str, response: Option<Value>| {
         response.ok_or_else(|| {
             missing_path_error(path, format!("The path '{path}' doesn't seem to exist."))
@@ -133,7 +135,7 @@ pub(super) fn read(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 }
 
 /// Implements the `vault_list` lookup: returns Vault's whole response to listing each path.
-pub(super) fn list(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+pub(super) fn list(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
     let require_response = |path: &str, response: Option<Value>| {
         response.ok_or_else(|| {
             missing_path_error(path, format!("The path '{path}' doesn't seem to exist."))
@@ -150,8 +152,8 @@ pub(super) fn list(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 
 /// Returns the `engine_mount_point` option without surrounding slashes, or `default` if it is not
 /// set.
-fn engine_mount_point(request: &Request<'_>, default: &str) -> Result<String, Error> {
-    let mount_point = Settings::new(request).text(&[
+fn engine_mount_point(request: &LookupRequest<'_>, default: &str) -> Result<String, Error> {
+    let mount_point = LookupOptions::new(request).string(&[
         Argument("engine_mount_point"),
         Variable("ansible_hashi_vault_engine_mount_point"),
     ])?;
@@ -159,7 +161,7 @@ fn engine_mount_point(request: &Request<'_>, default: &str) -> Result<String, Er
 }
 
 /// Implements `vault_kv1_get`: reads a KV version 1 secret.
-pub(super) fn kv1_get(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+pub(super) fn kv1_get(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
     let engine = engine_mount_point(request, "kv")?;
     read_terms(
         "community.hashi_vault.vault_kv1_get",
@@ -193,9 +195,9 @@ pub(super) fn kv1_get(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 
 /// Implements `vault_kv2_get`: reads a KV version 2 secret, at `version` or else the latest
 /// version.
-pub(super) fn kv2_get(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+pub(super) fn kv2_get(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
     let engine = engine_mount_point(request, "secret")?;
-    let version: Option<i64> = Settings::new(request).typed(&[Argument("version")])?;
+    let version: Option<i64> = LookupOptions::new(request).parse_as(&[Argument("version")])?;
     let query = version.map_or_else(String::new, |version| format!("?version={version}"));
     read_terms(
         "community.hashi_vault.vault_kv2_get",

@@ -2,11 +2,11 @@
 //!
 //! Source: <https://developer.1password.com/docs/cli/reference/>.
 
-use super::program::Program;
+use super::program::PasswordManagerCli;
 use super::{delegate_to_collection, store_error};
-use crate::configuration::Origin::{Argument, Env};
-use crate::template::lookups::Request;
-use crate::template::lookups::settings::Settings;
+use crate::configuration::OptionOrigin::{Argument, Env};
+use crate::template::lookups::LookupRequest;
+use crate::template::lookups::settings::LookupOptions;
 use crate::template::values::errors::template_error;
 use minijinja::Error;
 use protocol::value::Value;
@@ -27,14 +27,15 @@ const OPTIONS: &[&str] = &[
 const SIGN_IN_OPTIONS: &[&str] = &["master_password", "vault_password", "username", "secret_key"];
 
 /// Returns the environment variables that authenticate `op` without a session, if there are any.
-fn token_variables(settings: &Settings<'_>) -> Result<Vec<(&'static str, String)>, Error> {
+fn token_variables(settings: &LookupOptions<'_>) -> Result<Vec<(&'static str, String)>, Error> {
     let mut variables = Vec::new();
     for (option, name) in [
         ("connect_host", "OP_CONNECT_HOST"),
         ("connect_token", "OP_CONNECT_TOKEN"),
         ("service_account_token", "OP_SERVICE_ACCOUNT_TOKEN"),
     ] {
-        variables.extend(settings.text(&[Argument(option), Env(name)])?.map(|value| (name, value)));
+        variables
+            .extend(settings.string(&[Argument(option), Env(name)])?.map(|value| (name, value)));
     }
     if variables.iter().filter(|(name, _)| name.starts_with("OP_CONNECT_")).count() == 1 {
         return Err(template_error("set both `connect_host` and `connect_token`, or neither"));
@@ -43,18 +44,18 @@ fn token_variables(settings: &Settings<'_>) -> Result<Vec<(&'static str, String)
 }
 
 /// Implements `onepassword`: returns a field of an item, or the value of an `op://…` reference.
-pub(super) fn fields(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let settings = Settings::new(request);
-    settings.warn_of_unknown("onepassword", &[OPTIONS, SIGN_IN_OPTIONS]);
-    let program = Program {
+pub(super) fn onepassword_lookup(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
+    let settings = LookupOptions::new(request);
+    settings.warn_unknown_options("onepassword", &[OPTIONS, SIGN_IN_OPTIONS]);
+    let program = PasswordManagerCli {
         request,
         name: "op",
-        variables: token_variables(&settings)?,
+        env_vars: token_variables(&settings)?,
         install_hint: "install 1Password's command line program, and sign in with `op signin`",
-        state: String::new(),
+        cache_version: String::new(),
     };
     // A token belongs to one account, and needs no session.
-    let needs_session = program.variables.is_empty();
+    let needs_session = program.env_vars.is_empty();
     let domain = settings.argument(&["domain"])?.unwrap_or_else(|| "1password.com".into());
     let subdomain = settings.argument(&["subdomain"])?.filter(|_| needs_session);
     let account = settings.argument(&["account_id"])?;
@@ -63,11 +64,11 @@ pub(super) fn fields(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         let mut full_args: Vec<&str> =
             account.iter().flat_map(|id| ["--account", id.as_str()]).collect();
         full_args.extend(args);
-        program.stdout(&full_args)
+        program.run_cached(&full_args)
     };
     let sign_in: Vec<String> = SIGN_IN_OPTIONS
         .iter()
-        .filter(|name| request.options.by_name(name).is_some_and(|value| value.is_true()))
+        .filter(|name| request.options.keyword_arg(name).is_some_and(|value| value.is_true()))
         .map(|name| format!("`{name}`"))
         .collect();
     if needs_session && !sign_in.is_empty() && run(&["account", "get"])?.is_err() {
@@ -82,7 +83,7 @@ pub(super) fn fields(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let section = section.map(|name| name.to_string().to_lowercase());
     let vault = settings.argument(&["vault"])?;
     let mut out = Vec::new();
-    for term in request.texts() {
+    for term in request.term_strings() {
         if term.starts_with("op://") {
             out.push(Value::str(stdout(&["read", "--", &term])?.trim()));
             continue;

@@ -2,13 +2,13 @@
 //!
 //! Source: <https://www.passwordstore.org>.
 
-use super::program::{Program, stderr_contains};
+use super::program::{PasswordManagerCli, stderr_contains};
 use super::{delegate_to_collection, store_error};
-use crate::configuration::Origin::{Argument, Env, Ini, IniPath, Variable};
+use crate::configuration::OptionOrigin::{Argument, Env, Ini, IniPath, Variable};
 use crate::locks::lock;
 use crate::source::Source;
-use crate::template::lookups::Request;
-use crate::template::lookups::settings::Settings;
+use crate::template::lookups::LookupRequest;
+use crate::template::lookups::settings::LookupOptions;
 use crate::template::values::errors::template_error;
 use crate::template::values::frame;
 use crate::yaml::{self, Node};
@@ -42,15 +42,18 @@ const TERM_OPTIONS: &[&str] = &[
 static READ_LOCK: Mutex<()> = Mutex::new(());
 
 /// Implements `passwordstore`: returns the first line of an entry, or the value of `subkey`.
-pub(super) fn entries(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let mut settings = Settings::new(request);
-    settings.warn_of_unknown("passwordstore", &[TERM_OPTIONS, &["backend", "lock", "locktimeout"]]);
+pub(super) fn passwordstore_lookup(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
+    let mut settings = LookupOptions::new(request);
+    settings.warn_unknown_options(
+        "passwordstore",
+        &[TERM_OPTIONS, &["backend", "lock", "locktimeout"]],
+    );
     let delegate = |option: &str| {
         let feature = format!("writing an entry (`{option}`)");
         delegate_to_collection(request, "community.general.passwordstore", &feature)
     };
     let mut out = Vec::new();
-    for term in request.texts() {
+    for term in request.term_strings() {
         let mut words = term.split_whitespace();
         let name = words.next().ok_or_else(|| template_error("the name of the entry is empty"))?;
         // As in the Python lookup, an option in one term also applies to the terms after it.
@@ -60,7 +63,7 @@ pub(super) fn entries(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 let option = word.split('=').next().unwrap_or_default();
                 template_error(format!("`{option}` is not a valid option in a term"))
             })?;
-            settings.term.insert(option.to_owned(), value.to_owned());
+            settings.inline_options.insert(option.to_owned(), value.to_owned());
         }
         if settings.flag("overwrite", false)? {
             return delegate("overwrite");
@@ -82,7 +85,7 @@ pub(super) fn entries(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         }
         let not_found_message = format!("the password store has no entry `{name}`");
         out.push(match entry {
-            Some(entry) => select(&settings, name, &entry, subkey.as_deref())?,
+            Some(entry) => select_from_entry(&settings, name, &entry, subkey.as_deref())?,
             None if on_missing == "error" => {
                 let message =
                     format!("passwordstore: passname {name} not found and missing=error is set");
@@ -99,7 +102,7 @@ pub(super) fn entries(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 }
 
 /// Returns the text of an entry, or `None` if it does not exist.
-fn read_entry(settings: &Settings<'_>, name: &str) -> Result<Option<String>, Error> {
+fn read_entry(settings: &LookupOptions<'_>, name: &str) -> Result<Option<String>, Error> {
     let backend = settings.choice(
         &[Argument("backend"), Variable("passwordstore_backend"), Ini(SECTION, "backend")],
         &["pass", "gopass"],
@@ -110,21 +113,25 @@ fn read_entry(settings: &Settings<'_>, name: &str) -> Result<Option<String>, Err
         Env("PASSWORD_STORE_DIR"),
         IniPath(SECTION, "directory"),
     ])?;
-    let directory = directory.unwrap_or_else(|| settings.environment.path("~/.password-store"));
+    let directory =
+        directory.unwrap_or_else(|| settings.environment.expand_path("~/.password-store"));
     let file = directory.join(format!("{}.gpg", name.trim_start_matches('/')));
-    let mut program = Program {
+    let mut program = PasswordManagerCli {
         request: settings.request,
         name: backend,
         // A missing entry is recognised by the English message.
-        variables: vec![("LANGUAGE", "C".into())],
+        env_vars: vec![("LANGUAGE", "C".into())],
         install_hint: "install it, or use another secret store",
         // A task or another lookup may rewrite the entry.
-        state: format!("{:?}", file.metadata().and_then(|metadata| metadata.modified()).ok()),
+        cache_version: format!(
+            "{:?}",
+            file.metadata().and_then(|metadata| metadata.modified()).ok()
+        ),
     };
     if backend == "gopass" {
-        program.variables.push(("GOPASS_NO_REMINDER", "YES".into()));
+        program.env_vars.push(("GOPASS_NO_REMINDER", "YES".into()));
     } else {
-        program.variables.push(("PASSWORD_STORE_DIR", directory.display().to_string()));
+        program.env_vars.push(("PASSWORD_STORE_DIR", directory.display().to_string()));
     }
     // Given a directory, `pass show` succeeds and prints a listing, which is not a password.
     if backend == "pass" && !file.is_file() && is_standard_pass(&program)? {
@@ -139,7 +146,7 @@ fn read_entry(settings: &Settings<'_>, name: &str) -> Result<Option<String>, Err
     let locking = settings
         .choice(&[Argument("lock"), Ini(SECTION, "lock")], &["write", "readwrite", "none"])?;
     let _guard = (locking == "readwrite").then(|| lock(&READ_LOCK));
-    match program.stdout(&["show", name])? {
+    match program.run_cached(&["show", name])? {
         Ok(printed) => Ok(Some(printed.to_string())),
         Err(failure) if stderr_contains(&failure, "not in the password store") => Ok(None),
         Err(failure) => Err(store_error(failure, None)),
@@ -147,14 +154,15 @@ fn read_entry(settings: &Settings<'_>, name: &str) -> Result<Option<String>, Err
 }
 
 /// Returns false if `pass` is a wrapper around another program, which has its own storage.
-fn is_standard_pass(program: &Program<'_>) -> Result<bool, Error> {
-    let version = program.stdout(&["--version"])?.map_err(|failure| store_error(failure, None))?;
+fn is_standard_pass(program: &PasswordManagerCli<'_>) -> Result<bool, Error> {
+    let version =
+        program.run_cached(&["--version"])?.map_err(|failure| store_error(failure, None))?;
     Ok(version.to_string().contains("the standard unix password manager"))
 }
 
 /// Returns the part of an entry that the options select.
-fn select(
-    settings: &Settings<'_>,
+fn select_from_entry(
+    settings: &LookupOptions<'_>,
     name: &str,
     entry: &str,
     subkey: Option<&str>,
@@ -191,7 +199,7 @@ fn subkey_of(entry: &str, key: &str) -> Option<Value> {
         && let [root] = documents.nodes.as_slice()
         && root.as_map().is_some()
     {
-        return root.get(key).map(Node::raw);
+        return root.get(key).map(Node::raw_value);
     }
     let mut pairs = rest.lines().rev().filter_map(|line| line.split_once(':'));
     pairs.find(|(name, _)| name.trim() == key).map(|(_, value)| Value::str(value.trim()))

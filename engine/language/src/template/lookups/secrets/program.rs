@@ -1,7 +1,7 @@
 //! Runs the command-line program of a password manager.
 
 use super::{StoreResponse, cached_response};
-use crate::template::lookups::Request;
+use crate::template::lookups::LookupRequest;
 use minijinja::Error;
 use protocol::byte_text;
 use protocol::value::Value;
@@ -9,23 +9,29 @@ use services::Failure;
 use std::process::{Command, Stdio};
 
 /// A password manager's program.
-pub(super) struct Program<'a> {
-    pub(super) request: &'a Request<'a>,
+pub(super) struct PasswordManagerCli<'a> {
+    pub(super) request: &'a LookupRequest<'a>,
     pub(super) name: &'static str,
     /// Additional environment variables. Credentials go here, because arguments are visible in
     /// `ps`.
-    pub(super) variables: Vec<(&'static str, String)>,
+    pub(super) env_vars: Vec<(&'static str, String)>,
     /// The hint that is shown if the program cannot be started.
     pub(super) install_hint: &'static str,
     /// Part of the cache key. It changes when the store does, so that stale output is not reused.
-    pub(super) state: String,
+    pub(super) cache_version: String,
 }
 
-impl Program<'_> {
+impl PasswordManagerCli<'_> {
     /// Runs the program and returns its stdout, which is cached for the run. A failure's note is
     /// its stderr.
-    pub(super) fn stdout(&self, args: &[&str]) -> Result<StoreResponse, Error> {
-        let Program { request, name, variables, install_hint, state } = self;
+    pub(super) fn run_cached(&self, args: &[&str]) -> Result<StoreResponse, Error> {
+        let PasswordManagerCli {
+            request,
+            name,
+            env_vars: variables,
+            install_hint,
+            cache_version: state,
+        } = self;
         cached_response(request, &format!("{name} {args:?} {variables:?} {state}"), || {
             let mut command = Command::new(name);
             command.args(args).envs(variables.iter().cloned()).stdin(Stdio::null());
@@ -35,7 +41,7 @@ impl Program<'_> {
                     .hint(*install_hint)
             })?;
             if output.status.success() {
-                return Ok((Value::from(byte_text::lossless(&output.stdout)), None));
+                return Ok((Value::from(byte_text::decode_lossless(&output.stdout)), None));
             }
             let stderr = String::from_utf8_lossy(&output.stderr).trim().to_owned();
             let details = if stderr.is_empty() { output.status.to_string() } else { stderr };

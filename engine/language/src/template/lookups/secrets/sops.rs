@@ -3,10 +3,10 @@
 //! Source: <https://docs.ansible.com/ansible/latest/collections/community/sops/sops_lookup.html>.
 
 use super::{cached_response, store_error};
-use crate::configuration::Origin::Argument;
-use crate::template::lookups::Request;
+use crate::configuration::OptionOrigin::Argument;
+use crate::template::lookups::LookupRequest;
 use crate::template::lookups::files::find_file;
-use crate::template::lookups::settings::Settings;
+use crate::template::lookups::settings::LookupOptions;
 use crate::template::values::errors::template_error;
 use crate::vault::sops::options::Options;
 use crate::vault::sops::{Format, Selection, decrypt_file};
@@ -27,12 +27,12 @@ const LOOKUP_OPTIONS: &[&str] = &[
 ];
 
 /// Implements the `sops` lookup: returns the decrypted content of each file.
-pub(super) fn decrypt_files(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let settings = Settings::new(request);
-    settings.warn_of_unknown("sops", &[LOOKUP_OPTIONS, &Options::names()]);
+pub(super) fn decrypt_files(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
+    let settings = LookupOptions::new(request);
+    settings.warn_unknown_options("sops", &[LOOKUP_OPTIONS, &Options::names()]);
     let options = Options::read(|origins| settings.non_empty(origins), template_error)?;
     let format = |option: &str| {
-        let name = settings.text(&[Argument(option)])?;
+        let name = settings.string(&[Argument(option)])?;
         let parse = |name: String| {
             Format::from_name(&name).ok_or_else(|| {
                 template_error(format!(
@@ -49,7 +49,7 @@ pub(super) fn decrypt_files(request: &Request<'_>) -> Result<Vec<Value>, Error> 
     };
     let strip_right = settings.flag("rstrip", true)?;
     let mut out = Vec::new();
-    for term in request.texts() {
+    for term in request.term_strings() {
         let Some(path) = find_file(request, &term, "files")? else {
             if settings.flag("empty_on_not_exist", false)? {
                 out.push(Value::str(""));
@@ -66,7 +66,7 @@ pub(super) fn decrypt_files(request: &Request<'_>) -> Result<Vec<Value>, Error> 
         })?;
         let text = response.map_err(|failure| store_error(failure, None))?.to_string();
         out.push(if settings.flag("base64", false)? {
-            let bytes = byte_text::restored(&text);
+            let bytes = byte_text::to_raw_bytes(&text);
             let bytes = if strip_right { bytes.trim_ascii_end() } else { bytes.as_slice() };
             Value::from(data_encoding::BASE64.encode(bytes))
         } else {

@@ -12,9 +12,9 @@ use minijinja::machinery::ast::{Expr, Filter, Macro, Spanned};
 const STRING_FILTERS: [&str; 6] = ["indent", "wordwrap", "truncate", "split", "length", "count"];
 
 /// Returns where the first filter of a block's chain starts.
-fn first_filter(chain: &Expr<'_>) -> usize {
+fn first_filter_offset(chain: &Expr<'_>) -> usize {
     match chain {
-        Expr::Filter(filter) if let Some(input) = &filter.expr => first_filter(input),
+        Expr::Filter(filter) if let Some(input) = &filter.expr => first_filter_offset(input),
         first => start(first),
     }
 }
@@ -38,7 +38,7 @@ impl Rewriter<'_> {
         let Some(tag) = self.enclosing_tag(statement_start) else { return };
         match filters {
             Some(chain) => {
-                self.insert(first_filter(chain), 1, i64::MIN, format!("{END_CAPTURE} | "))
+                self.insert(first_filter_offset(chain), 1, i64::MIN, format!("{END_CAPTURE} | "))
             }
             None => self.insert(self.tokens[tag.1].1, 1, 0, format!(" | {END_CAPTURE} ")),
         }

@@ -20,7 +20,7 @@ fn postfix_operand<'e, 's>(link: &'e Expr<'s>) -> Option<&'e Expr<'s>> {
 }
 
 /// Returns the expression to which a postfix operation applies; for a method call, the receiver.
-fn subject<'e, 's>(link: &'e Expr<'s>) -> Option<&'e Expr<'s>> {
+fn receiver<'e, 's>(link: &'e Expr<'s>) -> Option<&'e Expr<'s>> {
     match (link, postfix_operand(link)?) {
         (Expr::Call(_), Expr::GetAttr(method)) => Some(&method.expr),
         (_, inner) => Some(inner),
@@ -39,11 +39,11 @@ fn must_stay_unwrapped(link: &Expr<'_>, name: &Expr<'_>) -> bool {
 impl Rewriter<'_> {
     /// Applies `wrap_chain` to the parts of an expression whose values are only passed on: items of
     /// containers, and arguments.
-    pub(super) fn chain_parts(&mut self, e: &Expr<'_>) {
+    pub(super) fn wrap_nested_chains(&mut self, e: &Expr<'_>) {
         let args = match e {
-            Expr::List(l) => return l.items.iter().for_each(|item| self.chain(item)),
-            Expr::Tuple(t) => return t.items.iter().for_each(|item| self.chain(item)),
-            Expr::Map(m) => return m.values.iter().for_each(|value| self.chain(value)),
+            Expr::List(l) => return l.items.iter().for_each(|item| self.wrap_chain(item)),
+            Expr::Tuple(t) => return t.items.iter().for_each(|item| self.wrap_chain(item)),
+            Expr::Map(m) => return m.values.iter().for_each(|value| self.wrap_chain(value)),
             Expr::Filter(f) => &f.args,
             Expr::Test(t) => &t.args,
             Expr::Call(c) => &c.args,
@@ -51,33 +51,33 @@ impl Rewriter<'_> {
         };
         for arg in args {
             if let CallArg::Pos(value) | CallArg::Kwarg(_, value) = arg {
-                self.chain(value);
+                self.wrap_chain(value);
             }
         }
     }
 
     /// Rewrites `a.b[c].d()` as `_unchain(_chain(_chain(_chain(a).b)[c]).d())`, so that an
     /// undefined link makes the whole chain undefined instead of failing.
-    pub(super) fn chain(&mut self, e: &Expr<'_>) {
+    pub(super) fn wrap_chain(&mut self, e: &Expr<'_>) {
         match e {
-            Expr::Filter(f) => return f.expr.iter().for_each(|inner| self.chain(inner)),
+            Expr::Filter(f) => return f.expr.iter().for_each(|inner| self.wrap_chain(inner)),
             Expr::IfExpr(i) => {
-                self.chain(&i.true_expr);
-                return i.false_expr.iter().for_each(|other| self.chain(other));
+                self.wrap_chain(&i.true_expr);
+                return i.false_expr.iter().for_each(|other| self.wrap_chain(other));
             }
             _ => {}
         }
-        if subject(e).is_none_or(|subject| must_stay_unwrapped(e, subject))
+        if receiver(e).is_none_or(|subject| must_stay_unwrapped(e, subject))
             || !self.chained.insert((start(e), end(e)))
         {
             return;
         }
         self.wrap(UNCHAIN, start(e), end(e));
         let mut link = e;
-        while let Some(inner) = subject(link) {
+        while let Some(inner) = receiver(link) {
             if let Expr::GetItem(item) = link {
                 // The subscript may also be undefined.
-                self.chain(&item.subscript_expr);
+                self.wrap_chain(&item.subscript_expr);
             }
             let may_be_undefined =
                 postfix_operand(inner).is_some() || matches!(inner, Expr::Var(_) | Expr::Filter(_));

@@ -11,7 +11,7 @@
 //! In the body, `loop.last` becomes `_loop7.last()`. MiniJinja runs the `else` block after a
 //! `break` in the first iteration.
 
-use super::gaps::{MUTATING_METHODS, arguments};
+use super::partial::{MUTATING_METHODS, arguments};
 use super::{FILTERED_LOOP, Rewriter, end, start};
 use crate::template::syntax::walk::{Visit, walk_expr, walk_stmt};
 use minijinja::machinery::Token;
@@ -144,7 +144,7 @@ impl Rewriter<'_> {
 
     /// Rewrites the opening tag of a `{% for … if … %}` loop so that its condition is evaluated
     /// item by item. `variable` stores the loop's state.
-    pub(super) fn filtered_loop(&mut self, f: &ForLoop<'_>, variable: &str) {
+    pub(super) fn rewrite_filtered_loop(&mut self, f: &ForLoop<'_>, variable: &str) {
         let Some((first, last)) = self.enclosing_tag(start(&f.iter)) else { return };
         let span = |keyword: &str, from: usize| {
             let found = self.tokens[first..last].iter().find(|(token, at, _)| {
@@ -183,7 +183,7 @@ impl Rewriter<'_> {
     }
 
     /// Rewrites `loop.NAME` in the body of a loop whose condition is evaluated item by item.
-    pub(super) fn filtered_loop_attribute(&mut self, e: &Expr<'_>) {
+    pub(super) fn rewrite_loop_attribute(&mut self, e: &Expr<'_>) {
         let (Some(variable), Expr::GetAttr(attribute)) = (self.loop_variable.clone(), e) else {
             return;
         };

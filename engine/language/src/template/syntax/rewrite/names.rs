@@ -74,13 +74,13 @@ pub(crate) const MACRO: &str = "__engine__macro";
 /// Renders a template in a string literal that is a lookup argument.
 pub(crate) const RENDER_NESTED: &str = "__engine__render_nested";
 /// Starts an expression whose value may be unknown.
-pub(crate) const BEGIN_GAPS: &str = "__engine__begin_gaps";
+pub(crate) const BEGIN_EXPRESSION: &str = "__engine__begin_gaps";
 /// Ends the output expression that its first argument started.
-pub(crate) const END_GAPS: &str = "__engine__end_gaps";
+pub(crate) const END_OUTPUT: &str = "__engine__end_gaps";
 /// Ends an assigned value or macro argument that may be unknown.
 pub(crate) const END_ASSIGNMENT: &str = "__engine__end_assignment";
 /// Marks the current expression as unknown if a value is or contains a placeholder.
-pub(crate) const CHECK_GAPS: &str = "__engine__check_gaps";
+pub(crate) const CHECK_PLACEHOLDERS: &str = "__engine__check_gaps";
 /// Ends a condition or a loop's iterable, and returns true if it is unknown.
 pub(crate) const END_CONDITION: &str = "__engine__end_condition";
 /// Returns the value of that condition or iterable, if it is known.

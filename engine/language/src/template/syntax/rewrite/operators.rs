@@ -56,7 +56,12 @@ impl Rewriter<'_> {
 
     /// Rewrites a binary operation in the source range `from..to` as a call: `a + b` becomes
     /// `_add(a, b)`.
-    pub(super) fn binary_operator(&mut self, operation: &BinOp<'_>, from: usize, to: usize) {
+    pub(super) fn rewrite_binary_operator(
+        &mut self,
+        operation: &BinOp<'_>,
+        from: usize,
+        to: usize,
+    ) {
         let function = match operation.op {
             BinOpKind::Add => ADD,
             BinOpKind::Sub => SUBTRACT,
@@ -84,13 +89,13 @@ impl Rewriter<'_> {
     }
 
     /// Rewrites `-x` to `_negate(x)`.
-    pub(super) fn negation(&mut self, e: &Expr<'_>) {
+    pub(super) fn rewrite_negation(&mut self, e: &Expr<'_>) {
         self.wrap(NEGATE, start(e), end(e));
         self.replace(start(e)..start(e) + 1, "");
     }
 
     /// Rewrites `a < b <= c` to `(_compare(a, '<', b) and _compare(_previous_operand(), '<=', c))`.
-    pub(super) fn comparison_chain(&mut self, chain: &Compare<'_>, from: usize, to: usize) {
+    pub(super) fn rewrite_comparison_chain(&mut self, chain: &Compare<'_>, from: usize, to: usize) {
         if chain.ops.iter().any(|link| matches!(link.op, CompareOpKind::In | CompareOpKind::NotIn))
         {
             return;
@@ -112,7 +117,7 @@ impl Rewriter<'_> {
     }
 
     /// Rewrites `x[a::c]` to `x._slice(a, none, c)`.
-    pub(super) fn slice(&mut self, e: &Expr<'_>) {
+    pub(super) fn rewrite_slice(&mut self, e: &Expr<'_>) {
         let mut depth = 0;
         for index in (0..self.tokens.partition_point(|(_, start, _)| *start < end(e))).rev() {
             let (token, start, end) = &self.tokens[index];

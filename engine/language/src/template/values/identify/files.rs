@@ -23,29 +23,34 @@ pub(super) struct Summary {
 /// Returns the digest and the possible variable names of a file or directory, cached. A path that
 /// cannot be read counts as empty.
 pub(super) fn summary(path: &Path) -> Arc<Summary> {
-    if let Some(known) = lock(&SUMMARIES).get(path) {
-        return known.clone();
+    if let Some(cached) = lock(&SUMMARIES).get(path) {
+        return cached.clone();
     }
     let (mut builder, mut words) = (IdentityBuilder::default(), BTreeSet::new());
-    add(path, 0, &mut builder, &mut words);
+    hash_path(path, 0, &mut builder, &mut words);
     let summary = Arc::new(Summary { digest: builder.finish().digest().to_owned(), words });
     lock(&SUMMARIES).insert(path.to_owned(), summary.clone());
     summary
 }
 
 /// Hashes a file or directory tree into `builder`, and collects possible variable names in `words`.
-fn add(path: &Path, depth: usize, builder: &mut IdentityBuilder, words: &mut BTreeSet<String>) {
+fn hash_path(
+    path: &Path,
+    depth: usize,
+    builder: &mut IdentityBuilder,
+    words: &mut BTreeSet<String>,
+) {
     if depth > MAX_DEPTH || !confinement::may_read(path) {
         return;
     }
     if let Ok(entries) = std::fs::read_dir(path) {
         let names: BTreeSet<_> = entries.flatten().map(|entry| entry.file_name()).collect();
         for name in names {
-            builder.text(&name.to_string_lossy());
-            add(&path.join(name), depth + 1, builder, words);
+            builder.add_text(&name.to_string_lossy());
+            hash_path(&path.join(name), depth + 1, builder, words);
         }
     } else if let Ok(bytes) = crate::files::inputs::read(path) {
-        builder.bytes(&bytes);
+        builder.add_bytes(&bytes);
         // Conditions in task files have no delimiters.
         let is_yaml = path.extension().is_some_and(|ending| ending == "yml" || ending == "yaml");
         if let Ok(text) = std::str::from_utf8(&bytes)

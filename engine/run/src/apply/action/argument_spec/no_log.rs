@@ -1,7 +1,7 @@
 //! `no_log` in argument specs. Such variables become secret, and their values are also redacted if
 //! they reappear under another name.
 
-use super::{aliases, flag, types};
+use super::{aliases, is_enabled, types};
 use crate::apply::context::TaskContext;
 use crate::apply::run::redaction::Redactor;
 use crate::vars::HostScope;
@@ -10,7 +10,7 @@ use protocol::value::{Map, Value};
 
 /// Makes the variables of `no_log` options secret for the host. One secret suboption makes the
 /// whole variable secret.
-pub(super) fn mark_variables(scope: &HostScope, options: &Map) {
+pub(super) fn mark_variables_secret(scope: &HostScope, options: &Map) {
     let Some(host) = &scope.host else { return };
     write(&host.no_log_variables).extend(secret_variables(options));
 }
@@ -27,7 +27,11 @@ fn secret_variables(options: &Map) -> impl Iterator<Item = String> {
 
 /// Registers the values and defaults of `no_log` options as secrets of the host, and returns their
 /// redactor.
-pub(super) fn register_values(ctx: &TaskContext<'_>, options: &Map, provided: &Map) -> Redactor {
+pub(super) fn register_secret_values(
+    ctx: &TaskContext<'_>,
+    options: &Map,
+    provided: &Map,
+) -> Redactor {
     let mut secrets = Vec::new();
     collect_secrets(options, provided, &mut secrets);
     let redactor = Redactor::of(&secrets, ctx.run.templates.vault());
@@ -39,7 +43,7 @@ pub(super) fn register_values(ctx: &TaskContext<'_>, options: &Map, provided: &M
 /// never secret.
 fn has_secret(option: &Value) -> bool {
     let is_secret =
-        flag(option, "no_log") && option.get("type").and_then(Value::as_str) != Some("bool");
+        is_enabled(option, "no_log") && option.get("type").and_then(Value::as_str) != Some("bool");
     is_secret
         || option
             .get("options")
@@ -54,7 +58,10 @@ fn collect_secrets(options: &Map, provided: &Map, secrets: &mut Vec<Value>) {
         for value in
             names.filter_map(|name| provided.get(name.as_str())).chain(option.get("default"))
         {
-            match option.get("options").and_then(Value::as_map).filter(|_| !flag(option, "no_log"))
+            match option
+                .get("options")
+                .and_then(Value::as_map)
+                .filter(|_| !is_enabled(option, "no_log"))
             {
                 None => secrets.push(value.clone().into_secret()),
                 Some(suboptions) => {

@@ -75,8 +75,10 @@ fn to_int(value: &Value) -> Result<Value, String> {
         Value::Str(text) => protocol::value::python_quoted(text),
         other => other.to_string(),
     };
-    let shown = if matches!(value.reveal(), Value::Null) { "None".to_owned() } else { quoted };
-    converted.map(Value::Int).ok_or_else(|| format!("\"{shown}\" cannot be converted to an int"))
+    let value_repr = if matches!(value.reveal(), Value::Null) { "None".to_owned() } else { quoted };
+    converted
+        .map(Value::Int)
+        .ok_or_else(|| format!("\"{value_repr}\" cannot be converted to an int"))
 }
 
 /// Converts a number, boolean or numeric string to a float.

@@ -20,7 +20,7 @@ pub(crate) fn add_host(ctx: &TaskContext<'_>, mut args: Map) -> Result<ActionRes
             Diagnostic::input("`add_host` needs the argument `name`").at(&ctx.task.action.place),
         ));
     };
-    transport::refuse_option_like(&name).map_err(|e| e.at(&ctx.task.action.place))?;
+    transport::validate_host_or_user_name(&name).map_err(|e| e.at(&ctx.task.action.place))?;
     // `group` is also kept as a host variable.
     let groups = ["groups", "groupname"]
         .iter()

@@ -1,11 +1,11 @@
 //! `set_fact` and `setup`.
 
 use crate::apply::context::TaskContext;
-use crate::apply::module::arguments::at_argument;
-use crate::apply::module::request::send;
-use crate::apply::module::target::{facts_owner, target};
+use crate::apply::module::arguments::argument_diagnostic;
+use crate::apply::module::request::send_request;
+use crate::apply::module::target::{facts_delegate, resolve_target};
 use crate::apply::outcome::action_result::{ActionResult, FactOwner, result_from_response};
-use crate::apply::run::batch::instance::vars_files;
+use crate::apply::run::batch::instance::load_vars_files;
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Result};
 use language::yaml::{Data, Node};
@@ -20,7 +20,7 @@ pub(crate) fn set_fact(
 ) -> Result<ActionResult> {
     let cacheable =
         args.shift_remove("cacheable").is_some_and(|v| bool::from_value(&v).unwrap_or(false));
-    let (owner, fact_owner) = match facts_owner(ctx, scope)? {
+    let (owner, fact_owner) = match facts_delegate(ctx, scope)? {
         Some(delegate) => (delegate.clone(), FactOwner::Delegate(delegate)),
         None => (ctx.host.to_string(), FactOwner::Nobody),
     };
@@ -39,7 +39,7 @@ pub(crate) fn set_fact(
         // Set immediately so that the next loop item can use it. Steps prepared with the old value
         // are rolled back.
         if ctx.task.looped.is_some() {
-            ctx.run.fleet.remember(&owner, &name, value.clone());
+            ctx.run.fleet.set_variable(&owner, &name, value.clone());
         }
         assignments.push((name, value.clone()));
     }
@@ -69,9 +69,9 @@ fn render_variable_names(
         let source_argument = ctx.task.action.args.iter().find(|(k, _)| *k == raw_name);
         let place = source_argument.map_or(&ctx.task.action.place, |(_, n)| n.place());
         let name = match raw_name.contains("{{") {
-            true => ctx.run.templates.value(
+            true => ctx.run.templates.render_value(
                 &Node::new(place.clone(), Data::Str(raw_name.as_str().into())),
-                &scope.shared(),
+                &scope.template_scope(),
             )?,
             false => name,
         };
@@ -126,11 +126,11 @@ pub(crate) async fn gather(
         // A single process gathers all facts, so order does not matter.
         args.shift_remove("parallel");
     }
-    let target = target(ctx, scope)?;
+    let target = resolve_target(ctx, scope)?;
     let module = modules::registry::find("setup")
         .ok_or_else(|| Diagnostic::input("this build has no module `setup`"))?;
-    (module.check)(&args).map_err(|e| at_argument(ctx, e))?;
-    let response = send(ctx, scope, &target, "setup", args).await?;
+    (module.check)(&args).map_err(|e| argument_diagnostic(ctx, e))?;
+    let response = send_request(ctx, scope, &target, "setup", args).await?;
     let mut result = result_from_response(response, target.delegate.clone());
     if let Some(gathered) =
         result.returns.get_mut("ansible_facts").filter(|_| ctx.run.fleet.prediction.is_some())
@@ -139,12 +139,12 @@ pub(crate) async fn gather(
         super::volatile_facts::mark_unknown(&mut facts);
         *gathered = facts.into();
     }
-    let delegate = facts_owner(ctx, scope)?;
+    let delegate = facts_delegate(ctx, scope)?;
     if let Some(facts) = result.returns.get("ansible_facts").and_then(Value::as_map) {
         // Store the facts now, because the `vars_files` paths below may depend on them.
         ctx.run.fleet.store_reported_facts(delegate.as_deref().unwrap_or(ctx.host), facts);
     }
-    result.fact_owner = delegate.map_or(FactOwner::Own, FactOwner::Delegate);
-    vars_files(ctx.run, &ctx.batch.instance, Some(ctx.host))?;
+    result.fact_owner = delegate.map_or(FactOwner::TaskHost, FactOwner::Delegate);
+    load_vars_files(ctx.run, &ctx.batch.instance, Some(ctx.host))?;
     Ok(result)
 }

@@ -9,7 +9,7 @@ use host::formats::python_regex::{Flags, Pattern};
 use inventory::merge;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::planned;
-use language::files::planned::Found;
+use language::files::planned::PathLookup;
 use language::template::{Binding, Scope};
 use language::yaml::{Data, Node};
 use playbook::Vars;
@@ -37,7 +37,7 @@ pub(crate) fn include_vars(
     args: &Map,
 ) -> Result<ActionResult> {
     if let Some(cause) = args.values().find_map(Value::first_unknown) {
-        ctx.run.fleet.add_uncertain(
+        ctx.run.fleet.add_uncertain_variables(
             ctx.host,
             UncertainNames::Any,
             format!("which may come from an `include_vars` that uses {cause}"),
@@ -46,11 +46,11 @@ pub(crate) fn include_vars(
             "reads variables from a file that depends on {cause}"
         )));
     }
-    let (files, included) = match read(ctx, scope, args) {
+    let (files, included) = match read_files(ctx, scope, args) {
         Ok(Ok(read)) => read,
         Ok(Err(failed)) => return Ok(*failed),
         Err(error) if error.kind == Kind::Unknown => {
-            ctx.run.fleet.add_uncertain(
+            ctx.run.fleet.add_uncertain_variables(
                 ctx.host,
                 UncertainNames::Any,
                 format!("which may come from {}", error.summary),
@@ -79,9 +79,9 @@ pub(crate) fn include_vars(
     };
     // One secret file hides the whole result, including variables from other files.
     let has_secret = vars.values().any(is_secret);
-    let facts = vars.iter().map(|(k, v)| (Value::str(k), v.raw())).collect::<Map>().into();
+    let facts = vars.iter().map(|(k, v)| (Value::str(k), v.raw_value())).collect::<Map>().into();
     let facts = if has_secret { Value::into_secret(facts) } else { facts };
-    ctx.run.fleet.include(ctx.host, vars);
+    ctx.run.fleet.add_included_vars(ctx.host, vars);
     let mut returns = Map::default();
     returns.insert(
         "ansible_included_var_files".into(),
@@ -96,9 +96,13 @@ pub(crate) fn include_vars(
 
 /// Returns the names of the variables that the task would set, for use when it is unknown at plan
 /// time whether the task runs. Returns `Any` if the names are unknown too.
-pub(crate) fn names(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Vec<UncertainNames> {
+pub(crate) fn variable_names(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: &Map,
+) -> Vec<UncertainNames> {
     let are_arguments_known = args.values().all(|value| value.first_unknown().is_none());
-    match are_arguments_known.then(|| read(ctx, scope, args)) {
+    match are_arguments_known.then(|| read_files(ctx, scope, args)) {
         Some(Ok(Ok((_, included)))) => {
             let name = args.get("name").map(|name| name.reveal().to_string());
             nest_under_name(ctx, name, included).into_keys().map(UncertainNames::Included).collect()
@@ -108,8 +112,8 @@ pub(crate) fn names(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Vec
 }
 
 /// Returns the files that the task would read. Files that cannot be found or read are left out.
-pub(crate) fn files(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Vec<PathBuf> {
-    match read(ctx, scope, args) {
+pub(crate) fn source_files(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Vec<PathBuf> {
+    match read_files(ctx, scope, args) {
         Ok(Ok((files, _))) => files,
         _ => Vec::new(),
     }
@@ -119,7 +123,7 @@ pub(crate) fn files(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Vec
 type LoadedVars = std::result::Result<(Vec<PathBuf>, Vars), Box<ActionResult>>;
 
 /// Reads the files specified by the arguments, without setting any variables.
-fn read(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<LoadedVars> {
+fn read_files(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<LoadedVars> {
     if let Some(reason) = argument_error(args) {
         return Ok(Err(Box::new(ActionResult::failed(reason))));
     }
@@ -137,10 +141,15 @@ fn read(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<LoadedVa
                 .is_some_and(Value::truthy);
             let file = file.filter(|_| has_file_name).unwrap_or_default();
             let file = file.trim();
-            match planned::first(scope.search_path("vars").iter().map(|dir| dir.join(file)), true) {
-                Found::There(path) => vec![path],
-                Found::Missing => return Ok(Err(Box::new(missing_file_result(ctx, scope, file)))),
-                Found::Open(reason) => {
+            match planned::first_existing(
+                scope.search_path("vars").iter().map(|dir| dir.join(file)),
+                true,
+            ) {
+                PathLookup::There(path) => vec![path],
+                PathLookup::Missing => {
+                    return Ok(Err(Box::new(missing_file_result(ctx, scope, file))));
+                }
+                PathLookup::Open(reason) => {
                     return Err(Box::new(Diagnostic::new(Kind::Unknown, reason)));
                 }
             }
@@ -149,7 +158,7 @@ fn read(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<LoadedVa
     let mut included = Vars::new();
     let loader = &ctx.run.compiler.loader;
     for file in &files {
-        match loader.variables(file) {
+        match loader.load_variables(file) {
             Ok(vars) => included.extend(vars),
             Err(error) if matches!(loader.document(file), Ok(Some(document)) if document.as_map().is_none()) =>
             {
@@ -212,7 +221,9 @@ fn nest_under_name(
 fn merged_with_existing(scope: &HostScope, vars: IndexMap<String, Node>) -> IndexMap<String, Node> {
     let merged = |(name, node): (String, Node)| {
         let existing = scope.lookup(&name);
-        match existing.map(|existing| merge::bindings(&existing, Binding::Source(node.clone()))) {
+        match existing
+            .map(|existing| merge::merge_bindings(&existing, Binding::Source(node.clone())))
+        {
             Some(Binding::Source(merged)) => (name, merged),
             _ => (name, node),
         }
@@ -244,7 +255,8 @@ fn missing_file_result(ctx: &TaskContext<'_>, scope: &HostScope, file: &str) -> 
     let directories = scope.search_path("vars");
     let error = Diagnostic::input(format!("variables file `{file}` does not exist"))
         .at(file_node.map_or(&action.place, Node::place));
-    let error = error.note(format!("looked in {}", language::files::listed(&directories)));
+    let error =
+        error.note(format!("looked in {}", language::files::format_path_list(&directories)));
     let searched: String =
         directories.iter().map(|dir| format!("\n\t{}", dir.join(file).display())).collect();
     let message = match file {
@@ -279,7 +291,8 @@ fn files_in_dir(
         let error = Diagnostic::input(format!("the variables directory `{dir}` does not exist"))
             .at(&ctx.task.action.place);
         let path = directories.last().map_or_else(|| PathBuf::from(dir), |base| base.join(dir));
-        let error = error.note(format!("looked in {}", language::files::listed(&directories)));
+        let error =
+            error.note(format!("looked in {}", language::files::format_path_list(&directories)));
         return Ok(Err(Box::new(failed(
             &format!("{} directory does not exist", path.display()),
             error,
@@ -318,7 +331,7 @@ fn files_in_dir(
     collect_files(&root, 1, depth, &mut files)?;
     let name = |file: &PathBuf| file.file_name().unwrap_or_default().to_string_lossy().into_owned();
     files.retain(|file| {
-        let matches = name_pattern.as_ref().is_none_or(|m| m.found(&name(file)));
+        let matches = name_pattern.as_ref().is_none_or(|m| m.is_found_in(&name(file)));
         matches && !ignored.contains(&name(file))
     });
     let has_valid_extension = |file: &PathBuf| {
@@ -341,17 +354,18 @@ fn files_in_dir(
 
 /// Appends the sorted files of `dir`, then those of its subdirectories, to `files`. `level` is the
 /// depth of `dir`, starting at 1. A `max_depth` of 0 means `DEPTH_LIMIT`.
-fn collect_files(dir: &Path, level: i64, depth: i64, files: &mut Vec<PathBuf>) -> Result<()> {
+fn collect_files(dir: &Path, level: i64, max_depth: i64, files: &mut Vec<PathBuf>) -> Result<()> {
     let entries = std::fs::read_dir(dir).map_err(|e| {
         Diagnostic::input(format!("cannot read {}", dir.display())).note(e.to_string())
     })?;
     let mut paths: Vec<PathBuf> = entries.flatten().map(|e| e.path()).collect();
     paths.sort();
     files.extend(paths.iter().filter(|p| p.is_file()).cloned());
-    for subdirectory in
-        paths.iter().filter(|p| p.is_dir() && level < DEPTH_LIMIT && (depth == 0 || level < depth))
+    for subdirectory in paths
+        .iter()
+        .filter(|p| p.is_dir() && level < DEPTH_LIMIT && (max_depth == 0 || level < max_depth))
     {
-        collect_files(subdirectory, level + 1, depth, files)?;
+        collect_files(subdirectory, level + 1, max_depth, files)?;
     }
     Ok(())
 }

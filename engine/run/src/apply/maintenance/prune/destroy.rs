@@ -3,13 +3,13 @@
 //! No task runs. Nor does any handler, because it may depend on the results of tasks, or restart a
 //! service that was just removed.
 
-use super::HostPrune;
+use super::HostPruner;
 use super::handlers::Notifications;
 use super::search::LedgerOrphans;
 use crate::apply::run::Run;
-use crate::apply::run::destroy::Destroy;
+use crate::apply::run::destroy::DestroyScope;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
-use crate::apply::run::settings::Prune;
+use crate::apply::run::settings::PruneSettings;
 use crate::vars::HostScope;
 use futures::future::BoxFuture;
 use host::ledger::SkippedTasks;
@@ -44,14 +44,14 @@ impl Run {
             };
             let waves = self.waves_in_reverse(destroy, playbooks)?;
             for host in waves.iter().flatten() {
-                self.fleet.require_variables(host)?;
+                self.fleet.check_variable_files(host)?;
                 if self.allows_lockout(&HostScope::of_host(&self.fleet, host))? {
                     self.access_changes.allow_lockout(host);
                 }
             }
             let warnings = GroupedWarnings::default();
             let mut ledgers: Vec<LedgerOrphans> = Vec::new();
-            for hosts in waves.iter().take_while(|_| !self.stopped()) {
+            for hosts in waves.iter().take_while(|_| !self.is_stopped()) {
                 self.observer.observe(&Event::PlayStarted {
                     play: "destroy".into(),
                     hosts: hosts.clone(),
@@ -74,13 +74,13 @@ impl Run {
     /// Removes a host's resources, and returns what its ledgers listed before that.
     async fn destroy_host(
         &self,
-        destroy: &Destroy,
-        options: &Prune,
+        destroy: &DestroyScope,
+        options: &PruneSettings,
         host: &str,
         warnings: &GroupedWarnings,
     ) -> Vec<LedgerOrphans> {
         self.progress.enter_play(host);
-        let ledgers = match self.find_created(destroy, host, warnings).await {
+        let ledgers = match self.find_created_resources(destroy, host, warnings).await {
             Ok(ledgers) => ledgers,
             Err(error) => {
                 self.report_unread_ledger(host, &error);
@@ -89,12 +89,12 @@ impl Run {
         };
         let notifications = &Notifications::of(self);
         let mut prune =
-            HostPrune { run: self, options, host, notifications, warnings, kept: IndexMap::new() };
+            HostPruner { run: self, options, host, notifications, warnings, kept: IndexMap::new() };
         prune.remove_all(&ledgers).await;
         for (reason, labels) in &prune.kept {
-            let (labels, count) = prune.list_labels(labels);
+            let (labels, count) = prune.format_labels(labels);
             let verb = if count == 1 { "is kept" } else { "are kept" };
-            destroy.remains.add(host, format!("{labels} {verb}: {reason}"));
+            destroy.leftovers.add(host, format!("{labels} {verb}: {reason}"));
         }
         ledgers
     }
@@ -103,7 +103,7 @@ impl Run {
     /// Hosts without a play come last.
     fn waves_in_reverse(
         self: &Arc<Run>,
-        destroy: &Destroy,
+        destroy: &DestroyScope,
         playbooks: &[PathBuf],
     ) -> Result<Vec<Vec<String>>, Vec<Diagnostic>> {
         let mut plays = Vec::new();
@@ -140,9 +140,9 @@ impl Run {
     }
 
     /// Returns a host's resources within the scope, from the ledgers of all of the project's users.
-    async fn find_created(
+    async fn find_created_resources(
         &self,
-        destroy: &Destroy,
+        destroy: &DestroyScope,
         host: &str,
         warnings: &GroupedWarnings,
     ) -> Result<Vec<LedgerOrphans>> {
@@ -151,7 +151,7 @@ impl Run {
         // Tags, such as `never`, protect no task from a destroy.
         report.skipped = SkippedTasks::default();
         report.run.hosts.iter_mut().for_each(|host_run| host_run.complete = true);
-        let mut ledgers = self.search_ledgers(host, &report, warnings).await?;
+        let mut ledgers = self.orphans_in_ledgers(host, &report, warnings).await?;
         for ledger in &mut ledgers {
             // Another role may have orphans of its own.
             ledger.orphans.retain(|orphan| report.covers(&orphan.task.name));
@@ -162,19 +162,19 @@ impl Run {
                     "resources that `{}` applied to the host name `{}` are kept: only an apply can take them over",
                     name.project, name.host
                 );
-                destroy.remains.add(host, text);
+                destroy.leftovers.add(host, text);
             }
         }
         Ok(ledgers)
     }
 
     /// Warns if the project or role has no resources on any host, because its name may be wrong.
-    fn warn_if_unrecorded(&self, destroy: &Destroy, ledgers: &[LedgerOrphans]) {
+    fn warn_if_unrecorded(&self, destroy: &DestroyScope, ledgers: &[LedgerOrphans]) {
         let list = |names: &BTreeSet<&str>| names.iter().copied().collect::<Vec<_>>().join(", ");
         let project = self.settings.project.as_deref().unwrap_or_default();
         let roles: BTreeSet<&str> =
             ledgers.iter().flat_map(|ledger| &ledger.roles).map(String::as_str).collect();
-        if ledgers.iter().all(|ledger| ledger.managed == 0) {
+        if ledgers.iter().all(|ledger| ledger.managed_count == 0) {
             let names = ledgers.iter().flat_map(|ledger| &ledger.other_names);
             let other_projects: BTreeSet<&str> =
                 names.map(|name| name.project.as_str()).filter(|other| *other != project).collect();

@@ -55,7 +55,12 @@ impl Notifications {
 
     /// Returns the handlers that the host must record before it removes these orphans, in case the
     /// run is interrupted.
-    pub(super) fn pending(&self, run: &Run, host: &str, orphans: &[Orphan]) -> Vec<PendingHandler> {
+    pub(super) fn handlers_to_record(
+        &self,
+        run: &Run,
+        host: &str,
+        orphans: &[Orphan],
+    ) -> Vec<PendingHandler> {
         let handlers: IndexSet<&(String, String)> =
             orphans.iter().filter(|_| run.live).flat_map(|orphan| &orphan.handlers).collect();
         let pending = |handler: &(String, String)| {
@@ -85,7 +90,7 @@ impl Notifications {
                 let text = format!(
                     "the handler `{name}` does not run: if its service remains installed, restart or reload it"
                 );
-                destroy.remains.add(host, text);
+                destroy.leftovers.add(host, text);
                 continue;
             }
             match self.find_handler_batch(run, host, handler) {
@@ -103,12 +108,12 @@ impl Notifications {
 
     /// Runs the notified handlers, batch by batch. On a failed host they stay pending.
     pub(super) async fn run_handlers(self, run: &Run) {
-        let Some(run) = run.shared() else { return };
+        let Some(run) = run.to_arc() else { return };
         let notified = std::mem::take(&mut *lock(&self.notified));
         for (index, mut hosts) in notified {
             let (batch, flush) = &self.batches[index];
             hosts.retain(|host, _| {
-                !run.stopped()
+                !run.is_stopped()
                     && matches!(run.progress.exit_reason(host), None | Some(HostExit::Ended))
             });
             hosts.sort_keys();

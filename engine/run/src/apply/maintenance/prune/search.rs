@@ -8,7 +8,7 @@ use crate::apply::run::redaction::Redactor;
 use host::ledger::{Inspection, Orphan, Query, RunReport};
 use indexmap::IndexSet;
 use language::diagnostic::{Kind, Result};
-use protocol::ledger::Name;
+use protocol::ledger::TaskOwner;
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
@@ -17,11 +17,11 @@ pub(super) struct LedgerOrphans {
     pub(super) login: Login,
     pub(super) orphans: Vec<Orphan>,
     /// How many resources the project has in this ledger.
-    pub(super) managed: usize,
+    pub(super) managed_count: usize,
     /// Masks the secrets in names.
     pub(super) redactor: Arc<Redactor>,
     /// The other projects and host names that have resources in this ledger.
-    pub(super) other_names: Vec<Name>,
+    pub(super) other_names: Vec<TaskOwner>,
     /// The project's roles that have resources in this ledger.
     pub(super) roles: BTreeSet<String>,
 }
@@ -35,7 +35,7 @@ impl Run {
         warnings: &GroupedWarnings,
     ) -> Vec<LedgerOrphans> {
         let Some(report) = self.run_report(host) else { return Vec::new() };
-        if self.stopped() || report.run.hosts.iter().any(|host_run| !host_run.complete) {
+        if self.is_stopped() || report.run.hosts.iter().any(|host_run| !host_run.complete) {
             let has_unknown_tasks = !self.live
                 && self.progress.counts_of(host).is_some_and(|(counts, _)| counts.undecided > 0);
             let warning = if has_unknown_tasks {
@@ -46,13 +46,13 @@ impl Run {
             warnings.add(host, warning.into());
             return Vec::new();
         }
-        self.search_ledgers(host, &report, warnings).await.unwrap_or_else(|error| {
+        self.orphans_in_ledgers(host, &report, warnings).await.unwrap_or_else(|error| {
             let has_failed = error.kind == Kind::Failed;
             self.progress.remove_from_play(
                 host,
                 if has_failed { HostExit::Failed } else { HostExit::Unreachable },
             );
-            self.progress.count(host, |counts| {
+            self.progress.update_counts(host, |counts| {
                 if has_failed { counts.failed += 1 } else { counts.unreachable += 1 }
             });
             warnings.add(host, format!("nothing is pruned: {}", error.summary));
@@ -62,7 +62,7 @@ impl Run {
 
     /// Returns the orphans (resources that are no longer declared) in each of a host's ledgers,
     /// except those that tasks of another user still need.
-    pub(super) async fn search_ledgers(
+    pub(super) async fn orphans_in_ledgers(
         &self,
         host: &str,
         report: &RunReport,
@@ -90,19 +90,23 @@ impl Run {
             .filter(is_available)
             .collect();
         let mut results = Vec::new();
-        for (login, Inspection { mut orphans, managed, secrets, other_names, roles, .. }) in ledgers
+        for (
+            login,
+            Inspection { mut orphans, managed_count: managed, secrets, other_names, roles, .. },
+        ) in ledgers
         {
             for other in logins.iter().filter(|other| **other != login) {
                 if !orphans.is_empty() {
-                    let needed_indices: HashSet<usize> =
-                        self.query(other, &Query::Needed(report.clone(), orphans.clone())).await?;
+                    let needed_indices: HashSet<usize> = self
+                        .query_ledger(other, &Query::Needed(report.clone(), orphans.clone()))
+                        .await?;
                     // An orphan that is kept for another reason is still reported.
                     let is_orphan = |(index, orphan): &(usize, Orphan)| {
                         !needed_indices.contains(index)
                             || orphan
                                 .retention
                                 .as_ref()
-                                .is_some_and(|retention| !retention.is_final)
+                                .is_some_and(|retention| !retention.is_permanent)
                     };
                     orphans = orphans
                         .into_iter()
@@ -117,7 +121,14 @@ impl Run {
                 .filter(|orphan| orphan.has_secret_name())
                 .map(|orphan| &orphan.change_name);
             let redactor = Arc::new(Redactor::for_names(secrets.iter().chain(secret_names)));
-            results.push(LedgerOrphans { login, orphans, managed, redactor, other_names, roles });
+            results.push(LedgerOrphans {
+                login,
+                orphans,
+                managed_count: managed,
+                redactor,
+                other_names,
+                roles,
+            });
         }
         Ok(results)
     }
@@ -142,7 +153,7 @@ impl Run {
                 *existing == login
                     || login.1.as_ref().is_some_and(|user| user.user == inspection.user)
             }) {
-                let inspection: Inspection = self.query(&login, &query).await?;
+                let inspection: Inspection = self.query_ledger(&login, &query).await?;
                 if ledgers.iter().all(|(_, existing)| existing.user != inspection.user) {
                     ledgers.push((login, inspection));
                 }
@@ -167,7 +178,7 @@ impl Run {
                 continue;
             }
             let login = self.login_as(&connection, &user)?;
-            match self.query::<Inspection>(&login, &query).await {
+            match self.query_ledger::<Inspection>(&login, &query).await {
                 Ok(inspection) if ledgers.iter().all(|(_, existing)| existing.user != inspection.user) => {
                     users.extend(inspection.users.iter().filter(|other| **other > user).cloned());
                     ledgers.push((login, inspection));

@@ -4,10 +4,10 @@ use protocol::change::{Action, Change};
 use std::collections::HashSet;
 
 /// Parts of the paths of files in which each line grants access.
-const GRANT_LISTS: [&str; 4] =
+const GRANT_LIST_PATHS: [&str; 4] =
     ["authorized_keys", "authorized_principals", "/etc/sudoers", "htpasswd"];
 /// Parts of the paths of files in which any change may grant access.
-const POLICIES: [&str; 14] = [
+const ACCESS_POLICY_PATHS: [&str; 14] = [
     "/etc/doas",
     "/etc/firewalld/",
     "/etc/group",
@@ -28,8 +28,10 @@ pub(super) fn may_grant_access(change: &Change) -> bool {
     let path_contains_any = |parts: &[&str]| parts.iter().any(|part| change.name.contains(part));
     let is_removal = change.action == Action::Delete;
     match change.kind.as_str() {
-        "file" | "link" if path_contains_any(&GRANT_LISTS) => !is_removal && may_add_lines(change),
-        "file" | "link" => path_contains_any(&POLICIES),
+        "file" | "link" if path_contains_any(&GRANT_LIST_PATHS) => {
+            !is_removal && may_add_lines(change)
+        }
+        "file" | "link" => path_contains_any(&ACCESS_POLICY_PATHS),
         "user" => !is_removal && change.fields.iter().any(|field| field.name != "comment"),
         "port" | "firewalld" => !is_removal,
         "firewall" | "chain" => true,

@@ -6,7 +6,7 @@ use host::ledger::Query;
 use host::ledger::undo::{LedgerRun, StoredRun, UndoHistory};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::read;
-use protocol::ledger::Name;
+use protocol::ledger::TaskOwner;
 use std::collections::BTreeSet;
 
 /// The records of all users on one host.
@@ -21,10 +21,10 @@ pub(super) struct HostHistory {
 impl Run {
     /// Reads the records of the login user, the configured `become` user, and the `become` users of
     /// recorded tasks.
-    pub(super) async fn undo_history(&self, host: &str) -> Result<HostHistory> {
+    pub(super) async fn read_undo_history(&self, host: &str) -> Result<HostHistory> {
         let (connection, become_user) = self.connection_and_user(host)?;
         let project = self.settings.project.clone().unwrap_or_default();
-        let query = Query::UndoHistory(Name { project, host: host.to_owned() });
+        let query = Query::UndoHistory(TaskOwner { project, host: host.to_owned() });
         let mut history =
             HostHistory { host: host.to_owned(), users: Vec::new(), unread_users: Vec::new() };
         let mut logins = vec![(connection.clone(), None)];
@@ -32,7 +32,7 @@ impl Run {
             logins.push((connection.clone(), become_user));
         }
         for login in logins {
-            let user_history = self.query(&login, &query).await?;
+            let user_history = self.query_ledger(&login, &query).await?;
             history.add(login, user_history);
         }
         let mut tried_users = BTreeSet::new();
@@ -40,9 +40,9 @@ impl Run {
         let is_in_inventory = read(&self.fleet.inventory).hosts.contains_key(host);
         let may_need_root = is_in_inventory
             && history.users.iter().all(|(_, user_history)| user_history.root_has_data);
-        while let Some((user, is_needed)) = history.next_user(&tried_users, may_need_root) {
+        while let Some((user, is_needed)) = history.next_user_to_read(&tried_users, may_need_root) {
             let login = self.login_as(&connection, &user)?;
-            match self.query(&login, &query).await {
+            match self.query_ledger(&login, &query).await {
                 Ok(user_history) => history.add(login, user_history),
                 // An earlier undo may have removed the user.
                 Err(error) if error.kind == Kind::NoUser => {}
@@ -68,7 +68,7 @@ impl HostHistory {
 
     /// Returns a user whose records are still to be read, and whether a task is known to have become
     /// that user.
-    fn next_user(
+    fn next_user_to_read(
         &self,
         tried_users: &BTreeSet<String>,
         may_need_root: bool,

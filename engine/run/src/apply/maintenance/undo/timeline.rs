@@ -9,19 +9,19 @@ use language::diagnostic::Diagnostic;
 
 /// The merged records of all hosts about a run.
 #[derive(Default)]
-struct KnownRun<'a> {
+struct MergedRun<'a> {
     /// In microseconds since 1970; 0 if the run is recorded only in ledgers.
     started: u64,
     is_undo: bool,
     is_unfinished_undo: bool,
     is_significant: bool,
     /// The IDs of the runs that have resumed it.
-    aliases: Vec<&'a str>,
+    resumed_by: Vec<&'a str>,
 }
 
 /// Returns the runs by ID, oldest first.
-fn merge<'a>(histories: &[&'a HostHistory]) -> IndexMap<&'a str, KnownRun<'a>> {
-    let mut runs: IndexMap<&str, KnownRun<'_>> = IndexMap::new();
+fn merge_histories<'a>(histories: &[&'a HostHistory]) -> IndexMap<&'a str, MergedRun<'a>> {
+    let mut runs: IndexMap<&str, MergedRun<'_>> = IndexMap::new();
     for history in histories {
         for stored in history.runs_with_undo_data() {
             let run = runs.entry(&stored.id).or_default();
@@ -29,7 +29,7 @@ fn merge<'a>(histories: &[&'a HostHistory]) -> IndexMap<&'a str, KnownRun<'a>> {
             run.is_undo |= stored.is_undo;
             run.is_unfinished_undo |= stored.is_unfinished_undo();
             run.is_significant |= stored.is_significant();
-            run.aliases.extend(stored.ends.iter().map(|end| end.run.as_str()));
+            run.resumed_by.extend(stored.ends.iter().map(|end| end.run.as_str()));
         }
         for recorded in history.ledger_only_runs() {
             let run = runs.entry(&recorded.id).or_default();
@@ -50,7 +50,7 @@ fn merge<'a>(histories: &[&'a HostHistory]) -> IndexMap<&'a str, KnownRun<'a>> {
 ///
 /// # Errors
 /// Fails if there is no such run, or if one of `unread_hosts` may have a later one.
-pub(super) fn select(
+pub(super) fn select_runs(
     run: &Run,
     target: &UndoTarget,
     histories: &[HostHistory],
@@ -60,9 +60,9 @@ pub(super) fn select(
     let all_histories: Vec<&HostHistory> = histories.iter().collect();
     let inventory_histories: Vec<&HostHistory> =
         histories.iter().filter(|history| Some(history.host.as_str()) != implicit_host).collect();
-    let runs = Some(merge(&inventory_histories))
+    let runs = Some(merge_histories(&inventory_histories))
         .filter(|runs| !runs.is_empty())
-        .unwrap_or_else(|| merge(&all_histories));
+        .unwrap_or_else(|| merge_histories(&all_histories));
     let project = run.settings.project.as_deref().unwrap_or_default();
     let unread_errors = || -> Vec<Diagnostic> {
         let mut errors: Vec<Diagnostic> =
@@ -94,7 +94,7 @@ pub(super) fn select(
                 runs.iter().skip(last).filter(|(_, run)| !run.is_undo || run.is_unfinished_undo);
             Ok(runs_to_revert.map(|(id, _)| (*id).to_owned()).collect())
         }
-        UndoTarget::After(name) => match find(&runs, name).as_slice() {
+        UndoTarget::After(name) => match find_runs(&runs, name).as_slice() {
             [only] => Ok(runs.keys().skip(only + 1).map(|id| (*id).to_owned()).collect()),
             [] if !unread_hosts.is_empty() => Err(unread_errors()),
             [] => {
@@ -114,11 +114,11 @@ pub(super) fn select(
 }
 
 /// Returns the positions of the runs that have this ID or start time.
-fn find(runs: &IndexMap<&str, KnownRun<'_>>, name: &str) -> Vec<usize> {
+fn find_runs(runs: &IndexMap<&str, MergedRun<'_>>, name: &str) -> Vec<usize> {
     let time = name.replace([':', '-'], "");
     let matches_name = |id: &str| id == name || id.split('-').next() == Some(time.as_str());
     let matching = runs.iter().enumerate().filter(|(_, (id, run))| {
-        matches_name(id) || run.aliases.iter().any(|alias| matches_name(alias))
+        matches_name(id) || run.resumed_by.iter().any(|alias| matches_name(alias))
     });
     matching.map(|(index, _)| index).collect()
 }

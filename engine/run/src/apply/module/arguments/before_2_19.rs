@@ -6,12 +6,12 @@ use crate::apply::context::TaskContext;
 use crate::vars::HostScope;
 use inventory::python_literal;
 use language::diagnostic::Diagnostic;
-use language::source::Place;
+use language::source::SourceLocation;
 use language::template::{Binding, Scope};
 use language::yaml::Node;
 use playbook::composed_templates::{
-    DIFF_ON_REQUEST, DIFF_ON_REQUEST_HINT, EMPTY_IS_NULL, EMPTY_IS_NULL_HINT, STRING_STAYS,
-    STRING_STAYS_HINT, diff_readers, is_composed, lone_variable,
+    DIFF_ON_REQUEST, DIFF_ON_REQUEST_HINT, EMPTY_IS_NULL, EMPTY_IS_NULL_HINT, STRING_NOT_CONVERTED,
+    STRING_NOT_CONVERTED_HINT, is_composed, lone_variable, variables_with_diff_read,
 };
 use protocol::arguments::FromValue;
 use protocol::value::{Map, Value};
@@ -46,7 +46,7 @@ pub(super) fn convert_arguments(
                     && takes_list(module, name)
                     && resolves_to_composed_template(node, scope) =>
             {
-                convert_string(ctx, name, value, node.place())
+                convert_string_to_collection(ctx, name, value, node.place())
             }
             _ => None,
         };
@@ -56,18 +56,18 @@ pub(super) fn convert_arguments(
 
 /// Converts a string containing a list or dictionary literal, with a warning. `name` names the
 /// keyword or argument, which does not accept a string.
-pub(crate) fn convert_string(
+pub(crate) fn convert_string_to_collection(
     ctx: &TaskContext<'_>,
     name: &str,
     value: &Value,
-    place: &Place,
+    place: &SourceLocation,
 ) -> Option<Value> {
     let converted = parse_collection_literal(value, place)?;
     let warning = Diagnostic::input(format!(
-        "the string in `{name}` is treated as a {}: {STRING_STAYS}",
+        "the string in `{name}` is treated as a {}: {STRING_NOT_CONVERTED}",
         converted.reveal().type_name()
     ));
-    ctx.run.compiler.loader.warn(warning.at(place).hint(STRING_STAYS_HINT));
+    ctx.run.compiler.loader.warn(warning.at(place).hint(STRING_NOT_CONVERTED_HINT));
     Some(converted)
 }
 
@@ -80,16 +80,18 @@ pub(crate) fn add_migration_hints(
 ) -> Diagnostic {
     let Some(text) = node.as_str() else { return error };
     let lacks_diff = |name| matches!(scope.lookup(name), Some(Binding::Value(result)) if result.get("changed").is_some() && result.get("diff").is_none());
-    if diff_readers(text).any(lacks_diff) {
+    if variables_with_diff_read(text).any(lacks_diff) {
         error = error.note(DIFF_ON_REQUEST).hint(DIFF_ON_REQUEST_HINT);
     }
-    let Ok(names) = ctx.run.templates.names(text, node.place(), false) else { return error };
+    let Ok(names) = ctx.run.templates.variables_read(text, node.place(), false) else {
+        return error;
+    };
     for name in
         names.read.into_iter().map(|(name, ..)| name).collect::<std::collections::BTreeSet<_>>()
     {
         let value = match scope.lookup(&name) {
             Some(Binding::Source(source)) if resolves_to_composed_template(&source, scope) => {
-                ctx.run.templates.value(&source, &scope.shared())
+                ctx.run.templates.render_value(&source, &scope.template_scope())
             }
             // `set_fact` has rendered it already.
             Some(Binding::Value(value)) if value.as_str().is_some_and(is_quoted_list) => Ok(value),
@@ -99,9 +101,9 @@ pub(crate) fn add_migration_hints(
             Ok(Value::Null) => {
                 error.note(format!("`{name}` is null: {EMPTY_IS_NULL}")).hint(EMPTY_IS_NULL_HINT)
             }
-            Ok(value) if parse_collection_literal(&value, node.place()).is_some() => {
-                error.note(format!("`{name}` is a string: {STRING_STAYS}")).hint(STRING_STAYS_HINT)
-            }
+            Ok(value) if parse_collection_literal(&value, node.place()).is_some() => error
+                .note(format!("`{name}` is a string: {STRING_NOT_CONVERTED}"))
+                .hint(STRING_NOT_CONVERTED_HINT),
             _ => error,
         };
     }
@@ -110,9 +112,9 @@ pub(crate) fn add_migration_hints(
 
 /// Parses a string as a Python list or dictionary literal. Templates in it are not evaluated, and a
 /// secret stays secret.
-fn parse_collection_literal(value: &Value, place: &Place) -> Option<Value> {
+fn parse_collection_literal(value: &Value, place: &SourceLocation) -> Option<Value> {
     let text = value.as_str().filter(|text| text.starts_with(['[', '{']))?;
-    let parsed = python_literal::value(text.trim_end(), place).raw();
+    let parsed = python_literal::parse_or_string(text.trim_end(), place).raw_value();
     let is_collection = parsed.as_list().is_some() || parsed.as_map().is_some();
     is_collection.then(|| if value.has_secret() { parsed.into_secret() } else { parsed })
 }

@@ -1,15 +1,15 @@
 //! Prepares modules that upload content from the controller: `copy`, `template`, `unarchive`,
 //! `script`, `binary`, `uri`.
 
-use super::{at_argument, folder};
+use super::{argument_diagnostic, directory};
 use crate::apply::context::TaskContext;
 use crate::apply::module::{PLACEHOLDERS_ARGUMENT, REDACTED_CONTENT_ARGUMENT};
-use crate::apply::run::redaction::{Redactor, with_content_marked};
+use crate::apply::run::redaction::{Redactor, with_kubernetes_secrets_marked};
 use crate::explain::Input;
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Kind, Result};
-use language::files::planned::Found;
-use language::files::{planned, unreadable};
+use language::files::planned::PathLookup;
+use language::files::{file_read_error, planned};
 use language::template::Scope;
 use language::vault::REDACTED;
 use protocol::arguments::{ArgumentError, FromValue};
@@ -47,7 +47,7 @@ pub(crate) fn prepare(
         if key.starts_with('_') && key != "_raw_params" {
             let hint = Some("names that start with `_` are reserved for internal use".to_string());
             let message = format!("`{name}` has no argument `{key}`");
-            return Err(at_argument(
+            return Err(argument_diagnostic(
                 ctx,
                 ArgumentError { argument: Some(key), message, hint, familiar: None },
             ));
@@ -61,14 +61,14 @@ pub(crate) fn prepare(
         ));
     }
     match name {
-        "template" => return template(ctx, scope, args),
-        "script" => script(ctx, scope, &mut args)?,
-        "assemble" => return assemble(ctx, scope, args),
+        "template" => return prepare_template(ctx, scope, args),
+        "script" => prepare_script(ctx, scope, &mut args)?,
+        "assemble" => return prepare_assemble(ctx, scope, args),
         "uri" => attach_form_files(ctx, scope, &mut args)?,
         "k8s" | "kubernetes" => {
             render_k8s_templates(ctx, scope, &mut args)?;
             load_k8s_definition(ctx, scope, &mut args)?;
-            args = with_content_marked(name, args);
+            args = with_kubernetes_secrets_marked(name, args);
         }
         _ => {}
     }
@@ -87,7 +87,7 @@ pub(crate) fn prepare(
         if let Some(cause) = args.get("src").and_then(Value::first_unknown) {
             return Ok(ModuleCall::Unknown(cause.to_string()));
         }
-        let path = find(ctx, scope, "files", &source)?;
+        let path = find_source_file(ctx, scope, "files", &source)?;
         if attach_source(ctx, &mut args, &source, &path)? {
             mark_content_secret(name, &mut args);
         }
@@ -103,7 +103,9 @@ pub(crate) fn prepare(
             .filter(|_| name == "copy" && !scope.hidden);
         add_redacted_content(
             &mut args,
-            node.and_then(|(_, node)| ctx.run.templates.render_partial(node, &scope.shared())),
+            node.and_then(|(_, node)| {
+                ctx.run.templates.render_partial(node, &scope.template_scope())
+            }),
         );
     }
     Ok(ModuleCall::Ready { module: name.to_string(), args })
@@ -161,38 +163,38 @@ fn mark_content_secret(name: &str, args: &mut Map) {
 
 /// Finds a file on the controller. As in Ansible, the role, task file and playbook directories are
 /// searched, along with their `subdirectory` (`files` or `templates`).
-pub(crate) fn find(
+pub(crate) fn find_source_file(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
-    kind: &str,
+    subdirectory: &str,
     name: &str,
 ) -> Result<PathBuf> {
     let home = name
         .strip_prefix("~/")
         .and_then(|rest| std::env::var_os("HOME").map(|home| Path::new(&home).join(rest)));
     let requested_path = home.unwrap_or_else(|| PathBuf::from(name));
-    let directories = scope.search_path(kind);
-    let found = match planned::first(
+    let directories = scope.search_path(subdirectory);
+    let found = match planned::first_existing(
         directories.iter().map(|dir| dir.join(&requested_path)).chain([requested_path.clone()]),
         false,
     ) {
-        Found::There(path)
+        PathLookup::There(path)
             if planned::content(&path).is_ok_and(|content| content.is_none())
                 && planned::is_changed_below(&path) =>
         {
             let reason = format!("the contents of {}, which earlier tasks change", path.display());
             return Err(Box::new(Diagnostic::new(Kind::Unknown, reason)));
         }
-        Found::There(path) => Some(path),
-        Found::Missing => None,
-        Found::Open(reason) => return Err(Box::new(Diagnostic::new(Kind::Unknown, reason))),
+        PathLookup::There(path) => Some(path),
+        PathLookup::Missing => None,
+        PathLookup::Open(reason) => return Err(Box::new(Diagnostic::new(Kind::Unknown, reason))),
     };
     found.ok_or_else(|| {
         let place = ctx.task.action.args.iter().find(|(k, _)| k == "src").map_or(&ctx.task.action.place, |(_, n)| n.place());
-        let noun = if kind == "templates" { "template" } else { "file" };
+        let noun = if subdirectory == "templates" { "template" } else { "file" };
         let error = Diagnostic::input(format!("{noun} `{name}` does not exist")).at(place);
-        let similar_name = directories.iter().find_map(|dir| language::files::near(&dir.join(&requested_path)));
-        let mut error = error.note(format!("looked in {}", language::files::listed(&directories)));
+        let similar_name = directories.iter().find_map(|dir| language::files::similar_file_name(&dir.join(&requested_path)));
+        let mut error = error.note(format!("looked in {}", language::files::format_path_list(&directories)));
         error.hints.extend(similar_name.map(|similar_name| format!("did you mean `{similar_name}`?")));
         let remote_src_hint = "If you are using a module and expect the file to exist on the remote, see the remote_src option";
         error.said = Some(format!("Could not find or access '{name}' on the Ansible Controller.\n{remote_src_hint}"));
@@ -216,11 +218,11 @@ fn attach_form_files(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -
         else {
             continue;
         };
-        let path = find(ctx, scope, "files", &name.reveal().to_string())?;
+        let path = find_source_file(ctx, scope, "files", &name.reveal().to_string())?;
         let mut fields = fields.clone();
         fields.insert(
             "_blob".into(),
-            Uploads { ctx, decrypt: true, encrypted: false }.file(&path)?.into(),
+            Uploader { ctx, decrypt: true, any_encrypted: false }.add_file(&path)?.into(),
         );
         *part = fields.into();
     }
@@ -232,26 +234,26 @@ fn attach_form_files(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -
 /// true if any content was encrypted.
 fn attach_source(ctx: &TaskContext<'_>, args: &mut Map, source: &str, path: &Path) -> Result<bool> {
     let decrypt = args.get("decrypt").is_none_or(|v| bool::from_value(v).unwrap_or(true));
-    let mut uploads = Uploads { ctx, decrypt, encrypted: false };
+    let mut uploads = Uploader { ctx, decrypt, any_encrypted: false };
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     if path.is_dir() {
         // As in rsync and Ansible, `dir` copies the directory itself and `dir/` copies its
         // contents.
         let prefix = if source.ends_with('/') { PathBuf::new() } else { PathBuf::from(&name) };
-        let follow = flag(args, "local_follow", true);
+        let follow = bool_argument(args, "local_follow", true);
         args.insert(
             "_listing".into(),
-            folder::listing(&mut uploads, path, &prefix, follow)?.into(),
+            directory::listing(&mut uploads, path, &prefix, follow)?.into(),
         );
     } else {
-        args.insert("_blob".into(), uploads.file(path)?.into());
+        args.insert("_blob".into(), uploads.add_file(path)?.into());
     }
     args.insert("_source_name".into(), name.into());
     if args.get("mode").and_then(Value::as_str) == Some("preserve") {
         args.insert("_mode".into(), format!("{:04o}", FileMetadata::of(path)?.mode).into());
     }
     args.shift_remove("src");
-    Ok(uploads.encrypted)
+    Ok(uploads.any_encrypted)
 }
 
 /// The mode, owner and modification time of a file on the controller.
@@ -280,48 +282,48 @@ impl FileMetadata {
                     mtime: now.cast_signed(),
                 })
             }
-            Err(error) => Err(unreadable(path, &error)),
+            Err(error) => Err(file_read_error(path, &error)),
         }
     }
 }
 
 /// Registers controller files for hosts to download, decrypting them if needed.
-pub(super) struct Uploads<'a> {
+pub(super) struct Uploader<'a> {
     ctx: &'a TaskContext<'a>,
     decrypt: bool,
-    encrypted: bool,
+    any_encrypted: bool,
 }
 
-impl Uploads<'_> {
+impl Uploader<'_> {
     /// Makes a file available for hosts to download, decrypted if needed, and returns its content
     /// hash.
-    fn file(&mut self, path: &Path) -> Result<String> {
-        self.file_with_size(path, 0).map(|(hash, _)| hash)
+    fn add_file(&mut self, path: &Path) -> Result<String> {
+        self.add_file_with_size(path, 0).map(|(hash, _)| hash)
     }
 
     /// Makes a file available for hosts to download, decrypted if needed. Returns its content hash
     /// and length. `size` is the length on disk.
-    pub(super) fn file_with_size(&mut self, path: &Path, size: u64) -> Result<(String, u64)> {
+    pub(super) fn add_file_with_size(&mut self, path: &Path, size: u64) -> Result<(String, u64)> {
         let contents = self.ctx.run.remotes.contents();
         if let Ok(Some((content, secret))) = planned::content(path) {
-            self.encrypted |= secret;
+            self.any_encrypted |= secret;
             let size = content.len() as u64;
-            return Ok((contents.keep(content), size));
+            return Ok((contents.store(content), size));
         }
-        if !self.decrypt || !starts_encrypted(path) {
-            return Ok((contents.keep_file(path)?, size));
+        if !self.decrypt || !has_vault_header(path) {
+            return Ok((contents.store_file(path)?, size));
         }
-        let bytes = language::files::inputs::read(path).map_err(|e| unreadable(path, &e))?;
-        let decrypted = self.ctx.run.templates.vault().content(path, &bytes)?;
-        self.encrypted |= decrypted.is_some();
+        let bytes = language::files::inputs::read(path).map_err(|e| file_read_error(path, &e))?;
+        let decrypted = self.ctx.run.templates.vault().decrypt_if_encrypted(path, &bytes)?;
+        self.any_encrypted |= decrypted.is_some();
         let content = decrypted.map_or(bytes, |decrypted| decrypted.to_vec());
         let size = content.len() as u64;
-        Ok((contents.keep(content), size))
+        Ok((contents.store(content), size))
     }
 }
 
 /// Returns true if a file starts with a vault header. Reads only the first few bytes.
-fn starts_encrypted(path: &Path) -> bool {
+fn has_vault_header(path: &Path) -> bool {
     let mut start = Vec::new();
     let read = std::fs::File::open(path).and_then(|file| file.take(32).read_to_end(&mut start));
     read.is_ok() && language::vault::is_encrypted(&start)
@@ -329,7 +331,7 @@ fn starts_encrypted(path: &Path) -> bool {
 
 /// Renders the `src` of `template` on the controller. Returns the `copy` call that uploads the
 /// result, or the unknown value that it depends on.
-fn template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<ModuleCall> {
+fn prepare_template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<ModuleCall> {
     let Some(source) = args.shift_remove("src") else {
         return Err(Box::new(
             Diagnostic::input("`template` needs the argument `src`").at(&ctx.task.action.place),
@@ -339,11 +341,11 @@ fn template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<M
         return Ok(ModuleCall::Unknown(cause.to_string()));
     }
     let source = source.reveal().to_string();
-    let path = match find(ctx, scope, "templates", &source) {
+    let path = match find_source_file(ctx, scope, "templates", &source) {
         Err(error) if error.kind == Kind::Input => return Ok(ModuleCall::MissingTemplate(error)),
         found => found?,
     };
-    let (mut rendered, partial_text) = render(ctx, scope, &source, &path, &mut args)?;
+    let (mut rendered, partial_text) = render_template_file(ctx, scope, &source, &path, &mut args)?;
     if let Some(cause) = rendered.first_unknown() {
         let Some(text) = partial_text else { return Ok(ModuleCall::Unknown(cause.to_string())) };
         if text.contains(REDACTED) {
@@ -361,9 +363,9 @@ fn template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<M
         args.shift_remove("output_encoding").map(|v| v.reveal().to_string()).unwrap_or_default();
     let contents = ctx.run.remotes.contents();
     let blob = match rendered.reveal() {
-        Value::Str(text) if encoding.is_empty() => contents.keep_text(text),
-        other => contents.keep(
-            language::template::encoded(&other.to_string(), &encoding)
+        Value::Str(text) if encoding.is_empty() => contents.store_text(text),
+        other => contents.store(
+            language::template::encode_string(&other.to_string(), &encoding)
                 .map_err(|e| e.at(&ctx.task.action.place))?,
         ),
     };
@@ -398,7 +400,10 @@ fn template_scope(
         locals.insert(name.into(), value.into());
     }
     if language::template::Scope::lookup(&**scope, "ansible_managed").is_none() {
-        locals.insert("ansible_managed".into(), language::template::managed(source, path).into());
+        locals.insert(
+            "ansible_managed".into(),
+            language::template::ansible_managed(source, path).into(),
+        );
     }
     let metadata = FileMetadata::of(path)?;
     locals.insert("template_uid".into(), metadata.uid.into());
@@ -427,26 +432,26 @@ pub(crate) fn template_input(
     mut args: Map,
 ) -> Result<(Input, HostScope)> {
     let source = string_argument(&args, "src");
-    let path = find(ctx, scope, "templates", &source)?;
-    let file = ctx.run.templates.vault().source(&path)?;
+    let path = find_source_file(ctx, scope, "templates", &source)?;
+    let file = ctx.run.templates.vault().read_source(&path)?;
     let scope = template_scope(ctx, scope, &source, &path, &args)?;
-    Ok((Input::File(file, template_options(ctx, &mut args)?), scope))
+    Ok((Input::File(file, take_template_options(ctx, &mut args)?), scope))
 }
 
 /// Renders the template `source`, found at `path`, and removes the Jinja options from `args`.
 /// Returns the result and, if it is unknown or secret but may be shown in part, a version with
 /// placeholders and redactions.
-pub(crate) fn render(
+pub(crate) fn render_template_file(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     source: &str,
     path: &Path,
     args: &mut Map,
 ) -> Result<(Value, Option<String>)> {
-    let text = ctx.run.templates.vault().source(path)?;
+    let text = ctx.run.templates.vault().read_source(path)?;
     let scope = template_scope(ctx, scope, source, path, args)?;
-    let options = template_options(ctx, args)?;
-    let rendered = ctx.run.templates.file(&text, &options, &scope.shared())?;
+    let options = take_template_options(ctx, args)?;
+    let rendered = ctx.run.templates.render_file(&text, &options, &scope.template_scope())?;
     if !scope.hidden {
         ctx.run.host_secrets.remember_values(
             ctx.host,
@@ -458,7 +463,7 @@ pub(crate) fn render(
         && !scope.hidden
         && !text.is_secret();
     let partial_text = if may_render_partially {
-        ctx.run.templates.render_file_partial(&text, &options, &scope.shared())
+        ctx.run.templates.render_file_partial(&text, &options, &scope.template_scope())
     } else {
         None
     };
@@ -483,15 +488,15 @@ fn load_k8s_definition(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map)
     if has_definition || name.is_empty() || name.starts_with(['/', '~']) || name.contains("://") {
         return Ok(());
     }
-    let path = match planned::first(
+    let path = match planned::first_existing(
         scope.search_path("files").iter().map(|directory| directory.join(name)),
         false,
     ) {
-        Found::There(path) if path.is_file() => path,
-        Found::Open(reason) => return Err(Box::new(Diagnostic::new(Kind::Unknown, reason))),
+        PathLookup::There(path) if path.is_file() => path,
+        PathLookup::Open(reason) => return Err(Box::new(Diagnostic::new(Kind::Unknown, reason))),
         _ => return Ok(()),
     };
-    let text = ctx.run.templates.vault().source(&path)?;
+    let text = ctx.run.templates.vault().read_source(&path)?;
     let definition = Value::str(text.text());
     args.shift_remove("src");
     args.insert(
@@ -534,7 +539,14 @@ fn render_k8s_templates(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map
             return Err(input_error("`template` of `k8s` needs a `path`"));
         }
         definitions.push(
-            render(ctx, scope, &source, &find(ctx, scope, "templates", &source)?, &mut options)?.0,
+            render_template_file(
+                ctx,
+                scope,
+                &source,
+                &find_source_file(ctx, scope, "templates", &source)?,
+                &mut options,
+            )?
+            .0,
         );
     }
     args.insert("definition".into(), Value::list(definitions));
@@ -546,7 +558,10 @@ fn string_argument(args: &Map, name: &str) -> String {
 }
 
 /// Removes the Jinja options from the arguments of `template` and returns them.
-fn template_options(ctx: &TaskContext<'_>, args: &mut Map) -> Result<Vec<(&'static str, String)>> {
+fn take_template_options(
+    ctx: &TaskContext<'_>,
+    args: &mut Map,
+) -> Result<Vec<(&'static str, String)>> {
     let mut options = Vec::new();
     for name in ["trim_blocks", "lstrip_blocks"] {
         if let Some(value) = args.shift_remove(name) {
@@ -575,20 +590,20 @@ fn template_options(ctx: &TaskContext<'_>, args: &mut Map) -> Result<Vec<(&'stat
 
 /// Prepares `script`: looks up the first word of its command line as a controller file, and adds
 /// that file's content hash to `args`.
-fn script(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()> {
+fn prepare_script(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()> {
     let line = args
         .shift_remove("_raw_params")
         .or_else(|| args.shift_remove("cmd"))
         .unwrap_or_else(|| Value::str(""));
     let (is_secret, line) = (line.has_secret(), line.reveal().to_string());
-    let words = transport::split_args(&line).map_err(|e| e.at(&ctx.task.action.place))?;
-    let Some(file) = words.first() else {
+    let argv = transport::split_args(&line).map_err(|e| e.at(&ctx.task.action.place))?;
+    let Some(file) = argv.first() else {
         let error = Diagnostic::input("`script` needs a file").at(&ctx.task.action.place);
         return Err(Box::new(error.with_ansible_message(modules::commands::script::NO_SCRIPT)));
     };
-    let path = find(ctx, scope, "files", file)?;
+    let path = find_source_file(ctx, scope, "files", file)?;
     let decrypt = args.get("decrypt").is_none_or(|v| bool::from_value(v).unwrap_or(true));
-    let blob = Uploads { ctx, decrypt, encrypted: false }.file(&path)?;
+    let blob = Uploader { ctx, decrypt, any_encrypted: false }.add_file(&path)?;
     args.insert("_blob".into(), blob.into());
     args.insert(
         "_source_name".into(),
@@ -603,7 +618,7 @@ fn script(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()
 
 /// Prepares `assemble`. With `remote_src: false` the fragments are controller files, and their
 /// content hashes are added to the arguments.
-fn assemble(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<ModuleCall> {
+fn prepare_assemble(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<ModuleCall> {
     let remote = args.get("remote_src").is_none_or(|v| bool::from_value(v).unwrap_or(true));
     let Some(source) = args.get("src").filter(|_| !remote) else {
         return Ok(ModuleCall::Ready { module: "assemble".into(), args });
@@ -611,14 +626,15 @@ fn assemble(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<M
     if let Some(cause) = source.first_unknown() {
         return Ok(ModuleCall::Unknown(cause.to_string()));
     }
-    let path = find(ctx, scope, "files", &source.reveal().to_string())?;
+    let path = find_source_file(ctx, scope, "files", &source.reveal().to_string())?;
     let decrypt = args.get("decrypt").is_none_or(|v| bool::from_value(v).unwrap_or(true));
-    let fragments = folder::fragments(&mut Uploads { ctx, decrypt, encrypted: false }, &path)?;
+    let fragments =
+        directory::fragments(&mut Uploader { ctx, decrypt, any_encrypted: false }, &path)?;
     args.insert("_tree".into(), fragments);
     Ok(ModuleCall::Ready { module: "assemble".into(), args })
 }
 
 /// Returns a boolean argument, or `default` if it is missing or not a boolean.
-pub(crate) fn flag(args: &Map, name: &str, default: bool) -> bool {
+pub(crate) fn bool_argument(args: &Map, name: &str, default: bool) -> bool {
     args.get(name).map_or(default, |v| bool::from_value(v).unwrap_or(default))
 }

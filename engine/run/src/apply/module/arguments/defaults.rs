@@ -6,11 +6,11 @@ use crate::vars::HostScope;
 use indexmap::IndexMap;
 use language::diagnostic::Result;
 use language::template::{Binding, Scope};
-use playbook::in_group_among;
-use playbook::library::originals::unmarked_name;
-use playbook::library::plain_name;
-use playbook::library::routes::is_same;
-use playbook::{known_module, short_name};
+use playbook::in_action_group_among;
+use playbook::library::originals::without_prefix;
+use playbook::library::routes::resolves_to_same_module;
+use playbook::library::unprefixed_name;
+use playbook::{is_builtin_module, short_name};
 use protocol::value::{Map, Value};
 use std::path::Path;
 
@@ -62,7 +62,7 @@ pub(crate) fn complete_arguments(
     };
     let mut merged = Map::default();
     for name in defaults_keys(playbook::short_name(&backend.to_string())) {
-        merged.extend(defaults(ctx, scope, name)?);
+        merged.extend(module_defaults(ctx, scope, name)?);
     }
     merged.extend(args);
     Ok(merged)
@@ -80,14 +80,16 @@ fn defaults_keys(module: &str) -> Vec<&str> {
 fn variable_value(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Result<Option<Value>> {
     match scope.lookup(name) {
         Some(Binding::Value(value)) => Ok(Some(value)),
-        Some(Binding::Source(node)) => ctx.run.templates.value(&node, &scope.shared()).map(Some),
+        Some(Binding::Source(node)) => {
+            ctx.run.templates.render_value(&node, &scope.template_scope()).map(Some)
+        }
         _ => Ok(None),
     }
 }
 
 /// Returns true if the `module_defaults` entry `name` applies to the module `module_name`.
 fn defaults_apply_to(name: &str, module_name: &str, task_path: &Path) -> bool {
-    let plain_module_name = plain_name(module_name);
+    let plain_module_name = unprefixed_name(module_name);
     if plain_module_name != module_name {
         // A user's own module overrides the short name, but not the `ansible.builtin` name.
         return name.strip_prefix("ansible.legacy.").unwrap_or(name) == plain_module_name;
@@ -96,16 +98,20 @@ fn defaults_apply_to(name: &str, module_name: &str, task_path: &Path) -> bool {
     let are_different_modules = is_fully_qualified(name)
         && is_fully_qualified(module_name)
         && name != module_name
-        && !known_module(name)
-        && !known_module(module_name);
+        && !is_builtin_module(name)
+        && !is_builtin_module(module_name);
     short_name(name) == short_name(module_name) && !are_different_modules
-        || is_same(name, module_name, task_path)
+        || resolves_to_same_module(name, module_name, task_path)
 }
 
 /// Returns a module's `module_defaults`. Entries under its own name override those under its
 /// groups, and inner entries override outer ones. An empty dictionary clears the outer entries.
-pub(crate) fn defaults(ctx: &TaskContext<'_>, scope: &HostScope, module_name: &str) -> Result<Map> {
-    let module_name = unmarked_name(module_name);
+pub(crate) fn module_defaults(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    module_name: &str,
+) -> Result<Map> {
+    let module_name = without_prefix(module_name);
     let (mut group_defaults, mut module_defaults) = (IndexMap::<&str, Map>::new(), Map::default());
     let collections = ctx.inherited.collections();
     let nodes = ctx.inherited.others.get("module_defaults").into_iter().flatten();
@@ -115,7 +121,12 @@ pub(crate) fn defaults(ctx: &TaskContext<'_>, scope: &HostScope, module_name: &s
         let Some(name) = key.as_str() else { continue };
         let defaults = match name.strip_prefix("group/") {
             Some(group)
-                if in_group_among(plain_name(module_name), group, &ctx.task.path, &collections) =>
+                if in_action_group_among(
+                    unprefixed_name(module_name),
+                    group,
+                    &ctx.task.path,
+                    &collections,
+                ) =>
             {
                 group_defaults
                     .entry(group.strip_prefix("ansible.builtin.").unwrap_or(group))
@@ -124,7 +135,7 @@ pub(crate) fn defaults(ctx: &TaskContext<'_>, scope: &HostScope, module_name: &s
             None if defaults_apply_to(name, module_name, &ctx.task.path) => &mut module_defaults,
             _ => continue,
         };
-        let rendered = ctx.run.templates.value(value, &scope.shared())?;
+        let rendered = ctx.run.templates.render_value(value, &scope.template_scope())?;
         match rendered.as_map() {
             Some(map) if !map.is_empty() => defaults.extend(map.clone()),
             _ => defaults.clear(),

@@ -1,6 +1,6 @@
 //! The `invocation` key that results have with `-vvv`. It lists the module's arguments.
 
-use crate::apply::run::redaction::PASSWORDS;
+use crate::apply::run::redaction::SECRET_NAME_PARTS;
 use contract::module::Module;
 use protocol::value::{Map, Value};
 
@@ -21,7 +21,7 @@ pub(crate) fn invocation(module: &Module, args: &Map) -> Value {
             .chain(argument.aliases)
             .find_map(|name| args.get(*name));
         let value = match given {
-            Some(_) if PASSWORDS.iter().any(|part| argument.name.contains(part)) => {
+            Some(_) if SECRET_NAME_PARTS.iter().any(|part| argument.name.contains(part)) => {
                 NO_LOG_PLACEHOLDER.into()
             }
             Some(_)

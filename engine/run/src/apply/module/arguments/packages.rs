@@ -1,13 +1,13 @@
 //! Distinguishes the packages that a task requests from those installed as dependencies.
 
-use protocol::change::{Action, Change, Named};
+use protocol::change::{Action, Change, ResourcePattern};
 use protocol::value::{Map, Value};
 
 /// Arguments that hold package names.
 const ARGUMENTS: [&str; 4] = ["name", "pkg", "package", "deb"];
 
 /// Returns the package names in a task's arguments.
-pub(crate) fn names(args: &Map) -> Vec<String> {
+pub(crate) fn requested_names(args: &Map) -> Vec<String> {
     let split_names = |value: &Value| -> Vec<String> {
         let parts = value.as_list().map_or_else(
             || vec![value.to_string()],
@@ -48,7 +48,7 @@ fn refers_to_package(name: &str, package: &str) -> bool {
     };
     // apt also accepts patterns.
     let is_pattern = name.contains('*')
-        && Named { kind: String::new(), name: name.to_owned() }.matches_name(package);
+        && ResourcePattern { kind: String::new(), name: name.to_owned() }.matches_name(package);
     is_pattern || name.strip_prefix(package).is_some_and(is_valid_suffix)
 }
 
@@ -74,7 +74,10 @@ mod tests {
             let mut changes: Vec<Change> = ["curl", "libcurl:amd64", "nginx", "nginx-light"]
                 .map(|name| Change::new(Action::Create, "package", name))
                 .into();
-            mark_dependencies(&mut changes, &names(args.as_map().unwrap_or(&Map::default())));
+            mark_dependencies(
+                &mut changes,
+                &requested_names(args.as_map().unwrap_or(&Map::default())),
+            );
             let asked: Vec<&str> = changes
                 .iter()
                 .filter(|change| !change.needed)

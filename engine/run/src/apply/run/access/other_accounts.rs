@@ -36,13 +36,13 @@ struct Account {
 impl Run {
     /// Returns an administrator account that accepts a new login, and the first of `ports` on which
     /// it does. `None` means the configured port.
-    pub(super) async fn other_account(
+    pub(super) async fn find_other_admin_account(
         &self,
         logins: &[Login],
         ports: &[Option<u16>],
     ) -> Option<(String, Option<u16>)> {
         let (connection, _) = logins.first().filter(|_| !ports.is_empty())?;
-        for account in self.accounts(logins).await {
+        for account in self.candidate_accounts(logins).await {
             for port in ports {
                 let mut new_connection = connection.with_own_master();
                 let ssh = new_connection.kind.ssh_mut()?;
@@ -65,7 +65,7 @@ impl Run {
     }
 
     /// Lists candidate accounts over a connection that is still open.
-    async fn accounts(&self, logins: &[Login]) -> Vec<Account> {
+    async fn candidate_accounts(&self, logins: &[Login]) -> Vec<Account> {
         for (connection, user) in logins {
             let login_user = connection.kind.ssh().and_then(|ssh| ssh.user.as_deref());
             let Ok(Ok(output)) = tokio::time::timeout(
@@ -77,7 +77,7 @@ impl Run {
                 continue;
             };
             let declared: DeclaredAccounts = self
-                .query(&(connection.clone(), user.clone()), &Query::Accounts)
+                .query_ledger(&(connection.clone(), user.clone()), &Query::Accounts)
                 .await
                 .unwrap_or_default();
             let account = |line: &str| {
@@ -111,7 +111,7 @@ impl Run {
     ) -> language::diagnostic::Result<String> {
         let args = [("_raw_params".into(), LIST_ACCOUNTS.into())].into_iter().collect();
         let request = protocol::messages::Request {
-            id: self.request_id(),
+            id: self.new_request_id(),
             module: "shell".into(),
             args,
             live: true,
@@ -130,9 +130,9 @@ impl Run {
     ) -> bool {
         let prints_line = async |user: Option<&Become>, line: &str, expected: &str| {
             let output =
-                tokio::time::timeout(ATTEMPT_TIMEOUT, self.remotes.raw(connection, user, line))
+                tokio::time::timeout(ATTEMPT_TIMEOUT, self.remotes.run_raw(connection, user, line))
                     .await;
-            matches!(output, Ok(Ok(output)) if output.text().lines().any(|line| line.trim() == expected))
+            matches!(output, Ok(Ok(output)) if output.stdout_text().lines().any(|line| line.trim() == expected))
         };
         if !prints_line(None, "id -un", &account.name).await {
             return false;

@@ -76,9 +76,9 @@ impl HandlerTable {
 
     /// Adds the handlers of an included role. If the role was included before, they replace the
     /// older ones, and move to the end.
-    pub(crate) fn include(&mut self, handlers: Vec<Handler>, render_name: RenderName<'_>) {
+    pub(crate) fn add_included(&mut self, handlers: Vec<Handler>, render_name: RenderName<'_>) {
         for Handler { step } in handlers {
-            self.index(render_name);
+            self.index_new_handlers(render_name);
             match Definition::of(&step, render_name(&step))
                 .and_then(|definition| self.by_definition.get(&definition))
             {
@@ -99,7 +99,7 @@ impl HandlerTable {
         for number in std::mem::take(&mut self.unnamed) {
             self.index_name(number, render_name);
         }
-        self.index(render_name);
+        self.index_new_handlers(render_name);
         let first_of_last_group = |numbers: &[usize]| {
             numbers.iter().copied().max_by_key(|number| {
                 (self.entries[*number].group, std::cmp::Reverse(self.entries[*number].position))
@@ -154,7 +154,7 @@ impl HandlerTable {
     }
 
     /// Indexes the newly added handlers by name, definition and `listen` topic.
-    fn index(&mut self, render_name: RenderName<'_>) {
+    fn index_new_handlers(&mut self, render_name: RenderName<'_>) {
         for number in std::mem::take(&mut self.unindexed) {
             self.index_name(number, render_name);
             let Entry { step, name, .. } = &self.entries[number];

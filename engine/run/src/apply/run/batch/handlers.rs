@@ -11,7 +11,7 @@ use protocol::messages::PendingHandler;
 
 impl Batch {
     /// Returns true if a failed host still runs its handlers (`force_handlers`).
-    pub(crate) fn is_forced(&self, run: &Run, host: &str) -> bool {
+    pub(crate) fn runs_forced_handlers(&self, run: &Run, host: &str) -> bool {
         self.forced_handlers.as_ref().is_some_and(|forced| forced.is_forced(host))
             && run.progress.exit_reason(host) == Some(HostExit::Failed)
     }
@@ -47,9 +47,9 @@ impl Batch {
     /// does this only once the host is past the replayed steps: until then the handler's result is
     /// merely replayed, and the interrupted run may have notified it again afterwards.
     pub(crate) async fn clear_pending_handler(&self, run: &Run, host: &str, number: usize) {
-        let names = run.progress.settle(host, number);
+        let names = run.progress.record_handler_finished(host, number);
         if run.live && run.settings.remembers && run.records.journal.is_past_resume_point(host) {
-            run.remotes.handled(host, &self.instance.name, &names).await;
+            run.remotes.mark_handlers_run(host, &self.instance.name, &names).await;
         }
     }
 
@@ -75,7 +75,7 @@ impl Batch {
                 run.progress.exit_reason(host).is_some_and(|exit| exit != HostExit::Ended);
             let resumed = run.resumed_run().filter(|_| is_play_finished && !has_failed);
             run.remotes
-                .settle(
+                .clear_finished_handlers(
                     host,
                     &self.instance.name,
                     &run.progress.pending_notifications(host),
@@ -95,7 +95,7 @@ impl Batch {
     ) {
         if run.live && run.settings.remembers {
             names.retain(|name| !run.progress.is_pending(host, name));
-            run.remotes.withdraw(host, &self.instance.name, &names).await;
+            run.remotes.cancel_notifications(host, &self.instance.name, &names).await;
         }
     }
 
@@ -105,8 +105,9 @@ impl Batch {
         run: &Run,
         items: &[(playbook::Item, Context)],
     ) -> Result<()> {
-        let handlers = run.compiler.handlers(&run.fleet, &self.instance, items, 0)?;
-        lock(&self.handlers).include(handlers, &|step| self.render_handler_name(run, step, false));
+        let handlers = run.compiler.compile_handlers(&run.fleet, &self.instance, items, 0)?;
+        lock(&self.handlers)
+            .add_included(handlers, &|step| self.render_handler_name(run, step, false));
         Ok(())
     }
 
@@ -123,7 +124,7 @@ impl Batch {
         let scope = HostScope::of_run(&run.fleet)
             .in_play(self.instance.clone())
             .in_context(step.context.clone());
-        match run.templates.value(name_node, &scope.shared()) {
+        match run.templates.render_value(name_node, &scope.template_scope()) {
             Ok(name) => Some(name.reveal().to_string()),
             Err(error) => {
                 if should_warn && task.listen.is_none() {

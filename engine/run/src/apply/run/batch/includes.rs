@@ -5,7 +5,7 @@ use crate::apply::run::Run;
 use crate::graph::compile::{Expansion, RoleCall};
 use crate::graph::{Context, Step};
 use language::diagnostic::Result;
-use language::source::Place;
+use language::source::SourceLocation;
 use protocol::value::Value;
 use std::collections::HashMap;
 use std::path::PathBuf;
@@ -20,9 +20,9 @@ pub(crate) struct IncludeRequest {
     pub(crate) include_target: IncludeTarget,
     pub(crate) context: Context,
     pub(crate) key: String,
-    pub(crate) place: Place,
+    pub(crate) place: SourceLocation,
     /// The item's index, starting at 0.
-    pub(crate) number: usize,
+    pub(crate) item_index: usize,
     /// `loop_control.label`, if set.
     pub(crate) label: Option<String>,
     /// True if `no_log` hides the item.
@@ -32,7 +32,7 @@ pub(crate) struct IncludeRequest {
 impl IncludeRequest {
     /// Returns the `{file, item}` dictionary that represents this include in results. `item` is the
     /// loop label if there is one, and is censored under `no_log`.
-    pub(crate) fn shown(&self) -> Value {
+    pub(crate) fn to_result_value(&self) -> Value {
         let item = self
             .context
             .locals
@@ -42,11 +42,14 @@ impl IncludeRequest {
         let label = self.label.as_ref().map(Value::str);
         let item =
             item.map(|item| if self.hidden { &censored } else { label.as_ref().unwrap_or(item) });
-        let shown = match &self.include_target {
+        let file_or_role = match &self.include_target {
             IncludeTarget::Role(call) => &call.name,
             IncludeTarget::Tasks(_) => &self.key,
         };
-        Value::map([("file", Value::str(shown)), ("item", item.cloned().unwrap_or_default())])
+        Value::map([
+            ("file", Value::str(file_or_role)),
+            ("item", item.cloned().unwrap_or_default()),
+        ])
     }
 }
 
@@ -57,14 +60,14 @@ pub(crate) enum IncludeTarget {
 }
 
 /// Compiles the steps of an included file or role, and adds its handlers to the batch.
-pub(crate) fn expand(
+pub(crate) fn expand_include(
     run: &Arc<Run>,
     batch: &Arc<Batch>,
     step: &Step,
     request: &IncludeRequest,
 ) -> Result<Expansion> {
     let context = &Context {
-        trail: format!("{}[{}]", step.path, request.number).into(),
+        trail: format!("{}[{}]", step.path, request.item_index).into(),
         ..request.context.clone()
     };
     let expansion = match &request.include_target {

@@ -1,13 +1,13 @@
 //! Prepares a play for its hosts: variables, `vars_prompt` answers and `vars_files`.
 
-use super::prompts::answers;
+use super::prompts::resolve_vars_prompt;
 use crate::apply::run::progress::HostExit;
-use crate::apply::run::{PlayUse, Run};
+use crate::apply::run::{PlayOccurrence, Run};
 use crate::graph::check::has_template;
 use crate::vars::{HostScope, PlayInstance, UncertainNames};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::planned;
-use language::files::planned::Found;
+use language::files::planned::PathLookup;
 use language::locks::write;
 use language::yaml::Node;
 use playbook::Vars;
@@ -15,16 +15,16 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, RwLock};
 
 /// Creates a play's state for one batch of hosts: prompts for `vars_prompt` and reads `vars_files`.
-pub(crate) fn instance(
+pub(crate) fn instantiate_play(
     run: &Run,
-    play_use: &PlayUse,
+    play_use: &PlayOccurrence,
     dir: &Path,
     name: String,
     vars: Vars,
     all_hosts: Vec<String>,
     batch: Vec<String>,
 ) -> Result<Arc<PlayInstance>> {
-    let (prompted, rendered) = answers(run, play_use, &vars)?;
+    let (prompted, rendered) = resolve_vars_prompt(run, play_use, &vars)?;
     let vars = vars.into_iter().chain(rendered).collect();
     // Hosts that failed in an earlier batch or play are excluded. A host ended by `meta` is listed
     // again in the next batch.
@@ -48,10 +48,10 @@ pub(crate) fn instance(
         dir: dir.to_path_buf(),
     };
     let instance = Arc::new(instance);
-    vars_files(run, &instance, None)?;
+    load_vars_files(run, &instance, None)?;
     for host in &instance.batch {
         // A file whose name depends on facts is read once the facts are known.
-        vars_files(run, &instance, Some(host))?;
+        load_vars_files(run, &instance, Some(host))?;
     }
     Ok(instance)
 }
@@ -59,7 +59,11 @@ pub(crate) fn instance(
 /// Reads `vars_files`. Files with literal names are read once for the play. If any name is a
 /// template, all files are also read for each host. As in Ansible, a file that does not exist or
 /// whose name is unknown is skipped.
-pub(crate) fn vars_files(run: &Run, play: &Arc<PlayInstance>, host: Option<&str>) -> Result<()> {
+pub(crate) fn load_vars_files(
+    run: &Run,
+    play: &Arc<PlayInstance>,
+    host: Option<&str>,
+) -> Result<()> {
     let mut vars = Vars::new();
     if host.is_some() && !play.play.vars_files.iter().any(has_template) {
         return Ok(());
@@ -82,18 +86,19 @@ pub(crate) fn vars_files(run: &Run, play: &Arc<PlayInstance>, host: Option<&str>
             .in_play(play.clone());
         let mut names = Vec::new();
         for choice in &choices {
-            match run.templates.value(choice, &scope.shared()) {
+            match run.templates.render_value(choice, &scope.template_scope()) {
                 Ok(name) if name.first_unknown().is_none() => names.push(name.reveal().to_string()),
                 Err(error) if error.kind != Kind::Undefined => return Err(error),
                 _ => {}
             }
         }
         let paths = names.iter().flat_map(|n| [play.dir.join("vars").join(n), play.dir.join(n)]);
-        let found =
-            paths.map(|path| planned::at(&path, true)).find(|found| *found != Found::Missing);
-        if let Some(Found::Open(reason)) = &found {
+        let found = paths
+            .map(|path| planned::lookup(&path, true))
+            .find(|found| *found != PathLookup::Missing);
+        if let Some(PathLookup::Open(reason)) = &found {
             for host in play.batch.iter().filter(|name| host.is_none_or(|host| host == *name)) {
-                run.fleet.add_uncertain(
+                run.fleet.add_uncertain_variables(
                     host,
                     UncertainNames::Any,
                     format!("which may come from {reason}"),
@@ -101,7 +106,7 @@ pub(crate) fn vars_files(run: &Run, play: &Arc<PlayInstance>, host: Option<&str>
             }
             continue;
         }
-        let Some(Found::There(path)) = found else {
+        let Some(PathLookup::There(path)) = found else {
             if names.len() == choices.len() {
                 let warning = Diagnostic::input(format!(
                     "variables file `{}` does not exist",
@@ -115,7 +120,7 @@ pub(crate) fn vars_files(run: &Run, play: &Arc<PlayInstance>, host: Option<&str>
             }
             continue;
         };
-        vars.extend(run.compiler.loader.variables(&path).map_err(|e| e.at(node.place()))?);
+        vars.extend(run.compiler.loader.load_variables(&path).map_err(|e| e.at(node.place()))?);
     }
     if !vars.is_empty() {
         let mut files = write(&play.files);

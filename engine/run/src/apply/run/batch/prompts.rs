@@ -1,6 +1,6 @@
 //! `vars_prompt`: prompts the user for variable values.
 
-use crate::apply::run::{PlayUse, Run};
+use crate::apply::run::{PlayOccurrence, Run};
 use crate::graph::Context;
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Result};
@@ -14,14 +14,14 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 
 /// Prompts for one value. If the flag is true, the input is not echoed.
-pub type Ask = fn(&str, bool) -> Result<String>;
+pub type PromptFn = fn(&str, bool) -> Result<String>;
 
 /// Prompts the user and caches the answers, so that a play prompts only once however often it is
 /// loaded.
 #[derive(Clone)]
 pub struct Prompts {
     /// `None` if the run is not interactive, in which case the defaults are used.
-    pub ask: Option<Ask>,
+    pub ask: Option<PromptFn>,
     /// If true, warn when the run is not interactive.
     pub warns: bool,
     /// If true, answers to private prompts are redacted in results.
@@ -31,7 +31,7 @@ pub struct Prompts {
 
 impl Prompts {
     /// Creates prompts without cached answers. `ask` is `None` if the run is not interactive.
-    pub fn new(ask: Option<Ask>) -> Prompts {
+    pub fn new(ask: Option<PromptFn>) -> Prompts {
         Prompts { ask, warns: true, covers: true, answers: Arc::default() }
     }
 
@@ -49,17 +49,21 @@ impl std::fmt::Debug for Prompts {
 
 /// Resolves a play's `vars_prompt`, except for names that extra variables set. Returns the answers
 /// that are plain data, and those that are still to be rendered as templates.
-pub(crate) fn answers(run: &Run, play_use: &PlayUse, vars: &Vars) -> Result<(Map, Vars)> {
+pub(crate) fn resolve_vars_prompt(
+    run: &Run,
+    play_use: &PlayOccurrence,
+    vars: &Vars,
+) -> Result<(Map, Vars)> {
     let (mut data, mut templates) = (Map::default(), Vars::new());
     for prompt in &play_use.play.vars_prompt {
-        let Some(name) = prompt.get("name").map(|n| n.raw().to_string()) else { continue };
+        let Some(name) = prompt.get("name").map(|n| n.raw_value().to_string()) else { continue };
         if run.fleet.extra.contains_key(&name) {
             continue;
         }
-        let value = answer(run, prompt, &name, vars)?;
-        let is_private = flag(prompt, "private", true) && run.settings.prompts.covers;
+        let value = resolve_prompt(run, prompt, &name, vars)?;
+        let is_private = bool_option(prompt, "private", true) && run.settings.prompts.covers;
         let is_template = value.as_str().is_some_and(|text| text.contains("{{"))
-            && !flag(prompt, "unsafe", false);
+            && !bool_option(prompt, "unsafe", false);
         match value {
             // As in Ansible, an answer may be a template unless the prompt is marked `unsafe`.
             Value::Str(text) if is_template && !is_private => {
@@ -74,13 +78,13 @@ pub(crate) fn answers(run: &Run, play_use: &PlayUse, vars: &Vars) -> Result<(Map
 }
 
 /// Returns a boolean option of a prompt, or `default` if it is missing or not a boolean.
-fn flag(prompt: &Node, key: &str, default: bool) -> bool {
-    prompt.get(key).map_or(default, |v| bool::from_value(&v.raw()).unwrap_or(default))
+fn bool_option(prompt: &Node, key: &str, default: bool) -> bool {
+    prompt.get(key).map_or(default, |v| bool::from_value(&v.raw_value()).unwrap_or(default))
 }
 
 /// Returns the value of one prompt: cached, typed in, or its default if the run is not interactive.
 /// With `encrypt` the value is hashed.
-fn answer(run: &Run, prompt: &Node, name: &str, vars: &Vars) -> Result<Value> {
+fn resolve_prompt(run: &Run, prompt: &Node, name: &str, vars: &Vars) -> Result<Value> {
     let prompts = &run.settings.prompts;
     let key = format!("{} {name}", prompt.place());
     if let Some(cached) = lock(&prompts.answers).get(&key) {
@@ -90,11 +94,11 @@ fn answer(run: &Run, prompt: &Node, name: &str, vars: &Vars) -> Result<Value> {
     let scope = HostScope::of_run(&run.fleet).in_context(Arc::new(context));
     let rendered = |key: &str| {
         let node = prompt.get(key).filter(|n| !n.is_null());
-        node.map(|node| run.templates.value(node, &scope.shared())).transpose()
+        node.map(|node| run.templates.render_value(node, &scope.template_scope())).transpose()
     };
     let default = rendered("default")?;
     let text = rendered("prompt")?.map_or_else(|| name.to_owned(), |t| t.reveal().to_string());
-    let private = flag(prompt, "private", true);
+    let private = bool_option(prompt, "private", true);
     run.observer.notice(&Notice::Asked {
         variable: name.to_owned(),
         question: text.clone(),
@@ -104,7 +108,7 @@ fn answer(run: &Run, prompt: &Node, name: &str, vars: &Vars) -> Result<Value> {
         Some(ask) => {
             let text =
                 default.as_ref().map_or(text.clone(), |d| format!("{text} [{}]", d.reveal()));
-            read_answer(ask, &text, private, flag(prompt, "confirm", false), default)?
+            read_answer(ask, &text, private, bool_option(prompt, "confirm", false), default)?
         }
         None => {
             if prompts.warns && lock(&prompts.answers).is_empty() {
@@ -132,14 +136,14 @@ fn answer(run: &Run, prompt: &Node, name: &str, vars: &Vars) -> Result<Value> {
 /// Prompts for a value. If `confirm` is true, prompts twice and repeats until both entries match.
 /// An empty answer yields `default`, if there is one.
 fn read_answer(
-    ask: Ask,
+    ask: PromptFn,
     text: &str,
     hidden: bool,
     confirm: bool,
     default: Option<Value>,
 ) -> Result<Value> {
     loop {
-        let answer = ask(&format!("{}: ", terminal::legible::lines(text)), hidden)?;
+        let answer = ask(&format!("{}: ", terminal::escape::escape_multiline(text)), hidden)?;
         if confirm && ask(&format!("confirm {text}: "), hidden)? != answer {
             terminal::output::eprint("***** VALUES ENTERED DO NOT MATCH ****\n");
             continue;
@@ -172,5 +176,5 @@ fn hash_answer(
     let salt = if salted { salt } else { "none" };
     let text = format!("{{{{ answer | password_hash(scheme, {salt}) }}}}");
     let node = Node::new(prompt.place().clone(), Data::Str(text.into()));
-    run.templates.value(&node, &scope.with_locals(locals).shared())
+    run.templates.render_value(&node, &scope.with_locals(locals).template_scope())
 }

@@ -12,7 +12,7 @@ use std::thread::JoinHandle;
 
 /// Runs git in the background, because `git status` can take longer than a small plan.
 #[derive(Default)]
-pub struct CommitProbe {
+pub struct CommitLookup {
     id: Option<String>,
     status: Mutex<Option<JoinHandle<Option<Status>>>>,
     commit: OnceLock<Option<Commit>>,
@@ -23,20 +23,20 @@ struct Status {
     untracked: Vec<PathBuf>,
 }
 
-impl CommitProbe {
+impl CommitLookup {
     /// Starts inspecting the repository that contains a playbook, if there is one.
-    pub(crate) fn start(playbook: &Path) -> CommitProbe {
+    pub(crate) fn start(playbook: &Path) -> CommitLookup {
         let playbook = playbook.canonicalize().unwrap_or_else(|_| playbook.to_owned());
         let root = playbook
             .parent()
-            .and_then(language::files::checkout::repository)
+            .and_then(language::files::checkout::repository_root)
             .map(Path::to_path_buf);
-        let Some((id, root)) = root.as_deref().and_then(project::commit).zip(root) else {
-            return CommitProbe::default();
+        let Some((id, root)) = root.as_deref().and_then(project::head_commit).zip(root) else {
+            return CommitLookup::default();
         };
-        CommitProbe {
+        CommitLookup {
             id: Some(id),
-            status: Mutex::new(Some(std::thread::spawn(move || status(&root)))),
+            status: Mutex::new(Some(std::thread::spawn(move || git_status(&root)))),
             commit: OnceLock::new(),
         }
     }
@@ -66,7 +66,7 @@ impl CommitProbe {
 }
 
 /// Runs `git status` in a repository. Returns `None` if git fails.
-fn status(root: &Path) -> Option<Status> {
+fn git_status(root: &Path) -> Option<Status> {
     let mut git = Command::new("git");
     git.args([
         "--no-optional-locks",

@@ -1,7 +1,7 @@
 //! Recognises hosts and projects that ledgers record under a former name, and finds resources that
 //! are no longer declared.
 
-use super::queries::inspections;
+use super::queries::await_inspections;
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::progress::HostExit;
@@ -14,7 +14,7 @@ use language::diagnostic::Diagnostic;
 use language::locks::lock;
 use plan::UndeclaredResources;
 use protocol::hash_map::HashMap;
-use protocol::ledger::{Known, Ledger, Name};
+use protocol::ledger::{Ledger, OwnerOverlap, TaskOwner};
 use remote::PendingResponse;
 use std::collections::HashSet;
 use std::sync::Mutex;
@@ -23,7 +23,7 @@ use std::sync::Mutex;
 #[derive(Default)]
 pub(crate) struct FormerNames {
     /// For each host, the former names whose entries are taken over.
-    names_by_host: Mutex<HashMap<String, Vec<Name>>>,
+    names_by_host: Mutex<HashMap<String, Vec<TaskOwner>>>,
     undeclared: Mutex<Vec<UndeclaredResources>>,
     /// Warnings about possible former names of the project, and about resources that other projects
     /// declare differently.
@@ -34,7 +34,7 @@ pub(crate) struct FormerNames {
 
 impl FormerNames {
     /// Returns the former names whose entries are taken over on a host.
-    pub(crate) fn for_host(&self, host: &str) -> Vec<Name> {
+    pub(crate) fn for_host(&self, host: &str) -> Vec<TaskOwner> {
         lock(&self.names_by_host).get(host).cloned().unwrap_or_default()
     }
 }
@@ -83,36 +83,39 @@ fn former_host_name(
 /// the hosts.
 #[derive(Default)]
 #[must_use]
-pub struct PendingAnswers(Vec<(String, Vec<PendingResponse>)>);
+pub struct PendingInspections(Vec<(String, Vec<PendingResponse>)>);
 
 impl Run {
     /// Queries this run's hosts for former names and for resources that are no longer declared.
     /// Entries of the same project or host are taken over when the run is recorded. Uncertain
     /// matches are reported.
-    pub async fn recognise(&self) {
-        self.finish_recognising(self.begin_recognising().await).await;
+    pub async fn reconcile_ledgers(&self) {
+        self.finish_reconciling_ledgers(self.begin_reconciling_ledgers().await).await;
     }
 
-    /// Does the part of `recognise` that must happen before the run is recorded. Usually that is
-    /// only sending the queries, so that they share a round trip with the recording.
-    pub fn begin_recognising(&self) -> BoxFuture<'_, PendingAnswers> {
+    /// Does the part of `reconcile_ledgers` that must happen before the run is recorded. Usually
+    /// that is only sending the queries, so that they share a round trip with the recording.
+    pub fn begin_reconciling_ledgers(&self) -> BoxFuture<'_, PendingInspections> {
         Box::pin(async move {
-            if self.stopped() || self.settings.project.is_none() {
-                return PendingAnswers::default();
+            if self.is_stopped() || self.settings.project.is_none() {
+                return PendingInspections::default();
             }
             let hosts = self.progress.counts().into_iter().map(async |(host, ..)| {
                 self.inspect_host_ledgers(&host).await.map(|responses| (host, responses))
             });
-            PendingAnswers(futures::future::join_all(hosts).await.into_iter().flatten().collect())
+            PendingInspections(
+                futures::future::join_all(hosts).await.into_iter().flatten().collect(),
+            )
         })
     }
 
-    /// Waits for the answers left pending by `begin_recognising`, and reports uncertain matches.
-    pub fn finish_recognising(&self, pending: PendingAnswers) -> BoxFuture<'_, ()> {
+    /// Waits for the answers left pending by `begin_reconciling_ledgers`, and reports uncertain
+    /// matches.
+    pub fn finish_reconciling_ledgers(&self, pending: PendingInspections) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             for (host, responses) in pending.0 {
-                let ledger_inspections = inspections(&host, responses).await;
-                self.note_inspections(&host, &ledger_inspections, self.live).await;
+                let ledger_inspections = await_inspections(&host, responses).await;
+                self.record_inspections(&host, &ledger_inspections, self.live).await;
             }
             self.records.former_names.rename_warnings.emit(self);
         })
@@ -159,25 +162,26 @@ impl Run {
             return Some(inspect(report).await);
         }
         let permit = self.limits.forks.acquire().await;
-        let mut ledger_inspections = inspections(host, inspect(report).await).await;
+        let mut ledger_inspections = await_inspections(host, inspect(report).await).await;
         let former_names = ledger_inspections
             .iter()
-            .flat_map(|inspection| &inspection.similar)
+            .flat_map(|inspection| &inspection.similar_deployments)
             .filter(|candidate| self.is_confirmed_former_name(host, candidate));
-        let former_names: Vec<Name> =
+        let former_names: Vec<TaskOwner> =
             former_names.map(|candidate| candidate.name.clone()).collect();
         if !former_names.is_empty() {
             lock(&self.records.former_names.names_by_host).insert(host.to_owned(), former_names);
-            ledger_inspections = inspections(host, inspect(self.run_report(host)?).await).await;
+            ledger_inspections =
+                await_inspections(host, inspect(self.run_report(host)?).await).await;
         }
         drop(permit);
-        self.note_inspections(host, &ledger_inspections, false).await;
+        self.record_inspections(host, &ledger_inspections, false).await;
         None
     }
 
     /// Records the findings from a host's ledgers. `is_recorded` is true if the agents have already
     /// written this run to them.
-    async fn note_inspections(
+    async fn record_inspections(
         &self,
         host: &str,
         ledger_inspections: &[Inspection],
@@ -186,13 +190,13 @@ impl Run {
         let Some(mut report) = self.run_report(host) else { return };
         let former_names = self.records.former_names.for_host(host);
         for inspection in ledger_inspections {
-            let similar = inspection.similar.iter().filter(|candidate| {
+            let similar = inspection.similar_deployments.iter().filter(|candidate| {
                 is_complete(&report) && !former_names.contains(&candidate.name)
             });
             similar.for_each(|candidate| self.warn_if_likely_renamed(host, candidate));
             let redactor = Redactor::for_names(&inspection.secrets);
             inspection.conflicts.iter().for_each(|conflict| {
-                self.records.former_names.rename_warnings.add(host, redactor.text(conflict))
+                self.records.former_names.rename_warnings.add(host, redactor.redact_text(conflict))
             });
             let mut commits = lock(&self.records.former_names.last_commits);
             let new_commit =
@@ -202,7 +206,7 @@ impl Run {
         let is_undeclared = |orphan: &&Orphan| {
             orphan.is_created
                 && !orphan.is_companion
-                && orphan.retention.as_ref().is_none_or(|retention| retention.is_final)
+                && orphan.retention.as_ref().is_none_or(|retention| retention.is_permanent)
         };
         let orphans: Vec<Orphan> = ledger_inspections
             .iter()
@@ -219,7 +223,7 @@ impl Run {
                 self.query_running_agents(host, &Query::Needed(report, orphans.clone())).await
             {
                 needed_indices.extend(
-                    pending.answer().await.iter().flat_map(Query::answer::<Vec<usize>>).flatten(),
+                    pending.wait().await.iter().flat_map(Query::answer::<Vec<usize>>).flatten(),
                 );
             }
         }
@@ -236,7 +240,7 @@ impl Run {
 
     /// Returns true if `name` may be a former name of this project, or of this host because it is
     /// no longer in the inventory.
-    pub(crate) fn may_be_former_name(&self, host: &str, name: &Name) -> bool {
+    pub(crate) fn may_be_former_name(&self, host: &str, name: &TaskOwner) -> bool {
         match (name.host == host, self.settings.project.as_ref() == Some(&name.project)) {
             (false, true) => {
                 !language::locks::read(&self.fleet.inventory).hosts.contains_key(&name.host)
@@ -248,8 +252,8 @@ impl Run {
 
     /// Returns true if a name is definitely a former name of this project or host. A possible
     /// former host name is reported either way.
-    fn is_confirmed_former_name(&self, host: &str, candidate: &Known) -> bool {
-        let Known { name, tasks, same, missing, last } = candidate;
+    fn is_confirmed_former_name(&self, host: &str, candidate: &OwnerOverlap) -> bool {
+        let OwnerOverlap { name, tasks, same, missing, last } = candidate;
         if !self.may_be_former_name(host, name) {
             return false;
         }
@@ -275,8 +279,8 @@ impl Run {
 
     /// Adds a warning if another project, which is not taken over, is probably this one under a
     /// former name: its playbook has the same name, and it has most of this run's tasks.
-    fn warn_if_likely_renamed(&self, host: &str, candidate: &Known) {
-        let Known { name, same, missing, .. } = candidate;
+    fn warn_if_likely_renamed(&self, host: &str, candidate: &OwnerOverlap) {
+        let OwnerOverlap { name, same, missing, .. } = candidate;
         let project = self.settings.project.as_deref().unwrap_or_default();
         let playbook = |project: &str| project.rsplit('/').next().map(str::to_owned);
         if name.host == host && same > missing && playbook(&name.project) == playbook(project) {

@@ -7,7 +7,7 @@ use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
 use protocol::hash_map::HashMap;
-use protocol::messages::{Response, Status, Step};
+use protocol::messages::{JournalStep, Response, Status};
 use remote::ResumedRun;
 use std::sync::{Mutex, OnceLock};
 use transport::{Become, Connection};
@@ -16,7 +16,7 @@ use transport::{Become, Connection};
 #[derive(Default)]
 pub(crate) struct Journal {
     /// The ID of the run being resumed, if any.
-    pub(crate) resumed: OnceLock<String>,
+    pub(crate) resumed_run_id: OnceLock<String>,
     pub(crate) hosts: Mutex<HashMap<String, HostJournal>>,
 }
 
@@ -26,7 +26,7 @@ pub(crate) struct HostJournal {
     /// How often each step has occurred so far, by its digest.
     pub(crate) occurrences: HashMap<String, u32>,
     /// True once the host has reached a step that was not finished in the resumed run.
-    pub(crate) is_past_resume: bool,
+    pub(crate) is_past_resume_point: bool,
     /// The finished steps of the current task.
     pub(crate) finished_steps: Vec<FinishedStep>,
 }
@@ -36,7 +36,7 @@ pub(crate) struct HostJournal {
 pub(crate) struct FinishedStep {
     connection: Connection,
     user: Option<Become>,
-    step: Box<Step>,
+    step: Box<JournalStep>,
     failed: bool,
 }
 
@@ -44,17 +44,17 @@ pub(crate) struct FinishedStep {
 /// will run again.
 pub(crate) struct StepReservation<'a> {
     journal: &'a Journal,
-    step: Option<Box<Step>>,
+    step: Option<Box<JournalStep>>,
 }
 
 impl StepReservation<'_> {
     /// Returns a copy of the reserved step, if there is one.
-    pub(crate) fn step(&self) -> Option<Box<Step>> {
+    pub(crate) fn step(&self) -> Option<Box<JournalStep>> {
         self.step.clone()
     }
 
     /// Takes the step out, so that dropping the reservation does not release its number.
-    pub(crate) fn take(&mut self) -> Option<Box<Step>> {
+    pub(crate) fn take(&mut self) -> Option<Box<JournalStep>> {
         self.step.take()
     }
 }
@@ -68,11 +68,11 @@ impl Drop for StepReservation<'_> {
 impl Journal {
     /// Wraps a step in a reservation that releases its occurrence number on drop, unless it is
     /// taken.
-    pub(crate) fn reserve(&self, step: Option<Box<Step>>) -> StepReservation<'_> {
+    pub(crate) fn reserve(&self, step: Option<Box<JournalStep>>) -> StepReservation<'_> {
         StepReservation { journal: self, step }
     }
 
-    pub(crate) fn with<T>(&self, host: &str, update: impl FnOnce(&mut HostJournal) -> T) -> T {
+    pub(crate) fn with_host<T>(&self, host: &str, update: impl FnOnce(&mut HostJournal) -> T) -> T {
         let mut hosts = lock(&self.hosts);
         match hosts.get_mut(host) {
             Some(journal) => update(journal),
@@ -82,32 +82,32 @@ impl Journal {
 
     /// Returns true if the host has reached a step that was not finished in the resumed run.
     pub(crate) fn is_past_resume_point(&self, host: &str) -> bool {
-        self.with(host, |journal| journal.is_past_resume)
+        self.with_host(host, |journal| journal.is_past_resume_point)
     }
 
     /// Returns the number of steps that the current task has finished on a host.
     pub(crate) fn finished_step_count(&self, host: &str) -> usize {
-        self.with(host, |journal| journal.finished_steps.len())
+        self.with_host(host, |journal| journal.finished_steps.len())
     }
 
     /// Discards the steps of the last attempt, because the task is being retried.
     pub(crate) fn discard_attempt(&self, host: &str, keep: usize) {
-        self.with(host, |journal| journal.finished_steps.truncate(keep));
+        self.with_host(host, |journal| journal.finished_steps.truncate(keep));
     }
 
     /// Discards all but the first `keep` finished steps of the current task and releases their
     /// occurrence numbers, because they will run again.
     pub(crate) fn discard_steps_after(&self, host: &str, keep: usize) {
-        let discarded = self.with(host, |journal| {
+        let discarded = self.with_host(host, |journal| {
             journal.finished_steps.split_off(keep.min(journal.finished_steps.len()))
         });
         discarded.iter().for_each(|finished| self.release_occurrence(&finished.step));
     }
 
     /// Decrements the occurrence count of a step, so that it gets the same ID when it runs again.
-    fn release_occurrence(&self, step: &Step) {
+    fn release_occurrence(&self, step: &JournalStep) {
         let digest = step.id.rsplit_once('-').map_or("", |(digest, _)| digest);
-        self.with(&step.host, |journal| {
+        self.with_host(&step.host, |journal| {
             journal.occurrences.get_mut(digest).into_iter().for_each(|count| *count -= 1)
         });
     }
@@ -116,15 +116,15 @@ impl Journal {
     /// resumed run had not finished ends the replay on its host.
     pub(crate) fn record_response(
         &self,
-        step: Box<Step>,
+        step: Box<JournalStep>,
         target: &Target,
         module: &str,
         response: &Response,
     ) {
-        let is_read_only = modules::registry::only_reads(module);
+        let is_read_only = modules::registry::is_read_only(module);
         let failed = matches!(response.status, Status::Failed(_));
-        self.with(&step.host.clone(), |journal| {
-            journal.is_past_resume |=
+        self.with_host(&step.host.clone(), |journal| {
+            journal.is_past_resume_point |=
                 !response.earlier.is_some_and(|earlier| earlier.finished) && !is_read_only;
             journal.finished_steps.push(FinishedStep {
                 connection: target.connection.clone(),
@@ -140,12 +140,16 @@ impl Run {
     /// Returns the run ID under which hosts record steps: that of the resumed run if there is one,
     /// and otherwise this run's.
     pub(crate) fn journal_run_id(&self) -> &str {
-        self.records.journal.resumed.get().map_or_else(|| self.records.started.id(), String::as_str)
+        self.records
+            .journal
+            .resumed_run_id
+            .get()
+            .map_or_else(|| self.records.started.id(), String::as_str)
     }
 
     /// The ID of the run that this one resumes.
     pub(crate) fn resumed_run(&self) -> Option<&str> {
-        self.records.journal.resumed.get().map(String::as_str)
+        self.records.journal.resumed_run_id.get().map(String::as_str)
     }
 
     /// Resumes this project's last interrupted run.
@@ -186,23 +190,25 @@ impl Run {
             |runs: &Result<Vec<String>>| runs.as_ref().is_ok_and(|runs| runs.contains(&run));
         let hosts =
             runs_by_host.filter(|(_, runs)| has_run(runs)).map(|(host, _)| host.clone()).collect();
-        self.remotes.resume(ResumedRun { project, run: run.clone(), hosts });
+        self.remotes.set_resumed_run(ResumedRun { project, run: run.clone(), hosts });
         // This is only called once, so it cannot fail.
-        let _ = self.records.journal.resumed.set(run);
+        let _ = self.records.journal.resumed_run_id.set(run);
     }
 
     /// Queries a host for the IDs of the project's interrupted runs.
     pub(crate) async fn interrupted_runs(&self, host: &str, project: &str) -> Result<Vec<String>> {
         let (connection, _) = self.connection_and_user(host)?;
         let _permit = self.limits.forks.acquire().await;
-        self.remotes.broken(&connection, None, project).await
+        self.remotes.interrupted_runs(&connection, None, project).await
     }
 
     /// Ends a task's journal steps on a host. If something failed but the host continues
     /// (`continues`), marks them as final so that a resumed run does not repeat them.
-    pub(crate) async fn end_task(&self, host: &str, continues: bool, failed: bool) {
-        let finished =
-            self.records.journal.with(host, |journal| std::mem::take(&mut journal.finished_steps));
+    pub(crate) async fn finish_journal_steps(&self, host: &str, continues: bool, failed: bool) {
+        let finished = self
+            .records
+            .journal
+            .with_host(host, |journal| std::mem::take(&mut journal.finished_steps));
         if self.live && continues && (failed || finished.iter().any(|finished| finished.failed)) {
             for FinishedStep { connection, user, step, .. } in finished {
                 self.remotes.mark_failure_final(&connection, user.as_ref(), step).await;

@@ -11,7 +11,7 @@ use plan::event::Counts;
 use playbook::short_name;
 use protocol::ledger;
 use protocol::ledger::HostRun;
-use protocol::messages::{PlanUse, RunIdentity};
+use protocol::messages::{AppliedPlanRecord, RunIdentity};
 use remote::LockingRun;
 use sha2::{Digest, Sha256};
 use std::collections::HashSet;
@@ -78,7 +78,7 @@ impl RunStart {
 
 impl ReviewedPlan {
     /// Returns the ID under which hosts record this plan: a hex digest of its key.
-    fn name(&self) -> String {
+    fn id(&self) -> String {
         Sha256::digest(format!("plan {}", self.key))
             .iter()
             .take(16)
@@ -88,7 +88,7 @@ impl ReviewedPlan {
 
     /// Returns the error for a plan that was already applied. Its kind is `Applied` if the plan
     /// completed on all its hosts (`is_complete`), and `Stale` otherwise.
-    pub fn applied_before(
+    pub fn already_applied_error(
         &self,
         applied_at: &str,
         applied_by: &str,
@@ -112,7 +112,7 @@ impl ReviewedPlan {
 
 impl Run {
     /// Returns the identity that other runs see when this run locks a host.
-    fn claim(&self, project: String) -> RunIdentity {
+    fn run_identity(&self, project: String) -> RunIdentity {
         RunIdentity {
             run: self.records.started.id.clone(),
             project,
@@ -123,15 +123,15 @@ impl Run {
 
     /// Makes the run lock each host against other runs. Plans and runs without a project lock
     /// nothing, as in Ansible.
-    pub fn claim_hosts(&self) {
+    pub fn enable_host_locking(&self) {
         let observer = self.observer.clone();
-        let claimant =
+        let locking_run =
             self.settings.project.clone().filter(|_| self.live).map(|project| LockingRun {
-                claim: self.claim(project),
+                claim: self.run_identity(project),
                 patience: self.settings.lock_timeout,
                 tell: Arc::new(move |warning| emit_warning(&*observer, warning)),
             });
-        self.remotes.claim(claimant);
+        self.remotes.set_locking_run(locking_run);
     }
 
     /// Marks a saved plan as applied on its hosts, so that no copy of it can be applied again.
@@ -141,11 +141,11 @@ impl Run {
         plan: &ReviewedPlan,
         hosts: &IndexSet<String>,
     ) -> Result<(), Vec<Diagnostic>> {
-        let (name, claim) = (plan.name(), self.claim(String::new()));
+        let (name, claim) = (plan.id(), self.run_identity(String::new()));
         let mark_applied = async |host: &String| -> language::diagnostic::Result<Option<String>> {
             let (connection, _) = self.connection_and_user(host)?;
             let _permit = self.limits.forks.acquire().await;
-            self.remotes.use_plan(&connection, &name, &claim).await
+            self.remotes.record_plan_use(&connection, &name, &claim).await
         };
         let earlier_uses = futures::future::join_all(hosts.iter().map(mark_applied)).await;
         if earlier_uses.iter().any(|earlier_uses| matches!(earlier_uses, Ok(Some(_)))) {
@@ -167,12 +167,13 @@ impl Run {
         plan: &ReviewedPlan,
         hosts: &IndexSet<String>,
     ) -> Result<(), Vec<Diagnostic>> {
-        let (name, project) = (plan.name(), self.settings.project.clone().unwrap_or_default());
-        let find_use = async |host: &String| -> language::diagnostic::Result<Option<PlanUse>> {
-            let (connection, _) = self.connection_and_user(host)?;
-            let _permit = self.limits.forks.acquire().await;
-            self.remotes.find_plan(&connection, &name).await
-        };
+        let (name, project) = (plan.id(), self.settings.project.clone().unwrap_or_default());
+        let find_use =
+            async |host: &String| -> language::diagnostic::Result<Option<AppliedPlanRecord>> {
+                let (connection, _) = self.connection_and_user(host)?;
+                let _permit = self.limits.forks.acquire().await;
+                self.remotes.find_plan_use(&connection, &name).await
+            };
         let uses = futures::future::join_all(hosts.iter().map(find_use)).await;
         let interrupted = futures::future::join_all(
             hosts.iter().map(|host| self.interrupted_runs(host, &project)),
@@ -219,7 +220,7 @@ impl Run {
         plan: &ReviewedPlan,
         hosts: impl Iterator<Item = &str>,
     ) -> Result<(), Vec<Diagnostic>> {
-        let name = plan.name();
+        let name = plan.id();
         let unreachable: Vec<String> = self
             .progress
             .counts()
@@ -234,18 +235,19 @@ impl Run {
                 .ok()
                 .filter(|_| !unreachable.iter().any(|unreachable| unreachable == host))?;
             let _permit = self.limits.forks.acquire().await;
-            self.remotes.find_plan(&connection, &name).await.ok()
+            self.remotes.find_plan_use(&connection, &name).await.ok()
         };
         // Unreachable hosts are ignored. A host that was rebuilt since has no record of the plan.
-        let plan_uses: Vec<Option<PlanUse>> =
+        let plan_uses: Vec<Option<AppliedPlanRecord>> =
             futures::future::join_all(hosts.map(find_use)).await.into_iter().flatten().collect();
         let is_complete = plan_uses
             .iter()
             .all(|plan_use| plan_use.as_ref().is_some_and(|plan_use| plan_use.whole));
-        let Some(PlanUse { when, by, .. }) = plan_uses.into_iter().flatten().next() else {
+        let Some(AppliedPlanRecord { when, by, .. }) = plan_uses.into_iter().flatten().next()
+        else {
             return Ok(());
         };
-        Err(vec![plan.applied_before(&when, &by, is_complete)])
+        Err(vec![plan.already_applied_error(&when, &by, is_complete)])
     }
 
     /// Returns this run's ledger entry as if it ended now, or `None` if the run is not recorded.
@@ -309,7 +311,7 @@ impl Run {
         let incomplete_count =
             counts.failed + counts.unreachable + counts.undecided + counts.rescued;
         let complete = self.settings.whole
-            && !self.stopped()
+            && !self.is_stopped()
             && matches!(host_exit, None | Some(HostExit::Ended))
             && incomplete_count == 0;
         let formerly = self.records.former_names.for_host(&host);
@@ -325,7 +327,7 @@ impl Run {
 
     /// Returns true if the run completed all requested work.
     pub fn completed_all_work(&self) -> bool {
-        !self.stopped()
+        !self.is_stopped()
             && self
                 .progress
                 .counts()
@@ -375,7 +377,7 @@ impl Run {
     async fn send_report(&self, host: &str) {
         let Some(mut report) = self.run_report(host) else { return };
         report.commit = self.commit.get();
-        report.recording = self.recording(host);
+        report.recording = self.undo_recording(host);
         self.records.ledger_use.add_irreversible(host, &mut report);
         let (query, running) = (Query::Finish(report), self.remotes.agent_targets(host));
         // A reboot or `reset_connection` has ended these agents. Their declarations are in the
@@ -383,11 +385,11 @@ impl Run {
         let mut ended = self.records.ledger_use.logins(host);
         ended.retain(|(_, user)| !running.iter().any(|(_, other)| other == user));
         for (connection, user) in ended.into_iter().filter(|_| {
-            !self.stopped() && self.progress.exit_reason(host) != Some(HostExit::Unreachable)
+            !self.is_stopped() && self.progress.exit_reason(host) != Some(HostExit::Unreachable)
         }) {
             let connection =
                 running.first().map_or(connection, |(connection, _)| connection.clone());
-            if let Err(error) = self.query::<()>(&(connection, user), &query).await {
+            if let Err(error) = self.query_ledger::<()>(&(connection, user), &query).await {
                 tracing::debug!(
                     host,
                     error = error.summary,
@@ -414,11 +416,11 @@ impl Run {
             let Some(plan) = self.more_settings.plan.as_ref().filter(|_| is_complete) else {
                 return;
             };
-            let (name, hosts) = (plan.name(), self.progress.counts());
+            let (name, hosts) = (plan.id(), self.progress.counts());
             let finish = async |host: &str| {
                 let (connection, _) = self.connection_and_user(host).ok()?;
                 // If this fails, applying the plan again is still refused.
-                self.remotes.finish_plan(&connection, &name).await.ok()
+                self.remotes.mark_plan_applied(&connection, &name).await.ok()
             };
             futures::future::join_all(hosts.iter().map(|(host, ..)| finish(host))).await;
         })

@@ -20,10 +20,10 @@ pub(crate) type Login = (Connection, Option<Become>);
 
 /// Where the tasks of each host have declared resources.
 #[derive(Default)]
-pub(crate) struct LedgerUse(Mutex<HashMap<String, HostUse>>);
+pub(crate) struct LedgerUsage(Mutex<HashMap<String, HostUsage>>);
 
 #[derive(Default)]
-struct HostUse {
+struct HostUsage {
     logins: Vec<Login>,
     delegated_tasks: BTreeSet<String>,
     plays: BTreeSet<String>,
@@ -33,13 +33,13 @@ struct HostUse {
     commands: IndexSet<String>,
 }
 
-impl LedgerUse {
-    pub(crate) fn note_play(&self, host: &str, play: &str) {
+impl LedgerUsage {
+    pub(crate) fn record_play(&self, host: &str, play: &str) {
         lock(&self.0).entry(host.to_owned()).or_default().plays.insert(play.to_owned());
     }
 
     /// Records that a task of `host` may declare resources on `target`.
-    pub(crate) fn note_task(&self, host: &str, task: &str, target: &Target) {
+    pub(crate) fn record_task(&self, host: &str, task: &str, target: &Target) {
         let mut hosts = lock(&self.0);
         let Some(usage) = hosts.get_mut(host) else { return };
         if target.connection.host != host {
@@ -53,11 +53,11 @@ impl LedgerUse {
         }
     }
 
-    pub(crate) fn note_irreversible(&self, host: &str, task: String, reason: String) {
+    pub(crate) fn record_irreversible(&self, host: &str, task: String, reason: String) {
         lock(&self.0).entry(host.to_owned()).or_default().irreversible.insert((task, reason));
     }
 
-    pub(crate) fn note_command(&self, host: &str, task: String) {
+    pub(crate) fn record_command(&self, host: &str, task: String) {
         lock(&self.0).entry(host.to_owned()).or_default().commands.insert(task);
     }
 
@@ -78,18 +78,18 @@ impl LedgerUse {
 
 /// Extracts the answer to a query from a host's response.
 pub(crate) fn parse_answer<T: DeserializeOwned>(host: &str, response: &Response) -> Result<T> {
-    Query::answer(response).map_err(|reason| remote::unreadable_ledger(host, &reason))
+    Query::answer(response).map_err(|reason| remote::unreadable_ledger_error(host, &reason))
 }
 
 /// Waits for the inspections of one host, one for each agent. A ledger that cannot be read is
 /// reported when the run is recorded.
-pub(crate) async fn inspections(host: &str, pending: Vec<PendingResponse>) -> Vec<Inspection> {
+pub(crate) async fn await_inspections(
+    host: &str,
+    pending: Vec<PendingResponse>,
+) -> Vec<Inspection> {
     let mut inspections: Vec<Inspection> = Vec::new();
     for response in pending {
-        match response
-            .answer()
-            .await
-            .and_then(|response| parse_answer::<Inspection>(host, &response))
+        match response.wait().await.and_then(|response| parse_answer::<Inspection>(host, &response))
         {
             Ok(inspection) => inspections.push(inspection),
             Err(error) => {
@@ -104,9 +104,9 @@ impl Run {
     /// Returns the report of this run on one host, or `None` if the run is not recorded there.
     pub(crate) fn run_report(&self, host: &str) -> Option<RunReport> {
         let mut report = RunReport::of(self.ledger_run_for_host(host)?);
-        let mut skipped = self.progress.declared(host);
+        let mut skipped = self.progress.declared_tasks(host);
         lock(&self.compiler.left_out).iter().for_each(|task| skipped.add_unrendered_task(task));
-        (report.skipped, report.is_interrupted) = (skipped.0, self.stopped());
+        (report.skipped, report.is_interrupted) = (skipped.0, self.is_stopped());
         if let Some(usage) = lock(&self.records.ledger_use.0).get(host) {
             report.users = usage
                 .logins
@@ -122,7 +122,7 @@ impl Run {
     }
 
     /// Sends a query to one user's agent, which is started if necessary, and waits for the answer.
-    pub(crate) async fn query<T: DeserializeOwned>(
+    pub(crate) async fn query_ledger<T: DeserializeOwned>(
         &self,
         (connection, user): &Login,
         query: &Query,
@@ -130,7 +130,7 @@ impl Run {
         let _permit = self.limits.forks.acquire().await;
         let response = self
             .remotes
-            .run(connection, user.as_ref(), query.request(self.request_id(), self.live))
+            .run(connection, user.as_ref(), query.request(self.new_request_id(), self.live))
             .await?;
         parse_answer(&connection.host, &response)
     }
@@ -141,7 +141,9 @@ impl Run {
         host: &str,
         query: &Query,
     ) -> Vec<PendingResponse> {
-        self.remotes.ask_running_agents(host, &query.request(self.request_id(), self.live)).await
+        self.remotes
+            .send_to_running_agents(host, &query.request(self.new_request_id(), self.live))
+            .await
     }
 
     /// Returns the login for the ledger of a `become` user of earlier tasks.

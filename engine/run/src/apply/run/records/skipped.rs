@@ -5,8 +5,8 @@ use crate::apply::run::Run;
 use crate::graph::Step;
 use host::ledger::{SkippedTask, SkippedTasks};
 use language::yaml::Node;
-use plan::event::TaskName;
-use playbook::library::originals::unmarked_name;
+use plan::event::TaskInfo;
+use playbook::library::originals::without_prefix;
 use playbook::{Task, short_name};
 
 /// A path with fewer literal characters around its templates would match unrelated resources.
@@ -19,7 +19,7 @@ pub struct DeclaredTasks(pub(super) SkippedTasks);
 
 impl DeclaredTasks {
     /// Adds a skipped task.
-    pub fn pass(&mut self, task: &Task, name: &str, place: &str) {
+    pub fn record_skipped(&mut self, task: &Task, name: &str, place: &str) {
         let module = short_name(&task.action.module);
         if module.starts_with("include") && module != "include_vars" {
             let target = task
@@ -34,30 +34,30 @@ impl DeclaredTasks {
         if let Some(template) =
             task.name.as_ref().and_then(Node::as_str).filter(|name| name.contains("{{"))
         {
-            self.0.add(describe(task, &wildcard(template), place));
+            self.0.add(describe_skipped_task(task, &template_to_wildcard(template), place));
         }
-        self.0.add(describe(task, name, place));
+        self.0.add(describe_skipped_task(task, name, place));
     }
 
-    pub(crate) fn record_skipped_item(&mut self, task: &Task, name: &TaskName, item: &str) {
-        self.0.add_item(describe(task, &name.name, &name.place), item);
+    pub(crate) fn record_skipped_item(&mut self, task: &Task, name: &TaskInfo, item: &str) {
+        self.0.add_item(describe_skipped_task(task, &name.name, &name.place), item);
     }
 
     /// Records that the task at `place` (`file:line`) has started.
-    pub(crate) fn visit(&mut self, place: &str) {
-        self.0.visit(place);
+    pub(crate) fn record_started(&mut self, place: &str) {
+        self.0.record_task_run(place);
     }
 
     /// Returns true if a recorded task that has not run may still be declared: it was skipped, or a
     /// skipped include may hold its file.
-    pub fn may_hold(&self, name: &str, place: &str) -> bool {
+    pub fn may_contain_task(&self, name: &str, place: &str) -> bool {
         self.0.may_contain_task(name, place)
     }
 
     /// Adds a task whose name was never rendered.
     pub(super) fn add_unrendered_task(&mut self, task: &Task) {
         let (name, place) = unrendered_name_and_location(task);
-        self.pass(task, name, &place);
+        self.record_skipped(task, name, &place);
     }
 }
 
@@ -74,8 +74,8 @@ fn argument<'t>(task: &'t Task, names: &[&str]) -> Option<&'t str> {
 
 /// Describes a skipped task so that a host can match it to ledger entries: by name, location,
 /// module, and a wildcard pattern for its resource.
-fn describe(task: &Task, name: &str, place: &str) -> SkippedTask {
-    let module = match short_name(unmarked_name(&task.action.module)) {
+fn describe_skipped_task(task: &Task, name: &str, place: &str) -> SkippedTask {
+    let module = match short_name(without_prefix(&task.action.module)) {
         "template" => "copy",
         module => module,
     };
@@ -88,14 +88,14 @@ fn describe(task: &Task, name: &str, place: &str) -> SkippedTask {
     skipped.module = modules::registry::find(module)
         .map(|module| modules::registry::unambiguous_name(module).into_owned());
     skipped.target = argument(task, &["path", "dest", "name"])
-        .map(wildcard)
+        .map(template_to_wildcard)
         .filter(is_specific)
-        .filter(|_| skipped.module.is_some() && !modules::registry::only_reads(module));
+        .filter(|_| skipped.module.is_some() && !modules::registry::is_read_only(module));
     skipped
 }
 
 /// Converts a template to a wildcard pattern that matches all of its values.
-fn wildcard(template: &str) -> String {
+fn template_to_wildcard(template: &str) -> String {
     let (mut pattern, mut rest) = (String::new(), template);
     while let Some((literal, expression)) = rest.split_once("{{") {
         pattern = format!("{pattern}{literal}*");
@@ -113,12 +113,12 @@ impl Run {
 
     /// Records a step that a host does not reach although it has not failed, for example after
     /// `meta: end_host`.
-    pub(crate) fn note_unreached(&self, host: &str, step: &Step) {
+    pub(crate) fn record_unreached_as_skipped(&self, host: &str, step: &Step) {
         if let Some(task) =
             step.task().filter(|_| self.tracks_skipped_tasks() && !step.context.handler)
         {
             let (name, place) = unrendered_name_and_location(task);
-            self.progress.pass(host, task, name, &place);
+            self.progress.record_skipped(host, task, name, &place);
         }
     }
 }

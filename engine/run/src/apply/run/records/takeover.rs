@@ -5,7 +5,7 @@ use super::takeover_inputs;
 use crate::apply::run::Run;
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind};
-use language::files::checkout::repository;
+use language::files::checkout::repository_root;
 use language::files::project;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -43,18 +43,18 @@ impl Run {
                 }
             },
         };
-        let root = repository(&command.folder).unwrap_or(&command.folder);
+        let root = repository_root(&command.folder).unwrap_or(&command.folder);
         let record = RunRecord {
             run: self.journal_run_id().to_owned(),
-            by: remote::user_at_machine(),
+            started_by: remote::user_at_machine(),
             project: project::Project::of(playbooks).name,
-            commit: project::commit(&command.folder),
-            folder: command.folder.strip_prefix(root).map(PathBuf::from).unwrap_or_default(),
+            commit: project::head_commit(&command.folder),
+            directory: command.folder.strip_prefix(root).map(PathBuf::from).unwrap_or_default(),
             playbooks: playbooks.to_vec(),
             arguments: command.arguments.clone(),
             inputs: Some(inputs),
         };
-        match bus.keep(record).await {
+        match bus.register_run(record).await {
             Ok(heartbeat) => *self.records.heartbeat.lock().await = heartbeat,
             Err(error) => self.warn(error.note(warning_text)),
         }
@@ -91,8 +91,8 @@ impl Run {
         let changed = takeover_inputs::compare(&original, &self.takeover_inputs(hosts))?;
         let this_run = Arc::downgrade(self);
         language::environment::forbid(changed, move |error| {
-            if let Some(run) = this_run.upgrade().filter(|run| !run.stopped()) {
-                run.reject(error);
+            if let Some(run) = this_run.upgrade().filter(|run| !run.is_stopped()) {
+                run.stop_with_error(error);
             }
         })?;
         self.records.original_inputs.get_or_init(|| original);
@@ -101,9 +101,9 @@ impl Run {
 
     /// Removes this run's record from the message bus so that no other controller takes it over.
     /// Used when the run has finished or the user has stopped it.
-    pub async fn forget_on_bus(&self) {
+    pub async fn remove_takeover_record(&self) {
         if let Some(heartbeat) = self.records.heartbeat.lock().await.take() {
-            heartbeat.forget().await;
+            heartbeat.unregister().await;
         }
     }
 

@@ -13,7 +13,7 @@ use std::process::{Command, Stdio};
 use transport::bus::RunInputs;
 
 /// Variables that select the project, or the account in which inventories and lookups search.
-const SELECTORS: [&str; 7] = [
+const SELECTOR_VARIABLES: [&str; 7] = [
     "AWS_DEFAULT_REGION",
     "AWS_PROFILE",
     "AWS_REGION",
@@ -55,7 +55,7 @@ pub(super) fn compare(original: &RunInputs, local: &RunInputs) -> Result<BTreeSe
         .filter(|name| original.environment.get(*name) != local.environment.get(*name))
         .cloned()
         .collect();
-    if let Some(name) = changed.iter().find(|name| is_setting(name)) {
+    if let Some(name) = changed.iter().find(|name| always_affects_run(name)) {
         return Err(Box::new(changed_variable_error(name)));
     }
     let difference = if original.uncommitted_changes != local.uncommitted_changes {
@@ -74,8 +74,8 @@ pub(super) fn compare(original: &RunInputs, local: &RunInputs) -> Result<BTreeSe
 }
 
 /// Returns true for a variable that affects a run even if no template reads it.
-fn is_setting(name: &str) -> bool {
-    SELECTORS.contains(&name)
+fn always_affects_run(name: &str) -> bool {
+    SELECTOR_VARIABLES.contains(&name)
         || name.starts_with("ANSIBLE_") && !LOCAL_SETTINGS.iter().any(|part| name.contains(part))
 }
 
@@ -87,7 +87,7 @@ fn changed_file<'a>(original: &'a RunInputs, local: &'a RunInputs) -> Option<&'a
     // The original may have read more files so far, because it has shown a plan.
     let is_on_disk = |path: &Path, expected: &str| {
         std::fs::read(path).is_ok_and(|bytes| {
-            digest(host::formats::digest::content(&bytes).as_bytes()) == expected
+            digest(host::formats::digest::content_hash(&bytes).as_bytes()) == expected
         })
     };
     let missing = original

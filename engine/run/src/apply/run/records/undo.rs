@@ -2,10 +2,10 @@
 
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
-use host::ledger::undo::Recording;
+use host::ledger::undo::UndoRecording;
 use language::locks::lock;
 use plan::annotations::UndoSummary;
-use protocol::ledger::Name;
+use protocol::ledger::TaskOwner;
 use protocol::messages::{Request, Response};
 use std::sync::Mutex;
 
@@ -23,24 +23,24 @@ pub enum UndoTarget {
 
 /// What an undo reverts. The runs that plan and apply it share one value.
 #[derive(Debug)]
-pub struct Undo {
+pub struct UndoScope {
     pub(crate) hosts: Vec<String>,
     /// Planning replaces this with the IDs of the runs that it selected, so that the apply reverts
     /// the same runs.
     pub(crate) target: Mutex<UndoTarget>,
     pub(crate) removes_packages: bool,
-    pub(crate) remains: GroupedWarnings,
+    pub(crate) not_undone: GroupedWarnings,
     pub(crate) access_warnings: GroupedWarnings,
 }
 
-impl Undo {
+impl UndoScope {
     /// Creates the scope for reverting runs on these hosts.
-    pub fn new(hosts: Vec<String>, target: UndoTarget, removes_packages: bool) -> Undo {
-        Undo {
+    pub fn new(hosts: Vec<String>, target: UndoTarget, removes_packages: bool) -> UndoScope {
+        UndoScope {
             hosts,
             target: Mutex::new(target),
             removes_packages,
-            remains: GroupedWarnings::default(),
+            not_undone: GroupedWarnings::default(),
             access_warnings: GroupedWarnings::default(),
         }
     }
@@ -55,7 +55,7 @@ impl Undo {
             summary.runs.clone_from(runs);
         }
         summary.removes_packages = self.removes_packages;
-        summary.remains = lines(&self.remains);
+        summary.unrestored = lines(&self.not_undone);
         summary.access_warnings = lines(&self.access_warnings);
         summary
     }
@@ -74,12 +74,12 @@ impl Run {
     }
 
     /// Returns how a host records this run's changes; `None` if it does not.
-    pub(crate) fn recording(&self, host: &str) -> Option<Recording> {
+    pub(crate) fn undo_recording(&self, host: &str) -> Option<UndoRecording> {
         // A destroy is meant to leave nothing behind.
         let is_recorded = self.live && self.more_settings.destroy.is_none();
         let project = self.settings.project.clone().filter(|_| is_recorded)?;
-        Some(Recording::new(
-            Name { project, host: host.to_owned() },
+        Some(UndoRecording::new(
+            TaskOwner { project, host: host.to_owned() },
             self.undo_id().to_owned(),
             self.records.started.microseconds(),
             self.is_undo(),
@@ -89,30 +89,34 @@ impl Run {
 
     /// Makes a host keep undo data for a request.
     pub(crate) fn keep_undo_data(&self, host: &str, request: &mut Request) {
-        if let Some(recording) = self.recording(host) {
+        if let Some(recording) = self.undo_recording(host) {
             recording.attach_to(request);
         }
     }
 
     /// Marks a task as irreversible if the response says that the host could not keep undo data.
     pub(crate) fn check_undo_data(&self, host: &str, task: &str, response: &mut Response) {
-        if let Some(reason) = Recording::take_failure(response) {
-            self.note_irreversible(host, task, &format!("no undo data was kept: {reason}"));
+        if let Some(reason) = UndoRecording::take_failure(response) {
+            self.record_irreversible(host, task, &format!("no undo data was kept: {reason}"));
         }
     }
 
-    /// Records a task that has run a command. Even if `changed_when` hides that, an undo cannot know
-    /// that the command changed nothing.
-    pub(crate) fn note_command(&self, host: &str, task: &str) {
+    /// Records a task that has run a command. Even if `changed_when` hides that, an undo cannot
+    /// know that the command changed nothing.
+    pub(crate) fn record_command(&self, host: &str, task: &str) {
         if self.live && self.settings.project.is_some() {
-            self.records.ledger_use.note_command(host, format!("`{task}`"));
+            self.records.ledger_use.record_command(host, format!("`{task}`"));
         }
     }
 
     /// Records a task whose effects an undo cannot revert.
-    pub(crate) fn note_irreversible(&self, host: &str, task: &str, reason: &str) {
+    pub(crate) fn record_irreversible(&self, host: &str, task: &str, reason: &str) {
         if self.live && self.settings.project.is_some() {
-            self.records.ledger_use.note_irreversible(host, format!("`{task}`"), reason.to_owned());
+            self.records.ledger_use.record_irreversible(
+                host,
+                format!("`{task}`"),
+                reason.to_owned(),
+            );
         }
     }
 }

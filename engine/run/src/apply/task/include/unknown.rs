@@ -3,10 +3,10 @@
 
 use super::resolve_include;
 use crate::apply::context::{TaskContext, UncertainInclude};
-use crate::apply::module::arguments::arguments;
+use crate::apply::module::arguments::render_arguments;
 use crate::apply::module::mark_changes_unknown;
-use crate::apply::run::batch::includes::{IncludeRequest, IncludeTarget, expand};
-use crate::apply::task::loops::Items;
+use crate::apply::run::batch::includes::{IncludeRequest, IncludeTarget, expand_include};
+use crate::apply::task::loops::LoopItems;
 use crate::apply::task::{offline, unknown};
 use crate::graph::Step;
 use crate::vars::prediction::without_executing;
@@ -40,7 +40,7 @@ pub(crate) async fn plan_uncertain_include(
 async fn mark_all_unknown(ctx: &TaskContext<'_>) -> Vec<(UncertainNames, String)> {
     if ctx.run.more_settings.offline.collector.is_some() {
         offline::declare_unknown_include(ctx);
-        offline::commit(ctx);
+        offline::commit_declarations(ctx);
         return ctx.mark_variables_unknown(vec![(
             UncertainNames::Any,
             "which an include may set".into(),
@@ -57,11 +57,11 @@ fn possible_requests(ctx: &TaskContext<'_>, step: &Step) -> Option<Vec<IncludeRe
         None => vec![(ctx.scope.clone(), Map::default())],
         Some(task_loop) => {
             let control = ctx.read_loop_control().ok()?;
-            let items = match ctx.items(task_loop).ok()? {
-                Items::Known(items) => items,
-                Items::Unknown(cause) => vec![Value::unknown(cause)],
+            let items = match ctx.loop_items(task_loop).ok()? {
+                LoopItems::Known(items) => items,
+                LoopItems::Unknown(cause) => vec![Value::unknown(cause)],
             };
-            let locals = (0..items.len()).map(|number| control.locals(&items, number));
+            let locals = (0..items.len()).map(|number| control.loop_variables(&items, number));
             locals.map(|locals| (ctx.scope.with_locals(locals.clone()), locals)).collect()
         }
     };
@@ -71,7 +71,7 @@ fn possible_requests(ctx: &TaskContext<'_>, step: &Step) -> Option<Vec<IncludeRe
         {
             continue;
         }
-        let args = arguments(ctx, &scope).ok()?;
+        let args = render_arguments(ctx, &scope).ok()?;
         for args in arguments_per_candidate(ctx, &scope, args)? {
             requests.push(resolve_include(ctx, step, &scope, locals.clone(), &args).ok()?);
         }
@@ -101,9 +101,9 @@ fn arguments_per_candidate(
             .action
             .free_form
             .as_ref())?;
-    let pattern = pattern(ctx, scope, name_node)?;
+    let pattern = file_name_glob(ctx, scope, name_node)?;
     let role = ctx.inherited.role.as_ref().map(|role| role.role.path.as_path());
-    let directories = search::task_folders(role, &ctx.inherited.dirs, &ctx.batch.instance.dir);
+    let directories = search::task_search_path(role, &ctx.inherited.dirs, &ctx.batch.instance.dir);
     let files = directories
         .iter()
         .map(|directory| language::template::glob(&directory.join(&pattern)))
@@ -117,7 +117,7 @@ fn arguments_per_candidate(
 }
 
 /// Returns a glob for a file name, with `*` for its unknown parts, or `None` if no part is known.
-fn pattern(ctx: &TaskContext<'_>, scope: &HostScope, name_node: &Node) -> Option<String> {
+fn file_name_glob(ctx: &TaskContext<'_>, scope: &HostScope, name_node: &Node) -> Option<String> {
     let (mut pattern, mut rest) = (String::new(), name_node.as_str()?);
     while let Some((before, (expression, after))) =
         rest.split_once("{{").and_then(|(before, after)| Some((before, after.split_once("}}")?)))
@@ -125,7 +125,7 @@ fn pattern(ctx: &TaskContext<'_>, scope: &HostScope, name_node: &Node) -> Option
         pattern.push_str(before);
         let part =
             Node::new(name_node.place().clone(), Data::Str(format!("{{{{{expression}}}}}").into()));
-        let value = ctx.run.templates.value(&part, &scope.shared()).ok()?;
+        let value = ctx.run.templates.render_value(&part, &scope.template_scope()).ok()?;
         match value.first_unknown() {
             Some(_) => pattern.push('*'),
             None => pattern.push_str(&value.reveal().to_string()),
@@ -159,7 +159,7 @@ async fn expand_possible_include(
     };
     let roles = &ctx.batch.instance.roles;
     let roles_before: Vec<Arc<RoleInstance>> = read(roles).clone();
-    let Ok(expansion) = expand(ctx.run, ctx.batch, step, request) else {
+    let Ok(expansion) = expand_include(ctx.run, ctx.batch, step, request) else {
         return mark_all_unknown(ctx).await;
     };
     let is_included_role = |role: &Arc<RoleInstance>| {

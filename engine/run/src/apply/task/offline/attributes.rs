@@ -5,7 +5,7 @@ use crate::declarations::{Attribute, Declaration};
 use crate::vars::HostScope;
 use language::confinement::IdentityBuilder;
 use language::vault::REDACTED;
-use protocol::arguments::{Argument, FromValue, Kind};
+use protocol::arguments::{Argument, ArgumentType, FromValue};
 use protocol::value::{Map, Value};
 use std::sync::Arc;
 
@@ -14,28 +14,28 @@ const MAX_SHOWN_BYTES: usize = 256 << 10;
 
 /// A rendered argument.
 #[derive(Clone)]
-pub(super) struct Setting {
+pub(super) struct RenderedArgument {
     pub(super) name: String,
     pub(super) value: Value,
     /// The text to show instead of the value.
-    pub(super) shown: Option<Arc<str>>,
+    pub(super) display_text: Option<Arc<str>>,
 }
 
-impl Setting {
-    pub(super) fn new(name: &str, value: Value) -> Setting {
-        Setting { name: name.to_owned(), value, shown: None }
+impl RenderedArgument {
+    pub(super) fn new(name: &str, value: Value) -> RenderedArgument {
+        RenderedArgument { name: name.to_owned(), value, display_text: None }
     }
 
     /// Returns the value as it may be shown.
     pub(super) fn text(&self) -> Arc<str> {
-        match (&self.shown, &self.value) {
+        match (&self.display_text, &self.value) {
             (Some(shown), _) => shown.clone(),
             (None, Value::Str(text)) => text.clone(),
             (None, Value::Map(_)) => {
                 language::yaml::to_yaml(&with_placeholders(&self.value.redacted())).into()
             }
             (None, Value::Secret(hidden)) if hidden.first_unknown().is_some() => {
-                protocol::value::GAP.into()
+                protocol::value::UNKNOWN_PLACEHOLDER.into()
             }
             (None, value) => value.redacted().to_string().into(),
         }
@@ -44,7 +44,7 @@ impl Setting {
     /// Returns a digest of the value, or `None` if `text` shows the value in full and can be
     /// compared instead. Adds the value's unknown inputs to the declaration.
     pub(super) fn digest(&self, declaration: &mut Declaration) -> Option<String> {
-        let is_plain = self.shown.is_none()
+        let is_plain = self.display_text.is_none()
             && !self.value.has_secret()
             && self.value.first_unknown().is_none()
             && self.value.as_str().is_none_or(|text| text.len() <= MAX_SHOWN_BYTES);
@@ -52,7 +52,7 @@ impl Setting {
             return None;
         }
         let mut builder = IdentityBuilder::default();
-        builder.value(&self.value);
+        builder.add_value(&self.value);
         let identity = builder.finish();
         declaration.causes.extend(identity.causes().clone());
         Some(identity.digest().to_owned())
@@ -69,7 +69,7 @@ impl Setting {
         let is_unknown = self.value.first_unknown().is_some();
         declaration.attributes.push(Attribute {
             name: self.name.clone(),
-            shown,
+            display_value: shown,
             digest,
             is_unknown,
         });
@@ -77,7 +77,7 @@ impl Setting {
 
     /// Hides the value, for `no_log`.
     pub(super) fn hide(&mut self) {
-        self.shown = Some(REDACTED.into());
+        self.display_text = Some(REDACTED.into());
     }
 }
 
@@ -88,7 +88,7 @@ pub(super) fn normalize(
     scope: &HostScope,
     module: &str,
     args: Map,
-) -> Vec<Setting> {
+) -> Vec<RenderedArgument> {
     let module = modules::registry::find(if module == "template" { "copy" } else { module });
     let declared = module.map(|module| (module.arguments)()).unwrap_or_default();
     let mut settings = Vec::with_capacity(args.len());
@@ -98,9 +98,9 @@ pub(super) fn normalize(
             .iter()
             .find(|candidate| candidate.name == raw_name || candidate.aliases.contains(&raw_name));
         let mut setting =
-            Setting::new(argument.map_or(raw_name, |candidate| candidate.name), value);
+            RenderedArgument::new(argument.map_or(raw_name, |candidate| candidate.name), value);
         if setting.value.first_unknown().is_some() || setting.value.has_secret() {
-            setting.shown = render_partially(ctx, scope, raw_name, &setting.value);
+            setting.display_text = render_partially(ctx, scope, raw_name, &setting.value);
         } else {
             setting.value = canonical_value(argument, setting.value);
             if argument.is_some_and(|argument| is_default(argument, &setting.value)) {
@@ -122,11 +122,11 @@ fn render_partially(
     let action = &ctx.task.action;
     let named_node = action.args.iter().find(|(key, _)| key == name).map(|(_, node)| node);
     let node = action.free_form.as_ref().filter(|_| name == "_raw_params").or(named_node)?;
-    let text = ctx.run.templates.render_partial(node, &scope.shared())?;
+    let text = ctx.run.templates.render_partial(node, &scope.template_scope())?;
     // A password argument is secret by its name, even if it is rendered from public values.
-    let is_hidden = !value.has_secret() || text.contains(REDACTED);
+    let is_safe_to_show = !value.has_secret() || text.contains(REDACTED);
     let is_scalar = value.as_list().is_none() && value.as_map().is_none();
-    (is_hidden && is_scalar).then(|| text.into())
+    (is_safe_to_show && is_scalar).then(|| text.into())
 }
 
 /// Normalizes booleans, file modes, string lists and key order, so that equivalent values are
@@ -137,11 +137,13 @@ fn canonical_value(argument: Option<&Argument>, value: Value) -> Value {
         _ if kind == Some(bool::KIND) => {
             bool::from_value(&value).map_or(value, |flag| flag.to_string().into())
         }
-        Value::Int(mode) if kind == Some(Kind::of("mode")) => format!("{mode:04o}").into(),
-        Value::Str(mode) if kind == Some(Kind::of("mode")) => match u32::from_str_radix(mode, 8) {
-            Ok(mode) => format!("{mode:04o}").into(),
-            Err(_) => value,
-        },
+        Value::Int(mode) if kind == Some(ArgumentType::of("mode")) => format!("{mode:04o}").into(),
+        Value::Str(mode) if kind == Some(ArgumentType::of("mode")) => {
+            match u32::from_str_radix(mode, 8) {
+                Ok(mode) => format!("{mode:04o}").into(),
+                Err(_) => value,
+            }
+        }
         _ if kind == Some(<Vec<String>>::KIND) => {
             <Vec<String>>::from_value(&value).map_or(value, Value::from)
         }
@@ -152,7 +154,7 @@ fn canonical_value(argument: Option<&Argument>, value: Value) -> Value {
 /// Replaces the unknown parts of a value with a placeholder.
 fn with_placeholders(value: &Value) -> Value {
     match value {
-        Value::Unknown(_) => protocol::value::GAP.into(),
+        Value::Unknown(_) => protocol::value::UNKNOWN_PLACEHOLDER.into(),
         Value::List(items) => Value::list(items.iter().map(with_placeholders)),
         Value::Map(entries) => {
             let entries =

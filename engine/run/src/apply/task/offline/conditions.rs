@@ -1,11 +1,11 @@
 //! The unknown conditions under which a task runs.
 
 use crate::apply::context::TaskContext;
-use crate::apply::module::arguments::arguments;
+use crate::apply::module::arguments::render_arguments;
 use crate::apply::run::batch::includes::IncludeRequest;
-use crate::apply::task::loops::Items;
+use crate::apply::task::loops::LoopItems;
 use crate::declarations::{Declaration, join_causes};
-use crate::graph::Part;
+use crate::graph::SectionKind;
 use crate::vars::HostScope;
 use language::confinement::{Identity, IdentityBuilder};
 use language::template::Condition;
@@ -14,36 +14,42 @@ use std::path::Path;
 
 /// A set of unknown conditions, sorted by digest. It makes no difference whether they are written on
 /// the task, on a block or on an include.
-pub(super) struct Conditions(Vec<Identity>);
+pub(super) struct UnknownConditions(Vec<Identity>);
 
-impl Conditions {
+impl UnknownConditions {
     /// Collects the conditions of a task for one loop item. `is_when_true` says that `when` is known
     /// to be true.
-    pub(super) fn of(ctx: &TaskContext<'_>, scope: &HostScope, is_when_true: bool) -> Conditions {
+    pub(super) fn of(
+        ctx: &TaskContext<'_>,
+        scope: &HostScope,
+        is_when_true: bool,
+    ) -> UnknownConditions {
         let mut conditions: Vec<Identity> =
             ctx.uncertain_include.iter().flat_map(|include| include.conditions.clone()).collect();
-        if ctx.inherited.sections.iter().any(|section| section.part == Part::Rescue) {
+        if ctx.inherited.sections.iter().any(|section| section.part == SectionKind::Rescue) {
             conditions.push(Identity::of_input("a failure in its block", b"rescue"));
         }
         for node in ctx.inherited.when.iter().filter(|_| !is_when_true) {
-            match ctx.run.templates.condition(node, &scope.shared()) {
+            match ctx.run.templates.evaluate_condition(node, &scope.template_scope()) {
                 Ok(Condition::True | Condition::False) => {}
                 Ok(Condition::Unknown(label)) => conditions.push(Identity::of_label(&label)),
                 // An apply may never evaluate a condition that follows an unknown one.
                 Err(_) if !conditions.is_empty() => {
-                    conditions
-                        .push(Identity::of_input("an error", node.raw().to_string().as_bytes()));
+                    conditions.push(Identity::of_input(
+                        "an error",
+                        node.raw_value().to_string().as_bytes(),
+                    ));
                 }
                 Err(_) => {}
             }
         }
         // The scope of an unknown item lacks this variable.
         if !scope.locals.contains_key("ansible_loop_var") {
-            conditions.extend(unknown_items(ctx));
+            conditions.extend(unknown_items_identity(ctx));
         }
         conditions.sort_by(|a, b| a.digest().cmp(b.digest()));
         conditions.dedup_by(|a, b| a.digest() == b.digest());
-        Conditions(conditions)
+        UnknownConditions(conditions)
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -51,7 +57,7 @@ impl Conditions {
     }
 
     pub(super) fn add_to(&self, builder: &mut IdentityBuilder) {
-        self.0.iter().for_each(|condition| builder.identity(condition));
+        self.0.iter().for_each(|condition| builder.add_identity(condition));
     }
 
     /// Marks a declaration as depending on these unknown conditions.
@@ -70,13 +76,13 @@ impl Conditions {
 
 /// Returns the identity (a comparable digest) of the loop's items if they are unknown, or `None` if
 /// they are known or there is no loop.
-fn unknown_items(ctx: &TaskContext<'_>) -> Option<Identity> {
+fn unknown_items_identity(ctx: &TaskContext<'_>) -> Option<Identity> {
     let task_loop = ctx.task.looped.as_ref()?;
-    match ctx.items(task_loop) {
-        Ok(Items::Known(_)) => None,
-        Ok(Items::Unknown(label)) => Some(Identity::of_label(&label)),
+    match ctx.loop_items(task_loop) {
+        Ok(LoopItems::Known(_)) => None,
+        Ok(LoopItems::Unknown(label)) => Some(Identity::of_label(&label)),
         Err(_) => {
-            Some(Identity::of_input("its loop", task_loop.items.raw().to_string().as_bytes()))
+            Some(Identity::of_input("its loop", task_loop.items.raw_value().to_string().as_bytes()))
         }
     }
 }
@@ -90,14 +96,15 @@ pub(crate) fn possible_include_conditions(
         return Vec::new();
     }
     let scope = ctx.scope.with_locals(request.context.locals.clone());
-    let Conditions(mut conditions) = Conditions::of(ctx, &scope, false);
-    conditions.extend(unknown_items(ctx));
-    let args = arguments(ctx, &scope).ok().map(Value::from);
+    let UnknownConditions(mut conditions) = UnknownConditions::of(ctx, &scope, false);
+    conditions.extend(unknown_items_identity(ctx));
+    let args = render_arguments(ctx, &scope).ok().map(Value::from);
     if let Some(label) = args.as_ref().and_then(Value::first_unknown) {
         // The request is for one of several files that the name may resolve to.
         let mut builder = IdentityBuilder::default();
-        builder.identity(&Identity::of_label(label));
-        builder.text(&Path::new(&request.key).file_name().unwrap_or_default().to_string_lossy());
+        builder.add_identity(&Identity::of_label(label));
+        builder
+            .add_text(&Path::new(&request.key).file_name().unwrap_or_default().to_string_lossy());
         conditions.push(builder.finish());
     }
     conditions

@@ -1,14 +1,14 @@
 //! The content that the tasks of an offline run take from the project's files.
 
-use super::attributes::Setting;
+use super::attributes::RenderedArgument;
 use super::{unknown_input, variables};
 use crate::apply::context::TaskContext;
-use crate::apply::module::arguments::content::{find, render};
+use crate::apply::module::arguments::content::{find_source_file, render_template_file};
 use crate::declarations::FileContent;
 use crate::vars::HostScope;
 use language::confinement::{self, Identity, IdentityBuilder};
 use language::diagnostic::{Diagnostic, Kind, Result};
-use language::files::{inputs, unreadable};
+use language::files::{file_read_error, inputs};
 use language::locks::lock;
 use language::template::Scope;
 use language::vault::REDACTED;
@@ -36,7 +36,7 @@ pub(super) fn locate(
         return Err(unknown_from_files(ctx, scope, source, &directories));
     }
     let name = source.reveal().to_string();
-    find(ctx, scope, kind, &name).map_err(|problem| {
+    find_source_file(ctx, scope, kind, &name).map_err(|problem| {
         if problem.kind == Kind::Unknown {
             return Value::unknown(&problem.summary);
         }
@@ -54,14 +54,15 @@ fn unknown_from_files(
     paths: &[PathBuf],
 ) -> Value {
     let mut builder = IdentityBuilder::default();
-    builder.value(input);
-    builder.identity(&ctx.run.templates.identify_paths(paths, &scope.shared()));
+    builder.add_value(input);
+    builder.add_identity(&ctx.run.templates.identify_paths(paths, &scope.template_scope()));
     Value::unknown(builder.finish().label())
 }
 
 /// Returns the content of a file that is copied as it is.
-pub(super) fn file_content(ctx: &TaskContext<'_>, path: &Path) -> Setting {
-    let cache = ctx.run.more_settings.offline.collector.as_ref().map(|collector| &collector.files);
+pub(super) fn file_content(ctx: &TaskContext<'_>, path: &Path) -> RenderedArgument {
+    let cache =
+        ctx.run.more_settings.offline.collector.as_ref().map(|collector| &collector.file_cache);
     let cached = cache.and_then(|cache| lock(cache).get(path).cloned());
     let (value, shown) = cached.unwrap_or_else(|| {
         let content =
@@ -71,28 +72,31 @@ pub(super) fn file_content(ctx: &TaskContext<'_>, path: &Path) -> Setting {
         }
         content
     });
-    Setting { name: "content".into(), value, shown }
+    RenderedArgument { name: "content".into(), value, display_text: shown }
 }
 
 /// Reads a file for comparison. Large and binary files are represented by their digest, and a file
 /// that cannot be decrypted by an unknown value.
 fn read(ctx: &TaskContext<'_>, path: &Path) -> Result<FileContent> {
-    let size = path.metadata().map_err(|e| unreadable(path, &e))?.len();
+    let size = path.metadata().map_err(|e| file_read_error(path, &e))?.len();
     let by_digest = |digest: String| (Value::from(digest), Some(format!("({size} bytes)").into()));
     if size > MAX_LOADED_BYTES && confinement::may_read(path) {
-        return ctx.run.remotes.contents().keep_file(path).map(by_digest);
+        return ctx.run.remotes.contents().store_file(path).map(by_digest);
     }
-    let bytes = inputs::read(path).map_err(|e| unreadable(path, &e))?;
+    let bytes = inputs::read(path).map_err(|e| file_read_error(path, &e))?;
     let vault = ctx.run.templates.vault();
-    if let Some(identity) = vault.undecryptable(path, &bytes) {
+    if let Some(identity) = vault.digest_if_undecryptable(path, &bytes) {
         return Ok((Value::unknown(identity.label()), None));
     }
-    if let Some(decrypted) = vault.content(path, &bytes)? {
-        return Ok((Value::str(protocol::byte_text::lossless(&decrypted)).into_secret(), None));
+    if let Some(decrypted) = vault.decrypt_if_encrypted(path, &bytes)? {
+        return Ok((
+            Value::str(protocol::byte_text::decode_lossless(&decrypted)).into_secret(),
+            None,
+        ));
     }
     Ok(match std::str::from_utf8(&bytes) {
         Ok(text) if !text.contains('\0') => (Value::str(text), None),
-        _ => by_digest(host::formats::digest::content(&bytes)),
+        _ => by_digest(host::formats::digest::content_hash(&bytes)),
     })
 }
 
@@ -103,25 +107,28 @@ pub(super) fn template_content(
     path: &Path,
     args: &mut Map,
     error: &mut Option<Box<Diagnostic>>,
-) -> Setting {
+) -> RenderedArgument {
     if let Value::Unknown(label) = file_content(ctx, path).value {
         // An encrypted template may use any variable.
         let mut builder = IdentityBuilder::default();
-        builder.identity(&Identity::of_label(&label));
-        builder.value(&variables::all_variables(ctx, scope));
-        return Setting::new("content", Value::unknown(builder.finish().label()));
+        builder.add_identity(&Identity::of_label(&label));
+        builder.add_value(&variables::all_variables_digest(ctx, scope));
+        return RenderedArgument::new("content", Value::unknown(builder.finish().label()));
     }
     let name = args.get("src").map(|name| name.reveal().to_string()).unwrap_or_default();
-    match render(ctx, scope, &name, path, args) {
+    match render_template_file(ctx, scope, &name, path, args) {
         Ok((value, partial)) => {
             let is_safe = |text: &String| !value.has_secret() || text.contains(REDACTED);
             let shown = partial.filter(is_safe).map(Into::into);
-            Setting { name: "content".into(), value, shown }
+            RenderedArgument { name: "content".into(), value, display_text: shown }
         }
         Err(problem) => {
             error.get_or_insert(problem);
             let input = unknown_input("a template that cannot be rendered", "");
-            Setting::new("content", unknown_from_files(ctx, scope, &input, &[path.to_owned()]))
+            RenderedArgument::new(
+                "content",
+                unknown_from_files(ctx, scope, &input, &[path.to_owned()]),
+            )
         }
     }
 }
@@ -154,17 +161,22 @@ pub(super) fn entries(directory: &Path) -> BTreeSet<PathBuf> {
 }
 
 /// If an argument names a file or directory of the project, makes its content part of the value.
-pub(super) fn attach_project_file(ctx: &TaskContext<'_>, scope: &HostScope, setting: &mut Setting) {
+pub(super) fn attach_project_file(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    setting: &mut RenderedArgument,
+) {
     let Some(name) = setting.value.as_str().filter(|_| !setting.value.has_secret()) else { return };
-    let Some(path) =
-        ["files", "templates"].iter().find_map(|kind| find(ctx, scope, kind, name).ok())
+    let Some(path) = ["files", "templates"]
+        .iter()
+        .find_map(|kind| find_source_file(ctx, scope, kind, name).ok())
     else {
         return;
     };
     // The path may include the name of a role, which makes no difference to the host.
     let file_name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     let suffix = if name.ends_with('/') { "/" } else { "" };
-    let identity = ctx.run.templates.identify_paths(&[path], &scope.shared());
+    let identity = ctx.run.templates.identify_paths(&[path], &scope.template_scope());
     setting.value = format!("{file_name}{suffix} {}", identity.digest()).into();
-    setting.shown = Some(format!("{file_name}{suffix}").into());
+    setting.display_text = Some(format!("{file_name}{suffix}").into());
 }

@@ -12,7 +12,7 @@ use protocol::change::Action;
 const RECURRING_STATES: [&str; 3] = ["reloaded", "restarted", "touch"];
 
 /// Returns the numbers of the handlers that the task notifies if it changes something.
-pub(super) fn notified(ctx: &TaskContext<'_>, scope: &HostScope) -> Vec<usize> {
+pub(super) fn notified_numbers(ctx: &TaskContext<'_>, scope: &HostScope) -> Vec<usize> {
     if !ctx.may_notify() || ctx.changes_nothing() {
         return Vec::new();
     }
@@ -22,16 +22,16 @@ pub(super) fn notified(ctx: &TaskContext<'_>, scope: &HostScope) -> Vec<usize> {
 }
 
 /// Returns the number of the handler that the task is, or is included by.
-pub(super) fn running(ctx: &TaskContext<'_>, collector: &Collector) -> Option<usize> {
-    if ctx.inherited.handler || ctx.handler.is_some() {
-        collector.running_handler(ctx.host, ctx.handler)
+pub(super) fn running_handler(ctx: &TaskContext<'_>, collector: &Collector) -> Option<usize> {
+    if ctx.inherited.handler || ctx.handler_index.is_some() {
+        collector.running_handler(ctx.host, ctx.handler_index)
     } else {
         None
     }
 }
 
 /// Marks the handlers that a task notifies as recurring, unless what it has `declared` converges.
-pub(super) fn note_recurring(
+pub(super) fn record_recurring(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     collector: &Collector,
@@ -40,7 +40,7 @@ pub(super) fn note_recurring(
     if !ctx.may_notify() {
         return;
     }
-    let is_recurring = match running(ctx, collector) {
+    let is_recurring = match running_handler(ctx, collector) {
         Some(number) => collector.is_recurring_handler(ctx.host, number),
         None => {
             ctx.task.changed_when.is_some()
@@ -49,7 +49,7 @@ pub(super) fn note_recurring(
         }
     };
     if is_recurring {
-        collector.add_recurring_handlers(ctx.host, notified(ctx, scope));
+        collector.add_recurring_handlers(ctx.host, notified_numbers(ctx, scope));
     }
 }
 
@@ -58,7 +58,7 @@ fn converges(declaration: &Declaration) -> bool {
     // An unknown value may be the current time.
     let may_recur = |attribute: &Attribute| {
         attribute.is_unknown
-            || attribute.name == "state" && RECURRING_STATES.contains(&&*attribute.shown)
+            || attribute.name == "state" && RECURRING_STATES.contains(&&*attribute.display_value)
     };
     matches!(declaration.category, Category::State | Category::Rule)
         && declaration.action != Action::Run

@@ -1,15 +1,15 @@
 //! Shows the plays and tasks of an offline run to the inspector of `engine explain`. Every function
 //! here returns at once if the run has no inspector.
 
-use super::{render_arguments, resources};
+use super::{render_arguments_leniently, resources};
 use crate::apply::action::argument_spec;
 use crate::apply::context::{TaskContext, step_scope};
 use crate::apply::module::arguments::content::template_input;
-use crate::apply::module::subject::may_change_host;
+use crate::apply::module::subject::module_may_change_host;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
-use crate::apply::run::redaction::{PASSWORDS, with_secrets_marked};
+use crate::apply::run::redaction::{SECRET_NAME_PARTS, with_secrets_marked};
 use crate::declarations::{Category, Declaration};
 use crate::explain::history::{Assignment, AssignmentKind};
 use crate::explain::{Input, Inspector, RenderedTask, Runs, Subject, TaskVisit};
@@ -24,42 +24,48 @@ use std::sync::Arc;
 
 /// Whether a host reaches a task, with the reason if it does not or may not.
 #[derive(Clone, Copy)]
-pub(crate) enum Reach<'a> {
+pub(crate) enum Reachability<'a> {
     Certain,
     Possible(&'a str),
     Never(&'a str),
 }
 
 /// Shows a task to the inspector before it is evaluated.
-pub(crate) fn begin_task(ctx: &TaskContext<'_>, step: &Step, reach: Reach<'_>) {
+pub(crate) fn begin_task(ctx: &TaskContext<'_>, step: &Step, reach: Reachability<'_>) {
     let Some(inspector) = ctx.run.more_settings.offline.inspector.as_deref() else { return };
-    note_secret_arguments(inspector, step);
-    if !inspector.covers(ctx.host) {
+    record_secret_arguments(inspector, step);
+    if !inspector.includes_host(ctx.host) {
         return;
     }
     inspector.mark_reached(ctx.host, &step.path);
     // The start of a play is after its implicit tasks, so that it has the facts.
     if !ctx.task.own {
         start_play(ctx.run, inspector, &ctx.batch.instance, ctx.host);
-        if inspector.selects(ctx.task, &ctx.name.name) {
+        if inspector.selects_task(ctx.task, &ctx.name.name) {
             inspect_task(ctx, inspector, step, reach);
         }
     }
-    note_unknown_variables(ctx, reach);
+    record_unknown_variables(ctx, reach);
 }
 
 /// Passes each loop item of a selected task to the inspector, which explains either the requested
 /// variable or the task itself.
-fn inspect_task(ctx: &TaskContext<'_>, inspector: &Inspector, step: &Step, reach: Reach<'_>) {
+fn inspect_task(
+    ctx: &TaskContext<'_>,
+    inspector: &Inspector,
+    step: &Step,
+    reach: Reachability<'_>,
+) {
     let question = inspector.question();
     let task_scope = ctx.scope.with_no_log(ctx.evaluate_no_log(&ctx.scope));
     let (templates, task, name) = (&*ctx.run.templates, &**ctx.task, ctx.name.name.as_str());
     if let (Subject::Variable(reference), None) = (&question.subject, &question.task) {
-        if matches!(reach, Reach::Never(_)) {
+        if matches!(reach, Reachability::Never(_)) {
             return;
         }
         // The variable may refer to the loop variable, which only the items' scopes define.
-        let scopes = if task.looped.is_some() { ctx.possible_items() } else { vec![task_scope] };
+        let scopes =
+            if task.looped.is_some() { ctx.possible_item_scopes() } else { vec![task_scope] };
         for (index, scope) in scopes.iter().enumerate() {
             let item = task.looped.is_some().then(|| item_label(ctx, scope, index));
             inspector
@@ -67,9 +73,9 @@ fn inspect_task(ctx: &TaskContext<'_>, inspector: &Inspector, step: &Step, reach
         }
         return;
     }
-    let mut scopes = ctx.possible_items();
+    let mut scopes = ctx.possible_item_scopes();
     let has_items = !scopes.is_empty();
-    let reach = if has_items { reach } else { Reach::Never("its loop has no items") };
+    let reach = if has_items { reach } else { Reachability::Never("its loop has no items") };
     if !has_items {
         scopes.push(task_scope);
     }
@@ -77,11 +83,11 @@ fn inspect_task(ctx: &TaskContext<'_>, inspector: &Inspector, step: &Step, reach
         let item = (has_items && task.looped.is_some()).then(|| item_label(ctx, scope, index));
         let visit = TaskVisit { templates, scope, task, name, item };
         if let Subject::Variable(reference) = &question.subject {
-            if let Reach::Never(reason) = reach {
+            if let Reachability::Never(reason) = reach {
                 inspector.notes.add(format!("`{name}` does not run, because {reason}"));
             }
             inspector.explain_in_task(&visit, reference);
-        } else if let Some(rendered) = render(ctx, step, scope, reach, &question.subject) {
+        } else if let Some(rendered) = render_task(ctx, step, scope, reach, &question.subject) {
             inspector.explain_task(&visit, rendered);
         }
     }
@@ -96,7 +102,7 @@ fn is_password(module: &str, argument: &str) -> bool {
         let mut declared = definition.into_iter().flatten();
         declared.any(|definition| definition.name == argument && !definition.choices.is_empty())
     };
-    is_declared || PASSWORDS.iter().any(|part| argument.contains(part)) && !is_option()
+    is_declared || SECRET_NAME_PARTS.iter().any(|part| argument.contains(part)) && !is_option()
 }
 
 fn takes_password(ctx: &TaskContext<'_>) -> bool {
@@ -108,27 +114,27 @@ fn takes_password(ctx: &TaskContext<'_>) -> bool {
 fn item_label(ctx: &TaskContext<'_>, scope: &HostScope, index: usize) -> String {
     let label = || {
         let control = ctx.read_loop_control().ok()?;
-        ctx.label(&control, scope.locals.get(control.variable.as_str())?, scope).ok()
+        ctx.item_label(&control, scope.locals.get(control.variable.as_str())?, scope).ok()
     };
     let label = if scope.hidden || takes_password(ctx) { None } else { label() };
     label.unwrap_or_else(|| format!("#{}", index + 1))
 }
 
 /// Renders a task for one loop item. Returns `None` if it does not manage the resource in question.
-fn render(
+fn render_task(
     ctx: &TaskContext<'_>,
     step: &Step,
     scope: &HostScope,
-    reach: Reach<'_>,
+    reach: Reachability<'_>,
     subject: &Subject,
 ) -> Option<RenderedTask> {
     let module = step.module();
-    let (args, error) = render_arguments(ctx, scope);
+    let (args, error) = render_arguments_leniently(ctx, scope);
     let mut args = with_secrets_marked(module, args, scope.hidden);
     for (_, value) in args.iter_mut().filter(|(name, _)| is_password(module, &name.to_string())) {
         *value = value.clone().into_secret();
     }
-    let mut declarations = if may_change_host(module) && !step.is_include() {
+    let mut declarations = if module_may_change_host(module) && !step.is_include() {
         resources::declare(ctx, scope, args.clone(), error.clone(), false)
     } else {
         Vec::new()
@@ -136,7 +142,7 @@ fn render(
     if let Subject::Resource(resource) = subject {
         declarations.retain(|candidate| {
             candidate.category != Category::Probe
-                && resource.covers(&candidate.kind, &candidate.name)
+                && resource.matches_resource(&candidate.kind, &candidate.name)
         });
         if declarations.is_empty() {
             return None;
@@ -144,11 +150,11 @@ fn render(
     }
     let condition_result = ctx.evaluate_conditions(&ctx.inherited.when, scope);
     let (runs, reason) = match (&condition_result, reach) {
-        (_, Reach::Never(reason)) => (Runs::No, Some(reason.to_owned())),
+        (_, Reachability::Never(reason)) => (Runs::No, Some(reason.to_owned())),
         (Ok((Condition::False, condition)), _) => {
             (Runs::No, Some(format!("`{}` is false", condition.as_deref().unwrap_or_default())))
         }
-        (_, Reach::Possible(reason)) => (Runs::Maybe, Some(reason.to_owned())),
+        (_, Reachability::Possible(reason)) => (Runs::Maybe, Some(reason.to_owned())),
         (Ok((Condition::Unknown(cause), _)), _) => {
             (Runs::Maybe, Some(format!("its condition depends on {cause}")))
         }
@@ -157,7 +163,7 @@ fn render(
         }
         _ => (Runs::Yes, None),
     };
-    let loop_error = ctx.task.looped.as_ref().and_then(|task_loop| ctx.items(task_loop).err());
+    let loop_error = ctx.task.looped.as_ref().and_then(|task_loop| ctx.loop_items(task_loop).err());
     let error = loop_error.or(condition_result.err()).or(error).map(|error| error.summary);
     let error = error.or_else(|| declarations.iter().find_map(|candidate| candidate.error.clone()));
     let content = match declarations.as_slice() {
@@ -174,7 +180,7 @@ fn render(
         runs,
         reason,
         arguments: args.into(),
-        content: content.map(|content| content.shown.to_string()),
+        content: content.map(|content| content.display_value.to_string()),
         is_partial: content.is_some_and(|content| content.is_unknown),
         error: error.filter(|_| runs != Runs::No),
         inputs,
@@ -197,7 +203,7 @@ fn inputs(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> (Vec<Input>, 
     inputs.extend(action.free_form.iter().map(|node| value(node, false)));
     let has_password = args.keys().any(|name| is_password(module, &name.to_string()));
     inputs.extend(action.templates.iter().map(|node| value(node, has_password)));
-    // `render` has already reported a template that cannot be read.
+    // `render_task` has already reported a template that cannot be read.
     let template = (module == "template").then(|| template_input(ctx, scope, args.clone()).ok());
     let scope = match template.flatten() {
         Some((file, scope)) => {
@@ -211,40 +217,40 @@ fn inputs(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> (Vec<Input>, 
     keywords.sort_by_key(|(name, _)| *name);
     for node in keywords.into_iter().flat_map(|(_, nodes)| nodes) {
         // `environment` and `module_defaults` may pass credentials.
-        let text = node.raw().to_string().to_lowercase();
-        inputs.push(value(node, PASSWORDS.iter().any(|part| text.contains(part))));
+        let text = node.raw_value().to_string().to_lowercase();
+        inputs.push(value(node, SECRET_NAME_PARTS.iter().any(|part| text.contains(part))));
     }
     (inputs, scope)
 }
 
 /// Records that a task may set variables whose names are unknown.
-fn note_unknown_variables(ctx: &TaskContext<'_>, reach: Reach<'_>) {
+fn record_unknown_variables(ctx: &TaskContext<'_>, reach: Reachability<'_>) {
     let module = short_name(&ctx.task.action.module);
-    if !matches!(module, "include_vars" | "group_by") || matches!(reach, Reach::Never(_)) {
+    if !matches!(module, "include_vars" | "group_by") || matches!(reach, Reachability::Never(_)) {
         return;
     }
-    for scope in ctx.possible_items() {
+    for scope in ctx.possible_item_scopes() {
         let is_conditional = match ctx.evaluate_conditions(&ctx.inherited.when, &scope) {
-            Ok((Condition::True, _)) => matches!(reach, Reach::Possible(_)),
+            Ok((Condition::True, _)) => matches!(reach, Reachability::Possible(_)),
             Ok((Condition::Unknown(_), _)) => true,
             Ok((Condition::False, _)) | Err(_) => continue,
         };
-        let (args, _) = render_arguments(ctx, &scope);
+        let (args, _) = render_arguments_leniently(ctx, &scope);
         let is_unknown = args.values().any(|value| value.first_unknown().is_some());
         if is_unknown || is_conditional && module == "group_by" {
             let origin = format!("which the task `{}` ({}) may set", ctx.name.name, ctx.name.place);
-            ctx.run.fleet.add_uncertain(ctx.host, UncertainNames::Any, origin);
+            ctx.run.fleet.add_uncertain_variables(ctx.host, UncertainNames::Any, origin);
         }
     }
 }
 
 /// Passes the `no_log` options of an argument spec to the inspector, if the step validates one.
-pub(crate) fn note_secret_arguments(inspector: &Inspector, step: &Step) {
+pub(crate) fn record_secret_arguments(inspector: &Inspector, step: &Step) {
     let Some(task) = step.task().filter(|_| step.module() == "validate_argument_spec") else {
         return;
     };
     for (_, options) in task.action.args.iter().filter(|(name, _)| name == "argument_spec") {
-        inspector.add_secret_names(argument_spec::secret_names(&options.raw()));
+        inspector.add_secret_names(argument_spec::secret_names(&options.raw_value()));
     }
 }
 
@@ -259,10 +265,11 @@ fn start_play(run: &Run, inspector: &Inspector, play: &Arc<PlayInstance>, host: 
     }
     let scope = play_scope(run, play, host);
     let files = play.play.vars_files.iter();
-    let mut names = files.filter_map(|name| run.templates.value(name, &scope.shared()).ok());
+    let mut names =
+        files.filter_map(|name| run.templates.render_value(name, &scope.template_scope()).ok());
     if names.any(|name| name.first_unknown().is_some()) {
         let origin = format!("which the `vars_files` of the play `{}` may set", play.name);
-        run.fleet.add_uncertain(host, UncertainNames::Any, origin);
+        run.fleet.add_uncertain_variables(host, UncertainNames::Any, origin);
     }
     inspector.start_play(&run.templates, &scope);
 }
@@ -278,8 +285,8 @@ pub(crate) async fn end_batch(run: &Arc<Run>, batch: &Arc<Batch>, steps: &[Arc<S
     let Some(inspector) = run.more_settings.offline.inspector.as_deref() else { return };
     let handlers: Vec<Arc<Step>> = lock(&batch.handlers).steps().cloned().collect();
     for host in &batch.instance.batch {
-        inspector.add_secret_names(read(&run.fleet.memory(host).no_log_variables).clone());
-        if !inspector.covers(host) {
+        inspector.add_secret_names(read(&run.fleet.host_variables(host).no_log_variables).clone());
+        if !inspector.includes_host(host) {
             continue;
         }
         let slot = run.queues.push(&Arc::from(host.as_str()), None, None, 1);
@@ -299,7 +306,7 @@ pub(crate) async fn end_batch(run: &Arc<Run>, batch: &Arc<Batch>, steps: &[Arc<S
                     scope,
                     (&slot, &snapshot),
                 );
-                begin_task(&ctx, step, Reach::Never(reason));
+                begin_task(&ctx, step, Reachability::Never(reason));
             }
         }
         end_play(run, inspector, &batch.instance, host);
@@ -323,7 +330,7 @@ pub(crate) fn record_assignments(
     for (name, value) in &outcome.assignments {
         record(owner, name, AssignmentKind::SetFact, value.clone());
     }
-    for (names, _) in &outcome.may_set {
+    for (names, _) in &outcome.possibly_set_variables {
         if let UncertainNames::Set(name) = names {
             record(owner, name, AssignmentKind::SetFact, Value::unknown(name));
         }
@@ -341,7 +348,7 @@ pub(super) fn note_failure(ctx: &TaskContext<'_>, message: &str) {
         .offline
         .inspector
         .as_deref()
-        .filter(|inspector| inspector.covers(ctx.host))
+        .filter(|inspector| inspector.includes_host(ctx.host))
     {
         let (name, place) = (&ctx.name.name, &ctx.name.place);
         inspector.notes.add(format!("an apply would stop at `{name}` ({place}): {message}"));

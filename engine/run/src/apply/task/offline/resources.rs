@@ -1,11 +1,11 @@
 //! Derives the resources that a task declares from its arguments. Kinds and names are those that a
 //! live plan shows, as far as the arguments determine them.
 
-use super::attributes::{self, Setting};
-use super::{content, public_message};
+use super::attributes::{self, RenderedArgument};
+use super::{content, redacted_message};
 use crate::apply::action::recording::reports_facts;
 use crate::apply::context::TaskContext;
-use crate::apply::module::target::delegate;
+use crate::apply::module::target::delegate_host;
 use crate::declarations::{BECOME_USER, Category, Declaration, join_causes};
 use crate::vars::HostScope;
 use contract::module::Foresight;
@@ -17,7 +17,7 @@ use playbook::controller_actions::traits;
 use playbook::short_name;
 use protocol::arguments::FromValue;
 use protocol::change::{Action, PACKAGE_LISTS};
-use protocol::value::{GAP, Map, Value};
+use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
 use std::ffi::OsStr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -39,7 +39,7 @@ struct DeclarationBuilder<'a> {
     scope: &'a HostScope,
     module: &'a str,
     /// The arguments that have not been consumed. They become the attributes.
-    settings: Vec<Setting>,
+    arguments: Vec<RenderedArgument>,
     error: Option<Box<Diagnostic>>,
     declarations: Vec<Declaration>,
 }
@@ -59,18 +59,24 @@ pub(super) fn declare(
         let source = args.get("src").cloned().unwrap_or_default();
         template = Some(match content::locate(ctx, scope, "templates", &source, &mut error) {
             Ok(path) => content::template_content(ctx, scope, &path, &mut args, &mut error),
-            Err(unknown) => Setting::new("content", unknown),
+            Err(unknown) => RenderedArgument::new("content", unknown),
         });
     }
     let settings = attributes::normalize(ctx, scope, module, args);
-    let mut task =
-        DeclarationBuilder { ctx, scope, module, settings, error, declarations: Vec::new() };
+    let mut task = DeclarationBuilder {
+        ctx,
+        scope,
+        module,
+        arguments: settings,
+        error,
+        declarations: Vec::new(),
+    };
     let definition = modules::registry::find(module);
-    if reports_facts(module) || modules::registry::only_reads(module) {
-        task.declare_probe();
+    if reports_facts(module) || modules::registry::is_read_only(module) {
+        task.declare_query();
         return task.declarations;
     }
-    task.add_context();
+    task.add_keyword_attributes();
     match module {
         "copy" | "template" => task.declare_copy(template),
         "raw" => task.declare_command(is_recorded),
@@ -88,19 +94,20 @@ pub(super) fn declare(
 
 impl DeclarationBuilder<'_> {
     /// Removes and returns the first of these arguments that is set.
-    fn take(&mut self, names: &[&str]) -> Option<Setting> {
-        let position = |name: &&str| self.settings.iter().position(|setting| setting.name == *name);
+    fn take(&mut self, names: &[&str]) -> Option<RenderedArgument> {
+        let position =
+            |name: &&str| self.arguments.iter().position(|setting| setting.name == *name);
         let at = names.iter().find_map(position)?;
-        Some(self.settings.remove(at))
+        Some(self.arguments.remove(at))
     }
 
-    fn text(&self, name: &str) -> Option<&str> {
-        self.settings.iter().find(|setting| setting.name == name)?.value.as_str()
+    fn string_argument(&self, name: &str) -> Option<&str> {
+        self.arguments.iter().find(|setting| setting.name == name)?.value.as_str()
     }
 
     /// Returns the action for a resource that is created unless its `state` is `absent`.
     fn creation_or_removal(&mut self) -> Action {
-        if matches!(self.text("state"), Some("absent" | "removed")) {
+        if matches!(self.string_argument("state"), Some("absent" | "removed")) {
             self.take(&["state"]);
             Action::Delete
         } else {
@@ -109,8 +116,10 @@ impl DeclarationBuilder<'_> {
     }
 
     /// Returns the value of a connection variable, or else of the keyword that it overrides.
-    fn option(&self, variable: &str, keyword: &str) -> Option<Value> {
-        let render = |node: &Node| self.ctx.run.templates.value(node, &self.scope.shared()).ok();
+    fn connection_option(&self, variable: &str, keyword: &str) -> Option<Value> {
+        let render = |node: &Node| {
+            self.ctx.run.templates.render_value(node, &self.scope.template_scope()).ok()
+        };
         let is_set = |value: &Value| *value != Value::Null && value.as_str() != Some(OMIT);
         let from_variable = match self.scope.lookup(variable) {
             Some(Binding::Value(value)) => Some(value),
@@ -122,29 +131,29 @@ impl DeclarationBuilder<'_> {
     }
 
     /// Adds the keywords that affect what a module does to the host.
-    fn add_context(&mut self) {
+    fn add_keyword_attributes(&mut self) {
         let (ctx, defaults) = (self.ctx, &self.ctx.run.settings);
-        let user = match self.option("ansible_become", "become") {
+        let user = match self.connection_option("ansible_become", "become") {
             Some(unknown) if unknown.first_unknown().is_some() => Some(unknown),
             become_flag if become_flag.as_ref().map_or(defaults.becomes, is_true) => Some(
-                self.option("ansible_become_user", "become_user")
+                self.connection_option("ansible_become_user", "become_user")
                     .unwrap_or_else(|| defaults.become_user.as_deref().unwrap_or("root").into()),
             ),
             _ => None,
         };
-        self.settings.extend(user.map(|user| Setting::new(BECOME_USER, user)));
-        if ctx.inherited.nearest("check_mode").is_some()
-            && ctx.flag_in(self.scope, "check_mode").unwrap_or(false)
+        self.arguments.extend(user.map(|user| RenderedArgument::new(BECOME_USER, user)));
+        if ctx.inherited.innermost_keyword("check_mode").is_some()
+            && ctx.bool_keyword_in(self.scope, "check_mode").unwrap_or(false)
         {
-            self.settings.push(Setting::new("check_mode", "true".into()));
+            self.arguments.push(RenderedArgument::new("check_mode", "true".into()));
         }
         if traits(self.module).only_touches_files || self.module == "template" {
             return;
         }
         let mut environment = Map::default();
         for node in ctx.inherited.others.get("environment").into_iter().flatten() {
-            let value = ctx.run.templates.value(node, &self.scope.shared());
-            let value = value.unwrap_or_else(|_| node.raw());
+            let value = ctx.run.templates.render_value(node, &self.scope.template_scope());
+            let value = value.unwrap_or_else(|_| node.raw_value());
             for part in value.as_list().unwrap_or(std::slice::from_ref(&value)) {
                 match part {
                     Value::Map(variables) => environment.extend(Map::clone(variables)),
@@ -156,18 +165,18 @@ impl DeclarationBuilder<'_> {
             }
         }
         if !environment.is_empty() {
-            self.settings.push(Setting::new("environment", environment.into()));
+            self.arguments.push(RenderedArgument::new("environment", environment.into()));
         }
     }
 
     /// Adds a declaration with the remaining arguments and `extra_settings` as its attributes.
     /// Declarations with the same `family` and name concern the same resource.
-    fn push(
+    fn push_declaration(
         &mut self,
         (category, action): (Category, Action),
         (family, kind): (&str, &str),
-        name: &Setting,
-        extra_settings: &[Setting],
+        name: &RenderedArgument,
+        extra_settings: &[RenderedArgument],
     ) {
         let mut declaration = Declaration::new(category, kind, name.text().to_string());
         declaration.action = action;
@@ -177,18 +186,19 @@ impl DeclarationBuilder<'_> {
             declaration.unknown_reason =
                 Some(format!("acts on something that depends on {causes}"));
         }
-        let target = delegate(self.ctx, self.scope).unwrap_or_else(|error| Some(error.summary));
+        let target =
+            delegate_host(self.ctx, self.scope).unwrap_or_else(|error| Some(error.summary));
         let target = target.filter(|target| target != self.ctx.host);
         let identity = identity.as_deref().unwrap_or(&declaration.name);
         declaration.key = format!("{family} {identity} {}", target.as_deref().unwrap_or_default());
-        declaration.delegate =
-            target.map(|target| public_message(self.ctx, &self.scope.with_no_log(false), &target));
+        declaration.delegate = target
+            .map(|target| redacted_message(self.ctx, &self.scope.with_no_log(false), &target));
         if kind == "unit" && declaration.delegate.is_none() {
             let collector = self.ctx.run.more_settings.offline.collector.as_deref();
             declaration.real_name = collector
                 .and_then(|collector| collector.aliased_unit(self.ctx.host, &declaration.name));
         }
-        for setting in self.settings.iter().chain(extra_settings) {
+        for setting in self.arguments.iter().chain(extra_settings) {
             if self.scope.hidden {
                 let mut setting = setting.clone();
                 setting.hide();
@@ -199,7 +209,7 @@ impl DeclarationBuilder<'_> {
         }
         declaration.attributes.sort_by(|a, b| a.name.cmp(&b.name));
         declaration.error =
-            self.error.as_ref().map(|error| public_message(self.ctx, self.scope, &error.summary));
+            self.error.as_ref().map(|error| redacted_message(self.ctx, self.scope, &error.summary));
         if family == PATH_FAMILY && declaration.delegate.as_deref() == Some("localhost") {
             // A later task may read the file on the controller.
             let planned_content = declaration.identity().described_as("a task on the controller");
@@ -209,12 +219,12 @@ impl DeclarationBuilder<'_> {
     }
 
     /// Removes the argument that names the resource. Without one, the name is empty.
-    fn take_name(&mut self, names: &[&str]) -> Setting {
-        self.take(names).unwrap_or_else(|| Setting::new("name", "".into()))
+    fn take_name(&mut self, names: &[&str]) -> RenderedArgument {
+        self.take(names).unwrap_or_else(|| RenderedArgument::new("name", "".into()))
     }
 
     /// Declares a read-only task, if its result is used or its arguments have an error.
-    fn declare_probe(&mut self) {
+    fn declare_query(&mut self) {
         // An error in the arguments fails the host, even if the task only reads.
         let category = if self.error.is_some() { Category::Failure } else { Category::Probe };
         let is_used = self.ctx.task.register.is_some() || reports_facts(self.module);
@@ -222,36 +232,52 @@ impl DeclarationBuilder<'_> {
             let mut name = self.take_name(&NAME_ARGUMENTS);
             if let Some(items) = name.value.redacted().as_list() {
                 let items: Vec<String> = items.iter().map(Value::to_string).collect();
-                name.shown = Some(items.join(", ").into());
+                name.display_text = Some(items.join(", ").into());
             }
-            self.push((category, Action::Update), (self.module, self.module), &name, &[]);
+            self.push_declaration(
+                (category, Action::Update),
+                (self.module, self.module),
+                &name,
+                &[],
+            );
         }
     }
 
     /// Declares a command. If its result comes from a snapshot (`is_recorded`), also declares it as
     /// a query, because an earlier change may make the recorded result stale.
     fn declare_command(&mut self, is_recorded: bool) {
-        let mut line = self.take_name(&COMMAND_ARGUMENTS);
-        if let Some(text) = line.value.as_str().filter(|_| !line.value.has_secret()) {
-            line.value = text.trim().into();
+        let mut command_line = self.take_name(&COMMAND_ARGUMENTS);
+        if let Some(text) = command_line.value.as_str().filter(|_| !command_line.value.has_secret())
+        {
+            command_line.value = text.trim().into();
         }
         if self.module == "script" {
-            self.attach_script(&mut line);
+            self.attach_script(&mut command_line);
         }
         if self.scope.hidden {
-            line.hide();
+            command_line.hide();
         }
         if is_recorded {
-            self.push((Category::Probe, Action::Run), ("result", "result of"), &line, &[]);
+            self.push_declaration(
+                (Category::Probe, Action::Run),
+                ("result", "result of"),
+                &command_line,
+                &[],
+            );
         }
-        self.push((Category::Command, Action::Run), (self.module, "command"), &line, &[]);
+        self.push_declaration(
+            (Category::Command, Action::Run),
+            (self.module, "command"),
+            &command_line,
+            &[],
+        );
     }
 
     /// Adds the content of the script that a command line starts with, and removes its directory.
-    fn attach_script(&mut self, line: &mut Setting) {
+    fn attach_script(&mut self, line: &mut RenderedArgument) {
         let text = line.text();
         let word = text.split_whitespace().next().unwrap_or_default();
-        let source = if text.find(GAP).is_some_and(|at| at < word.len()) {
+        let source = if text.find(UNKNOWN_PLACEHOLDER).is_some_and(|at| at < word.len()) {
             line.value.clone()
         } else {
             word.trim_matches(['"', '\'']).into()
@@ -259,10 +285,10 @@ impl DeclarationBuilder<'_> {
         let content = match content::locate(self.ctx, self.scope, "files", &source, &mut self.error)
         {
             Ok(path) => content::file_content(self.ctx, &path),
-            Err(unknown) => Setting::new("content", unknown),
+            Err(unknown) => RenderedArgument::new("content", unknown),
         };
-        self.settings.push(content);
-        if line.shown.is_none() && matches!(line.value, Value::Str(_)) {
+        self.arguments.push(content);
+        if line.display_text.is_none() && matches!(line.value, Value::Str(_)) {
             line.value = text[word.rfind('/').map_or(0, |at| at + 1)..].into();
         }
     }
@@ -274,23 +300,23 @@ impl DeclarationBuilder<'_> {
         }
         if cache_settings.iter().any(|setting| setting.value.as_str() != Some("false")) {
             // How often the lists are updated is not a property of any package.
-            let arguments = std::mem::take(&mut self.settings);
-            let name = Setting::new("name", "".into());
-            self.push(
+            let arguments = std::mem::take(&mut self.arguments);
+            let name = RenderedArgument::new("name", "".into());
+            self.push_declaration(
                 (Category::State, Action::Update),
                 (PACKAGE_LISTS, PACKAGE_LISTS),
                 &name,
                 &[],
             );
-            self.settings = arguments;
+            self.arguments = arguments;
         }
         let Some(names) = self.take(&["name"]) else {
-            if self.settings.iter().any(|setting| setting.name != BECOME_USER) {
+            if self.arguments.iter().any(|setting| setting.name != BECOME_USER) {
                 self.declare_by_name();
             }
             return;
         };
-        if matches!(self.text("state"), Some("present" | "installed")) {
+        if matches!(self.string_argument("state"), Some("present" | "installed")) {
             self.take(&["state"]);
         }
         let action = self.creation_or_removal();
@@ -299,12 +325,17 @@ impl DeclarationBuilder<'_> {
             let pinned = text.and_then(|text| text.split_once('='));
             let (name, version) = match pinned.filter(|(name, _)| !name.contains(['<', '>', '/'])) {
                 Some((name, version)) => (
-                    Setting::new("name", name.into()),
-                    Some(Setting::new("version", version.into())),
+                    RenderedArgument::new("name", name.into()),
+                    Some(RenderedArgument::new("version", version.into())),
                 ),
                 None => (name.clone(), None),
             };
-            self.push((Category::State, action), ("package", "package"), &name, version.as_slice());
+            self.push_declaration(
+                (Category::State, action),
+                ("package", "package"),
+                &name,
+                version.as_slice(),
+            );
         }
     }
 
@@ -319,33 +350,36 @@ impl DeclarationBuilder<'_> {
             name.value = format!("{text}.service").into();
         }
         // Two restarts are not the same as one.
-        let is_event = matches!(self.text("state"), Some("restarted" | "reloaded"));
+        let is_event = matches!(self.string_argument("state"), Some("restarted" | "reloaded"));
         let category = if is_event { Category::Rule } else { Category::State };
-        self.push((category, Action::Update), ("unit", "unit"), &name, &[]);
+        self.push_declaration((category, Action::Update), ("unit", "unit"), &name, &[]);
     }
 
     fn declare_path(&mut self) {
         let path = without_trailing_slash(self.take_name(&PATH_ARGUMENTS));
-        let kind = match self.text("state") {
+        let kind = match self.string_argument("state") {
             Some("directory") => "directory",
             Some("link" | "hard") => "link",
             _ => "file",
         };
         let only_sets_attributes =
-            self.module == "file" && matches!(self.text("state"), None | Some("file"));
+            self.module == "file" && matches!(self.string_argument("state"), None | Some("file"));
         let action = if only_sets_attributes { Action::Update } else { self.creation_or_removal() };
         if self.module != "file" {
             self.attach_project_files();
         }
-        self.push((Category::State, action), (PATH_FAMILY, kind), &path, &[]);
+        self.push_declaration((Category::State, action), (PATH_FAMILY, kind), &path, &[]);
     }
 
     /// Declares an edit to part of a file, such as by `lineinfile`.
     fn declare_edit(&mut self) {
         match self.take(&PATH_ARGUMENTS) {
-            Some(path) => {
-                self.push((Category::Rule, Action::Update), (PATH_FAMILY, "file"), &path, &[])
-            }
+            Some(path) => self.push_declaration(
+                (Category::Rule, Action::Update),
+                (PATH_FAMILY, "file"),
+                &path,
+                &[],
+            ),
             None => self.declare_by_name(),
         }
     }
@@ -361,15 +395,15 @@ impl DeclarationBuilder<'_> {
         let definition = modules::registry::find(self.module);
         let kind = definition.map_or(self.module, |definition| definition.name);
         for name in split_names(names) {
-            self.push((category, action), (kind, kind), &name, &[]);
+            self.push_declaration((category, action), (kind, kind), &name, &[]);
         }
     }
 
     fn attach_project_files(&mut self) {
-        if self.text("remote_src") == Some("true") {
+        if self.string_argument("remote_src") == Some("true") {
             return;
         }
-        for setting in &mut self.settings {
+        for setting in &mut self.arguments {
             if SOURCE_ARGUMENTS.contains(&setting.name.as_str()) {
                 content::attach_project_file(self.ctx, self.scope, setting);
             }
@@ -378,12 +412,12 @@ impl DeclarationBuilder<'_> {
 
     /// Declares the files that `copy` or `template` writes. For the latter, `template` is the
     /// rendered content.
-    fn declare_copy(&mut self, template: Option<Setting>) {
+    fn declare_copy(&mut self, template: Option<RenderedArgument>) {
         const FILE: (Category, Action) = (Category::State, Action::Create);
         let destination = self.take_name(&PATH_ARGUMENTS);
-        let is_remote = self.text("remote_src") == Some("true");
+        let is_remote = self.string_argument("remote_src") == Some("true");
         let Some(source) = (if is_remote { None } else { self.take(&["src"]) }) else {
-            self.push(FILE, (PATH_FAMILY, "file"), &destination, &[]);
+            self.push_declaration(FILE, (PATH_FAMILY, "file"), &destination, &[]);
             return;
         };
         let kind = if template.is_some() { "templates" } else { "files" };
@@ -399,11 +433,11 @@ impl DeclarationBuilder<'_> {
         let path = match located {
             Ok(path) => path,
             Err(unknown) => {
-                self.push(
+                self.push_declaration(
                     FILE,
                     (PATH_FAMILY, "file"),
                     &file_destination,
-                    &[Setting::new("content", unknown)],
+                    &[RenderedArgument::new("content", unknown)],
                 );
                 return;
             }
@@ -413,15 +447,15 @@ impl DeclarationBuilder<'_> {
             Some(mode) if mode.value.as_str() == Some("preserve") => {
                 let bits =
                     path.metadata().map_or(0, |metadata| metadata.permissions().mode() & 0o7777);
-                Some(Setting::new("mode", format!("{bits:04o}").into()))
+                Some(RenderedArgument::new("mode", format!("{bits:04o}").into()))
             }
             other => other.clone(),
         };
         if !path.is_dir() {
             let content = template.unwrap_or_else(|| content::file_content(self.ctx, &path));
-            let extra_settings: Vec<Setting> =
+            let extra_settings: Vec<RenderedArgument> =
                 [content].into_iter().chain(mode_setting(&path)).collect();
-            self.push(FILE, (PATH_FAMILY, "file"), &file_destination, &extra_settings);
+            self.push_declaration(FILE, (PATH_FAMILY, "file"), &file_destination, &extra_settings);
             return;
         }
         // `dir` copies the directory itself, and `dir/` copies its content.
@@ -430,13 +464,13 @@ impl DeclarationBuilder<'_> {
             let (name, entry) =
                 (child_path(&destination, &prefix.join(&relative)), path.join(&relative));
             if entry.is_dir() {
-                let state = Setting::new("state", "directory".into());
-                self.push(FILE, (PATH_FAMILY, "directory"), &name, &[state]);
+                let state = RenderedArgument::new("state", "directory".into());
+                self.push_declaration(FILE, (PATH_FAMILY, "directory"), &name, &[state]);
             } else {
                 let content = content::file_content(self.ctx, &entry);
-                let extra_settings: Vec<Setting> =
+                let extra_settings: Vec<RenderedArgument> =
                     [content].into_iter().chain(mode_setting(&entry)).collect();
-                self.push(FILE, (PATH_FAMILY, "file"), &name, &extra_settings);
+                self.push_declaration(FILE, (PATH_FAMILY, "file"), &name, &extra_settings);
             }
         }
     }
@@ -453,28 +487,30 @@ fn has_unit_suffix(name: &str) -> bool {
 }
 
 /// Splits an argument that lists several resources.
-fn split_names(names: Setting) -> Vec<Setting> {
+fn split_names(names: RenderedArgument) -> Vec<RenderedArgument> {
     match &names.value {
-        Value::List(items) => items.iter().map(|item| Setting::new("name", item.clone())).collect(),
+        Value::List(items) => {
+            items.iter().map(|item| RenderedArgument::new("name", item.clone())).collect()
+        }
         _ => vec![names],
     }
 }
 
-fn without_trailing_slash(path: Setting) -> Setting {
+fn without_trailing_slash(path: RenderedArgument) -> RenderedArgument {
     match &path.value {
         Value::Str(text) if text.len() > 1 && text.ends_with('/') => {
-            Setting::new(&path.name, text.trim_end_matches('/').into())
+            RenderedArgument::new(&path.name, text.trim_end_matches('/').into())
         }
         _ => path,
     }
 }
 
 /// Returns the path of an entry in a directory, whose own path may be unknown or secret.
-fn child_path(directory: &Setting, relative: &Path) -> Setting {
+fn child_path(directory: &RenderedArgument, relative: &Path) -> RenderedArgument {
     let text = format!("{}/{}", directory.text().trim_end_matches('/'), relative.display());
     if matches!(directory.value, Value::Str(_)) {
-        return Setting::new("name", text.into());
+        return RenderedArgument::new("name", text.into());
     }
     let value = Value::list([directory.value.clone(), relative.display().to_string().into()]);
-    Setting { name: "name".into(), value, shown: Some(text.into()) }
+    RenderedArgument { name: "name".into(), value, display_text: Some(text.into()) }
 }

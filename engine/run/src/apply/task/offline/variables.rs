@@ -1,12 +1,12 @@
 //! The tasks of an offline run that set variables, or otherwise affect only the run itself.
 
-use super::conditions::Conditions;
-use super::{add, render_arguments, unknown_outcome};
+use super::conditions::UnknownConditions;
+use super::{add_declaration, render_arguments_leniently, unknown_outcome};
 use crate::apply::action::include_vars;
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::FactOwner;
-use crate::apply::run::batch::instance::vars_files;
+use crate::apply::run::batch::instance::load_vars_files;
 use crate::declarations::{Collector, Declaration};
 use crate::explain::MISSING_FACT;
 use crate::vars::{HostScope, UncertainNames};
@@ -15,7 +15,7 @@ use language::template::{Binding, Scope};
 use language::yaml::Node;
 use plan::event::{Changed, Status};
 use playbook::short_name;
-use protocol::value::{GAP, Map, Value};
+use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
@@ -27,7 +27,7 @@ pub(super) fn evaluate(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     collector: &Collector,
-    conditions: &Conditions,
+    conditions: &UnknownConditions,
     is_certain: bool,
 ) -> Option<TaskOutcome> {
     let module = short_name(&ctx.task.action.module);
@@ -35,7 +35,7 @@ pub(super) fn evaluate(
     if is_certain && !needs_known_arguments {
         return None;
     }
-    let (args, error) = render_arguments(ctx, scope);
+    let (args, error) = render_arguments_leniently(ctx, scope);
     let is_known = args.values().all(|value| value.first_unknown().is_none());
     if is_certain && (is_known || error.is_some()) {
         return None;
@@ -48,31 +48,31 @@ pub(super) fn evaluate(
             may_set = possible_included_variables(ctx, scope, conditions, &args, is_known);
         }
         "add_host" | "group_by" => {
-            collector.note_inventory_change(ctx.host);
-            declare_control(ctx, scope, conditions, &args, "may change the inventory");
+            collector.record_inventory_change(ctx.host);
+            declare_control_flow(ctx, scope, conditions, &args, "may change the inventory");
         }
         "meta" if free_form.starts_with("end_") => {
-            declare_control(ctx, scope, conditions, &args, "may skip the tasks after it");
+            declare_control_flow(ctx, scope, conditions, &args, "may skip the tasks after it");
         }
         _ => {}
     }
     // The next loop item may use them.
     let may_set = ctx.mark_variables_unknown(may_set);
-    Some(TaskOutcome { may_set, ..unknown_outcome(ctx, Changed::No, 0) })
+    Some(TaskOutcome { possibly_set_variables: may_set, ..unknown_outcome(ctx, Changed::No, 0) })
 }
 
 /// Declares a task that decides which other tasks run.
-fn declare_control(
+fn declare_control_flow(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
-    conditions: &Conditions,
+    conditions: &UnknownConditions,
     args: &Map,
     reason: &str,
 ) {
     let mut builder = IdentityBuilder::default();
-    builder.value(&args.clone().into());
+    builder.add_value(&args.clone().into());
     let module = short_name(&ctx.task.action.module);
-    add(
+    add_declaration(
         ctx,
         scope,
         conditions,
@@ -88,24 +88,24 @@ fn add_current_value(
     builder: &mut IdentityBuilder,
 ) {
     match scope.lookup(name) {
-        Some(Binding::Value(value)) => builder.value(&value),
+        Some(Binding::Value(value)) => builder.add_value(&value),
         Some(Binding::Source(node)) => {
-            let value = ctx.run.templates.value(&node, &scope.shared());
-            builder.value(&value.unwrap_or_else(|_| node.raw()));
+            let value = ctx.run.templates.render_value(&node, &scope.template_scope());
+            builder.add_value(&value.unwrap_or_else(|_| node.raw_value()));
         }
         Some(Binding::Scope(_) | Binding::Scopes(_)) => {}
         None => {
             let origin = scope.open(name).map(Value::unknown);
-            builder.value(&origin.unwrap_or_default());
+            builder.add_value(&origin.unwrap_or_default());
         }
     }
 }
 
 /// Returns a digest of all the task's variables, for content that may use any of them.
-pub(super) fn all_variables(ctx: &TaskContext<'_>, scope: &HostScope) -> Value {
+pub(super) fn all_variables_digest(ctx: &TaskContext<'_>, scope: &HostScope) -> Value {
     let mut builder = IdentityBuilder::default();
     for name in scope.names().iter().filter(|name| !crate::vars::MAGIC.contains(&name.as_str())) {
-        builder.text(name);
+        builder.add_text(name);
         add_current_value(ctx, scope, name, &mut builder);
     }
     builder.finish().digest().into()
@@ -116,13 +116,13 @@ pub(super) fn all_variables(ctx: &TaskContext<'_>, scope: &HostScope) -> Value {
 fn possible_facts(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
-    conditions: &Conditions,
+    conditions: &UnknownConditions,
     args: &Map,
 ) -> PossibleVariables {
     let variable = |(name, value): (&Value, &Value)| {
         let mut builder = IdentityBuilder::default();
         conditions.add_to(&mut builder);
-        builder.value(value);
+        builder.add_value(value);
         let Some(name) = name.as_str() else {
             return (UncertainNames::Any, builder.finish().label());
         };
@@ -143,17 +143,17 @@ fn possible_facts(
 fn possible_included_variables(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
-    conditions: &Conditions,
+    conditions: &UnknownConditions,
     args: &Map,
     is_known: bool,
 ) -> PossibleVariables {
     let mut builder = IdentityBuilder::default();
     conditions.add_to(&mut builder);
-    builder.value(&args.clone().into());
+    builder.add_value(&args.clone().into());
     let files = if is_known {
-        include_vars::files(ctx, scope, args)
+        include_vars::source_files(ctx, scope, args)
     } else {
-        declare_control(ctx, scope, conditions, args, "may set any variable");
+        declare_control_flow(ctx, scope, conditions, args, "may set any variable");
         let action = &ctx.task.action;
         let file_argument = action.args.iter().find(|(name, _)| name == "file" || name == "dir");
         let name_node = file_argument.map(|(_, node)| node).or(action.free_form.as_ref());
@@ -170,17 +170,17 @@ fn possible_variables_of(
     namespace: Option<&Value>,
     mut builder: IdentityBuilder,
 ) -> PossibleVariables {
-    builder.identity(&ctx.run.templates.identify_paths(files, &scope.shared()));
+    builder.add_identity(&ctx.run.templates.identify_paths(files, &scope.template_scope()));
     let identity = builder.finish();
-    let loaded = files.iter().filter_map(|file| ctx.run.compiler.loader.variables(file).ok());
+    let loaded = files.iter().filter_map(|file| ctx.run.compiler.loader.load_variables(file).ok());
     let names: BTreeSet<String> = match namespace {
         Some(name) => BTreeSet::from([name.to_string()]),
         None => loaded.flatten().map(|(name, _)| name).collect(),
     };
     let variable = |name: String| {
         let mut builder = IdentityBuilder::default();
-        builder.identity(&identity);
-        builder.text(&name);
+        builder.add_identity(&identity);
+        builder.add_text(&name);
         add_current_value(ctx, scope, &name, &mut builder);
         let description = format!("`{name}` from a variables file that may be loaded");
         let origin = builder.finish().described_as(&description).label();
@@ -197,9 +197,10 @@ fn candidate_directories(
     name_node: Option<&Node>,
 ) -> Vec<PathBuf> {
     let partial_name =
-        name_node.and_then(|node| ctx.run.templates.render_partial(node, &scope.shared()));
-    let known_prefix =
-        partial_name.as_deref().and_then(|name| name.split(GAP).next()?.rsplit_once('/'));
+        name_node.and_then(|node| ctx.run.templates.render_partial(node, &scope.template_scope()));
+    let known_prefix = partial_name
+        .as_deref()
+        .and_then(|name| name.split(UNKNOWN_PLACEHOLDER).next()?.rsplit_once('/'));
     let search_path = scope.search_path(kind).into_iter();
     let directories: BTreeSet<PathBuf> = match known_prefix {
         Some((directory, _)) => search_path.map(|base| base.join(directory)).collect(),
@@ -247,11 +248,11 @@ pub(crate) fn declare_unknown_include(ctx: &TaskContext<'_>) {
         directories
     };
     let mut builder = IdentityBuilder::default();
-    builder.value(&render_arguments(ctx, scope).0.into());
-    builder.identity(&ctx.run.templates.identify_paths(&directories, &scope.shared()));
+    builder.add_value(&render_arguments_leniently(ctx, scope).0.into());
+    builder.add_identity(&ctx.run.templates.identify_paths(&directories, &scope.template_scope()));
     let reason = "what it includes is unknown, and files or variables that it may use have changed";
     let declaration = Declaration::opaque("include", String::new(), &builder.finish(), reason);
-    add(ctx, scope, &Conditions::of(ctx, scope, false), declaration);
+    add_declaration(ctx, scope, &UnknownConditions::of(ctx, scope, false), declaration);
 }
 
 /// Stores the facts in a task's outcome, or marks them as unknown. Then loads the `vars_files` whose
@@ -265,34 +266,34 @@ pub(super) fn store_outcome_facts(ctx: &TaskContext<'_>, scope: &HostScope, outc
         // `getent` names its variable after the database.
         let database = ctx.task.action.args.iter().find(|(name, _)| name == "database");
         let getent_variable =
-            database.map(|(_, node)| UncertainNames::Set(format!("getent_{}", node.raw())));
+            database.map(|(_, node)| UncertainNames::Set(format!("getent_{}", node.raw_value())));
         // `engine explain` gathers facts before the run, or takes them from the fact cache.
         let is_explaining = ctx.run.more_settings.offline.inspector.is_some();
         let is_complete =
-            is_explaining && ctx.task.own && fleet.memory(ctx.host).has_gathered_facts();
+            is_explaining && ctx.task.own && fleet.host_variables(ctx.host).has_gathered_facts();
         let origin = if is_explaining { MISSING_FACT } else { "a fact that no snapshot records" };
         for names in fact_variables
             .chain(getent_variable)
             .chain((!is_complete).then_some(UncertainNames::Facts))
         {
-            fleet.add_uncertain(ctx.host, names, origin.into());
+            fleet.add_uncertain_variables(ctx.host, names, origin.into());
         }
     } else if let Some(facts) =
-        outcome.facts.as_ref().filter(|_| outcome.fact_owner == FactOwner::Own)
+        outcome.facts.as_ref().filter(|_| outcome.fact_owner == FactOwner::TaskHost)
     {
         fleet.add_facts(ctx.host, facts);
     }
     let play = &ctx.batch.instance;
-    if let Err(error) = vars_files(ctx.run, play, Some(ctx.host)) {
-        ctx.run.reject(*error);
+    if let Err(error) = load_vars_files(ctx.run, play, Some(ctx.host)) {
+        ctx.run.stop_with_error(*error);
     }
     let choices = play.play.vars_files.iter();
     for node in choices.flat_map(|node| node.as_list().unwrap_or(std::slice::from_ref(node))) {
-        if let Ok(name) = ctx.run.templates.value(node, &scope.shared())
+        if let Ok(name) = ctx.run.templates.render_value(node, &scope.template_scope())
             && name.first_unknown().is_some()
         {
             let mut builder = IdentityBuilder::default();
-            builder.value(&name);
+            builder.add_value(&name);
             let files = candidate_files(ctx, scope, Some(node));
             ctx.mark_variables_unknown(possible_variables_of(ctx, scope, &files, None, builder));
         }

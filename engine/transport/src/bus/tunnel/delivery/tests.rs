@@ -33,8 +33,8 @@ struct Faults {
     outage: Range<u64>,
 }
 
-struct End {
-    delivery: Delivery,
+struct Endpoint {
+    delivery: DeliveryState,
     /// The messages still to send. Each is its index and the share of the window that it takes.
     unsent: VecDeque<(u32, usize)>,
     free_window: usize,
@@ -44,7 +44,7 @@ struct End {
     closed_at_second: Option<u64>,
 }
 
-impl End {
+impl Endpoint {
     fn packet(&mut self, number: u64, message: &[u8]) -> Bytes {
         assert!(self.used_numbers.insert(number), "the nonce {number} is used twice");
         [&number.to_le_bytes()[..], message].concat().into()
@@ -83,13 +83,13 @@ impl End {
         }
         if step.is_multiple_of(STEPS_PER_SECOND) {
             match self.delivery.tick(now) {
-                Due::Nothing => {}
-                Due::Heartbeat => packets.push(self.send(&[], 0, now)),
-                Due::Retransmit(again) => {
+                TickAction::Nothing => {}
+                TickAction::Heartbeat => packets.push(self.send(&[], 0, now)),
+                TickAction::Retransmit(again) => {
                     self.retransmitted += again.len();
                     packets.extend(again);
                 }
-                Due::Close => self.closed_at_second = Some(step / STEPS_PER_SECOND),
+                TickAction::Close => self.closed_at_second = Some(step / STEPS_PER_SECOND),
             }
         }
         packets
@@ -97,11 +97,11 @@ impl End {
 }
 
 /// Lets each end send `count` messages, for `seconds` of virtual time.
-fn simulate(seed: u64, faults: &Faults, count: u32, seconds: u64) -> [End; 2] {
+fn simulate(seed: u64, faults: &Faults, count: u32, seconds: u64) -> [Endpoint; 2] {
     let mut random = Random(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
     let mut now = Instant::now();
-    let mut ends = [(); 2].map(|()| End {
-        delivery: Delivery::new(now),
+    let mut ends = [(); 2].map(|()| Endpoint {
+        delivery: DeliveryState::new(now),
         unsent: (0..count)
             .map(|index| (index, 40_000 + random.below(20_000) as usize + MESSAGE_OVERHEAD_BYTES))
             .collect(),
@@ -176,20 +176,23 @@ fn a_long_outage_fills_the_window_and_closes_both_ends() {
 #[test]
 fn no_heartbeat_is_due_while_packets_wait() {
     let start = Instant::now();
-    let mut delivery = Delivery::new(start);
+    let mut delivery = DeliveryState::new(start);
     delivery.record_sent(Bytes::new(), WINDOW_BYTES, start);
-    assert!((1..60).all(|second| delivery.tick(start + TICK_INTERVAL * second) != Due::Heartbeat));
+    assert!(
+        (1..60)
+            .all(|second| delivery.tick(start + TICK_INTERVAL * second) != TickAction::Heartbeat)
+    );
 }
 
 #[test]
 fn a_peer_without_a_subscription_is_given_up_unless_it_returns() {
     let start = Instant::now();
     let at = |second: u32| start + TICK_INTERVAL * second;
-    let mut delivery = Delivery::new(start);
+    let mut delivery = DeliveryState::new(start);
     delivery.record_no_responders(at(1));
     delivery.receive(0, b"back", at(9));
-    assert_ne!(delivery.tick(at(12)), Due::Close);
+    assert_ne!(delivery.tick(at(12)), TickAction::Close);
     delivery.record_no_responders(at(13));
     delivery.record_no_responders(at(20));
-    assert_eq!(delivery.tick(at(24)), Due::Close);
+    assert_eq!(delivery.tick(at(24)), TickAction::Close);
 }

@@ -4,7 +4,7 @@
 //! The plugin's stdout contains secrets, so it never appears in an error.
 
 use super::Entry;
-use crate::kubernetes::config::bearer;
+use crate::kubernetes::config::set_bearer_token;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use host::clients::http::Request;
@@ -22,28 +22,32 @@ const CLUSTER_EXTENSION: &str = "client.authentication.k8s.io/exec";
 const PLUGIN_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Runs the plugin of `user`, and adds the token or client certificate that it returns to `base`.
-pub(super) fn log_in(
+pub(super) fn run_credential_plugin(
     user: &Entry,
     cluster: &Entry,
     base: &mut Request,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let exec = Entry {
-        title: format!("{}, `exec`", user.title),
+        display_name: format!("{}, `exec`", user.display_name),
         fields: user.fields["exec"].clone(),
         directory: user.directory.clone(),
     };
     let version =
-        exec.text("apiVersion")?.filter(|version| API_VERSIONS.contains(&version.as_str()));
+        exec.string_field("apiVersion")?.filter(|version| API_VERSIONS.contains(&version.as_str()));
     let version = version
         .ok_or_else(|| exec.invalid_field_error("apiVersion", &API_VERSIONS.join(" or ")))?;
-    if !matches!(exec.text("interactiveMode")?.as_deref(), None | Some("Never" | "IfAvailable")) {
+    if !matches!(
+        exec.string_field("interactiveMode")?.as_deref(),
+        None | Some("Never" | "IfAvailable")
+    ) {
         return Err(exec.invalid_field_error(
             "interactiveMode",
             "Never or IfAvailable: a task has no terminal",
         ));
     }
-    let name = exec.text("command")?.ok_or_else(|| exec.invalid_field_error("command", "set"))?;
+    let name =
+        exec.string_field("command")?.ok_or_else(|| exec.invalid_field_error("command", "set"))?;
     // A path is relative to the kubeconfig, whereas a bare name is searched for in `PATH`.
     let program = if name.contains('/') {
         exec.directory.join(&name).display().to_string()
@@ -51,25 +55,25 @@ pub(super) fn log_in(
         name.clone()
     };
     if !host.has_program(&program) {
-        let hint = exec.text("installHint")?;
+        let hint = exec.string_field("installHint")?;
         let hint = hint.as_deref().unwrap_or("install the kubeconfig's credential plugin");
-        return Err(host.missing_program(&program, hint.trim()));
+        return Err(host.missing_program_error(&program, hint.trim()));
     }
 
     let mut input =
         json!({"apiVersion": version, "kind": "ExecCredential", "spec": {"interactive": false}});
-    if exec.flag("provideClusterInfo")? {
+    if exec.bool_field("provideClusterInfo")? {
         input["spec"]["cluster"] = cluster_info(cluster, base, host)?;
     }
     let mut environment = environment(&exec)?;
     environment.push(("KUBERNETES_EXEC_INFO".into(), input.to_string()));
-    let argv = std::iter::once(program).chain(exec.texts("args")?);
+    let argv = std::iter::once(program).chain(exec.string_list_field("args")?);
     let command = Command { environment, timeout: Some(PLUGIN_TIMEOUT), ..Command::new(argv) };
-    let output = host.query_once(&command)?;
+    let output = host.query_cached(&command)?;
     let credentials = if output.success() {
         add_credentials(&output.stdout, &version, base).map_err(str::to_string)
     } else {
-        Err(format!("failed with exit code {}: {}", output.code, output.errors().trim()))
+        Err(format!("failed with exit code {}: {}", output.code, output.stderr_text().trim()))
     };
     // An earlier task may log in to the cloud, or create the cluster.
     credentials.map_err(|why| {
@@ -137,7 +141,7 @@ fn add_credentials(stdout: &[u8], version: &str, base: &mut Request) -> Result<(
         _ => return Err("returned only one of a client certificate and its key"),
     }
     if let Some(token) = field("token") {
-        bearer(base, token);
+        set_bearer_token(base, token);
     }
     Ok(())
 }
@@ -146,7 +150,7 @@ fn add_credentials(stdout: &[u8], version: &str, base: &mut Request) -> Result<(
 mod tests {
     use super::*;
     use crate::kubernetes::config::ConnectionArgs;
-    use contract::test_support::Bench;
+    use contract::test_support::ModuleHarness;
     use protocol::value::Value;
 
     /// Records its arguments and input beside itself, prints `$RESPONSE` and exits with `$CODE`.
@@ -164,7 +168,7 @@ mod tests {
         json!({"exec": {"apiVersion": API_VERSIONS[0], "command": "./bin/plugin", "args": ["get", "token"], "env": env}})
     }
 
-    fn connect(bench: &mut Bench, user: &Json) -> Result<Request, String> {
+    fn connect(bench: &mut ModuleHarness, user: &Json) -> Result<Request, String> {
         let extension = json!({"name": CLUSTER_EXTENSION, "extension": {"audience": "a"}});
         let cluster = json!({"server": "https://c", "certificate-authority": "ca", "extensions": [extension]});
         let config = json!({
@@ -173,10 +177,10 @@ mod tests {
         });
         bench.write("config", config.to_string());
         bench.write("ca", "CA");
-        bench.program("bin/plugin", PLUGIN);
+        bench.install_program("bin/plugin", PLUGIN);
         let path = Value::str(bench.path("config").display().to_string());
         let environment = bench.environment.clone();
-        bench.host.begin(true, environment);
+        bench.host.begin_module_run(true, environment);
         match (ConnectionArgs { kubeconfig: Some(&path), ..ConnectionArgs::default() })
             .cluster(&mut bench.host)
         {
@@ -186,13 +190,13 @@ mod tests {
         }
     }
 
-    fn input(bench: &Bench) -> Json {
+    fn input(bench: &ModuleHarness) -> Json {
         serde_json::from_str(&bench.read("bin/plugin.input").unwrap()).unwrap()
     }
 
     #[test]
     fn a_plugin_beside_the_kubeconfig_returns_a_token() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let base = connect(&mut bench, &user(&response(&json!({"token": "t0k"})), "0")).unwrap();
         assert_eq!(base.headers, [("Authorization".to_string(), "Bearer t0k".to_string())]);
         assert_eq!(bench.read("bin/plugin.args").unwrap(), "get token");
@@ -204,7 +208,7 @@ mod tests {
 
     #[test]
     fn a_plugin_in_path_receives_the_cluster_and_returns_a_certificate() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let status = json!({"clientCertificateData": "A", "clientKeyData": "B"});
         let mut user = user(&response(&status), "0");
         user["exec"]["command"] = "plugin".into();
@@ -220,7 +224,7 @@ mod tests {
 
     #[test]
     fn a_static_token_takes_precedence() {
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         let mut user = user("", "1");
         user["token"] = "static".into();
         assert_eq!(connect(&mut bench, &user).unwrap().headers[0].1, "Bearer static");
@@ -237,7 +241,7 @@ mod tests {
             (response(&json!({"other": "s3cret"})), "0", "neither a token nor"),
             (response(&json!({"clientKeyData": "s3cret"})), "0", "only one of"),
         ] {
-            let error = connect(&mut Bench::new(), &user(&output, code)).err().unwrap();
+            let error = connect(&mut ModuleHarness::new(), &user(&output, code)).err().unwrap();
             assert!(error.contains(expected) && !error.contains("s3cret"), "{error}");
         }
     }
@@ -250,7 +254,7 @@ mod tests {
             ("command", "./missing", "Failed to find required executable"),
             ("env", "A=b", "`env` must be a list"),
         ] {
-            let (mut bench, mut user) = (Bench::new(), user("", "0"));
+            let (mut bench, mut user) = (ModuleHarness::new(), user("", "0"));
             user["exec"][field] = value.into();
             let error = connect(&mut bench, &user).err().unwrap();
             assert!(error.contains(expected), "{error}");

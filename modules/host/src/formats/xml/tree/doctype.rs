@@ -1,6 +1,6 @@
 //! Entities declared in a DOCTYPE's internal subset. External entities are never fetched.
 
-use super::{ParseOptions, Tree, escaped};
+use super::{ParseOptions, Tree, escape};
 use std::cell::Cell;
 use std::collections::HashMap;
 use std::rc::Rc;
@@ -13,7 +13,7 @@ const MAX_ENTITY_DEPTH: usize = 20;
 #[derive(Debug, Clone, Default)]
 pub(super) struct Entities {
     /// The replacement text of each entity, or `None` for an external entity.
-    known: Rc<HashMap<String, Option<String>>>,
+    declared: Rc<HashMap<String, Option<String>>>,
     /// True if more entities may be declared externally, so that an unknown entity is not an error.
     allows_undeclared: bool,
     /// The total number of bytes expanded, including nested expansions.
@@ -26,27 +26,27 @@ pub(super) struct Entities {
 /// document's entities.
 pub(super) struct Resolved {
     pub(super) text: String,
-    pub(super) written: Option<String>,
+    pub(super) source: Option<String>,
 }
 
 impl Entities {
     /// Parses the DOCTYPE that starts `text` and records its entities. Returns its length in bytes.
-    pub(super) fn read(&mut self, text: &str) -> Result<usize, String> {
+    pub(super) fn parse_doctype(&mut self, text: &str) -> Result<usize, String> {
         let unclosed = || "the document type is not closed".to_string();
-        let (head, mut at) = declaration(text, &['[', '>']).ok_or_else(unclosed)?;
+        let (head, mut offset) = take_until_unquoted(text, &['[', '>']).ok_or_else(unclosed)?;
         self.allows_undeclared |= ["SYSTEM", "PUBLIC"]
             .iter()
             .any(|word| head.split_whitespace().any(|part| part == *word));
-        if !text[..at].ends_with('[') {
-            return Ok(at);
+        if !text[..offset].ends_with('[') {
+            return Ok(offset);
         }
         loop {
-            let rest = &text[at..];
-            at += rest.len() - rest.trim_start().len();
-            let rest = &text[at..];
+            let rest = &text[offset..];
+            offset += rest.len() - rest.trim_start().len();
+            let rest = &text[offset..];
             let length = if rest.starts_with(']') {
                 let end = rest.find('>').ok_or_else(unclosed)?;
-                return Ok(at + end + 1);
+                return Ok(offset + end + 1);
             } else if let Some(comment) = rest.strip_prefix("<!--") {
                 7 + comment.find("-->").ok_or_else(unclosed)?
             } else if rest.starts_with("<?") {
@@ -55,22 +55,22 @@ impl Entities {
                 self.allows_undeclared = true;
                 1 + rest.find(';').ok_or_else(unclosed)?
             } else {
-                let (inner, length) = declaration(rest, &['>']).ok_or_else(unclosed)?;
+                let (inner, length) = take_until_unquoted(rest, &['>']).ok_or_else(unclosed)?;
                 if let Some(entity) = inner.strip_prefix("<!ENTITY") {
                     self.declare(entity);
                 }
                 length
             };
-            at += length;
+            offset += length;
         }
     }
 
     /// Records an entity, given the text after `<!ENTITY`. Parameter entities and repeated
     /// declarations are ignored.
-    fn declare(&mut self, declared: &str) {
-        let declared = declared.trim();
+    fn declare(&mut self, declaration: &str) {
+        let declaration = declaration.trim();
         let Some((name, value)) =
-            declared.split_once(char::is_whitespace).filter(|(name, _)| *name != "%")
+            declaration.split_once(char::is_whitespace).filter(|(name, _)| *name != "%")
         else {
             return;
         };
@@ -81,7 +81,9 @@ impl Entities {
             let mut parts = value.split("&#");
             let first = parts.next().unwrap_or_default().to_string();
             parts.fold(first, |text, part| {
-                match part.split_once(';').and_then(|(digits, rest)| Some((number(digits)?, rest)))
+                match part
+                    .split_once(';')
+                    .and_then(|(digits, rest)| Some((decode_character_reference(digits)?, rest)))
                 {
                     Some((character, rest)) => format!("{text}{character}{rest}"),
                     None => format!("{text}&#{part}"),
@@ -89,7 +91,7 @@ impl Entities {
             })
         });
         // The first declaration wins.
-        Rc::make_mut(&mut self.known).entry(name.to_string()).or_insert(value);
+        Rc::make_mut(&mut self.declared).entry(name.to_string()).or_insert(value);
     }
 
     /// Expands the character and entity references in text content, or in an attribute value if
@@ -105,13 +107,13 @@ impl Entities {
         attribute: bool,
         depth: usize,
     ) -> Result<Resolved, String> {
-        let (mut text, mut written, mut uses_custom_entity) =
+        let (mut text, mut source, mut uses_custom_entity) =
             (String::with_capacity(raw.len()), String::new(), false);
         let mut rest = raw;
         while let Some(at) = rest.find('&') {
             let (name, after) = rest[at + 1..].split_once(';').ok_or("EntityRef: expecting ';'")?;
             text.push_str(&rest[..at]);
-            written.push_str(&escaped(&rest[..at], attribute));
+            source.push_str(&escape(&rest[..at], attribute));
             rest = after;
             let character = match name {
                 "amp" => Some('&'),
@@ -120,28 +122,31 @@ impl Entities {
                 "quot" => Some('"'),
                 "apos" => Some('\''),
                 _ => match name.strip_prefix('#') {
-                    Some(digits) => Some(number(digits).ok_or("xmlParseCharRef: invalid value")?),
+                    Some(digits) => Some(
+                        decode_character_reference(digits)
+                            .ok_or("xmlParseCharRef: invalid value")?,
+                    ),
                     None => None,
                 },
             };
             if let Some(character) = character {
                 text.push(character);
-                written.push_str(&escaped(character.encode_utf8(&mut [0; 4]), attribute));
+                source.push_str(&escape(character.encode_utf8(&mut [0; 4]), attribute));
                 continue;
             }
             text.push_str(&self.expand_entity(name, attribute, depth)?);
-            written.push_str(&format!("&{name};"));
+            source.push_str(&format!("&{name};"));
             uses_custom_entity = true;
         }
         text.push_str(rest);
-        written.push_str(&escaped(rest, attribute));
-        Ok(Resolved { text, written: uses_custom_entity.then_some(written) })
+        source.push_str(&escape(rest, attribute));
+        Ok(Resolved { text, source: uses_custom_entity.then_some(source) })
     }
 
     /// Returns the expanded text of an entity; empty if it is external or may be declared
     /// externally. Fails if it is undefined or exceeds the size or depth limit.
     fn expand_entity(&self, name: &str, attribute: bool, depth: usize) -> Result<String, String> {
-        let value = match self.known.get(name) {
+        let value = match self.declared.get(name) {
             Some(Some(value)) => value.clone(),
             Some(None) => return Ok(String::new()),
             None if self.allows_undeclared => return Ok(String::new()),
@@ -161,13 +166,13 @@ impl Entities {
         // Elements inside an entity cannot be edited, so only their text is used.
         let inner = Entities { depth: depth + 1, ..self.clone() };
         let tree = Tree::parse_with(&format!("<x>{value}</x>"), ParseOptions::default(), inner)?;
-        Ok(tree.string(tree.root()))
+        Ok(tree.string_value(tree.root()))
     }
 }
 
 /// Decodes the digits of a numeric character reference (`233` or `xe9`). Returns `None` if they are
 /// invalid or mean NUL.
-fn number(digits: &str) -> Option<char> {
+fn decode_character_reference(digits: &str) -> Option<char> {
     let number = match digits.strip_prefix('x') {
         Some(hex) => u32::from_str_radix(hex, 16).ok(),
         None => digits.parse().ok(),
@@ -177,7 +182,7 @@ fn number(digits: &str) -> Option<char> {
 
 /// Returns the text before the first unquoted character of `terminators`, and the byte offset after
 /// that character.
-fn declaration<'a>(text: &'a str, terminators: &[char]) -> Option<(&'a str, usize)> {
+fn take_until_unquoted<'a>(text: &'a str, terminators: &[char]) -> Option<(&'a str, usize)> {
     let mut quote = None;
     for (at, character) in text.char_indices() {
         match quote {

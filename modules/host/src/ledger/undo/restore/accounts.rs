@@ -1,20 +1,20 @@
 //! Restores users and groups.
 
-use super::{Attempt, Restored, flag, require_original};
+use super::{RestoreResult, Restorer, flag, require_fully_restored};
 use crate::accounts::{Ageing, DesiredGroup, DesiredUser};
 use crate::files::encoding;
 use crate::ledger::removal::has_members;
 use crate::ledger::undo::history::ResourceHistory;
-use crate::ledger::undo::model::{CONTENT, Resource, field};
+use crate::ledger::undo::model::{CONTENT_FIELD, Resource, field};
 
 const SECONDS_PER_DAY: f64 = 86_400.0;
 
-impl Attempt<'_> {
+impl Restorer<'_> {
     pub(super) fn restore_group(
         &mut self,
         resource: &Resource,
         history: &ResourceHistory,
-    ) -> Restored {
+    ) -> RestoreResult {
         let Resource::Group(name) = resource else { return Ok(()) };
         let (current, target) = self.current_and_target(resource, history)?;
         if let Some(wanted) = target.state.as_ref().filter(|_| target.state != current) {
@@ -23,14 +23,14 @@ impl Attempt<'_> {
                 .accounts()
                 .converge_group(name, &DesiredGroup { gid, ..Default::default() })?;
         }
-        require_original(&target)
+        require_fully_restored(&target)
     }
 
     pub(super) fn remove_group(
         &mut self,
         resource: &Resource,
         history: &ResourceHistory,
-    ) -> Restored {
+    ) -> RestoreResult {
         let Resource::Group(name) = resource else { return Ok(()) };
         let (current, target) = self.current_and_target(resource, history)?;
         if current.is_none() || target.state.is_some() {
@@ -47,27 +47,29 @@ impl Attempt<'_> {
         &mut self,
         resource: &Resource,
         history: &ResourceHistory,
-    ) -> Restored {
+    ) -> RestoreResult {
         let Resource::User(name) = resource else { return Ok(()) };
         let (current, target) = self.current_and_target(resource, history)?;
         if target.state == current {
-            return require_original(&target);
+            return require_fully_restored(&target);
         }
         let Some(wanted) = &target.state else {
             self.require_removable("user", name)?;
             self.answer.new_users.push(name.clone());
-            return require_original(&target);
+            return require_fully_restored(&target);
         };
         let changed = |name: &str| {
-            let is_same = current.as_ref().is_some_and(|now| now.get(name) == wanted.get(name));
+            let is_same = current
+                .as_ref()
+                .is_some_and(|current_fields| current_fields.get(name) == wanted.get(name));
             wanted.get(name).filter(|_| !is_same).cloned()
         };
         // An empty field means no limit, which the account tools write as -1.
         let days = |name: &str| changed(name).map(|days| days.parse::<i64>().unwrap_or(-1));
         let is_locked = flag(wanted, "locked") == Some(true);
-        let hash = changed(CONTENT).map(|_| self.content(wanted, history)).transpose();
+        let hash = changed(CONTENT_FIELD).map(|_| self.saved_content(wanted, history)).transpose();
         let password = hash.as_ref().ok().and_then(Option::as_deref).map(|hash| {
-            format!("{}{}", if is_locked { "!" } else { "" }, encoding::lossless(hash))
+            format!("{}{}", if is_locked { "!" } else { "" }, encoding::decode_lossless(hash))
         });
         let desired = DesiredUser {
             uid: changed("uid").and_then(|uid| uid.parse().ok()),
@@ -94,15 +96,15 @@ impl Attempt<'_> {
         if hash.is_err() {
             return Err("the previous password was not kept (see `undo_secrets`)".into());
         }
-        require_original(&target)
+        require_fully_restored(&target)
     }
 
-    pub(super) fn remove_user(&mut self, name: &str) -> Restored {
+    pub(super) fn remove_user(&mut self, name: &str) -> RestoreResult {
         let (history, user) = (self.history, Resource::User(name.to_owned()));
         let Some(user_history) = history.resources.get(&user) else { return Ok(()) };
         let (_, target) = self.current_and_target(&user, user_history)?;
         if target.state.is_some() {
-            return require_original(&target);
+            return require_fully_restored(&target);
         }
         let group = self.host.accounts().group(name)?.filter(|group| group.name == name);
         self.host.accounts().remove_user(name, false, false, false)?;
@@ -110,7 +112,7 @@ impl Attempt<'_> {
         let is_new = history
             .resources
             .get(&Resource::Group(name.to_owned()))
-            .is_some_and(|group| group.original().is_none());
+            .is_some_and(|group| group.original_state().is_none());
         if let Some(group) = group.filter(|_| !is_new) {
             let desired = DesiredGroup { gid: group.gid, ..DesiredGroup::default() };
             self.host.accounts().converge_group(name, &desired)?;

@@ -1,11 +1,11 @@
 //! Restores firewall rules.
 
-use super::{Attempt, Restored, flag, require_original};
+use super::{RestoreResult, Restorer, flag, require_fully_restored};
 use crate::files::encoding;
 use crate::firewall::{Backend, OpenPorts};
 use crate::ledger::undo::history::ResourceHistory;
 use crate::ledger::undo::model::Resource;
-use crate::ledger::undo::observe::{Detail, observe};
+use crate::ledger::undo::observe::{ObserveOptions, observe};
 use crate::system::settings::Setting;
 use crate::{Command, Host};
 use protocol::change::{Action, Change};
@@ -16,34 +16,34 @@ use std::path::Path;
 const BACKENDS: [Backend; 4] =
     [Backend::Firewalld, Backend::Ufw, Backend::Nftables, Backend::Iptables];
 
-impl Attempt<'_> {
+impl Restorer<'_> {
     pub(super) fn restore_firewall(&mut self, reloads: bool) -> Result<(), ModuleError> {
         if reloads && self.history.restarts.contains_key(&Resource::Ufw) {
             let result = self.reload_ufw();
             self.report_result(&Resource::Ufw.label(), result)?;
         }
-        self.restore_each(&mut |attempt, resource, history| match resource {
-            Resource::Iptables(program) => attempt.restore_iptables(program, resource, history),
+        self.restore_each(&mut |restorer, resource, history| match resource {
+            Resource::Iptables(program) => restorer.restore_iptables(program, resource, history),
             Resource::Port { name, backend, zone } => {
-                attempt.restore_port(name, backend, zone.as_deref(), history)
+                restorer.restore_port(name, backend, zone.as_deref(), history)
             }
             Resource::Flag { kind, name, field, commands } => {
-                attempt.restore_flag(Setting { kind, name, field }, commands, history)
+                restorer.restore_flag(Setting { kind, name, field }, commands, history)
             }
             _ => Ok(()),
         })
     }
 
     /// Makes ufw's active rules match its restored files.
-    fn reload_ufw(&mut self) -> Restored {
+    fn reload_ufw(&mut self) -> RestoreResult {
         let settings = self.host.files().read_if_exists(Path::new("/etc/ufw/ufw.conf"))?;
-        let settings = encoding::lossless(&settings.unwrap_or_default());
+        let settings = encoding::decode_lossless(&settings.unwrap_or_default());
         let is_enabled = settings.lines().any(|line| line.trim() == "ENABLED=yes");
         let status = Command {
             environment: vec![("LC_ALL".into(), "C".into())],
             ..Command::new(["ufw", "status"])
         };
-        let is_active = self.host.query(&status)?.text().contains("Status: active");
+        let is_active = self.host.query(&status)?.stdout_text().contains("Status: active");
         let (after, verb) = match (is_active, is_enabled) {
             // Disabling it again would reset the policies of another firewall.
             (false, false) => return Ok(()),
@@ -52,8 +52,9 @@ impl Attempt<'_> {
             (true, true) => ("reloaded", "reload"),
         };
         let before = if is_active { "enabled" } else { "disabled" };
-        self.host
-            .record(Change::new(Action::Update, "firewall", "ufw").field("state", before, after));
+        self.host.record_change(
+            Change::new(Action::Update, "firewall", "ufw").field("state", before, after),
+        );
         Ok(self.host.run_unrecorded(&[Command::new(["ufw", "--force", verb])])?)
     }
 
@@ -62,20 +63,20 @@ impl Attempt<'_> {
         program: &str,
         resource: &Resource,
         history: &ResourceHistory,
-    ) -> Restored {
-        let current = observe(self.host, resource, Detail::CONTENT)?;
-        let target = history.target(&current.state);
+    ) -> RestoreResult {
+        let current = observe(self.host, resource, ObserveOptions::CONTENT)?;
+        let target = history.restore_target(&current.state);
         if target.state != current.state {
-            let wanted = target.state.as_ref().map(|state| self.content(state, history));
-            let wanted = encoding::lossless(&wanted.transpose()?.unwrap_or_default());
-            let rules = encoding::lossless(&current.content.unwrap_or_default());
-            let stdin = Some(encoding::restored(&with_emptied_tables(&wanted, &rules)));
+            let wanted = target.state.as_ref().map(|state| self.saved_content(state, history));
+            let wanted = encoding::decode_lossless(&wanted.transpose()?.unwrap_or_default());
+            let rules = encoding::decode_lossless(&current.content.unwrap_or_default());
+            let stdin = Some(encoding::to_raw_bytes(&with_emptied_tables(&wanted, &rules)));
             let change = Change::new(Action::Update, "chain", format!("{program} rules"));
-            self.host.record(change.field("content", rules, wanted));
+            self.host.record_change(change.field("content", rules, wanted));
             let restore = Command { stdin, ..Command::new([format!("{program}-restore")]) };
             self.host.run_unrecorded(&[restore])?;
         }
-        require_original(&target)
+        require_fully_restored(&target)
     }
 
     fn restore_port(
@@ -84,7 +85,7 @@ impl Attempt<'_> {
         backend: &str,
         zone: Option<&str>,
         history: &ResourceHistory,
-    ) -> Restored {
+    ) -> RestoreResult {
         let wanted = history.flags_to_restore();
         if wanted.is_empty() {
             return Ok(());
@@ -92,7 +93,7 @@ impl Attempt<'_> {
         let (ports, source) =
             name.split_once(" from ").map_or((name, None), |(ports, from)| (ports, Some(from)));
         let ports = OpenPorts::parse(ports, source).map_err(ModuleError::failed)?;
-        let backend = BACKENDS.into_iter().find(|known| known.name() == backend);
+        let backend = BACKENDS.into_iter().find(|candidate| candidate.name() == backend);
         let (Some(backend), Some(is_open)) = (backend, flag(&wanted, "open")) else {
             return Err("undo cannot revert a change that affected only its permanent rule".into());
         };
@@ -105,7 +106,7 @@ impl Attempt<'_> {
         setting: Setting<'_>,
         commands: &[Vec<String>; 3],
         history: &ResourceHistory,
-    ) -> Restored {
+    ) -> RestoreResult {
         let Some(is_on) = flag(&history.flags_to_restore(), "on") else { return Ok(()) };
         let commands = commands.clone().map(Command::new);
         let value = |is_on: bool| if is_on { Value::str("enabled") } else { Value::Null };

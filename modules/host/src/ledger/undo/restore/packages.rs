@@ -1,13 +1,13 @@
 //! Removes new packages, and returns the others to their previous versions.
 
-use super::{Attempt, Obstacle, require_removable};
+use super::{Obstacle, Restorer, require_removable};
 use crate::Host;
 use crate::ledger::model::TaskRecord;
 use crate::ledger::replay::{self, ModuleRegistry};
 use crate::ledger::undo::history::History;
 use crate::ledger::undo::messages::{StepRequest, UndoStep};
 use crate::ledger::undo::model::{Resource, field, fields};
-use crate::packages::{Manager, without_architecture};
+use crate::packages::{PackageManager, without_architecture};
 use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
@@ -17,7 +17,7 @@ use protocol::value::{Map, Value};
 pub(super) struct PackagePlan {
     /// The module and its arguments.
     call: Option<(&'static str, Map)>,
-    remains: Vec<(String, String)>,
+    unrestored: Vec<(String, String)>,
 }
 
 /// A package to change.
@@ -59,7 +59,7 @@ impl PackagePlan {
                 Resource::Package(name) => Some((name.as_str(), package_history)),
                 _ => None,
             })
-            .filter(|(_, package_history)| package_history.original().is_none() == is_removal)
+            .filter(|(_, package_history)| package_history.original_state().is_none() == is_removal)
             .collect();
         if recorded.is_empty() {
             return plan;
@@ -67,7 +67,7 @@ impl PackagePlan {
         let facts = (modules.run)(host, "package_facts", &Map::default());
         let Some(facts) = facts.ok().and_then(|facts| facts.returns.get("ansible_facts").cloned())
         else {
-            recorded.iter().for_each(|(name, _)| plan.keep(name, "cannot list the packages"));
+            recorded.iter().for_each(|(name, _)| plan.skip(name, "cannot list the packages"));
             return plan;
         };
         let mut packages = Vec::new();
@@ -79,34 +79,34 @@ impl PackagePlan {
                 }
                 match require_removable(&request.protection, "package", name) {
                     _ if request.step != UndoStep::RemovePackages(true) => {
-                        plan.keep(name, "new packages are removed with `--remove-packages`");
+                        plan.skip(name, "new packages are removed with `--remove-packages`");
                     }
-                    Err(Obstacle::Reason(reason)) => plan.keep(name, &reason),
+                    Err(Obstacle::Reason(reason)) => plan.skip(name, &reason),
                     _ => packages.push(Package { name, argument: name.to_owned() }),
                 }
-            } else if Manager::detect() == Some(Manager::Apt) {
+            } else if PackageManager::detect() == Some(PackageManager::Apt) {
                 let current = version.map(|version| fields([("version", version)]));
-                let target = package_history.target(&current);
-                target.obstacle.into_iter().for_each(|reason| plan.keep(name, reason));
+                let target = package_history.restore_target(&current);
+                target.obstacle.into_iter().for_each(|reason| plan.skip(name, reason));
                 if let Some(wanted) = target.state.as_ref().filter(|_| target.state != current) {
                     let argument = format!("{name}={}", field(wanted, "version"));
                     packages.push(Package { name, argument });
                 }
             } else {
-                plan.keep(name, "previous versions are restored only with apt");
+                plan.skip(name, "previous versions are restored only with apt");
             }
         }
-        plan.select(host, modules, packages, is_removal);
+        plan.select_transaction(host, modules, packages, is_removal);
         plan
     }
 
     /// Leaves a package out of the transaction, and records why.
-    fn keep(&mut self, name: &str, reason: &str) {
-        self.remains.push((format!("package {name}"), reason.to_owned()));
+    fn skip(&mut self, name: &str, reason: &str) {
+        self.unrestored.push((format!("package {name}"), reason.to_owned()));
     }
 
     /// Finds a transaction for as many of the packages as possible that removes no other package.
-    fn select(
+    fn select_transaction(
         &mut self,
         host: &mut Host,
         modules: ModuleRegistry<'_>,
@@ -143,20 +143,20 @@ impl PackagePlan {
         }
         for package in &all {
             if selection.iter().all(|selected| selected.name != package.name) {
-                self.keep(package.name, reason);
+                self.skip(package.name, reason);
             }
         }
         self.call = (!selection.is_empty()).then(|| (module, arguments(&selection)));
     }
 }
 
-impl Attempt<'_> {
+impl Restorer<'_> {
     pub(super) fn change_packages(
         &mut self,
         modules: ModuleRegistry<'_>,
         plan: &PackagePlan,
     ) -> Result<(), ModuleError> {
-        self.answer.remains.extend(plan.remains.iter().cloned());
+        self.answer.unrestored.extend(plan.unrestored.iter().cloned());
         let Some((module, arguments)) = &plan.call else { return Ok(()) };
         let result = (modules.run)(self.host, module, arguments).map(drop);
         self.report_result("packages", result.map_err(Obstacle::Error))

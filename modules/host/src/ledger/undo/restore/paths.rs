@@ -1,11 +1,11 @@
 //! Restores files, directories and links.
 
-use super::{Attempt, Obstacle, Restored, require_original};
-use crate::files::{Content, Desired, Entry, FileKind, Flags, Mode, shown_path};
+use super::{Obstacle, RestoreResult, Restorer, require_fully_restored};
+use crate::files::{ChattrFlags, Content, DesiredPath, Entry, FileKind, Mode, display_path};
 use crate::ledger::model::to_path;
 use crate::ledger::storage;
-use crate::ledger::undo::history::{ResourceHistory, Target};
-use crate::ledger::undo::model::{CONTENT, Fields, Resource, State, field};
+use crate::ledger::undo::history::{ResourceHistory, RestoreTarget};
+use crate::ledger::undo::model::{CONTENT_FIELD, Fields, Resource, State, field};
 use protocol::arguments::FromValue;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 /// The maximum number of entries to name when a directory is not empty.
 const MAX_NAMED_ENTRIES: usize = 3;
 
-impl<'a> Attempt<'a> {
+impl<'a> Restorer<'a> {
     /// Returns the paths and mounts, with each directory before its mount and its content.
     fn paths_top_down(&self) -> Vec<(PathBuf, &'a Resource, &'a ResourceHistory)> {
         let history = self.history;
@@ -74,13 +74,13 @@ impl<'a> Attempt<'a> {
         path: &Path,
         resource: &Resource,
         history: &ResourceHistory,
-    ) -> Result<(State, Target), ModuleError> {
+    ) -> Result<(State, RestoreTarget), ModuleError> {
         // This keeps the current content out of the undo's own undo data.
         self.host.secret = history.is_secret;
         if self.has_real_parent(path)? {
             self.current_and_target(resource, history)
         } else {
-            Ok((None, history.target(&None)))
+            Ok((None, history.restore_target(&None)))
         }
     }
 
@@ -89,16 +89,16 @@ impl<'a> Attempt<'a> {
         path: &Path,
         resource: &Resource,
         history: &ResourceHistory,
-    ) -> Restored {
+    ) -> RestoreResult {
         let planned_mount = self.host.planned_state("mount", &path.to_string_lossy());
-        if planned_mount == Some(Value::Null) && history.original().is_none() {
+        if planned_mount == Some(Value::Null) && history.original_state().is_none() {
             // A plan cannot see the directory under a mount. The apply checks it.
-            self.require_removable("directory", &shown_path(path))?;
-            let absent = Desired { entry: Some(Entry::Absent), ..Desired::default() };
+            self.require_removable("directory", &display_path(path))?;
+            let absent = DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() };
             return Ok(self.host.files().converge(path, &absent).map(drop)?);
         }
         match self.current_and_target_of_path(path, resource, history)? {
-            (Some(current), Target { state: None, .. }) => {
+            (Some(current), RestoreTarget { state: None, .. }) => {
                 self.require_restorable_private_key(resource)?;
                 self.remove(path, &current)
             }
@@ -107,12 +107,12 @@ impl<'a> Attempt<'a> {
     }
 
     /// Fails for `KEY.pub` if `KEY` stays as the run has left it, since the two must match.
-    fn require_restorable_private_key(&self, resource: &Resource) -> Restored {
+    fn require_restorable_private_key(&self, resource: &Resource) -> RestoreResult {
         let Resource::Path(path) = resource else { return Ok(()) };
         let Some(key) = path.strip_suffix(".pub") else { return Ok(()) };
         let key = Resource::Path(key.to_owned());
         let is_unsaved = |path_history: &ResourceHistory| {
-            path_history.unsaved.is_some() && path_history.original().is_some()
+            path_history.unsaved_reason.is_some() && path_history.original_state().is_some()
         };
         if self.history.resources.get(&key).is_some_and(is_unsaved)
             || self.history.irreversible.iter().any(|(label, _)| *label == key.label())
@@ -123,7 +123,7 @@ impl<'a> Attempt<'a> {
     }
 
     /// Removes a file, a link or an empty directory.
-    fn remove(&mut self, path: &Path, current: &Fields) -> Restored {
+    fn remove(&mut self, path: &Path, current: &Fields) -> RestoreResult {
         let kind = field(current, "kind");
         if kind == "directory" {
             let mut names = self.host.files().list(path)?.unwrap_or_default();
@@ -136,9 +136,9 @@ impl<'a> Attempt<'a> {
                 )));
             }
         }
-        self.require_removable(kind, &shown_path(path))?;
+        self.require_removable(kind, &display_path(path))?;
         self.make_writable(path, current)?;
-        let absent = Desired { entry: Some(Entry::Absent), ..Desired::default() };
+        let absent = DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() };
         self.host.files().converge(path, &absent)?;
         Ok(())
     }
@@ -146,8 +146,8 @@ impl<'a> Attempt<'a> {
     /// Clears the immutable and append-only attributes that a run has set.
     fn make_writable(&mut self, path: &Path, current: &Fields) -> Result<(), ModuleError> {
         if field(current, "flags").contains(['i', 'a']) {
-            let flags = Flags::from_value(&Value::str("-ia")).ok();
-            self.host.files().converge(path, &Desired { flags, ..Desired::default() })?;
+            let flags = ChattrFlags::from_value(&Value::str("-ia")).ok();
+            self.host.files().converge(path, &DesiredPath { flags, ..DesiredPath::default() })?;
         }
         Ok(())
     }
@@ -157,10 +157,10 @@ impl<'a> Attempt<'a> {
         path: &Path,
         resource: &Resource,
         history: &ResourceHistory,
-    ) -> Restored {
+    ) -> RestoreResult {
         let (current, target) = self.current_and_target_of_path(path, resource, history)?;
         let Some(wanted) = target.state.as_ref().filter(|_| target.state != current) else {
-            return require_original(&target);
+            return require_fully_restored(&target);
         };
         // A command may have created it in a temporary directory, which a task then removed.
         if matches!(resource, Resource::Path(recorded_path) if current.is_none() && self.history.is_in_new_directory(recorded_path))
@@ -175,8 +175,8 @@ impl<'a> Attempt<'a> {
             current.as_ref().is_none_or(|current| current.get(name) != wanted.get(name))
         };
         let entry = match field(wanted, "kind") {
-            "file" if differs("kind") || differs(CONTENT) => {
-                Some(Entry::File(Content::of(self.content(wanted, history)?)))
+            "file" if differs("kind") || differs(CONTENT_FIELD) => {
+                Some(Entry::File(Content::of(self.saved_content(wanted, history)?)))
             }
             "directory" => Some(Entry::Directory),
             "link" => Some(Entry::Link(to_path(field(wanted, "target")))),
@@ -191,7 +191,7 @@ impl<'a> Attempt<'a> {
                 self.remove(path, current)?;
             } else {
                 if differs("kind") {
-                    self.require_removable(field(current, "kind"), &shown_path(path))?;
+                    self.require_removable(field(current, "kind"), &display_path(path))?;
                 }
                 self.make_writable(path, current)?;
             }
@@ -203,20 +203,20 @@ impl<'a> Attempt<'a> {
         }
         let flags = wanted.get("flags").map(|letters| Value::from(format!("={letters}")));
         let has_flags = |state: &Fields| !field(state, "flags").is_empty();
-        let desired = Desired {
+        let desired = DesiredPath {
             entry,
             owner: wanted.get("uid").cloned(),
             group: wanted.get("gid").cloned(),
             mode: u32::from_str_radix(field(wanted, "mode"), 8).ok().map(Mode::Bits),
             flags: flags
                 .filter(|_| has_flags(wanted) || current.as_ref().is_some_and(has_flags))
-                .and_then(|flags| Flags::from_value(&flags).ok()),
+                .and_then(|flags| ChattrFlags::from_value(&flags).ok()),
             secret: history.is_secret,
             // A file that cannot be replaced, such as a bind mount, was written in place.
             in_place: Some(true),
-            ..Desired::default()
+            ..DesiredPath::default()
         };
         self.host.files().converge(path, &desired)?;
-        require_original(&target)
+        require_fully_restored(&target)
     }
 }

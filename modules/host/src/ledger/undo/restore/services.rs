@@ -1,12 +1,12 @@
 //! Restores the state of services, and restarts those that the runs have restarted.
 
-use super::{Attempt, Restored, flag};
+use super::{RestoreResult, Restorer, flag};
 use crate::Command;
 use crate::ledger::model::to_path;
 use crate::ledger::undo::history::ResourceHistory;
 use crate::ledger::undo::model::{Resource, ServiceManager};
-use crate::services::init_scripts::{Init, Service};
-use crate::services::systemd::{DesiredUnit, Run, Scope};
+use crate::services::init_scripts::{DesiredService, InitSystem};
+use crate::services::systemd::{DesiredUnit, RunState, Scope};
 use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
 
@@ -18,7 +18,7 @@ fn scope_of(manager: ServiceManager) -> Option<Scope> {
     }
 }
 
-impl Attempt<'_> {
+impl Restorer<'_> {
     fn converge_service(
         &mut self,
         manager: ServiceManager,
@@ -28,9 +28,9 @@ impl Attempt<'_> {
         match scope_of(manager) {
             Some(scope) => self.host.units(scope).converge(name, desired).map(drop),
             None => {
-                let init = Init::detect();
-                let runlevels = (init == Init::Openrc).then(|| "default".to_owned());
-                self.host.converge_service(&Service {
+                let init = InitSystem::detect();
+                let runlevels = (init == InitSystem::Openrc).then(|| "default".to_owned());
+                self.host.converge_service(&DesiredService {
                     init,
                     name: name.to_owned(),
                     run: desired.run,
@@ -48,11 +48,11 @@ impl Attempt<'_> {
         &mut self,
         resource: &Resource,
         history: &ResourceHistory,
-    ) -> Restored {
+    ) -> RestoreResult {
         let Resource::Service(manager, name) = resource else { return Ok(()) };
         let wanted = history.flags_to_restore();
         let desired = DesiredUnit {
-            run: (flag(&wanted, "running") == Some(false)).then_some(Run::Stopped),
+            run: (flag(&wanted, "running") == Some(false)).then_some(RunState::Stopped),
             enabled: flag(&wanted, "enabled").filter(|enabled| !enabled),
             ..DesiredUnit::default()
         };
@@ -61,7 +61,7 @@ impl Attempt<'_> {
         }
         if let Some(scope) = scope_of(*manager) {
             let unit = self.host.units(scope).observe(name)?;
-            if !unit.exists() && !unit.stoppable() {
+            if !unit.exists() && !unit.is_stoppable() {
                 return Ok(());
             }
         }
@@ -92,7 +92,7 @@ impl Attempt<'_> {
     }
 
     /// Makes systemd read the restored unit files. Plans do not list this.
-    fn reload_managers(&mut self) -> Restored {
+    fn reload_managers(&mut self) -> RestoreResult {
         let history = self.history;
         for (directory, scope) in [("systemd/system", Scope::System), ("systemd/user", Scope::User)]
         {
@@ -105,7 +105,8 @@ impl Attempt<'_> {
                 && self.host.runs_systemd()
                 && history.resources.keys().any(is_unit_file)
             {
-                let result = self.host.unrestricted(|host| host.units(scope).reload_manager());
+                let result =
+                    self.host.without_review(|host| host.units(scope).daemon_reload_if_needed());
                 // A user's manager runs only while that user is logged in.
                 if scope == Scope::System {
                     result?;
@@ -115,11 +116,11 @@ impl Attempt<'_> {
         Ok(())
     }
 
-    fn start_service(&mut self, resource: &Resource, history: &ResourceHistory) -> Restored {
+    fn start_service(&mut self, resource: &Resource, history: &ResourceHistory) -> RestoreResult {
         let Resource::Service(manager, name) = resource else { return Ok(()) };
         let wanted = history.flags_to_restore();
         let desired = DesiredUnit {
-            run: (flag(&wanted, "running") == Some(true)).then_some(Run::Started),
+            run: (flag(&wanted, "running") == Some(true)).then_some(RunState::Started),
             enabled: flag(&wanted, "enabled").filter(|enabled| *enabled),
             masked: flag(&wanted, "masked"),
             ..DesiredUnit::default()
@@ -130,7 +131,7 @@ impl Attempt<'_> {
         Ok(())
     }
 
-    fn restart_service(&mut self, resource: &Resource, is_reload: bool) -> Restored {
+    fn restart_service(&mut self, resource: &Resource, is_reload: bool) -> RestoreResult {
         let Resource::Service(manager, name) = resource else { return Ok(()) };
         if let Some(scope) = scope_of(*manager) {
             let unit = self.host.units(scope).observe(name)?;
@@ -139,19 +140,19 @@ impl Attempt<'_> {
             }
             // A failed service was probably broken by the run, but a stopped one was stopped on
             // purpose.
-            if !unit.running() && !unit.failed() {
+            if !unit.is_running() && !unit.has_failed() {
                 return Err("it is not running, so it is not restarted".into());
             }
-            if unit.failed() && scope == Scope::System {
+            if unit.has_failed() && scope == Scope::System {
                 let change = Change::new(Action::Update, "unit", name.as_str());
-                self.host.record(change.field("state", "failed", "started"));
+                self.host.record_change(change.field("state", "failed", "started"));
                 // Without the reset, its start limit may still apply.
                 let commands = ["reset-failed", "start"]
                     .map(|verb| Command::new(["systemctl", verb, "--", name.as_str()]));
                 return Ok(self.host.run_unrecorded(&commands)?);
             }
         }
-        let run = Some(if is_reload { Run::Reloaded } else { Run::Restarted });
+        let run = Some(if is_reload { RunState::Reloaded } else { RunState::Restarted });
         Ok(self.converge_service(*manager, name, &DesiredUnit { run, ..DesiredUnit::default() })?)
     }
 }

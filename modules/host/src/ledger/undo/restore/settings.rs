@@ -1,20 +1,20 @@
 //! Restores crontabs, mounts and kernel parameters.
 
-use super::{Attempt, Restored, require_original};
+use super::{RestoreResult, Restorer, require_fully_restored};
 use crate::files::edit::crontabs::Crontab;
 use crate::files::encoding;
 use crate::ledger::storage;
 use crate::ledger::undo::history::ResourceHistory;
 use crate::ledger::undo::model::{Fields, Resource, field};
-use crate::system::mounts::Line;
+use crate::system::mounts::FstabEntry;
 use std::path::Path;
 
 /// Mount options that a remount keeps, each with the option that clears it.
 const STICKY_OPTIONS: [(&str, &str); 4] =
     [("nodev", "dev"), ("noexec", "exec"), ("nosuid", "suid"), ("hidepid=", "hidepid=0")];
 
-fn mount_line(path: &str, state: &Fields) -> Line {
-    Line {
+fn mount_line(path: &str, state: &Fields) -> FstabEntry {
+    FstabEntry {
         source: field(state, "source").to_owned(),
         path: path.to_owned(),
         fstype: field(state, "type").to_owned(),
@@ -24,12 +24,12 @@ fn mount_line(path: &str, state: &Fields) -> Line {
     }
 }
 
-impl Attempt<'_> {
+impl Restorer<'_> {
     pub(super) fn remove_crontab(
         &mut self,
         resource: &Resource,
         history: &ResourceHistory,
-    ) -> Restored {
+    ) -> RestoreResult {
         let Resource::Crontab(user) = resource else { return Ok(()) };
         let (current, target) = self.current_and_target(resource, history)?;
         if current.is_some() && target.state.is_none() {
@@ -40,7 +40,7 @@ impl Attempt<'_> {
         Ok(())
     }
 
-    fn write_crontab(&mut self, crontab: &Crontab, text: &str, is_secret: bool) -> Restored {
+    fn write_crontab(&mut self, crontab: &Crontab, text: &str, is_secret: bool) -> RestoreResult {
         if is_secret || storage::has_secret_cron_entries() {
             self.host.with_hidden_content("(the previous entries)", |host| {
                 host.converge_crontab(crontab, text, false)
@@ -51,7 +51,11 @@ impl Attempt<'_> {
         Ok(())
     }
 
-    pub(super) fn unmount(&mut self, resource: &Resource, history: &ResourceHistory) -> Restored {
+    pub(super) fn unmount(
+        &mut self,
+        resource: &Resource,
+        history: &ResourceHistory,
+    ) -> RestoreResult {
         let Resource::Mount(path) = resource else { return Ok(()) };
         let (current, target) = self.current_and_target(resource, history)?;
         if let Some(current) = current.filter(|_| target.state.is_none()) {
@@ -64,17 +68,17 @@ impl Attempt<'_> {
         &mut self,
         resource: &Resource,
         history: &ResourceHistory,
-    ) -> Restored {
+    ) -> RestoreResult {
         if !matches!(resource, Resource::Crontab(_) | Resource::Mount(_) | Resource::Parameter(_)) {
             return Ok(());
         }
         let (current, target) = self.current_and_target(resource, history)?;
         let Some(wanted) = target.state.as_ref().filter(|_| target.state != current) else {
-            return require_original(&target);
+            return require_fully_restored(&target);
         };
         match (resource, &current) {
             (Resource::Crontab(user), _) => {
-                let text = encoding::lossless(&self.content(wanted, history)?);
+                let text = encoding::decode_lossless(&self.saved_content(wanted, history)?);
                 self.write_crontab(&Crontab::User(user.clone()), &text, history.is_secret)?;
             }
             (Resource::Mount(path), None) => {
@@ -85,8 +89,8 @@ impl Attempt<'_> {
             (Resource::Mount(path), Some(current)) => self.remount(path, current, wanted)?,
             (Resource::Parameter(name), Some(current)) => {
                 let (old, new) = (field(current, "value"), field(wanted, "value"));
-                if let Some(output) = self.host.set_parameter(name, old, new, true)? {
-                    output.require(&format!("cannot set {name}"))?;
+                if let Some(output) = self.host.set_sysctl(name, old, new, true)? {
+                    output.require_success(&format!("cannot set {name}"))?;
                     // `sysctl` may succeed although the kernel has rejected the value.
                     if self.current_and_target(resource, history)?.0 != target.state {
                         return Err("the kernel does not accept its previous value".into());
@@ -95,10 +99,10 @@ impl Attempt<'_> {
             }
             _ => {}
         }
-        require_original(&target)
+        require_fully_restored(&target)
     }
 
-    fn remount(&mut self, path: &str, current: &Fields, wanted: &Fields) -> Restored {
+    fn remount(&mut self, path: &str, current: &Fields, wanted: &Fields) -> RestoreResult {
         if field(current, "source") != field(wanted, "source") {
             return Err("another file system was mounted in its place".into());
         }
@@ -114,8 +118,10 @@ impl Attempt<'_> {
             }
         }
         self.host.mounts().remount(&line)?;
-        let now = self.host.mounts().mounted(Path::new(path))?;
-        if self.host.is_live() && now.is_none_or(|now| now.options != field(wanted, "options")) {
+        let remounted = self.host.mounts().active_mount_at(Path::new(path))?;
+        if self.host.is_live()
+            && remounted.is_none_or(|mount| mount.options != field(wanted, "options"))
+        {
             return Err("remounting did not restore all of its options".into());
         }
         Ok(())

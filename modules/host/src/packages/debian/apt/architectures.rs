@@ -2,7 +2,7 @@
 //! dpkg(1)).
 
 use super::AptOptions;
-use crate::packages::spec::Spec;
+use crate::packages::spec::PackageSpec;
 use crate::packages::{Packages, without_architecture};
 use protocol::ledger::Resource;
 use protocol::outcome::ModuleError;
@@ -11,30 +11,34 @@ impl Packages<'_> {
     /// Adds the architecture to names that refer to a foreign-architecture package which is
     /// installed, or which an earlier task of the plan installs. For example, apt resolves `wine32`
     /// to `wine32:i386`, because there is no native package.
-    pub(super) fn name_architectures(
+    pub(super) fn qualify_foreign_names(
         &mut self,
-        specs: &mut [Spec],
+        specs: &mut [PackageSpec],
         options: &AptOptions,
     ) -> Result<(), ModuleError> {
-        let installed = self.dpkg()?;
-        let mut unresolved: Vec<&mut Spec> = specs
+        let installed = self.dpkg_database()?;
+        let mut unresolved: Vec<&mut PackageSpec> = specs
             .iter_mut()
             .filter(|spec| {
-                spec.installed(&installed).is_none() && self.planned(&spec.name).is_none()
+                spec.installed_version(&installed).is_none()
+                    && self.planned_version(&spec.name).is_none()
             })
             .collect();
         if unresolved.is_empty() {
             return Ok(());
         }
         let expected = self.predicted_database()?;
-        unresolved.retain(|spec| expected.foreign.contains(&spec.name));
+        unresolved.retain(|spec| expected.foreign_packages.contains(&spec.name));
         if unresolved.is_empty() {
             return Ok(());
         }
-        let known =
-            self.policy(&unresolved.iter().map(|spec| &**spec).collect::<Vec<_>>(), options)?;
+        let policies = self.query_apt_policy(
+            &unresolved.iter().map(|spec| &**spec).collect::<Vec<_>>(),
+            options,
+        )?;
         for spec in unresolved {
-            if let Some(name) = known.keys().find(|name| without_architecture(name) == spec.name) {
+            if let Some(name) = policies.keys().find(|name| without_architecture(name) == spec.name)
+            {
                 spec.name.clone_from(name);
             }
         }
@@ -44,13 +48,16 @@ impl Packages<'_> {
     /// Returns those of a task's ledger `resources` that may refer to a foreign-architecture
     /// package. Version 0.1.0 recorded `libc6` as created (`made`) when it had installed
     /// `libc6:i386`, so a removal by that name would remove the host's native library.
-    pub fn of_unclear_architecture<'r>(&mut self, resources: &'r [Resource]) -> Vec<&'r Resource> {
-        let Ok(installed) = self.dpkg() else { return Vec::new() };
+    pub fn ambiguous_architecture_resources<'r>(
+        &mut self,
+        resources: &'r [Resource],
+    ) -> Vec<&'r Resource> {
+        let Ok(installed) = self.dpkg_database() else { return Vec::new() };
         let find = |name: &str| resources.iter().find(|resource| resource.name == name);
         let foreign = installed
             .versions
             .keys()
-            .filter(|name| name.contains(':') && installed.name_of(name) == *name);
+            .filter(|name| name.contains(':') && installed.canonical_name(name) == *name);
         let preexisting = foreign.filter(|name| find(name).is_none_or(|resource| !resource.made));
         let name_pairs: Vec<(&String, &Resource)> = preexisting
             .filter_map(|name| {

@@ -1,10 +1,10 @@
 //! Installs packages from `.deb` files.
 
 use super::AptOptions;
-use crate::clients::http::without_password;
-use crate::packages::spec::Spec;
-use crate::packages::{Packages, Wanted, did_not_converge};
-use crate::processes::environment::PrivateFolder;
+use crate::clients::http::without_credentials;
+use crate::packages::spec::PackageSpec;
+use crate::packages::{PackageState, Packages, not_converged_error};
+use crate::processes::environment::PrivateDirectory;
 use crate::{Command, Output};
 use protocol::outcome::{Failure, ModuleError};
 use std::path::{Path, PathBuf};
@@ -22,11 +22,11 @@ impl Packages<'_> {
         if !self.host.is_live() {
             return Err(ModuleError::Unknown(format!(
                 "the contents of the package file {}",
-                without_password(location)
+                without_credentials(location)
             )));
         }
         let content = self.host.download(location)?;
-        let directory = PrivateFolder::new()?;
+        let directory = PrivateDirectory::new()?;
         let name = location
             .split(['?', '#'])
             .next()
@@ -67,12 +67,13 @@ impl Packages<'_> {
             "--showformat=${Package}:${Architecture} ${Version}",
             &path,
         ]))?;
-        let text = fields.require(&format!("cannot read the package file {path}"))?.text();
+        let text =
+            fields.require_success(&format!("cannot read the package file {path}"))?.stdout_text();
         let (name, version) = text.trim().split_once(' ').unwrap_or((text.trim(), ""));
-        let name = self.dpkg()?.name_of(name);
-        let installed = match self.planned(name) {
+        let name = self.dpkg_database()?.canonical_name(name);
+        let installed = match self.planned_version(name) {
             Some(planned) => planned,
-            None => self.dpkg()?.versions.get(name).cloned(),
+            None => self.dpkg_database()?.versions.get(name).cloned(),
         };
         let downgrade = options.flags.iter().any(|f| f == "--allow-downgrades");
         if installed.as_deref() == Some(version) {
@@ -80,7 +81,11 @@ impl Packages<'_> {
         }
         if let Some(newer) = installed.filter(|installed_version| {
             !downgrade
-                && crate::packages::other_managers::compare(installed_version, version).is_gt()
+                && crate::packages::other_managers::compare_debian_versions(
+                    installed_version,
+                    version,
+                )
+                .is_gt()
         }) {
             let hint = format!(
                 "{name} {newer} is installed and the file has {version}; to downgrade, set `allow_downgrade: true`"
@@ -90,22 +95,22 @@ impl Packages<'_> {
             ));
         }
         let absolute = std::path::absolute(file).unwrap_or_else(|_| PathBuf::from(file));
-        let words = ["install".to_string(), "--".into(), absolute.to_string_lossy().into_owned()];
-        let output = self.transaction(
-            &words,
+        let args = ["install".to_string(), "--".into(), absolute.to_string_lossy().into_owned()];
+        let output = self.run_apt_transaction(
+            &args,
             options,
-            &[Spec::parse(name)],
+            &[PackageSpec::parse(name)],
             &[format!("{name}={version}")],
             false,
         )?;
         if self.host.is_live()
             && self
-                .dpkg()?
+                .dpkg_database()?
                 .versions
                 .get(name)
                 .is_none_or(|installed_version| installed_version != version)
         {
-            return Err(did_not_converge(&[name.to_string()], Wanted::Present));
+            return Err(not_converged_error(&[name.to_string()], PackageState::Present));
         }
         Ok(output)
     }

@@ -1,6 +1,6 @@
 //! apt-get operations that affect all of a host's packages.
 
-use super::{AptOptions, Upgrade, apt_failed};
+use super::{AptOptions, UpgradeMode, apt_error};
 use crate::Output;
 use crate::packages::Packages;
 use crate::packages::dpkg::parse_simulation;
@@ -11,12 +11,12 @@ impl Packages<'_> {
     /// Upgrades all installed packages.
     pub fn upgrade_apt(
         &mut self,
-        mode: Upgrade,
+        mode: UpgradeMode,
         options: &AptOptions,
     ) -> Result<Option<Output>, ModuleError> {
-        let verb = if mode == Upgrade::Full { "dist-upgrade" } else { "upgrade" };
+        let verb = if mode == UpgradeMode::Full { "dist-upgrade" } else { "upgrade" };
         let mut args = vec![verb.to_string()];
-        args.extend((mode == Upgrade::Safe).then(|| "--with-new-pkgs".to_string()));
+        args.extend((mode == UpgradeMode::Safe).then(|| "--with-new-pkgs".to_string()));
         args.extend(options.autoremove.then(|| "--auto-remove".to_string()));
         self.run_system_wide(&args, options)
     }
@@ -29,7 +29,7 @@ impl Packages<'_> {
     }
 
     /// Installs the build dependencies of source packages.
-    pub fn build_dependencies(
+    pub fn install_build_dependencies(
         &mut self,
         names: &[String],
         options: &AptOptions,
@@ -42,26 +42,30 @@ impl Packages<'_> {
     }
 
     /// Runs `apt-get install --fix-broken` to repair an interrupted installation.
-    pub fn fix_apt(&mut self, options: &AptOptions) -> Result<Option<Output>, ModuleError> {
+    pub fn fix_broken_packages(
+        &mut self,
+        options: &AptOptions,
+    ) -> Result<Option<Output>, ModuleError> {
         self.run_system_wide(&["install".to_string(), "--fix-broken".into()], options)
     }
 
     /// Removes downloaded package files: all of them with `clean`, or those that are no longer
     /// available with `autoclean`.
     pub fn clean_apt(&mut self, verb: &str, options: &AptOptions) -> Result<(), ModuleError> {
-        let command = self.apt_get(options, &[verb]);
+        let command = self.apt_get_command(options, &[verb]);
         let error_context = format!("apt-get {verb} failed");
         if verb == "autoclean" {
-            let mut simulation = self.apt_get(options, &[verb]);
+            let mut simulation = self.apt_get_command(options, &[verb]);
             simulation.argv.insert(1, "--simulate".into());
-            let apt_output = self.host.query(&simulation)?.require(&error_context)?.text();
+            let apt_output =
+                self.host.query(&simulation)?.require_success(&error_context)?.stdout_text();
             // The lines have the form `Del NAME VERSION [SIZE]`.
             for file in apt_output.lines().filter_map(|line| line.strip_prefix("Del ")) {
                 let name = file.rsplit_once(" [").map_or(file, |(name, _)| name);
-                self.host.record(Change::new(Action::Delete, "package file", name));
+                self.host.record_change(Change::new(Action::Delete, "package file", name));
             }
         }
-        self.perform(&command, &error_context).map(|_| ())
+        self.run_mutating_checked(&command, &error_context).map(|_| ())
     }
 
     /// Simulates an apt-get command such as `upgrade`, records its steps as changes, and runs it if
@@ -73,25 +77,26 @@ impl Packages<'_> {
     ) -> Result<Option<Output>, ModuleError> {
         self.repair_dpkg(&options.dpkg_options, options.lock_timeout)?;
         let simulation =
-            self.simulation(options, &args.iter().map(String::as_str).collect::<Vec<_>>())?;
+            self.simulation_command(options, &args.iter().map(String::as_str).collect::<Vec<_>>())?;
         let apt_output = self.predict_apt(&simulation)?;
         if !apt_output.success() {
-            return Err(apt_failed(&args[0], &apt_output));
+            return Err(apt_error(&args[0], &apt_output));
         }
-        let steps = self.not_planned_yet(parse_simulation(&apt_output.text()));
+        let steps = self.without_planned_steps(parse_simulation(&apt_output.stdout_text()));
         if steps.is_empty() {
             return Ok(Some(apt_output));
         }
         self.require_reviewed(&steps)?;
-        self.record(&steps);
-        self.record_planned_steps(&apt_output.text());
+        self.record_steps(&steps);
+        self.record_planned_steps(&apt_output.stdout_text());
         // Build dependencies are marked as manually installed.
         if args[0] != "build-dep" {
             self.predict_marks(&steps, &[])?;
         }
-        let command = self.apt_get(options, &args.iter().map(String::as_str).collect::<Vec<_>>());
-        match self.host.perform(&command.whole())? {
-            Some(output) if !output.success() => Err(apt_failed(&args[0], &output)),
+        let command =
+            self.apt_get_command(options, &args.iter().map(String::as_str).collect::<Vec<_>>());
+        match self.host.run_mutating(&command.uninterruptible())? {
+            Some(output) if !output.success() => Err(apt_error(&args[0], &output)),
             output => Ok(output.or(Some(apt_output))),
         }
     }

@@ -4,7 +4,7 @@
 //! much later, or never. Those packages may have influenced apt's choice among alternative
 //! dependencies, or for a recommendation.
 
-use super::{BatchTransaction, Share};
+use super::{BatchTransaction, PackageIndexes};
 use crate::Command;
 use crate::packages::Packages;
 use crate::packages::apt::untranslated_locale;
@@ -14,7 +14,7 @@ use std::collections::{BTreeSet, HashMap};
 
 /// The packages that apt could install to satisfy a name.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Offer {
+pub(super) enum Candidates {
     Nothing,
     /// The package of that name, or otherwise its only provider.
     Only(String),
@@ -24,51 +24,51 @@ pub(super) enum Offer {
 
 /// Parses the output of `apt-cache showpkg`, which lists each name's versions and, at the end, its
 /// providers.
-fn parse_offers(apt_output: &str) -> HashMap<String, Offer> {
-    let offer = |part: &str| {
+fn parse_candidates(apt_output: &str) -> HashMap<String, Candidates> {
+    let parse_entry = |part: &str| {
         let mut lines = part.lines();
         let name = lines.next()?.trim().to_owned();
         let is_real = lines.nth(1).is_some_and(|version| !version.trim().is_empty());
         let providing = lines.skip_while(|line| !line.starts_with("Reverse Provides:")).skip(1);
         let mut providers: BTreeSet<&str> =
             providing.filter_map(|line| line.split([' ', ':']).next()).collect();
-        let offer = match providers.pop_first() {
-            _ if is_real => Offer::Only(name.clone()),
-            Some(only) if providers.is_empty() => Offer::Only(only.to_owned()),
-            Some(_) => Offer::Several,
-            None => Offer::Nothing,
+        let candidates = match providers.pop_first() {
+            _ if is_real => Candidates::Only(name.clone()),
+            Some(only) if providers.is_empty() => Candidates::Only(only.to_owned()),
+            Some(_) => Candidates::Several,
+            None => Candidates::Nothing,
         };
-        Some((name, offer))
+        Some((name, candidates))
     };
-    format!("\n{apt_output}").split("\nPackage: ").skip(1).filter_map(offer).collect()
+    format!("\n{apt_output}").split("\nPackage: ").skip(1).filter_map(parse_entry).collect()
 }
 
 impl BatchTransaction {
     /// Returns apt's default choice for an unsatisfied dependency: the candidates of the first
     /// alternative that has any. `None` if they were not looked up.
-    fn default_offer(&self, dependency: &Dependency) -> Option<Offer> {
-        for relation in &dependency.any {
+    fn default_candidates(&self, dependency: &Dependency) -> Option<Candidates> {
+        for relation in &dependency.alternatives {
             match self
                 .index_of(&relation.name)
-                .map(|_| Offer::Only(relation.name.clone()))
-                .or_else(|| self.offers.get(&relation.name).cloned())?
+                .map(|_| Candidates::Only(relation.name.clone()))
+                .or_else(|| self.candidates.get(&relation.name).cloned())?
             {
-                Offer::Nothing => {}
-                offer => return Some(offer),
+                Candidates::Nothing => {}
+                candidates => return Some(candidates),
             }
         }
-        Some(Offer::Nothing)
+        Some(Candidates::Nothing)
     }
 
     /// Returns true if a removed package is also displaced by a task that has not run. Without that
     /// task, an upgrade might have been enough.
     fn is_removed_for_other_task(
         &self,
-        at: usize,
-        share: &Share,
+        index: usize,
+        share: &PackageIndexes,
         is_done: impl Fn(&str) -> bool,
     ) -> bool {
-        let removed = &self.affected[at];
+        let removed = &self.affected[index];
         let mut others = self
             .affected
             .iter()
@@ -85,10 +85,10 @@ impl BatchTransaction {
     /// Returns true if a task that requests `task_packages` affects exactly the packages in
     /// `share`, regardless of the other packages in the batch. `is_done` identifies the packages
     /// that earlier tasks have processed.
-    pub(in crate::packages::debian) fn is_share_independent(
+    pub(in crate::packages::debian) fn is_independent_of_other_tasks(
         &self,
         task_packages: &[&str],
-        share: &Share,
+        share: &PackageIndexes,
         is_done: impl Fn(&str) -> bool,
     ) -> bool {
         if share.iter().any(|at| self.is_removed_for_other_task(*at, share, &is_done)) {
@@ -100,7 +100,7 @@ impl BatchTransaction {
             task_packages.contains(&self.affected[*at].name.as_str())
                 || self.affected[*at].before.is_some()
         };
-        let fixed: Share = share.iter().copied().filter(is_fixed).collect();
+        let fixed: PackageIndexes = share.iter().copied().filter(is_fixed).collect();
         let (mut certain, mut unvisited, mut choices) =
             (fixed.clone(), fixed.iter().copied().collect::<Vec<_>>(), Vec::new());
         while let Some(at) = unvisited.pop() {
@@ -108,21 +108,24 @@ impl BatchTransaction {
                 .dependencies_of(&self.affected[at])
                 .filter(|dependency| !self.is_satisfied(dependency, &is_done))
             {
-                let providers: Vec<usize> =
-                    self.indexes_satisfying(&dependency.any).intersection(share).copied().collect();
+                let providers: Vec<usize> = self
+                    .indexes_satisfying(&dependency.alternatives)
+                    .intersection(share)
+                    .copied()
+                    .collect();
                 // apt starts with the named packages, and prefers upgrading an installed package to
                 // installing a new one.
-                let may_upgrade = dependency.any.len() > 1
+                let may_upgrade = dependency.alternatives.len() > 1
                     && dependency
-                        .any
+                        .alternatives
                         .iter()
                         .any(|relation| self.installed.contains_key(&relation.name));
-                match self.default_offer(dependency) {
+                match self.default_candidates(dependency) {
                     _ if providers
                         .iter()
                         .any(|at| task_packages.contains(&self.affected[*at].name.as_str())) => {}
-                    Some(Offer::Nothing) if providers.is_empty() => {}
-                    Some(Offer::Only(name)) => {
+                    Some(Candidates::Nothing) if providers.is_empty() => {}
+                    Some(Candidates::Only(name)) => {
                         match self.index_of(&name).filter(|first| providers.contains(first)) {
                             Some(first) if may_upgrade && !fixed.contains(&first) => return false,
                             Some(first) if providers.len() == 1 => {
@@ -144,12 +147,13 @@ impl BatchTransaction {
 
 impl Packages<'_> {
     /// Looks up the candidates for the names in the transaction's unresolved dependencies.
-    pub(in crate::packages::debian) fn load_offers(
+    pub(in crate::packages::debian) fn load_candidates(
         &mut self,
         batch: &mut BatchTransaction,
     ) -> Result<(), ModuleError> {
         let is_unresolved = |dependency: &&Dependency| {
-            !batch.is_satisfied(dependency, &|_| false) && batch.default_offer(dependency).is_none()
+            !batch.is_satisfied(dependency, &|_| false)
+                && batch.default_candidates(dependency).is_none()
         };
         let unresolved = batch
             .affected
@@ -157,7 +161,7 @@ impl Packages<'_> {
             .flat_map(|affected| batch.dependencies_of(affected))
             .filter(is_unresolved);
         let names: BTreeSet<String> = unresolved
-            .flat_map(|dependency| &dependency.any)
+            .flat_map(|dependency| &dependency.alternatives)
             .map(|relation| relation.name.clone())
             .collect();
         if !names.is_empty() {
@@ -165,14 +169,14 @@ impl Packages<'_> {
                 .into_iter()
                 .chain(self.private_apt_list_options()?)
                 .chain(["showpkg".into(), "--".into()]);
-            batch.offers = parse_offers(
+            batch.candidates = parse_candidates(
                 &self
                     .host
                     .query(&Command {
                         environment: untranslated_locale(),
                         ..Command::new(argv.chain(names))
                     })?
-                    .text(),
+                    .stdout_text(),
             );
         }
         Ok(())
@@ -182,7 +186,7 @@ impl Packages<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::packages::debian::batch_transaction::tests::joint;
+    use crate::packages::debian::batch_transaction::tests::build_transaction;
 
     /// Returns sample `apt-cache showpkg` output.
     fn showpkg_output() -> String {
@@ -205,10 +209,10 @@ mod tests {
 
     #[test]
     fn offers_as_apt_lists_them() {
-        let only = |name: &str| Offer::Only(name.into());
-        let offers = parse_offers(&showpkg_output());
+        let only = |name: &str| Candidates::Only(name.into());
+        let offers = parse_candidates(&showpkg_output());
         let found = ["default-mta", "mta", "none-such", "codec"].map(|name| offers[name].clone());
-        assert_eq!(found, [only("exim"), Offer::Several, Offer::Nothing, only("codec")]);
+        assert_eq!(found, [only("exim"), Candidates::Several, Candidates::Nothing, only("codec")]);
     }
 
     /// Returns true if the share of `own`, which has these control fields, is certain in a
@@ -224,11 +228,11 @@ mod tests {
              Package: exim\nVersion: 1\nProvides: mta, default-mta\n\nPackage: tool\nVersion: 1\nDepends: gtk, qt\n"
         );
         let joint = BatchTransaction {
-            offers: parse_offers(&showpkg_output()),
-            ..joint(&output, &paragraphs, &["editor", "own"], &[])
+            candidates: parse_candidates(&showpkg_output()),
+            ..build_transaction(&output, &paragraphs, &["editor", "own"], &[])
         };
-        let share = joint.share_of(&["own"], |_| false).expect("a share");
-        joint.is_share_independent(&["own"], &share, |_| false)
+        let share = joint.packages_for_task(&["own"], |_| false).expect("a share");
+        joint.is_independent_of_other_tasks(&["own"], &share, |_| false)
     }
 
     #[test]
@@ -254,10 +258,10 @@ mod tests {
             let paragraphs = format!(
                 "Package: own\nVersion: 1\nBreaks: plugin (<< 2)\n\nPackage: other\nVersion: 1\n{of_other}"
             );
-            let joint = joint(output, &paragraphs, &["own", "other"], &["plugin 1"]);
-            joint.is_share_independent(
+            let joint = build_transaction(output, &paragraphs, &["own", "other"], &["plugin 1"]);
+            joint.is_independent_of_other_tasks(
                 &["own"],
-                &joint.share_of(&["own"], |_| false).expect("a share"),
+                &joint.packages_for_task(&["own"], |_| false).expect("a share"),
                 |_| false,
             )
         };

@@ -7,7 +7,7 @@ use crate::commands::command::expand_glob;
 use contract::arguments;
 use host::Host;
 use host::files::content::large_content::LargeContent;
-use host::files::{Content, FileKind, Stat, shown_path};
+use host::files::{Content, FileKind, Stat, display_path};
 use host::system::mount_table::is_same_file;
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -80,7 +80,7 @@ struct Sources {
 fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, ModuleError> {
     let sources = Sources::from_args(args, added.format, host)?;
     let dest = match &args.dest {
-        Some(dest) => host.resolve(dest)?,
+        Some(dest) => host.follow_symlink(dest)?,
         None if sources.compress_only
             || sources.expanded.len() == 1
                 && !args.force_archive
@@ -97,26 +97,27 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
         }
     };
     let CollectedMembers { members, skipped } = sources.collect_members(args, &dest, host)?;
-    let existing = host.files().stat_followed(&dest)?.is_some();
+    let dest_exists = host.files().stat_followed(&dest)?.is_some();
     if args.remove {
         sources.require_removable(&dest, host)?;
     }
     // If an earlier run archived and removed the files, the leftover directories must not replace
     // the archive.
-    let already_archived =
-        args.remove && existing && members.iter().all(|(_, member)| member.kind == Kind::Directory);
+    let already_archived = args.remove
+        && dest_exists
+        && members.iter().all(|(_, member)| member.kind == Kind::Directory);
     if !sources.targets.is_empty() && !already_archived {
         let content = desired_archive_bytes(&sources, &members, &dest, host)?;
-        host.edit(&dest, Content::of(content), args.desired(), false, None)?;
+        host.write_file(&dest, Content::of(content), args.desired(), false, None)?;
         if args.remove {
             remove::remove_archived(&sources.targets, &members, &skipped, host)?;
         }
-    } else if existing {
+    } else if dest_exists {
         host.files().converge(&dest, &args.desired())?;
     }
     let list =
-        |paths: &[PathBuf]| Value::list(paths.iter().map(|path| Value::from(shown_path(path))));
-    let state = match (sources.targets.is_empty(), existing) {
+        |paths: &[PathBuf]| Value::list(paths.iter().map(|path| Value::from(display_path(path))));
+    let state = match (sources.targets.is_empty(), dest_exists) {
         (true, false) => "absent",
         // The sources are gone, so detect the state from the file itself.
         (true, true) => match unpack(
@@ -132,10 +133,10 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
         (false, _) => "archive",
     };
     // Like Ansible, do not list the directories of a zip archive.
-    let member_names = members.iter().filter(|(_, member)| {
+    let listed_members = members.iter().filter(|(_, member)| {
         sources.format != OutputFormat::Zip || member.kind != Kind::Directory
     });
-    let archived: Vec<PathBuf> = member_names.map(|(path, _)| path.clone()).collect();
+    let archived: Vec<PathBuf> = listed_members.map(|(path, _)| path.clone()).collect();
     let outcome = Outcome::new()
         .with("archived", list(&archived))
         .with("arcroot", String::from_utf8_lossy(&sources.root).into_owned())
@@ -144,10 +145,10 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
         .with("expanded_paths", list(&sources.expanded))
         .with("expanded_exclude_paths", list(&sources.excluded))
         .with("missing", list(&sources.missing));
-    if sources.targets.is_empty() && !existing {
+    if sources.targets.is_empty() && !dest_exists {
         Ok(outcome)
     } else {
-        host.describe(&dest, outcome)
+        host.with_path_info(&dest, outcome)
     }
 }
 
@@ -171,12 +172,12 @@ impl Sources {
         sources.expanded = expand_globs(&args.path, host)?;
         if let Some(dest) = &args.dest {
             // Do not let a pattern match the archive from an earlier run.
-            let resolved_dest = host.files().followed(dest)?;
+            let resolved_dest = host.files().resolve_symlinks(dest)?;
             for path in std::mem::take(&mut sources.expanded) {
                 let is_named = args.path.contains(&path);
                 if is_named
                     || path.file_name() != resolved_dest.file_name()
-                    || host.files().followed(&path)? != resolved_dest
+                    || host.files().resolve_symlinks(&path)? != resolved_dest
                 {
                     sources.expanded.push(path);
                 }
@@ -186,10 +187,10 @@ impl Sources {
             }
         }
         if sources.expanded.is_empty() {
-            let words: Vec<String> =
+            let patterns: Vec<String> =
                 args.path.iter().map(|path| path.display().to_string()).collect();
             let failure =
-                Failure::new(format!("Error, no source paths were found: {}", words.join(", ")));
+                Failure::new(format!("Error, no source paths were found: {}", patterns.join(", ")));
             return Err(failure.with("expanded_paths", Value::list([])).into());
         }
         for path in sources.expanded.clone() {
@@ -233,8 +234,8 @@ impl Sources {
         dest: &Path,
         host: &mut Host,
     ) -> Result<CollectedMembers, ModuleError> {
-        let mut all = CollectedMembers::default();
-        let dest = host.files().followed(dest)?;
+        let mut collected = CollectedMembers::default();
+        let dest = host.files().resolve_symlinks(dest)?;
         for target in &self.targets {
             let descendants = match host.files().stat_followed(target)? {
                 Some(stat) if stat.kind == FileKind::Directory => list_recursively(target, host)?,
@@ -247,8 +248,8 @@ impl Sources {
                     &name[name.iter().take_while(|byte| **byte == b'/').count()..],
                 ));
                 let text = name.to_string_lossy();
-                let is_dest =
-                    path.file_name() == dest.file_name() && host.files().followed(&path)? == dest;
+                let is_dest = path.file_name() == dest.file_name()
+                    && host.files().resolve_symlinks(&path)? == dest;
                 let wanted = !is_dest
                     && !args
                         .exclusion_patterns
@@ -264,21 +265,21 @@ impl Sources {
                 } else {
                     None
                 } {
-                    Some(member) => all.members.push((path, member)),
-                    None => drop(all.skipped.insert(path)),
+                    Some(member) => collected.members.push((path, member)),
+                    None => drop(collected.skipped.insert(path)),
                 }
             }
         }
-        Ok(all)
+        Ok(collected)
     }
 
     /// Refuses to remove a directory that contains the archive or a mount point.
     fn require_removable(&self, dest: &Path, host: &mut Host) -> Result<(), ModuleError> {
-        let dest = host.files().followed(dest)?;
+        let dest = host.files().resolve_symlinks(dest)?;
         for target in self.targets.iter().map(|target| without_trailing_slash(target)) {
             let resolved_target = match (target.parent(), target.file_name()) {
-                (Some(ancestor), Some(name)) => host.files().followed(ancestor)?.join(name),
-                _ => host.files().followed(&target)?,
+                (Some(parent), Some(name)) => host.files().resolve_symlinks(parent)?.join(name),
+                _ => host.files().resolve_symlinks(&target)?,
             };
             let is_dir = host
                 .files()
@@ -292,7 +293,7 @@ impl Sources {
             {
                 let message = format!(
                     "{} is a symlink to a directory: `remove` would delete only the symlink",
-                    shown_path(&target)
+                    display_path(&target)
                 );
                 return Err(Failure::new(message)
                     .hint("give the path of the directory itself")
@@ -306,7 +307,7 @@ impl Sources {
                 let message = format!(
                     "the archive {} would be inside {}, which `remove` deletes",
                     dest.display(),
-                    shown_path(&target)
+                    display_path(&target)
                 );
                 return Err(Failure::new(message)
                     .hint("choose another `dest`, or omit `remove`")
@@ -338,14 +339,14 @@ fn is_pattern(path: &Path) -> bool {
 
 /// Expands the glob patterns among `paths`; other paths are returned as they are.
 fn expand_globs(paths: &[PathBuf], host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
-    let mut all = Vec::new();
+    let mut expanded = Vec::new();
     for path in paths {
         match is_pattern(path) {
-            true => all.extend(expand_glob(host, path)?),
-            false => all.push(path.clone()),
+            true => expanded.extend(expand_glob(host, path)?),
+            false => expanded.push(path.clone()),
         }
     }
-    Ok(all)
+    Ok(expanded)
 }
 
 /// Returns the deepest parent directory that all `paths` share, with a trailing slash; empty if
@@ -357,9 +358,9 @@ fn common_parent(paths: &[PathBuf]) -> Vec<u8> {
     };
     let dirs: Vec<Vec<u8>> = paths.iter().filter_map(dir).collect();
     let Some(first) = dirs.first() else { return Vec::new() };
-    let shared =
+    let common_prefix_len =
         |other: &Vec<u8>| first.iter().zip(other).take_while(|(left, right)| left == right).count();
-    let common = dirs.iter().map(shared).min().unwrap_or(0);
+    let common = dirs.iter().map(common_prefix_len).min().unwrap_or(0);
     let end = first[..common].iter().rposition(|byte| *byte == b'/').map_or(0, |at| at + 1);
     first[..end].to_vec()
 }
@@ -367,16 +368,16 @@ fn common_parent(paths: &[PathBuf]) -> Vec<u8> {
 /// Lists all paths under a directory recursively, each directory before its content, without
 /// following symlinks.
 pub(super) fn list_recursively(dir: &Path, host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
-    let mut all = Vec::new();
-    for name in host.files().names(dir)?.unwrap_or_default() {
+    let mut paths = Vec::new();
+    for name in host.files().entry_names(dir)?.unwrap_or_default() {
         let path = dir.join(name);
         let is_dir = host.files().stat(&path)?.is_some_and(|stat| stat.kind == FileKind::Directory);
-        all.push(path.clone());
+        paths.push(path.clone());
         if is_dir {
-            all.extend(list_recursively(&path, host)?);
+            paths.extend(list_recursively(&path, host)?);
         }
     }
-    Ok(all)
+    Ok(paths)
 }
 
 /// Reads `path` as the archive member `name`; with `follow_links`, a symlink to a file is

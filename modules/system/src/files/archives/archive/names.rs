@@ -2,7 +2,7 @@
 //! outside the destination.
 
 use super::{Unpacked, unpack};
-use contract::test_support::{Bench, tarball};
+use contract::test_support::{ModuleHarness, tarball};
 use serde_json::json;
 use std::io::Write;
 
@@ -115,7 +115,7 @@ fn readers_terminate_and_stay_inside() {
             _ => good.clone(),
         };
         corrupt(&mut bytes, &mut rng);
-        let mut bench = Bench::new();
+        let mut bench = ModuleHarness::new();
         if let Ok(Unpacked::Archive(archive)) = unpack(bytes.clone().into(), "x", &mut bench.host) {
             let escapes_root = |path: &std::path::Path| {
                 path.is_absolute()

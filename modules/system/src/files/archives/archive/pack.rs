@@ -2,16 +2,16 @@
 
 use super::create::OutputFormat;
 use super::{Kind, Member};
-use host::files::content::large_content::{Gathering, LargeContent};
-use host::files::shown_path;
-use host::{Command, Host, Moment};
+use host::files::content::large_content::{LargeContent, LargeContentWriter};
+use host::files::display_path;
+use host::{CivilTime, Command, Host};
 use protocol::outcome::{Failure, ModuleError};
 use std::io::{Cursor, Write};
 use std::time::Duration;
 
 /// Builds an uncompressed tar archive.
 pub(super) fn build_tar(members: &[&Member]) -> std::io::Result<LargeContent> {
-    let mut builder = tar::Builder::new(Gathering::default());
+    let mut builder = tar::Builder::new(LargeContentWriter::default());
     for member in members {
         let mut header = tar::Header::new_gnu();
         header.set_mode(if matches!(member.kind, Kind::Link(_)) { 0o777 } else { member.mode });
@@ -48,7 +48,7 @@ pub(super) fn build_zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>,
     let pack_error = |e: zip::result::ZipError| ModuleError::failed(format!("cannot pack: {e}"));
     let mut writer = zip::ZipWriter::new(Cursor::new(Vec::new()));
     for member in members {
-        let modified_at = Moment::at(
+        let modified_at = CivilTime::from_unix_time(
             Duration::from_secs(member.modified.map_or(0, |seconds| seconds.max(0.0) as u64)),
             utc_offset,
         );
@@ -70,7 +70,7 @@ pub(super) fn build_zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>,
         let Some(name) = member.path.to_str() else {
             let failure = Failure::new(format!(
                 "cannot pack {}: its name is not UTF-8, which zip archives require",
-                shown_path(&member.path)
+                display_path(&member.path)
             ));
             return Err(failure.hint("use another `format` to preserve such names").into());
         };
@@ -82,9 +82,9 @@ pub(super) fn build_zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>,
             Kind::Directory => writer.add_directory(name, options).map_err(pack_error)?,
             Kind::Link(target) | Kind::Hard(target) => {
                 let Some(target) = target.to_str() else {
-                    let shown = shown_path(&member.path);
+                    let member_name = display_path(&member.path);
                     return Err(ModuleError::failed(format!(
-                        "cannot pack {shown}: the name of its target is not UTF-8"
+                        "cannot pack {member_name}: the name of its target is not UTF-8"
                     )));
                 };
                 writer
@@ -106,18 +106,20 @@ pub(super) fn compress(
     let compress_error = |e: std::io::Error| ModuleError::failed(format!("cannot compress: {e}"));
     match format {
         OutputFormat::Gz => {
-            let mut encoder =
-                flate2::write::GzEncoder::new(Gathering::default(), flate2::Compression::default());
+            let mut encoder = flate2::write::GzEncoder::new(
+                LargeContentWriter::default(),
+                flate2::Compression::default(),
+            );
             encoder.write_all(&uncompressed).map_err(compress_error)?;
-            encoder.finish().and_then(Gathering::finish).map_err(compress_error)
+            encoder.finish().and_then(LargeContentWriter::finish).map_err(compress_error)
         }
         OutputFormat::Xz => {
-            let mut encoder = liblzma::write::XzEncoder::new(Gathering::default(), 6);
+            let mut encoder = liblzma::write::XzEncoder::new(LargeContentWriter::default(), 6);
             encoder.write_all(&uncompressed).map_err(compress_error)?;
-            encoder.finish().and_then(Gathering::finish).map_err(compress_error)
+            encoder.finish().and_then(LargeContentWriter::finish).map_err(compress_error)
         }
         OutputFormat::Zstd => {
-            let mut packed = Gathering::default();
+            let mut packed = LargeContentWriter::default();
             zstd::stream::copy_encode(
                 &uncompressed[..],
                 &mut packed,
@@ -128,14 +130,14 @@ pub(super) fn compress(
         }
         OutputFormat::Bz2 => {
             if !host.has_program("bzip2") {
-                return Err(host.missing_program(
+                return Err(host.missing_program_error(
                     "bzip2",
                     "install the package `bzip2`, or use another format",
                 ));
             }
             let command =
                 Command { stdin: Some(uncompressed.into_vec()), ..Command::new(["bzip2", "-c"]) };
-            Ok(host.query(&command)?.require("packing with bzip2")?.stdout.into())
+            Ok(host.query(&command)?.require_success("packing with bzip2")?.stdout.into())
         }
         OutputFormat::Tar | OutputFormat::Zip => Ok(uncompressed),
     }

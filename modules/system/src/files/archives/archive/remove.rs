@@ -3,7 +3,7 @@
 use super::create::list_recursively;
 use super::{Kind, Member};
 use host::Host;
-use host::files::{Desired, Entry, FileKind, shown_path};
+use host::files::{DesiredPath, Entry, FileKind, display_path};
 use protocol::outcome::{Failure, ModuleError};
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -22,15 +22,15 @@ pub(super) fn remove_archived(
 ) -> Result<(), ModuleError> {
     let members: HashMap<&Path, &Member> =
         members.iter().map(|(path, member)| (path.as_path(), member)).collect();
-    let mut all = Vec::new();
+    let mut trees = Vec::new();
     for target in targets {
         let target: PathBuf = target.components().collect();
         let is_dir =
             host.files().stat(&target)?.is_some_and(|stat| stat.kind == FileKind::Directory);
         let descendants = if is_dir { list_recursively(&target, host)? } else { Vec::new() };
-        all.push((target, is_dir, descendants));
+        trees.push((target, is_dir, descendants));
     }
-    for path in all.iter().flat_map(|(target, is_dir, descendants)| {
+    for path in trees.iter().flat_map(|(target, is_dir, descendants)| {
         descendants.iter().chain((!is_dir).then_some(target))
     }) {
         if !skipped.contains(path)
@@ -38,15 +38,15 @@ pub(super) fn remove_archived(
         {
             let failure = Failure::new(format!(
                 "{} was created or modified while the archive was being written: nothing was removed",
-                shown_path(path)
+                display_path(path)
             ));
             return Err(failure.hint("is a process still writing to it?").into());
         }
     }
     // Keep the directories that contain excluded paths.
     let paths_to_keep: HashSet<&Path> = skipped.iter().flat_map(|path| path.ancestors()).collect();
-    let absent = Desired { entry: Some(Entry::Absent), ..Desired::default() };
-    for (target, _, descendants) in &all {
+    let absent = DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() };
+    for (target, _, descendants) in &trees {
         let mut last_removed: Option<&Path> = None;
         for path in [target].into_iter().chain(descendants) {
             if !paths_to_keep.contains(path.as_path())

@@ -1,7 +1,7 @@
 //! The options of tar and unzip in `extra_opts`. They are implemented here, because a plan cannot
 //! run these programs.
 
-use super::name_pattern::{Matching, NamePattern};
+use super::name_pattern::{MatchOptions, NamePattern};
 use super::transform::Transform;
 use protocol::outcome::{Failure, ModuleError};
 
@@ -20,7 +20,7 @@ pub(super) struct Options {
     pub(super) excluded: Vec<NamePattern>,
     /// The matching options as they are after the last option. They apply to the arguments
     /// `include` and `exclude`.
-    pub(super) matching: Matching,
+    pub(super) matching: MatchOptions,
     pub(super) transforms: Vec<Transform>,
     pub(super) strip_components: usize,
     /// The directory of `--one-top-level`.

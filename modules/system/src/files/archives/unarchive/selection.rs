@@ -1,11 +1,11 @@
 //! Decides which members of an archive are extracted, and under which names.
 
 use super::Args;
-use super::name_pattern::{Matching, NamePattern};
+use super::name_pattern::{MatchOptions, NamePattern};
 use super::options::Options;
 use super::transform::NameKind;
 use crate::files::archives::archive::{Kind, Member, check_symlinks, safe_relative_path};
-use protocol::byte_text::{lossless, restored};
+use protocol::byte_text::{decode_lossless, to_raw_bytes};
 use protocol::outcome::ModuleError;
 use std::collections::HashMap;
 use std::ffi::OsString;
@@ -22,7 +22,7 @@ pub(super) fn select_and_rename(
     archive_name: &str,
 ) -> Result<Vec<Member>, ModuleError> {
     let with_wildcards =
-        Matching { wildcards: options.matching.wildcards.or(Some(true)), ..options.matching };
+        MatchOptions { wildcards: options.matching.wildcards.or(Some(true)), ..options.matching };
     let included: Vec<_> =
         args.include.iter().map(|text| NamePattern::for_include(text, with_wildcards)).collect();
     let excluded: Vec<_> =
@@ -31,8 +31,8 @@ pub(super) fn select_and_rename(
         members.iter().map(|member| member.path.clone()).zip(stored_names).collect();
     let mut unmatched: Vec<&NamePattern> = options.members.iter().collect();
     let mut selected = Vec::new();
-    for (member, stored) in members.into_iter().zip(stored_names) {
-        let names = [to_text(stored), to_text(&member.path)];
+    for (member, stored_name) in members.into_iter().zip(stored_names) {
+        let names = [to_text(stored_name), to_text(&member.path)];
         let matches = |pattern: &NamePattern| names.iter().any(|name| pattern.matches(name));
         unmatched.retain(|pattern| !matches(pattern));
         let is_wanted = options.members.is_empty() && included.is_empty()
@@ -43,14 +43,20 @@ pub(super) fn select_and_rename(
         {
             continue;
         }
-        let Some(path) = rename(stored, NameKind::Member, options, archive_name)? else { continue };
+        let Some(path) = destination_path(stored_name, NameKind::Member, options, archive_name)?
+        else {
+            continue;
+        };
         let kind = match member.kind {
-            Kind::Link(target) => {
-                Kind::Link(to_path(&transform(to_text(&target), NameKind::SymlinkTarget, options)?))
-            }
+            Kind::Link(target) => Kind::Link(to_path(&apply_transforms(
+                to_text(&target),
+                NameKind::SymlinkTarget,
+                options,
+            )?)),
             Kind::Hard(target) => {
-                let stored = stored_by_path.get(&target).copied().unwrap_or(&target);
-                let Some(target) = rename(stored, NameKind::HardLinkTarget, options, archive_name)?
+                let stored_name = stored_by_path.get(&target).copied().unwrap_or(&target);
+                let Some(target) =
+                    destination_path(stored_name, NameKind::HardLinkTarget, options, archive_name)?
                 else {
                     continue;
                 };
@@ -71,18 +77,19 @@ pub(super) fn select_and_rename(
 }
 
 /// Returns the path below `dest` for a stored name, or `None` if the name becomes empty.
-fn rename(
-    stored: &Path,
+fn destination_path(
+    stored_name: &Path,
     kind: NameKind,
     options: &Options,
     archive_name: &str,
 ) -> Result<Option<PathBuf>, ModuleError> {
-    let name = transform(to_text(stored).trim_end_matches('/').to_owned(), kind, options)?;
+    let name =
+        apply_transforms(to_text(stored_name).trim_end_matches('/').to_owned(), kind, options)?;
     let components: Vec<&str> = name.split('/').filter(|component| !component.is_empty()).collect();
-    let skipped =
+    let strip_count =
         if options.flatten { components.len().saturating_sub(1) } else { options.strip_components };
     let path = safe_relative_path(
-        &to_path(&components.get(skipped..).unwrap_or_default().join("/")),
+        &to_path(&components.get(strip_count..).unwrap_or_default().join("/")),
         archive_name,
     )?;
     if path.as_os_str().is_empty() {
@@ -97,7 +104,11 @@ fn rename(
 }
 
 /// Applies each `--transform` expression to the name, in order.
-fn transform(name: String, kind: NameKind, options: &Options) -> Result<String, ModuleError> {
+fn apply_transforms(
+    name: String,
+    kind: NameKind,
+    options: &Options,
+) -> Result<String, ModuleError> {
     options.transforms.iter().try_fold(name, |name, transform| {
         transform.apply(&name, kind).map_err(|reason| {
             ModuleError::failed(format!("cannot apply --transform to {name}: {reason}"))
@@ -106,9 +117,9 @@ fn transform(name: String, kind: NameKind, options: &Options) -> Result<String, 
 }
 
 fn to_text(path: &Path) -> String {
-    lossless(path.as_os_str().as_bytes())
+    decode_lossless(path.as_os_str().as_bytes())
 }
 
 fn to_path(text: &str) -> PathBuf {
-    OsString::from_vec(restored(text)).into()
+    OsString::from_vec(to_raw_bytes(text)).into()
 }

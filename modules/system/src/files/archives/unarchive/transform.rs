@@ -85,14 +85,14 @@ impl Transform {
         if !self.scope[kind as usize] {
             return Ok(name.to_owned());
         }
-        let (mut result, mut copied) = (String::new(), 0);
+        let (mut result, mut copied_up_to) = (String::new(), 0);
         let count = if self.is_global { usize::MAX } else { 1 };
         for captures in
             self.pattern.captures_iter(name).skip(self.occurrence.saturating_sub(1)).take(count)
         {
             let captures = captures.map_err(|error| error.to_string())?;
             let Some(full_match) = captures.get(0) else { continue };
-            result.push_str(&name[copied..full_match.start()]);
+            result.push_str(&name[copied_up_to..full_match.start()]);
             for piece in &self.replacement {
                 match piece {
                     ReplacementPart::Literal(c) => result.push(*c),
@@ -101,12 +101,12 @@ impl Transform {
                     }
                 }
             }
-            copied = full_match.end();
+            copied_up_to = full_match.end();
             if result.len() > MAX_NAME_BYTES {
                 return Err("the new name is too long".into());
             }
         }
-        Ok(result + &name[copied..])
+        Ok(result + &name[copied_up_to..])
     }
 }
 

@@ -1,7 +1,7 @@
 //! Parses an INI file into headings, options with their continuation lines, and the lines in
 //! between.
 
-use host::files::edit::lines::{bare, end_of};
+use host::files::edit::lines::{detect_line_ending, strip_line_ending};
 
 /// One line, or an option with the lines that continue its value and the comments among them.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -20,7 +20,7 @@ pub(super) struct Setting {
     /// single-line one.
     pub(super) value: Option<String>,
     /// True if the option is commented out.
-    pub(super) inactive: bool,
+    pub(super) is_commented_out: bool,
 }
 
 impl Entry {
@@ -31,7 +31,7 @@ impl Entry {
 
     /// Returns the section name if this entry is a heading.
     pub(super) fn heading(&self) -> Option<&str> {
-        heading(self.lines.first()?).filter(|_| self.option.is_none())
+        parse_heading(self.lines.first()?).filter(|_| self.option.is_none())
     }
 
     /// Returns true if the entry is blank or a comment.
@@ -50,7 +50,10 @@ impl Entry {
 
     /// Returns the line ending of the entry's first line; `None` if it has none.
     pub(super) fn line_ending(&self) -> Option<&str> {
-        self.lines.first().map(|line| &line[bare(line).len()..]).filter(|end| !end.is_empty())
+        self.lines
+            .first()
+            .map(|line| &line[strip_line_ending(line).len()..])
+            .filter(|end| !end.is_empty())
     }
 }
 
@@ -61,7 +64,7 @@ pub(super) fn parse_entries(text: &str) -> (Vec<Entry>, &'static str) {
     let mut lines = text.split_inclusive('\n').peekable();
     while let Some(line) = lines.next() {
         let mut entry = Entry::from_line(line.to_string());
-        if let Some(setting) = entry.option.as_mut().filter(|setting| !setting.inactive) {
+        if let Some(setting) = entry.option.as_mut().filter(|setting| !setting.is_commented_out) {
             let mut last = line;
             // Blank lines and comments belong to the value only if it continues below them.
             let mut pending_lines = Vec::new();
@@ -88,7 +91,7 @@ pub(super) fn parse_entries(text: &str) -> (Vec<Entry>, &'static str) {
         }
         entries.push(entry);
     }
-    (entries, end_of(text))
+    (entries, detect_line_ending(text))
 }
 
 /// Returns true if `next` continues the value of the option that starts at line `first` and
@@ -101,7 +104,7 @@ fn is_continuation(first: &str, last: &str, next: &str) -> bool {
         name.starts_with(char::is_alphabetic)
             && name.chars().all(|c| c.is_alphanumeric() || " ._-".contains(c))
     };
-    let is_heading = heading(next).is_some();
+    let is_heading = parse_heading(next).is_some();
     let starts_entry =
         is_heading || next.split_once('=').is_some_and(|(name, _)| is_option_name(name.trim()));
     let last_trimmed = last.trim_end();
@@ -127,7 +130,7 @@ fn is_blank_or_comment(line: &str) -> bool {
 }
 
 /// Returns the section's name if the line is a `[section]` heading.
-fn heading(line: &str) -> Option<&str> {
+fn parse_heading(line: &str) -> Option<&str> {
     line.trim().strip_prefix('[')?.split_once(']').map(|(name, _)| name.trim())
 }
 
@@ -143,7 +146,11 @@ fn parse_setting(line: &str) -> Option<Setting> {
     let (name, value) = uncommented
         .split_once('=')
         .map_or((uncommented, None), |(name, value)| (name.trim(), Some(value.trim().to_string())));
-    Some(Setting { name: name.to_string(), value, inactive: uncommented.len() != text.len() })
+    Some(Setting {
+        name: name.to_string(),
+        value,
+        is_commented_out: uncommented.len() != text.len(),
+    })
 }
 
 #[cfg(test)]

@@ -2,9 +2,9 @@
 
 use contract::{arguments, module};
 use host::Host;
-use host::files::edit::lines::end_of;
+use host::files::edit::lines::detect_line_ending;
 use host::files::encoding;
-use host::files::{Content, Desired};
+use host::files::{Content, DesiredPath};
 use host::formats::xml::edit::Editor;
 use host::formats::xml::evaluate::Item;
 use host::formats::xml::tree::{Name, ParseOptions, Tree};
@@ -99,15 +99,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let tree = Tree::parse(&before, parse_options).map_err(|reason| {
         ModuleError::failed(format!("Error while parsing document: {source_name} ({reason})"))
     })?;
-    let shown = args.xpath.as_deref().unwrap_or_default();
+    let xpath_text = args.xpath.as_deref().unwrap_or_default();
     let expression = args.xpath.as_deref().map(|text| {
         host::formats::xml::xpath::parse(text).map_err(|reason| {
             ModuleError::failed(format!("Syntax error in xpath expression: {text} ({reason})"))
         })
     });
     let expression = expression.transpose()?;
-    let original_xml = tree.write(args.pretty_print);
-    let mut editor = Editor { tree, spaces: &namespace_uris, shown };
+    let original_xml = tree.to_xml(args.pretty_print);
+    let mut editor = Editor { tree, spaces: &namespace_uris, shown: xpath_text };
     let outcome = Outcome::new().with(
         "actions",
         Value::map([
@@ -116,12 +116,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             ("state", Value::str(args.state.word())),
         ]),
     );
-    let (outcome, task) = run_operation(args, expression.as_ref(), &mut editor, outcome)
+    let (outcome, operation) = run_operation(args, expression.as_ref(), &mut editor, outcome)
         .map_err(ModuleError::failed)?;
-    let after = editor.tree.write(args.pretty_print);
-    let differs = matches!(task, Operation::Change) && after != original_xml;
-    let after = if end_of(&before) == "\r\n" { after.replace('\n', "\r\n") } else { after };
-    let differs = match task {
+    let after = editor.tree.to_xml(args.pretty_print);
+    let differs = matches!(operation, Operation::Change) && after != original_xml;
+    let after =
+        if detect_line_ending(&before) == "\r\n" { after.replace('\n', "\r\n") } else { after };
+    let differs = match operation {
         Operation::Query => false,
         Operation::Change => differs,
         Operation::Reformat => after != before,
@@ -134,29 +135,33 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 before.as_str(),
                 after.as_str(),
             );
-            host.record(change);
+            host.record_change(change);
         }
         return Ok(outcome.with("xmlstring", after));
     };
     let backup_path = match differs {
-        true => host.edit(
+        true => host.write_file(
             &path,
             Content::of(after.into_bytes()),
-            Desired::default(),
+            DesiredPath::default(),
             args.backup,
             None,
         )?,
         false => None,
     };
-    Ok(host.with_copy(outcome, backup_path))
+    Ok(host.with_backup_file(outcome, backup_path))
 }
 
 fn validate_args(args: &Args) -> Result<(), ModuleError> {
-    let require_exclusive =
-        |given: &[bool], names: &str| match given.iter().filter(|is_set| **is_set).count() > 1 {
-            true => Err(ModuleError::failed(format!("parameters are mutually exclusive: {names}"))),
-            false => Ok(()),
-        };
+    let require_exclusive = |options_set: &[bool], names: &str| match options_set
+        .iter()
+        .filter(|is_set| **is_set)
+        .count()
+        > 1
+    {
+        true => Err(ModuleError::failed(format!("parameters are mutually exclusive: {names}"))),
+        false => Ok(()),
+    };
     let (add, set, value) =
         (args.add_children.is_some(), args.set_children.is_some(), args.value.is_some());
     require_exclusive(
@@ -171,7 +176,7 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
     if args.attribute.is_some() && !value {
         return Err(ModuleError::failed("missing parameter(s) required by 'attribute': value"));
     }
-    for (given, name) in [
+    for (is_set, name) in [
         (add, "add_children"),
         (set, "set_children"),
         (value, "value"),
@@ -181,7 +186,7 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
         (args.insertbefore, "insertbefore"),
         (args.insertafter, "insertafter"),
     ] {
-        if given && args.xpath.is_none() {
+        if is_set && args.xpath.is_none() {
             return Err(ModuleError::failed(format!(
                 "missing parameter(s) required by '{name}': xpath"
             )));
@@ -198,7 +203,7 @@ fn read_source(args: &Args, host: &mut Host) -> Result<(Option<PathBuf>, String)
     };
     let missing =
         || Failure::new(format!("The target XML source '{}' does not exist.", path.display()));
-    let resolved_path = host.resolve(path)?;
+    let resolved_path = host.follow_symlink(path)?;
     let bytes = host.files().read(&resolved_path)?.ok_or_else(missing)?;
     // Everything before the encoding name must be ASCII.
     let head = String::from_utf8_lossy(&bytes[..bytes.len().min(200)]).into_owned();
@@ -207,16 +212,17 @@ fn read_source(args: &Args, host: &mut Host) -> Result<(Option<PathBuf>, String)
         .strip_prefix("<?xml")
         .and_then(|rest| rest.split_once("?>"))
         .map(|(inner, _)| inner);
-    let name = declaration.and_then(|text| text.split_once("encoding")).and_then(|(_, rest)| {
-        let rest = rest.trim_start().strip_prefix('=')?.trim_start();
-        let quote = rest.chars().next()?;
-        rest[quote.len_utf8()..].split(quote).next()
-    });
-    let text = encoding::decode(&bytes, name.unwrap_or("utf-8"), host).map_err(|_| {
+    let encoding_name =
+        declaration.and_then(|text| text.split_once("encoding")).and_then(|(_, rest)| {
+            let rest = rest.trim_start().strip_prefix('=')?.trim_start();
+            let quote = rest.chars().next()?;
+            rest[quote.len_utf8()..].split(quote).next()
+        });
+    let text = encoding::decode(&bytes, encoding_name.unwrap_or("utf-8"), host).map_err(|_| {
         Failure::new(format!(
             "Error while parsing document: {} (it is not {})",
             path.display(),
-            name.unwrap_or("UTF-8")
+            encoding_name.unwrap_or("UTF-8")
         ))
     })?;
     Ok((Some(resolved_path), text))
@@ -238,7 +244,7 @@ fn run_operation(
     };
     if args.print_match {
         let locations: Vec<String> =
-            editor.items(expression)?.iter().map(|item| xpath_location(editor, item)).collect();
+            editor.select(expression)?.iter().map(|item| xpath_location(editor, item)).collect();
         let msg = format!(
             "selector '{}' match: {}",
             editor.shown,
@@ -247,7 +253,7 @@ fn run_operation(
         return Ok((outcome.with("matches", Value::list([])).with("msg", msg), Operation::Query));
     }
     if args.count {
-        let count = editor.items(expression)?.len() as i64;
+        let count = editor.select(expression)?.len() as i64;
         return Ok((
             outcome.with("count", count).with("msg", format!("found {count} nodes")),
             Operation::Query,
@@ -263,16 +269,16 @@ fn run_operation(
         editor.delete(expression)?;
     } else if let Some(children) = &args.set_children {
         let children = build_children(args, children, editor)?;
-        editor.set(expression, &children)?;
+        editor.set_children(expression, &children)?;
     } else if let Some(children) = &args.add_children {
         let children = build_children(args, children, editor)?;
-        editor.add(
+        editor.add_children(
             expression,
             &children,
             (args.insertbefore || args.insertafter).then_some(args.insertafter),
         )?;
     } else {
-        editor.ensure(expression)?;
+        editor.create_missing(expression)?;
         if let Some(value) = &args.value {
             set_value(args, &value.reveal().to_string(), editor, expression)?;
         }
@@ -283,8 +289,9 @@ fn run_operation(
 /// Returns the XPath location of a matched node or attribute, for `print_match`.
 fn xpath_location(editor: &Editor<'_>, item: &Item) -> String {
     let attribute = item.attribute.and_then(|at| editor.tree.attributes(item.node).get(at));
-    let attribute = attribute.map(|(name, _)| format!("/@{}", name.written())).unwrap_or_default();
-    editor.tree.place(item.node) + &attribute
+    let attribute =
+        attribute.map(|(name, _)| format!("/@{}", name.qualified_name())).unwrap_or_default();
+    editor.tree.xpath_of(item.node) + &attribute
 }
 
 /// Adds the texts or attributes of the matched elements to the result as `matches`, with their
@@ -295,14 +302,14 @@ fn add_matched_content(
     expression: &Expression,
     outcome: Outcome,
 ) -> Result<Outcome, String> {
-    let elements = editor.elements(expression)?;
+    let elements = editor.select_elements(expression)?;
     if elements.is_empty() {
         return Err(format!("Xpath {} does not reference a node!", editor.shown));
     }
     let matches: Vec<Value> = elements
         .iter()
         .map(|id| {
-            let name = editor.tree.name(*id).map(Name::full).unwrap_or_default();
+            let name = editor.tree.name(*id).map(Name::clark_notation).unwrap_or_default();
             let inner = match content_kind {
                 Shown::Text => editor.tree.text(*id).map_or(Value::Null, Value::from),
                 Shown::Attribute => Value::map(
@@ -310,7 +317,7 @@ fn add_matched_content(
                         .tree
                         .attributes(*id)
                         .iter()
-                        .map(|(name, value)| (name.full(), Value::str(value))),
+                        .map(|(name, value)| (name.clark_notation(), Value::str(value))),
                 ),
             };
             Value::map([(name, inner)])
@@ -324,14 +331,14 @@ fn add_matched_content(
 /// to `input_type`.
 fn build_children(
     args: &Args,
-    given: &[Value],
+    values: &[Value],
     editor: &mut Editor<'_>,
-) -> Result<Vec<host::formats::xml::tree::Id>, String> {
+) -> Result<Vec<host::formats::xml::tree::NodeId>, String> {
     let build_child = |child: &Value| match args.input_type {
-        Input::Yaml => editor.child(child),
-        Input::Xml => editor.literal(&child.reveal().to_string()),
+        Input::Yaml => editor.build_element(child),
+        Input::Xml => editor.parse_element(&child.reveal().to_string()),
     };
-    given.iter().map(build_child).collect()
+    values.iter().map(build_child).collect()
 }
 
 /// Sets the task's `attribute`, or else the text, of every matched element to `value`.
@@ -341,10 +348,10 @@ fn set_value(
     editor: &mut Editor<'_>,
     expression: &Expression,
 ) -> Result<(), String> {
-    for id in editor.elements(expression)? {
+    for id in editor.select_elements(expression)? {
         match &args.attribute {
             Some(attribute) => {
-                let name = editor.named(&attribute.reveal().to_string())?;
+                let name = editor.parse_name(&attribute.reveal().to_string())?;
                 editor.tree.set_attribute(id, name, value);
             }
             None if editor.tree.text(id).unwrap_or_default() != value => {

@@ -1,17 +1,17 @@
 //! Tests of the module's edits, based on the observed behaviour of Ansible's module.
 
 use super::*;
-use contract::test_support::{Bench, merged, returned};
+use contract::test_support::{ModuleHarness, merge_arguments, return_value_text};
 use serde_json::json;
 
 const BEERS: &str = "<business type=\"bar\">\n  <beers>\n    <beer>Rochefort 10</beer>\n    <beer>Schlitz</beer>\n  </beers>\n  <rating subjective=\"true\">10</rating>\n</business>\n";
-const HEAD: &str = "<?xml version='1.0' encoding='UTF-8'?>\n";
+const XML_DECLARATION: &str = "<?xml version='1.0' encoding='UTF-8'?>\n";
 
 /// Runs a task on the document `before` and returns the resulting document and the outcome.
-fn after(before: &str, args: serde_json::Value) -> (String, Outcome) {
-    let mut bench = Bench::new();
+fn run_on_document(before: &str, args: serde_json::Value) -> (String, Outcome) {
+    let mut bench = ModuleHarness::new();
     bench.write("f", before);
-    let given = merged(json!({"path": "/scratch/f"}), &args);
+    let given = merge_arguments(json!({"path": "/scratch/f"}), &args);
     let (outcome, _) = if args.get("add_children").is_some() {
         bench.apply(&MODULE, given)
     } else {
@@ -22,9 +22,10 @@ fn after(before: &str, args: serde_json::Value) -> (String, Outcome) {
 
 #[test]
 fn typographic_quotes_in_the_declaration_are_tolerated() {
-    let mut bench = Bench::new();
+    let mut bench = ModuleHarness::new();
     bench.write("f", "<?xml version='1.0' encoding=“UTF-8”?><a/>");
-    let message = bench.failure(&MODULE, json!({"path": "/scratch/f", "xpath": "/a", "value": 1}));
+    let message =
+        bench.expect_failure(&MODULE, json!({"path": "/scratch/f", "xpath": "/a", "value": 1}));
     assert!(message.starts_with("Error while parsing document"), "{message}");
 }
 
@@ -92,8 +93,8 @@ fn changes_what_is_found() {
             "  <beer>B4</beer><beer>B5</beer></beers>",
         ),
     ] {
-        let wanted = format!("{HEAD}{}", BEERS.replacen(old, new, 1));
-        assert_eq!(after(BEERS, args.clone()).0, wanted, "{args}");
+        let wanted = format!("{XML_DECLARATION}{}", BEERS.replacen(old, new, 1));
+        assert_eq!(run_on_document(BEERS, args.clone()).0, wanted, "{args}");
     }
 }
 
@@ -108,64 +109,80 @@ fn leaves_every_byte_where_nothing_changes() {
         json!({"xpath": "/a", "set_children": ["b"]}),
         json!({"xpath": "/a/b", "count": true}),
     ] {
-        assert_eq!(after(odd, args.clone()).0, odd, "{args}");
+        assert_eq!(run_on_document(odd, args.clone()).0, odd, "{args}");
     }
     let head = "<?xml version=\"1.0\"?>\n<!-- c -->\n<a x=\"1\" y=\"2\"><b/>\n</a>\n";
-    assert_eq!(after(odd, json!({"xpath": "/a", "attribute": "y", "value": "2"})).0, head);
+    assert_eq!(
+        run_on_document(odd, json!({"xpath": "/a", "attribute": "y", "value": "2"})).0,
+        head
+    );
     let windows = head.replace(" y=\"2\"", "").replace('\n', "\r\n");
     assert_eq!(
-        after(&windows, json!({"xpath": "/a", "attribute": "y", "value": "2"})).0,
+        run_on_document(&windows, json!({"xpath": "/a", "attribute": "y", "value": "2"})).0,
         head.replace('\n', "\r\n")
     );
 }
 
 #[test]
 fn pretty_prints() {
-    let (text, _) =
-        after("<a><b>x</b> <c><d/></c>\n<e>t<f/> </e></a>", json!({"pretty_print": true}));
+    let (text, _) = run_on_document(
+        "<a><b>x</b> <c><d/></c>\n<e>t<f/> </e></a>",
+        json!({"pretty_print": true}),
+    );
     assert_eq!(
         text,
-        format!("{HEAD}<a>\n  <b>x</b>\n  <c>\n    <d/>\n  </c>\n  <e>t<f/> </e>\n</a>\n")
+        format!(
+            "{XML_DECLARATION}<a>\n  <b>x</b>\n  <c>\n    <d/>\n  </c>\n  <e>t<f/> </e>\n</a>\n"
+        )
     );
-    assert_eq!(after(&text, json!({"pretty_print": true})).0, text);
-    let kept =
-        after("<a><![CDATA[x<]]></a>", json!({"xpath": "/a", "attribute": "b", "value": "1"})).0;
-    assert_eq!(kept, format!("{HEAD}<a b=\"1\"><![CDATA[x<]]></a>"));
-    let plain = after(
+    assert_eq!(run_on_document(&text, json!({"pretty_print": true})).0, text);
+    let kept = run_on_document(
+        "<a><![CDATA[x<]]></a>",
+        json!({"xpath": "/a", "attribute": "b", "value": "1"}),
+    )
+    .0;
+    assert_eq!(kept, format!("{XML_DECLARATION}<a b=\"1\"><![CDATA[x<]]></a>"));
+    let plain = run_on_document(
         "<a><![CDATA[x<]]></a>",
         json!({"xpath": "/a", "attribute": "b", "value": "1", "strip_cdata_tags": true}),
     )
     .0;
-    assert_eq!(plain, format!("{HEAD}<a b=\"1\">x&lt;</a>"));
+    assert_eq!(plain, format!("{XML_DECLARATION}<a b=\"1\">x&lt;</a>"));
 }
 
 #[test]
 fn answers_queries() {
-    let (_, outcome) = after(BEERS, json!({"xpath": "//beer", "content": "text"}));
-    assert_eq!(returned(&outcome, "matches"), "[{'beer': 'Rochefort 10'}, {'beer': 'Schlitz'}]");
-    let (_, outcome) = after(BEERS, json!({"xpath": "//rating", "content": "attribute"}));
-    assert_eq!(returned(&outcome, "matches"), "[{'rating': {'subjective': 'true'}}]");
-    let (_, outcome) = after(BEERS, json!({"xpath": "//@*", "count": true}));
+    let (_, outcome) = run_on_document(BEERS, json!({"xpath": "//beer", "content": "text"}));
     assert_eq!(
-        (returned(&outcome, "count"), returned(&outcome, "msg")),
+        return_value_text(&outcome, "matches"),
+        "[{'beer': 'Rochefort 10'}, {'beer': 'Schlitz'}]"
+    );
+    let (_, outcome) = run_on_document(BEERS, json!({"xpath": "//rating", "content": "attribute"}));
+    assert_eq!(return_value_text(&outcome, "matches"), "[{'rating': {'subjective': 'true'}}]");
+    let (_, outcome) = run_on_document(BEERS, json!({"xpath": "//@*", "count": true}));
+    assert_eq!(
+        (return_value_text(&outcome, "count"), return_value_text(&outcome, "msg")),
         ("2".into(), "found 2 nodes".into())
     );
-    let (_, outcome) = after(BEERS, json!({"xpath": "//beer", "print_match": true}));
+    let (_, outcome) = run_on_document(BEERS, json!({"xpath": "//beer", "print_match": true}));
     assert_eq!(
-        returned(&outcome, "msg"),
+        return_value_text(&outcome, "msg"),
         r#"selector '//beer' match: ["/business/beers/beer[1]", "/business/beers/beer[2]"]"#
     );
-    let mut bench = Bench::new();
+    let mut bench = ModuleHarness::new();
     let (outcome, changes) =
         bench.apply(&MODULE, json!({"xmlstring": "<a><b/></a>", "xpath": "/a/b", "value": "1"}));
-    assert_eq!(returned(&outcome, "xmlstring"), format!("{HEAD}<a><b>1</b></a>"));
+    assert_eq!(
+        return_value_text(&outcome, "xmlstring"),
+        format!("{XML_DECLARATION}<a><b>1</b></a>")
+    );
     assert_eq!((changes.len(), changes[0].action), (1, Action::Run));
 }
 
 #[test]
 fn namespaces_have_the_prefixes_of_the_document() {
     let pom = "<project xmlns=\"urn:m\" xmlns:x=\"urn:x\"><modules><module>a</module></modules></project>";
-    let spaces = json!({"m": "urn:m", "y": "urn:x", "z": "urn:z"});
+    let namespaces = json!({"m": "urn:m", "y": "urn:x", "z": "urn:z"});
     for (args, old, new) in [
         (
             json!({"xpath": "/m:project/m:modules", "set_children": [{"m:module": "b"}]}),
@@ -187,12 +204,18 @@ fn namespaces_have_the_prefixes_of_the_document() {
         (json!({"xpath": "//*[local-name()='module']", "value": "c"}), ">a<", ">c<"),
     ] {
         let mut given = args.clone();
-        given["namespaces"] = spaces.clone();
-        assert_eq!(after(pom, given).0, format!("{HEAD}{}", pom.replacen(old, new, 1)), "{args}");
+        given["namespaces"] = namespaces.clone();
+        assert_eq!(
+            run_on_document(pom, given).0,
+            format!("{XML_DECLARATION}{}", pom.replacen(old, new, 1)),
+            "{args}"
+        );
     }
-    let (_, outcome) =
-        after(pom, json!({"xpath": "//m:module", "namespaces": spaces, "content": "text"}));
-    assert_eq!(returned(&outcome, "matches"), "[{'{urn:m}module': 'a'}]");
+    let (_, outcome) = run_on_document(
+        pom,
+        json!({"xpath": "//m:module", "namespaces": namespaces, "content": "text"}),
+    );
+    assert_eq!(return_value_text(&outcome, "matches"), "[{'{urn:m}module': 'a'}]");
 }
 
 #[test]
@@ -225,8 +248,8 @@ fn finds_by_xpath() {
         ("/", 1),
         ("//div", 0),
     ] {
-        let (_, outcome) = after(text, json!({"xpath": xpath, "count": true}));
-        assert_eq!(returned(&outcome, "count"), count.to_string(), "{xpath}");
+        let (_, outcome) = run_on_document(text, json!({"xpath": xpath, "count": true}));
+        assert_eq!(return_value_text(&outcome, "count"), count.to_string(), "{xpath}");
     }
 }
 
@@ -243,13 +266,13 @@ fn entities_of_the_document_stay() {
             "<c k=\"1\">",
         ),
     ] {
-        assert_eq!(after(text, args.clone()).0, text.replace(old, new), "{args}");
+        assert_eq!(run_on_document(text, args.clone()).0, text.replace(old, new), "{args}");
     }
 }
 
 #[test]
 fn refuses_invalid_input() {
-    let mut bench = Bench::new();
+    let mut bench = ModuleHarness::new();
     bench.write("f", BEERS);
     bench.write("bad", "<a><b></a>");
     bench.write("entity", "<!DOCTYPE a [<!ENTITY e 'x'>]><a>&f;</a>");
@@ -304,34 +327,34 @@ fn refuses_invalid_input() {
         (json!({"path": "/scratch/circle", "xpath": "/a"}), "exceeds the expansion limit"),
         (json!({"path": "/scratch/rings", "xpath": "/a"}), "exceeds the expansion limit"),
     ] {
-        let error_message = bench.failure(&MODULE, args.clone());
+        let error_message = bench.expect_failure(&MODULE, args.clone());
         assert!(error_message.contains(message), "{args}: {error_message}");
     }
     let deep = format!("{}{}", "<a>".repeat(5000), "</a>".repeat(5000));
     bench.write("deep", deep);
     assert!(
         bench
-            .failure(&MODULE, json!({"path": "/scratch/deep", "xpath": "/a"}))
+            .expect_failure(&MODULE, json!({"path": "/scratch/deep", "xpath": "/a"}))
             .contains("Excessive depth")
     );
     let deep = format!("{}1{}", "(".repeat(5000), ")".repeat(5000));
     assert!(
         bench
-            .failure(&MODULE, json!({"path": "/scratch/f", "xpath": deep}))
+            .expect_failure(&MODULE, json!({"path": "/scratch/f", "xpath": deep}))
             .contains("nested too deep")
     );
 }
 
 #[test]
 fn edits_the_link_target_and_keeps_a_backup() {
-    let mut bench = Bench::new();
+    let mut bench = ModuleHarness::new();
     bench.write("f", "<?xml version='1.0' encoding='ISO-8859-1'?><a>1</a>");
     std::os::unix::fs::symlink("f", bench.path("l")).unwrap();
     let (outcome, _) = bench
         .apply(&MODULE, json!({"path": "/scratch/l", "xpath": "/a", "value": "é", "backup": true}));
-    assert_eq!(bench.read("f").unwrap(), format!("{HEAD}<a>é</a>"));
+    assert_eq!(bench.read("f").unwrap(), format!("{XML_DECLARATION}<a>é</a>"));
     assert!(bench.path("l").is_symlink());
-    assert!(returned(&outcome, "backup_file").contains("/f."));
+    assert!(return_value_text(&outcome, "backup_file").contains("/f."));
 }
 
 #[test]
@@ -404,10 +427,10 @@ fn terminates_on_any_input() {
         let text = format!("<!DOCTYPE a [<!ENTITY e 'x'>]><a>{}</a>", rng.text(&markup, 10));
         for text in [text, rng.text(&markup, 12)] {
             if let Ok(tree) = Tree::parse(&text, ParseOptions::default()) {
-                let written = tree.write(false);
+                let written = tree.to_xml(false);
                 let again = Tree::parse(&written, ParseOptions::default())
                     .unwrap_or_else(|reason| panic!("{reason}: {text:?} {written:?}"));
-                assert_eq!(again.write(false), written, "{text:?}");
+                assert_eq!(again.to_xml(false), written, "{text:?}");
             }
         }
         if let Ok(expression) = host::formats::xml::xpath::parse(&rng.text(&words, 10)) {

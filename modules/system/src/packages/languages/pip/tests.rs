@@ -52,7 +52,7 @@ fn commands() {
     let pip = ["pip3".to_string()];
     let line = |json| {
         let args = args(json);
-        command(&args, &pip, &requested_specs(&args)).unwrap().line()
+        pip_command(&args, &pip, &requested_specs(&args)).unwrap().command_line()
     };
     assert_eq!(
         line(json!({"name": "a==1", "extra_args": "-i https://x", "break_system_packages": true})),
@@ -79,13 +79,13 @@ fn newer_versions_are_looked_up_in_the_configured_index() {
 
 #[test]
 fn refuses_as_documented() {
-    let mut bench = contract::test_support::Bench::new();
+    let mut bench = contract::test_support::ModuleHarness::new();
     assert_eq!(
-        bench.failure(&MODULE, json!({"name": "x", "executable": "nosuchpip"})),
+        bench.expect_failure(&MODULE, json!({"name": "x", "executable": "nosuchpip"})),
         "Unable to find any of nosuchpip to use.  pip needs to be installed."
     );
     assert_eq!(
-        bench.failure(&MODULE, json!({"state": "latest", "name": "x", "version": "1"})),
+        bench.expect_failure(&MODULE, json!({"state": "latest", "name": "x", "version": "1"})),
         "version is incompatible with state=latest"
     );
 }

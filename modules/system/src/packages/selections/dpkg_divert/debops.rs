@@ -36,7 +36,7 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("dpkg-divert") {
-        return Err(host.missing_program("dpkg-divert", "is this a Debian-based host?"));
+        return Err(host.missing_program_error("dpkg-divert", "is this a Debian-based host?"));
     }
     let path = args.path.display().to_string();
     let existing = super::current_diversion(&path, host)?;
@@ -75,7 +75,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{Bench, merged};
+    use contract::test_support::{ModuleHarness, merge_arguments};
     use serde_json::json;
 
     /// A mock `dpkg-divert` that stores its only diversion in a file.
@@ -92,19 +92,19 @@ esac
 
     #[test]
     fn files_are_diverted_and_restored() {
-        let mut bench = Bench::new();
-        bench.program("bin/dpkg-divert", DIVERT);
+        let mut bench = ModuleHarness::new();
+        bench.install_program("bin/dpkg-divert", DIVERT);
         bench.write("conf", "the package's");
         let file = bench.path("conf").display().to_string();
         let mut run = |more: serde_json::Value| {
-            let given = merged(json!({"path": file}), &more);
+            let given = merge_arguments(json!({"path": file}), &more);
             let given = protocol::value::Value::from_json(&given);
             let changes = [false, true, true].map(|live| {
                 let environment = bench.environment.clone();
-                bench.host.begin(live, environment);
+                bench.host.begin_module_run(live, environment);
                 (MODULE.converge)(given.as_map().unwrap(), &mut bench.host).expect("it works");
-                let changes = bench.host.finish().len();
-                bench.host.forget();
+                let changes = bench.host.finish_module_run().len();
+                bench.host.clear_overlay();
                 changes
             });
             assert_eq!(changes[2], 0, "it is done once");

@@ -82,7 +82,7 @@ struct Parser {
 
 pub(super) fn parse(text: &str) -> Result<Query, Error> {
     let mut parser = Parser { tokens: tokenize(text)?, cursor: 0 };
-    let query = parser.pipe()?;
+    let query = parser.parse_pipe()?;
     match parser.tokens.get(parser.cursor) {
         None => Ok(query),
         Some(token) => {
@@ -114,48 +114,48 @@ impl Parser {
             _ => None,
         }
     }
-    fn pipe(&mut self) -> Result<Query, Error> {
-        let mut left = self.or()?;
+    fn parse_pipe(&mut self) -> Result<Query, Error> {
+        let mut left = self.parse_or()?;
         while self.consume("|") {
-            left = Query::Pipe(Box::new(left), Box::new(self.or()?));
+            left = Query::Pipe(Box::new(left), Box::new(self.parse_or()?));
         }
         Ok(left)
     }
-    fn or(&mut self) -> Result<Query, Error> {
-        let mut left = self.and()?;
+    fn parse_or(&mut self) -> Result<Query, Error> {
+        let mut left = self.parse_and()?;
         while self.consume("||") {
-            left = Query::Or(Box::new(left), Box::new(self.and()?));
+            left = Query::Or(Box::new(left), Box::new(self.parse_and()?));
         }
         Ok(left)
     }
-    fn and(&mut self) -> Result<Query, Error> {
-        let mut left = self.comparison()?;
+    fn parse_and(&mut self) -> Result<Query, Error> {
+        let mut left = self.parse_comparison()?;
         while self.consume("&&") {
-            left = Query::And(Box::new(left), Box::new(self.comparison()?));
+            left = Query::And(Box::new(left), Box::new(self.parse_comparison()?));
         }
         Ok(left)
     }
-    fn comparison(&mut self) -> Result<Query, Error> {
-        let left = self.unary()?;
+    fn parse_comparison(&mut self) -> Result<Query, Error> {
+        let left = self.parse_unary()?;
         for operator in ["==", "!=", "<=", ">=", "<", ">"] {
             if self.consume(operator) {
-                return Ok(Query::Compare(operator, Box::new(left), Box::new(self.unary()?)));
+                return Ok(Query::Compare(operator, Box::new(left), Box::new(self.parse_unary()?)));
             }
         }
         Ok(left)
     }
-    fn unary(&mut self) -> Result<Query, Error> {
+    fn parse_unary(&mut self) -> Result<Query, Error> {
         if self.consume("!") {
-            return Ok(Query::Not(Box::new(self.unary()?)));
+            return Ok(Query::Not(Box::new(self.parse_unary()?)));
         }
         if self.consume("&") {
-            return Ok(Query::Reference(Box::new(self.or()?)));
+            return Ok(Query::Reference(Box::new(self.parse_or()?)));
         }
-        let first = self.primary()?;
-        self.postfix(first, false)
+        let first = self.parse_primary()?;
+        self.parse_postfix(first, false)
     }
 
-    fn primary(&mut self) -> Result<Query, Error> {
+    fn parse_primary(&mut self) -> Result<Query, Error> {
         if matches!(self.tokens.get(self.cursor), Some(Token::Mark("[" | "[?" | "[]")))
             && !matches!(self.tokens.get(self.cursor + 1), Some(Token::Name(_) | Token::Literal(_)))
             || matches!(self.tokens.get(self.cursor), Some(Token::Mark("[?" | "[]")))
@@ -172,7 +172,7 @@ impl Parser {
             Token::Name(name) if self.consume("(") => {
                 let mut args = Vec::new();
                 while !self.consume(")") {
-                    args.push(self.or()?);
+                    args.push(self.parse_or()?);
                     self.consume(",");
                 }
                 Ok(Query::Call(name, args))
@@ -185,26 +185,26 @@ impl Parser {
                 self.object_projection(Query::Current)
             }
             Token::Mark("(") => {
-                let inner = self.pipe()?;
+                let inner = self.parse_pipe()?;
                 self.expect(")")?;
                 Ok(inner)
             }
-            Token::Mark("[") => self.list(),
-            Token::Mark("{") => self.dict(),
+            Token::Mark("[") => self.parse_list(),
+            Token::Mark("{") => self.parse_dict(),
             other => Err(template_error(format!("json_query cannot parse {other:?} here"))),
         }
     }
 
-    fn list(&mut self) -> Result<Query, Error> {
+    fn parse_list(&mut self) -> Result<Query, Error> {
         let mut items = Vec::new();
         while !self.consume("]") {
-            items.push(self.pipe()?);
+            items.push(self.parse_pipe()?);
             self.consume(",");
         }
         Ok(Query::List(items))
     }
 
-    fn dict(&mut self) -> Result<Query, Error> {
+    fn parse_dict(&mut self) -> Result<Query, Error> {
         let mut pairs = Vec::new();
         while !self.consume("}") {
             let Some(Token::Name(name)) = self.tokens.get(self.cursor).cloned() else {
@@ -212,7 +212,7 @@ impl Parser {
             };
             self.cursor += 1;
             self.expect(":")?;
-            pairs.push((name, self.pipe()?));
+            pairs.push((name, self.parse_pipe()?));
             self.consume(",");
         }
         Ok(Query::Dict(pairs))
@@ -227,29 +227,30 @@ impl Parser {
     /// Parses what follows a projection, and returns the query that applies it to each item of
     /// `source`.
     fn projection_tail(&mut self, source: Query) -> Result<Query, Error> {
-        let rest = self.postfix(Query::Current, true)?;
+        let rest = self.parse_postfix(Query::Current, true)?;
         Ok(Query::Projection(Box::new(source), Box::new(rest)))
     }
 
     /// Parses the `.name`, `[…]`, `[?…]` and `[]` suffixes of `left`. If `in_projection` is true,
     /// stops at `[]`, which flattens the result of the whole projection.
-    fn postfix(&mut self, mut left: Query, in_projection: bool) -> Result<Query, Error> {
+    fn parse_postfix(&mut self, mut left: Query, in_projection: bool) -> Result<Query, Error> {
         loop {
             if self.consume(".") {
                 if matches!(self.tokens.get(self.cursor), Some(Token::Mark("*"))) {
                     left = self.object_projection(left)?;
                     continue;
                 }
-                let next = if self.consume("[") { self.list()? } else { self.primary()? };
+                let next =
+                    if self.consume("[") { self.parse_list()? } else { self.parse_primary()? };
                 left = Query::Pipe(Box::new(left), Box::new(next));
             } else if self.consume("[?") {
-                let test = self.pipe()?;
+                let test = self.parse_pipe()?;
                 self.expect("]")?;
                 left = self.projection_tail(Query::Filter(Box::new(left), Box::new(test)))?;
             } else if !in_projection && self.consume("[]") {
                 left = self.projection_tail(Query::Flatten(Box::new(left)))?;
             } else if self.consume("[") {
-                left = self.bracket(left)?;
+                left = self.parse_bracket(left)?;
             } else {
                 return Ok(left);
             }
@@ -257,7 +258,7 @@ impl Parser {
     }
 
     /// Parses an index, a slice or `*` after `[`, and applies it to `left`.
-    fn bracket(&mut self, left: Query) -> Result<Query, Error> {
+    fn parse_bracket(&mut self, left: Query) -> Result<Query, Error> {
         if self.consume("*") {
             self.expect("]")?;
             return self.projection_tail(left);

@@ -1,10 +1,10 @@
 //! Connects and logs in to Vault, with the options that all Vault lookups share.
 
 use super::retries::Retries;
-use crate::configuration::Origin::{Argument, Env, Ini, IniPath, Variable};
+use crate::configuration::OptionOrigin::{Argument, Env, Ini, IniPath, Variable};
 use crate::configuration::expand_path;
 use crate::template::lookups::secrets::{cached_response, store_error};
-use crate::template::lookups::settings::Settings;
+use crate::template::lookups::settings::LookupOptions;
 use crate::template::values::errors::template_error;
 use minijinja::Error;
 use protocol::arguments::FromValue;
@@ -60,7 +60,11 @@ const AUTH_METHODS: [&str; 10] =
 
 /// Returns an option from the term or call, `ansible_hashi_vault_NAME`, `ANSIBLE_HASHI_VAULT_NAME`
 /// or `ansible.cfg`. The environment variables of Vault's own tools, `fallbacks`, come last.
-fn option(settings: &Settings<'_>, name: &str, fallbacks: &[&str]) -> Result<Option<Value>, Error> {
+fn vault_option(
+    settings: &LookupOptions<'_>,
+    name: &str,
+    fallbacks: &[&str],
+) -> Result<Option<Value>, Error> {
     let variable = format!("ansible_hashi_vault_{name}");
     let env = variable.to_uppercase();
     let mut origins = match name {
@@ -80,27 +84,34 @@ fn option(settings: &Settings<'_>, name: &str, fallbacks: &[&str]) -> Result<Opt
         _ => origins.push(Ini(SECTION, name)),
     }
     let value = settings.value(&origins)?;
-    let value = value.or_else(|| settings.environment.first(fallbacks).map(Value::str));
+    let value = value.or_else(|| settings.environment.first_set(fallbacks).map(Value::str));
     Ok(value.filter(|value| value.as_str() != Some("")))
 }
 
-fn text(settings: &Settings<'_>, name: &str, fallbacks: &[&str]) -> Result<Option<String>, Error> {
-    Ok(option(settings, name, fallbacks)?.map(|value| value.to_string()))
+fn string_option(
+    settings: &LookupOptions<'_>,
+    name: &str,
+    fallbacks: &[&str],
+) -> Result<Option<String>, Error> {
+    Ok(vault_option(settings, name, fallbacks)?.map(|value| value.to_string()))
 }
 
 /// Returns a Vault option converted to `T`, such as a boolean or an integer.
-fn typed<T: FromValue>(settings: &Settings<'_>, name: &str) -> Result<Option<T>, Error> {
-    let value = option(settings, name, &[])?.map(|value| T::from_value(&value));
+fn typed_option<T: FromValue>(
+    settings: &LookupOptions<'_>,
+    name: &str,
+) -> Result<Option<T>, Error> {
+    let value = vault_option(settings, name, &[])?.map(|value| T::from_value(&value));
     value.transpose().map_err(|problem| template_error(format!("the option `{name}` {problem}")))
 }
 
 /// Returns an option that must be one of `choices`. The first choice is the default.
-fn choice(
-    settings: &Settings<'_>,
+fn choice_option(
+    settings: &LookupOptions<'_>,
     name: &str,
     choices: &[&'static str],
 ) -> Result<&'static str, Error> {
-    let supplied = text(settings, name, &[])?;
+    let supplied = string_option(settings, name, &[])?;
     let is_chosen = |choice: &&str| supplied.as_deref().is_none_or(|supplied| supplied == *choice);
     choices.iter().copied().find(is_chosen).ok_or_else(|| {
         template_error(format!("the option `{name}` must be one of {}", choices.join(", ")))
@@ -108,12 +119,12 @@ fn choice(
 }
 
 /// Returns the configured `auth_method`.
-pub(super) fn auth_method(settings: &Settings<'_>) -> Result<&'static str, Error> {
-    choice(settings, "auth_method", &AUTH_METHODS)
+pub(super) fn auth_method(settings: &LookupOptions<'_>) -> Result<&'static str, Error> {
+    choice_option(settings, "auth_method", &AUTH_METHODS)
 }
 
 /// Returns a value as a dictionary, if it is one or is a string of JSON or of `key=value` pairs.
-pub(super) fn dictionary(value: &Value) -> Option<Map> {
+pub(super) fn parse_dictionary(value: &Value) -> Option<Map> {
     let Some(text) = value.as_str() else { return value.as_map().cloned() };
     if text.trim_start().starts_with('{') {
         return Value::parse_json(text).ok()?.as_map().cloned();
@@ -125,9 +136,9 @@ pub(super) fn dictionary(value: &Value) -> Option<Map> {
 }
 
 /// Makes the proxies in the option `proxies` override those of the environment.
-fn apply_proxies(settings: &mut Settings<'_>) -> Result<(), Error> {
-    let Some(value) = option(settings, "proxies", &[])? else { return Ok(()) };
-    let proxies = dictionary(&value).unwrap_or_else(|| {
+fn apply_proxies(settings: &mut LookupOptions<'_>) -> Result<(), Error> {
+    let Some(value) = vault_option(settings, "proxies", &[])? else { return Ok(()) };
+    let proxies = parse_dictionary(&value).unwrap_or_else(|| {
         ["http", "https"].into_iter().map(|scheme| (Value::str(scheme), value.clone())).collect()
     });
     for (scheme, proxy) in &proxies {
@@ -153,8 +164,8 @@ fn apply_proxies(settings: &mut Settings<'_>) -> Result<(), Error> {
 
 /// Reads the server's URL, namespace, TLS settings and timeout. `unchecked` disables certificate
 /// verification.
-fn server(settings: &Settings<'_>) -> Result<Server, Error> {
-    let url = text(settings, "url", &["VAULT_ADDR", "BAO_ADDR"])?.ok_or_else(|| {
+fn server_from_options(settings: &LookupOptions<'_>) -> Result<Server, Error> {
+    let url = string_option(settings, "url", &["VAULT_ADDR", "BAO_ADDR"])?.ok_or_else(|| {
         let failure = Failure::new("the Vault server URL is not set");
         store_error(
             failure.hint("set VAULT_ADDR, `ansible_hashi_vault_url` or the option `url`"),
@@ -166,38 +177,38 @@ fn server(settings: &Settings<'_>) -> Result<Server, Error> {
             || settings.environment.flag("BAO_SKIP_VERIFY")
     };
     let path = |name: &str, fallbacks: &[&str]| {
-        Ok::<_, Error>(text(settings, name, fallbacks)?.map(|path| expand_path(&path)))
+        Ok::<_, Error>(string_option(settings, name, fallbacks)?.map(|path| expand_path(&path)))
     };
     let key = path("cert_auth_private_key", &[])?;
     Ok(Server {
         url,
-        namespace: text(settings, "namespace", &["VAULT_NAMESPACE", "BAO_NAMESPACE"])?,
+        namespace: string_option(settings, "namespace", &["VAULT_NAMESPACE", "BAO_NAMESPACE"])?,
         ca: path("ca_cert", &["VAULT_CACERT", "BAO_CACERT"])?,
-        unchecked: typed::<bool>(settings, "validate_certs")?
+        unchecked: typed_option::<bool>(settings, "validate_certs")?
             .map_or_else(skips_verification, |validates| !validates),
         certificate: path("cert_auth_public_key", &[])?.map(|certificate| (certificate, key)),
-        timeout: typed::<i64>(settings, "timeout")?
+        timeout: typed_option::<i64>(settings, "timeout")?
             .map(|seconds| Duration::from_secs(seconds.max(1).unsigned_abs())),
     })
 }
 
 /// A Vault server and the token for it.
 pub(super) struct VaultClient<'a> {
-    settings: Settings<'a>,
+    settings: LookupOptions<'a>,
     server: Server,
     retries: Retries,
-    warns_of_retries: bool,
+    warn_on_retry: bool,
     token: Option<String>,
 }
 
 impl<'a> VaultClient<'a> {
     /// Reads the options and obtains a token, logging in at most once per run or lease.
-    pub(super) fn log_in(mut settings: Settings<'a>) -> Result<VaultClient<'a>, Error> {
+    pub(super) fn log_in(mut settings: LookupOptions<'a>) -> Result<VaultClient<'a>, Error> {
         apply_proxies(&mut settings)?;
         let mut client = VaultClient {
-            server: server(&settings)?,
-            retries: Retries::parse(option(&settings, "retries", &[])?)?,
-            warns_of_retries: choice(&settings, "retry_action", &["warn", "ignore"])? == "warn",
+            server: server_from_options(&settings)?,
+            retries: Retries::parse(vault_option(&settings, "retries", &[])?)?,
+            warn_on_retry: choice_option(&settings, "retry_action", &["warn", "ignore"])? == "warn",
             token: None,
             settings,
         };
@@ -205,7 +216,7 @@ impl<'a> VaultClient<'a> {
             "none" => {}
             "token" => {
                 client.token = Some(client.configured_token()?);
-                if typed::<bool>(&client.settings, "token_validate")? == Some(true) {
+                if typed_option::<bool>(&client.settings, "token_validate")? == Some(true) {
                     client.validate_token()?;
                 }
             }
@@ -216,11 +227,12 @@ impl<'a> VaultClient<'a> {
 
     /// Returns the token from the options, or from the file that `vault login` writes.
     fn configured_token(&self) -> Result<String, Error> {
-        if let Some(token) = text(&self.settings, "token", &["VAULT_TOKEN", "BAO_TOKEN"])? {
+        if let Some(token) = string_option(&self.settings, "token", &["VAULT_TOKEN", "BAO_TOKEN"])?
+        {
             return Ok(token);
         }
-        let directory = text(&self.settings, "token_path", &[])?;
-        let name = text(&self.settings, "token_file", &[])?;
+        let directory = string_option(&self.settings, "token_path", &[])?;
+        let name = string_option(&self.settings, "token_file", &[])?;
         let path = expand_path(directory.as_deref().unwrap_or("~/"))
             .join(name.as_deref().unwrap_or(".vault-token"));
         let problem = match std::fs::read_to_string(&path) {
@@ -249,7 +261,7 @@ impl<'a> VaultClient<'a> {
     }
 
     fn token_from_login(&self, method: &str) -> Result<String, Error> {
-        let optional = |name: &str| text(&self.settings, name, &[]);
+        let optional = |name: &str| string_option(&self.settings, name, &[]);
         let required = |name: &str| {
             optional(name)?.ok_or_else(|| {
                 template_error(format!("the Vault auth method `{method}` needs `{name}`"))
@@ -270,7 +282,7 @@ impl<'a> VaultClient<'a> {
                 fields.push(("password", required("password")?));
             }
         }
-        let cache_key = format!("login {} {path} {fields:?}", self.identity());
+        let cache_key = format!("login {} {path} {fields:?}", self.cache_key_prefix());
         let response = cached_response(self.settings.request, &cache_key, || {
             let path = super::encode_name(&path);
             let (token, time_to_live) =
@@ -281,7 +293,7 @@ impl<'a> VaultClient<'a> {
     }
 
     /// Returns the part of a cache key that identifies the server and the credentials.
-    fn identity(&self) -> String {
+    fn cache_key_prefix(&self) -> String {
         let Server { url, namespace, ca, unchecked, certificate, timeout: _ } = &self.server;
         let proxies = ["http_proxy", "https_proxy"].map(|name| self.settings.environment.get(name));
         format!(
@@ -304,7 +316,7 @@ impl<'a> VaultClient<'a> {
             method,
             || send(&session),
             |failure| {
-                if self.warns_of_retries {
+                if self.warn_on_retry {
                     self.settings.warn(format!("retrying a request to Vault: {}", failure.summary));
                 }
             },
@@ -314,16 +326,25 @@ impl<'a> VaultClient<'a> {
     /// Returns Vault's whole response for an encoded path, cached for the run or its lease. It is
     /// null if the path does not exist.
     fn fetch(&self, path: &str) -> Result<Result<Value, Failure>, Error> {
-        cached_response(self.settings.request, &format!("vault {} {path}", self.identity()), || {
-            let response = self.with_retries("GET", |session| session.read(path))?;
-            // A dynamic secret is valid only for the duration of its lease.
-            let time_to_live = response
-                .as_ref()
-                .filter(|response| response["lease_id"].as_str().is_some_and(|id| !id.is_empty()))
-                .and_then(|response| response["lease_duration"].as_u64())
-                .map(|seconds| Duration::from_secs(seconds * 9 / 10));
-            Ok((response.map_or(Value::Null, |response| Value::from_json(&response)), time_to_live))
-        })
+        cached_response(
+            self.settings.request,
+            &format!("vault {} {path}", self.cache_key_prefix()),
+            || {
+                let response = self.with_retries("GET", |session| session.read(path))?;
+                // A dynamic secret is valid only for the duration of its lease.
+                let time_to_live = response
+                    .as_ref()
+                    .filter(|response| {
+                        response["lease_id"].as_str().is_some_and(|id| !id.is_empty())
+                    })
+                    .and_then(|response| response["lease_duration"].as_u64())
+                    .map(|seconds| Duration::from_secs(seconds * 9 / 10));
+                Ok((
+                    response.map_or(Value::Null, |response| Value::from_json(&response)),
+                    time_to_live,
+                ))
+            },
+        )
     }
 
     /// Returns Vault's whole response for an encoded path, or `None` if the path does not exist.

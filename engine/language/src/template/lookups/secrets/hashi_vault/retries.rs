@@ -25,7 +25,7 @@ impl Retries {
         let mut retries = Retries { total: 0, backoff_seconds: 0.3, statuses, methods: Vec::new() };
         let invalid = |problem: String| template_error(format!("the option `retries` {problem}"));
         let Some(value) = value else { return Ok(retries) };
-        let Some(settings) = super::client::dictionary(&value) else {
+        let Some(settings) = super::client::parse_dictionary(&value) else {
             retries.total = i64::from_value(&value).map_err(invalid)?;
             return Ok(retries);
         };

@@ -1,12 +1,12 @@
 //! Tests for `create.rs`.
 
 use super::*;
-use contract::test_support::{Bench, returned};
+use contract::test_support::{ModuleHarness, return_value_text};
 use serde_json::json;
 use std::io::Write;
 
-fn bench() -> Bench {
-    let bench = Bench::new();
+fn bench() -> ModuleHarness {
+    let bench = ModuleHarness::new();
     bench.write("d/a", "a\n");
     bench.write("d/sub/b", "b\n");
     bench.write("x.txt", "x\n");
@@ -14,7 +14,7 @@ fn bench() -> Bench {
     bench
 }
 
-fn names(bench: &mut Bench, file: &str) -> String {
+fn describe_archive(bench: &mut ModuleHarness, file: &str) -> String {
     let bytes = std::fs::read(bench.path(file)).unwrap();
     match unpack(bytes.into(), "x", &mut bench.host).unwrap() {
         Unpacked::Archive(archive) => {
@@ -28,7 +28,7 @@ fn names(bench: &mut Bench, file: &str) -> String {
 
 #[test]
 fn packs_the_requested_files() {
-    for (args, file, holds, state) in [
+    for (args, file, expected_contents, state) in [
         (
             json!({"path": "/scratch/d", "dest": "/scratch/o.tgz"}),
             "o.tgz",
@@ -103,8 +103,11 @@ fn packs_the_requested_files() {
         let mut bench = bench();
         let (outcome, changes) = bench.assert_converges(&MODULE, args.clone());
         assert_eq!(
-            (names(&mut bench, file).as_str(), returned(&outcome, "dest_state").as_str()),
-            (holds, state),
+            (
+                describe_archive(&mut bench, file).as_str(),
+                return_value_text(&outcome, "dest_state").as_str()
+            ),
+            (expected_contents, state),
             "{args}"
         );
         assert_eq!(changes.len(), 1, "{args}");
@@ -142,7 +145,7 @@ fn removes_what_it_packed() {
     bench.assert_converges(&MODULE, given.clone());
     assert!(!bench.path("d").exists());
     let (outcome, changes) = bench.apply(&MODULE, given);
-    assert_eq!((returned(&outcome, "dest_state").as_str(), changes.len()), ("archive", 0));
+    assert_eq!((return_value_text(&outcome, "dest_state").as_str(), changes.len()), ("archive", 0));
 }
 
 #[test]
@@ -151,7 +154,7 @@ fn earlier_archive_is_not_included_in_the_next() {
     let given = json!({"path": "/scratch/d/*", "dest": "/scratch/d/o.zip", "format": "zip", "remove": true});
     bench.assert_converges(&MODULE, given.clone());
     assert_eq!(
-        (names(&mut bench, "d/o.zip"), bench.tree().len()),
+        (describe_archive(&mut bench, "d/o.zip"), bench.tree().len()),
         ("ZipArchive a l sub/b".into(), 3)
     );
     assert_eq!(bench.apply(&MODULE, given).1, []);
@@ -162,7 +165,7 @@ fn directory_is_packed_through_any_link() {
     let mut bench = bench();
     std::os::unix::fs::symlink("d", bench.path("current")).unwrap();
     std::os::unix::fs::symlink("sub", bench.path("d/way")).unwrap();
-    for (path, format, holds) in [
+    for (path, format, expected_contents) in [
         ("current", "gz", "TgzArchive current/a current/l current/sub current/sub/b current/way"),
         ("current/", "gz", "TgzArchive a l sub sub/b way"),
         ("current", "zip", "ZipArchive current/a current/l current/sub current/sub/b current/way"),
@@ -170,12 +173,12 @@ fn directory_is_packed_through_any_link() {
         let given =
             json!({"path": format!("/scratch/{path}"), "dest": "/scratch/o", "format": format});
         bench.assert_converges(&MODULE, given.clone());
-        assert_eq!(names(&mut bench, "o"), holds, "{path}");
+        assert_eq!(describe_archive(&mut bench, "o"), expected_contents, "{path}");
         // `remove` would only delete the symlink.
         let mut removes = given;
         removes["remove"] = true.into();
         assert!(
-            bench.failure(&MODULE, removes).contains("is a symlink to a directory")
+            bench.expect_failure(&MODULE, removes).contains("is a symlink to a directory")
                 && bench.path("current").exists()
         );
     }
@@ -196,7 +199,7 @@ fn removes_nothing_that_is_not_in_the_archive() {
         let given = json!({"path": "/scratch/d/", "dest": format!("/scratch/{dest}"), "format": format, "remove": true});
         let before = bench.tree();
         let planned = bench.run(false, &MODULE, given.clone()).result;
-        let message = bench.failure(&MODULE, given);
+        let message = bench.expect_failure(&MODULE, given);
         assert!(
             planned.is_err() && message.contains("which `remove` deletes") || dest == "d",
             "{dest}: {message}"
@@ -205,7 +208,7 @@ fn removes_nothing_that_is_not_in_the_archive() {
     }
     let given = json!({"path": "/scratch/d", "dest": "/scratch/o.tgz", "exclusion_patterns": ["*/b"], "remove": true});
     bench.assert_converges(&MODULE, given);
-    assert_eq!(names(&mut bench, "o.tgz"), "TgzArchive d/a d/l d/sub");
+    assert_eq!(describe_archive(&mut bench, "o.tgz"), "TgzArchive d/a d/l d/sub");
     assert_eq!((bench.read("d/sub/b").as_deref(), bench.read("d/a")), (Some("b\n"), None));
 }
 
@@ -216,7 +219,7 @@ fn names_are_bytes() {
     std::fs::create_dir(bench.path("old").join("")).unwrap();
     std::fs::create_dir(bench.path("old").join(name(b"caf\xe9"))).unwrap();
     std::fs::write(bench.path("old").join(name(b"caf\xe9/\xff")), "precious").unwrap();
-    let failure = bench.failure(
+    let failure = bench.expect_failure(
         &MODULE,
         json!({"path": "/scratch/old", "dest": "/scratch/o.zip", "format": "zip", "remove": true}),
     );
@@ -244,10 +247,10 @@ fn refuses_invalid_arguments() {
         (json!({"path": "/scratch/no*", "dest": "/scratch/o"}), "no source paths were found"),
         (json!({"path": "/scratch/d", "dest": "/scratch/none/o"}), "none"),
     ] {
-        let error_message = bench.failure(&MODULE, args.clone());
+        let error_message = bench.expect_failure(&MODULE, args.clone());
         assert!(error_message.contains(message), "{args}: {error_message}");
     }
     let (outcome, changes) =
         bench.assert_converges(&MODULE, json!({"path": "/scratch/none", "dest": "/scratch/o"}));
-    assert_eq!((returned(&outcome, "dest_state").as_str(), changes.len()), ("absent", 0));
+    assert_eq!((return_value_text(&outcome, "dest_state").as_str(), changes.len()), ("absent", 0));
 }

@@ -1,0 +1,53 @@
+//! Ansible configuration settings that affect template output.
+
+use crate::locks::{read, write};
+use crate::python::datetime::{MICROS_PER_SECOND, strftime};
+use std::path::Path;
+use std::sync::RwLock;
+
+/// The process-wide template settings.
+#[derive(Debug, Clone, Default)]
+pub struct TemplateSettings {
+    /// `allow_broken_conditionals`: if true, conditions may evaluate to non-boolean values.
+    pub broken_conditions: bool,
+    /// `ansible_managed`: the format of that variable, with `{file}`, `{host}`, `{uid}` and
+    /// `strftime` directives.
+    pub managed: Option<String>,
+}
+
+static SETTINGS: RwLock<TemplateSettings> =
+    RwLock::new(TemplateSettings { broken_conditions: false, managed: None });
+
+/// Sets the process-wide template settings.
+pub fn configure(settings: TemplateSettings) {
+    *write(&SETTINGS) = settings;
+}
+
+/// Returns true if conditions may evaluate to non-boolean values.
+pub(crate) fn allows_broken_conditions() -> bool {
+    read(&SETTINGS).broken_conditions
+}
+
+/// Returns the value of `ansible_managed` for a template. `name` is the name given in the task, and
+/// `path` is the resolved path.
+pub fn ansible_managed(name: &str, path: &Path) -> String {
+    let Some(text) = read(&SETTINGS).managed.clone() else { return "Ansible managed".to_owned() };
+    use std::os::unix::fs::MetadataExt;
+    let metadata = path.metadata().ok();
+    let owner = metadata.as_ref().map(MetadataExt::uid).unwrap_or_default();
+    let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
+    let text =
+        text.replace("{file}", name).replace("{host}", &host).replace("{uid}", &user_name(owner));
+    if !text.contains('%') {
+        return text;
+    }
+    let mtime = metadata.map(|metadata| metadata.mtime()).unwrap_or_default();
+    strftime::format_local_time(i128::from(mtime) * MICROS_PER_SECOND, &text)
+}
+
+/// Returns the name of a local user, or the numeric uid if there is no such user.
+fn user_name(uid: u32) -> String {
+    let accounts = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
+    let entry = accounts.lines().find(|line| line.split(':').nth(2) == Some(&uid.to_string()));
+    entry.and_then(|line| line.split(':').next()).map_or_else(|| uid.to_string(), str::to_owned)
+}

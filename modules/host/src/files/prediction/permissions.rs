@@ -1,0 +1,140 @@
+//! Predicts, with read-only checks, whether the system would permit a change, so that a plan fails
+//! if its apply would.
+
+use crate::calls::is_mounted;
+use crate::files::perform::{FileStep, StepAction};
+use crate::files::system::io_failure;
+use crate::files::{FileKind, Files, Stat, remove};
+use crate::overlay::creators::HostObject;
+use crate::overlay::{NodeKind, OverlayEntry};
+use protocol::outcome::ModuleError;
+use rustix::fs::{Access, AtFlags, CWD, StatVfsMountFlags};
+use rustix::io::Errno;
+use std::io;
+use std::path::{Path, PathBuf};
+
+/// The attributes that prevent a file from being written, replaced or removed: `i` and `a` in
+/// `lsattr`.
+const IMMUTABLE_OR_APPEND_ONLY: u32 = 0x10 | 0x20;
+
+impl Files<'_> {
+    /// Fails in a plan with the error that the apply would get for this step (permissions,
+    /// read-only mount, immutable file), unless an earlier task may have made it possible.
+    pub(in crate::files) fn require_step_permitted(
+        &mut self,
+        step: &FileStep,
+        before: Option<&Stat>,
+    ) -> Result<(), ModuleError> {
+        // An earlier task may remove the obstacle.
+        if self.host.overlay.possible_creator_of(HostObject::Path(&step.resolved)).is_some() {
+            return Ok(());
+        }
+        let removes_tree = matches!(step.operation, StepAction::Remove)
+            && before.is_some_and(|stat| stat.inode != 0 && stat.kind == FileKind::Directory);
+        // The plan may have changed the attributes.
+        let is_untouched =
+            |path: &PathBuf| matches!(self.host.overlay.lookup(path), OverlayEntry::Untracked);
+        if let Some(immutable_path) = Some(&step.resolved)
+            .filter(|_| removes_tree)
+            .and_then(|resolved| remove::first_immutable_path(resolved))
+            .filter(is_untouched)
+        {
+            return Err(io_failure(
+                step.operation.description(),
+                &step.resolved,
+                &remove::immutable_path_error(&immutable_path),
+            ));
+        }
+        match self.predicted_errno(step, before) {
+            Some(errno) => Err(io_failure(
+                step.operation.description(),
+                &step.resolved,
+                &io::Error::from_raw_os_error(errno.raw_os_error()),
+            )),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the errno with which the system would reject the step (`EROFS`, `EPERM`, `EBUSY`,
+    /// `EACCES`), or `None` if no obstacle is found.
+    fn predicted_errno(&self, step: &FileStep, before: Option<&Stat>) -> Option<Errno> {
+        let FileStep { resolved, change, operation, attributes } = step;
+        let sets_attributes = matches!(operation, StepAction::SetAttributes { .. });
+        let parent = resolved
+            .parent()
+            .filter(|parent| !sets_attributes && parent.is_dir() && self.is_preexisting(parent));
+        // Only existing entries can block the step, although the plan may have changed their
+        // attributes. Entries that the plan created are modifiable.
+        let existing = before.filter(|stat| stat.inode != 0);
+        let plan_changes_mounts = self.host.overlay.states_of("mount").next().is_some();
+        if !plan_changes_mounts
+            && [parent, existing.map(|_| resolved.as_path())]
+                .into_iter()
+                .flatten()
+                .any(is_read_only)
+        {
+            return Some(Errno::ROFS);
+        }
+        let is_immutable = |path: &Path, stat: &Stat| {
+            self.attribute_bits(path, stat)
+                .is_some_and(|flags| flags & IMMUTABLE_OR_APPEND_ONLY != 0)
+        };
+        // The attributes themselves can always be changed.
+        let only_flags =
+            sets_attributes && change.fields.iter().all(|field| field.name == "attributes");
+        if existing.is_some_and(|stat| !only_flags && is_immutable(resolved, stat)) {
+            return Some(Errno::PERM);
+        }
+        let directory =
+            parent.and_then(|parent| Some((parent, self.stat_resolved(parent).ok().flatten()?)));
+        if directory.as_ref().is_some_and(|(parent, stat)| is_immutable(parent, stat)) {
+            return Some(Errno::PERM);
+        }
+        let replaces = matches!(
+            operation,
+            StepAction::Write(_) | StepAction::MakeLink(_) | StepAction::MakeHardLink(_)
+        );
+        let user = rustix::process::geteuid();
+        if !user.is_root() {
+            // Only root can change a file's owner, or modify another user's file.
+            let owner = existing.map_or(user.as_raw(), |stat| stat.uid);
+            let changes_foreign_file = sets_attributes
+                && owner != user.as_raw()
+                && change.fields.iter().any(|field| field.name == "mode" || field.name == "group");
+            if changes_foreign_file
+                || attributes.uid != if sets_attributes { owner } else { user.as_raw() }
+            {
+                return Some(Errno::PERM);
+            }
+        }
+        if attributes.in_place {
+            return None;
+        }
+        if replaces && !plan_changes_mounts && existing.is_some() && is_mounted(resolved) {
+            return Some(Errno::BUSY);
+        }
+        let is_write_denied = |parent: &Path| {
+            rustix::fs::accessat(CWD, parent, Access::WRITE_OK | Access::EXEC_OK, AtFlags::EACCESS)
+                == Err(Errno::ACCESS)
+        };
+        // The plan may have changed the directory's owner or mode.
+        let is_untouched =
+            |parent: &Path| matches!(self.host.overlay.lookup(parent), OverlayEntry::Untracked);
+        directory
+            .filter(|(parent, _)| is_untouched(parent) && is_write_denied(parent))
+            .map(|_| Errno::ACCESS)
+    }
+
+    /// Returns true unless the plan has created, replaced or removed the directory.
+    fn is_preexisting(&self, directory: &Path) -> bool {
+        match self.host.overlay.lookup(directory) {
+            OverlayEntry::Untracked => true,
+            OverlayEntry::Present(node) => matches!(node.kind, NodeKind::Kept),
+            OverlayEntry::Missing => false,
+        }
+    }
+}
+
+fn is_read_only(path: &Path) -> bool {
+    rustix::fs::statvfs(path).is_ok_and(|system| system.f_flag.contains(StatVfsMountFlags::RDONLY))
+}
