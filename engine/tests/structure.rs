@@ -1,4 +1,4 @@
-//! Checks that there are no import cycles between the top-level modules of a crate.
+//! Checks imports: no cycles between the top-level modules of a crate, and no deprecated aliases.
 
 use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
@@ -109,6 +109,38 @@ fn deprecated_paths_are_not_used() {
             assert!(used.is_empty(), "{} uses {used:?}", path.display());
         }
     }
+}
+
+/// Finds uses of an old item name by its path. Clippy finds uses of old method names.
+#[test]
+fn deprecated_item_names_are_not_used() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let reexport = regex::Regex::new(r"pub use (?:\w+::)+(\w+)::([^;]*);").unwrap();
+    let alias = regex::Regex::new(r" as (\w+)").unwrap();
+    let (compat_files, sources): (Vec<_>, Vec<_>) = source_directories(&root)
+        .iter()
+        .flat_map(|directory| source_files(directory))
+        .map(|path| (std::fs::read_to_string(&path).unwrap(), path))
+        .partition(|(_, path)| path.ends_with("compat.rs"));
+    let (mut alias_count, mut uses) = (0, Vec::new());
+    for (compat, _) in &compat_files {
+        // The previous test covers the aliases at the crate root, which precede the submodules.
+        let submodules = compat.split_once("pub(crate) mod").map_or("", |(_, rest)| rest);
+        for (_, [module, items]) in reexport.captures_iter(submodules).map(|found| found.extract())
+        {
+            let old_names: BTreeSet<String> =
+                alias.captures_iter(items).map(|found| found[1].to_owned()).collect();
+            alias_count += old_names.len();
+            let prefix = format!("::{module}::");
+            for (code, path) in sources.iter().filter(|(code, _)| code.contains(&prefix)) {
+                for name in names_after_prefix(code, &prefix).intersection(&old_names) {
+                    uses.push(format!("{} uses {module}::{name}", path.display()));
+                }
+            }
+        }
+    }
+    assert_eq!(uses, Vec::<String>::new());
+    assert!(alias_count > 100, "{alias_count} aliases");
 }
 
 #[test]

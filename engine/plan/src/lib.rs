@@ -202,7 +202,7 @@ impl PlannedChange {
         self.brought_by.as_ref().map(|package| format!("may come from {package}"))
     }
 
-    /// Returns the note "may already be so" if the plan cannot tell whether a file already has the
+    /// Returns the note "may need no change" if the plan cannot tell whether a file already has the
     /// lines that the task ensures.
     pub fn uncertainty_note(&self) -> Option<&'static str> {
         let is_word_diff = |field: &PlannedField| {
@@ -213,7 +213,7 @@ impl PlannedChange {
         let is_uncertain = self.brought_by.is_none()
             && !self.fields.is_empty()
             && self.fields.iter().all(is_word_diff);
-        is_uncertain.then_some("may already be so")
+        is_uncertain.then_some("may need no change")
     }
 
     /// Returns the attributes worth showing. Omits an obvious `state`, such as that a new file is a

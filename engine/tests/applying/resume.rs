@@ -255,7 +255,7 @@ fn second_interrupt_exits_immediately_and_killed_run_resumes() {
     site.engine(0, &["apply", "--yes", "--resume"]);
     assert_eq!(site.read("out/log"), "first\nwaited\n");
     let history = site.engine(0, &["history"]);
-    assert!(history.contains("in part"), "killed runs are listed too: {history}");
+    assert!(history.contains("partial"), "killed runs are listed too: {history}");
 }
 
 #[test]

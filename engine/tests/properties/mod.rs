@@ -142,7 +142,7 @@ fn parse_resources(text: &str) -> (BTreeSet<String>, BTreeSet<String>) {
         if sign == "x" {
             continue;
         }
-        if sign == "?" || rest.contains("  (may already be so)") {
+        if sign == "?" || rest.contains("  (may need no change)") {
             uncertain_tasks.extend(hosts.split(", ").map(|host| format!("{host}: {task}")));
             continue;
         }

@@ -427,7 +427,7 @@ fn encrypted_strings_stay_encrypted() {
             "engine",
             &["apply", "-y", "-i", "hosts", "--vault-password-file", "pass", "verify.yml"],
         );
-        assert_eq!(code, 0, "{output}");
+        assert_eq!(code, Some(0), "{output}");
     }
     assert!(
         project.text("kept.yml").starts_with("all:\n- !vault |\n    $ANSIBLE_VAULT"),

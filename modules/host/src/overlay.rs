@@ -384,7 +384,7 @@ impl Overlay {
         match node.kind {
             NodeKind::Kept => {}
             NodeKind::Directory => {
-                drop(self.emptied_paths.insert(path.clone(), self.possible_creators.len()))
+                self.emptied_paths.insert(path.clone(), self.possible_creators.len());
             }
             NodeKind::File(_) | NodeKind::Sent { .. } | NodeKind::Link(_) => {
                 drop(self.unknown_content.remove(&path))

@@ -37,7 +37,7 @@ fn a_container_stays_until_its_successor_runs() {
         let run = bench.engine(&["apply", "--yes"], &task).expect_exit(3);
         let output = format!("{}{}", run.out, run.err);
         assert!(
-            output.contains(why) && output.contains("the container web is as it was before"),
+            output.contains(why) && output.contains("the container web was restored"),
             "{change}: {output}"
         );
         assert_eq!(
@@ -57,8 +57,8 @@ fn a_container_stays_until_its_successor_runs() {
         )
         .expect_exit(3);
     assert!(
-        run.err.contains("the network front is as it was before")
-            || run.out.contains("the network front is as it was before")
+        run.err.contains("the network front was restored")
+            || run.out.contains("the network front was restored")
     );
     assert_eq!(bench.sh(inspect_network), names);
     // A recreated network keeps its subnet and its containers' aliases and addresses. Stopped

@@ -79,16 +79,16 @@ impl<'a> Certainty<'a> {
         let Certainty { known, unknown, tentative, causes, .. } = self;
         let total = known + unknown + tentative;
         let line = |(task, count): &(TaskLabel<'a>, usize)| {
-            format!("{} decides {count} of {unknown}", format_task(*task))
+            format!("{} causes {count} of {unknown} unknowns", format_task(*task))
         };
         let mut lines: Vec<String> = causes.iter().take(MAX_LISTED_CAUSES).map(line).collect();
         let omitted_causes = causes.get(MAX_LISTED_CAUSES..).unwrap_or_default();
         if !omitted_causes.is_empty() {
             let count: usize = omitted_causes.iter().map(|(_, count)| count).sum();
             lines.push(format!(
-                "{} more task{} {count} of {unknown}",
+                "{} more task{} {count} of {unknown} unknowns",
                 omitted_causes.len(),
-                if omitted_causes.len() == 1 { " decides" } else { "s decide" }
+                if omitted_causes.len() == 1 { " causes" } else { "s cause" }
             ));
         }
         let may_be_done = if *tentative > 0 {
@@ -231,9 +231,9 @@ mod tests {
         assert_eq!(
             causes,
             [
-                "`Ask` (site.yaml:3) decides 6 of 10",
-                "`Install` (site.yaml:7) decides 2 of 10",
-                "`Send` (site.yaml:4) decides 2 of 10"
+                "`Ask` (site.yaml:3) causes 6 of 10 unknowns",
+                "`Install` (site.yaml:7) causes 2 of 10 unknowns",
+                "`Send` (site.yaml:4) causes 2 of 10 unknowns"
             ]
         );
     }

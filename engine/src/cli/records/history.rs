@@ -136,7 +136,7 @@ fn format_host_runs(
             count_labels.push("undo".to_owned());
         } else if !host_run.complete && host_run.failed == 0 {
             // A failure already implies that the run was incomplete.
-            count_labels.push(paint.dim("in part"));
+            count_labels.push(paint.dim("partial"));
         }
         let commit = commit_of(run, user_ledgers)
             .map(|commit| format!("  commit {}", escape_single_line(&commit.to_string())))

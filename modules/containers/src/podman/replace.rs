@@ -80,7 +80,7 @@ impl Replacement<'_> {
         match self.roll_back(host) {
             Ok(()) => {
                 host.discard_last_change();
-                failure.message += &format!("; the container {} is as it was before", self.name());
+                failure.message += &format!("; the container {} was restored", self.name());
             }
             Err(ModuleError::Failed(rollback_error)) => {
                 let backup_name = old_container_name(self.name());

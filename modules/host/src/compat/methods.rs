@@ -6,6 +6,7 @@ use crate::clients::http::{Request, Response};
 use crate::clients::zookeeper::{Session, Stream};
 use crate::command::ChildProcesses;
 use crate::facts::{FactSelection, Subset};
+use crate::files::attributes::ownership::IdLookup;
 use crate::files::content::staging::StagedFiles;
 use crate::files::edit::crontabs::Crontab;
 use crate::files::edit::lines::Lines;
@@ -778,10 +779,7 @@ impl Files<'_> {
     }
 
     /// Alias for `resolve_owner_and_group`.
-    pub fn accounts(
-        &mut self,
-        desired: &DesiredPath,
-    ) -> (Option<Result<u32, ModuleError>>, Option<Result<u32, ModuleError>>) {
+    pub fn accounts(&mut self, desired: &DesiredPath) -> (Option<IdLookup>, Option<IdLookup>) {
         self.resolve_owner_and_group(desired)
     }
 

@@ -210,7 +210,7 @@ impl ContainerTask<'_> {
         match self.roll_back(old, host) {
             Ok(()) => {
                 host.discard_last_change();
-                failure.message += &format!("; the container {name} is as it was before");
+                failure.message += &format!("; the container {name} was restored");
             }
             Err(rollback_error) => {
                 let rollback_error = if let ModuleError::Failed(rollback_error) = rollback_error {

@@ -236,7 +236,7 @@ pub(super) fn replace(
     match restore(old, members, engine, host) {
         Ok(()) => {
             host.discard_last_change();
-            failure.message += &format!("; the network {name} is as it was before");
+            failure.message += &format!("; the network {name} was restored");
         }
         Err(ModuleError::Failed(restore_error)) => {
             failure.message +=

@@ -240,7 +240,7 @@ fn restore_old(
         failure.message += &format!(
             "; the {kind} {} {}",
             object.name,
-            if is_restored { "is as it was before" } else { "is gone" }
+            if is_restored { "was restored" } else { "is gone" }
         );
     }
     ModuleError::Failed(failure)

@@ -402,7 +402,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     &DockerRequest::post("/services/create", current_spec),
                 )?;
                 if restore_response.is_some_and(|answer| answer.status < 400) {
-                    failure.message += &format!("; the service {key} is as it was before");
+                    failure.message += &format!("; the service {key} was restored");
                 }
                 return Err(ModuleError::Failed(failure));
             }

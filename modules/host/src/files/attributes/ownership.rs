@@ -4,7 +4,7 @@ use crate::files::{DesiredPath, Files};
 use protocol::outcome::ModuleError;
 
 /// The result of looking up a UID or GID.
-type IdLookup = Result<u32, ModuleError>;
+pub(crate) type IdLookup = Result<u32, ModuleError>;
 
 impl Files<'_> {
     /// Looks up the desired owner's UID and the desired group's GID; each is `None` if unspecified.
