@@ -3,6 +3,8 @@
 //!
 //! Each submodule is re-exported by the module that it is named after.
 
+// Only Clippy warns, so that other programs that deny warnings still build.
+#[cfg_attr(clippy, deprecated)]
 mod methods;
 
 pub use crate::plan::{html, junit, markdown, text as plan_text};

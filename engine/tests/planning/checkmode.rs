@@ -84,8 +84,8 @@ fn plans_predict_what_check_mode_cannot() {
     }
     assert!(mismatches.is_empty(), "{mismatches}");
     let (path, table) = (directory().join("README.md"), table(&scenarios));
-    let head = "# What breaks Ansible's check mode\n\nEach folder is a playbook whose later tasks rely on what earlier ones would do. `record` writes down \
-                what ansible-core makes of\nthem; `engine/tests/planning/checkmode.rs` compares the plans, and this table.\n\n";
+    let head = "# What breaks Ansible's check mode\n\nEach directory is a playbook whose later tasks rely on what earlier ones would do. `record` saves \
+                ansible-core's results for\nthem; `engine/tests/planning/checkmode.rs` compares the plans, and this table.\n\n";
     if record {
         std::fs::write(&path, format!("{head}{table}")).unwrap();
     }

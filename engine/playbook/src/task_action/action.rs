@@ -25,7 +25,7 @@ fn is_definite_typo(name: &str) -> bool {
     let is_collection_name = name.split('.').count() > 2 && !name.starts_with("ansible.");
     !is_collection_name
         && !LOOKALIKE_MODULES.contains(&short)
-        && builtin_module_names().any(|known| protocol::arguments::is_slip(short, known))
+        && builtin_module_names().any(|known| protocol::arguments::is_single_typo(short, known))
 }
 
 /// Builds the error for an unknown module, suggesting the closest name.

@@ -74,7 +74,7 @@ fn declared_arguments() -> &'static [Argument] {
 fn check(arguments: &Map) -> Result<(), ArgumentError> {
     let declared = declared_arguments();
     args::reject_unknown("service", arguments, declared)?;
-    args::refuse_other_words("service", arguments, declared)?;
+    args::check_choices("service", arguments, declared)?;
     // The `systemd` module, which handles these arguments, needs no unit name for them.
     let nameless_options = ["daemon_reload", "daemon-reload", "daemon_reexec", "daemon-reexec"];
     if arguments.keys().any(|key| key.as_str().is_some_and(|key| nameless_options.contains(&key))) {
