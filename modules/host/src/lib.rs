@@ -109,8 +109,8 @@ pub trait BlobSource: Send {
         Vec::new()
     }
 
-    /// Asks the controller whether a restricted request may make these changes, and waits for the
-    /// answer.
+    /// Asks the controller whether a request that is limited to a reviewed plan may make these
+    /// changes, and waits for the answer.
     fn request_approval(&mut self, _request: u64, _changes: Vec<Change>) -> bool {
         false
     }
@@ -359,8 +359,8 @@ impl Host {
         self.blobs.fetch(hash)
     }
 
-    /// Announces that the module iterates over `listing`, of which `left` remains, so that later
-    /// entries' content is prefetched with each fetch.
+    /// Announces that the module iterates over `listing`, of which `bytes_left` bytes remain, so
+    /// that later entries' content is prefetched with each fetch.
     pub fn announce_listing(&mut self, listing: &Listing, left: usize) {
         self.blobs.read_along(Some((listing, left)));
     }

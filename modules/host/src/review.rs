@@ -37,7 +37,7 @@ pub fn fingerprint(key: &str, value: &Value) -> String {
         .collect()
 }
 
-/// The state of a restricted module run.
+/// The state of a module run that may make only the changes in a reviewed plan.
 pub(crate) struct Restriction {
     request_id: u64,
     review: Review,

@@ -2,9 +2,9 @@
 //! after a delay, unless a new connection has shown by then that the host is still reachable. That
 //! shell outlives both the agent and the connection.
 //!
-//! Each guard has a directory under `guards` in the state directory. It contains the backups, the
-//! script `put-back`, and a token file while the guard is armed. Whoever removes the token first
-//! wins: the shell, or the process that disarms the guard.
+//! Each rollback timer has a directory under `guards` in the state directory. It contains the
+//! backups, the script `put-back`, and a token file while the timer is armed. Whoever removes the
+//! token first wins: the shell, or the process that disarms the timer.
 
 pub mod access;
 mod evidence;
@@ -57,7 +57,7 @@ fn timer_directory(id: &str) -> Option<PathBuf> {
 }
 
 impl Host {
-    /// Checks that `revert_after` can roll back all of a task's changes. If `guard.again` is true,
+    /// Checks that `revert_after` can roll back all of a task's changes. If `timer.again` is true,
     /// the rollback reruns commands, so `command` and `shell` tasks are accepted too. The commands
     /// that other modules record are only descriptions, and cannot be rerun.
     ///
@@ -207,8 +207,8 @@ fn run_detached(line: &str) -> io::Result<()> {
 /// unless it has fired. Waits up to `ROLLBACK_WAIT_TIMEOUT` for a rollback in progress.
 pub fn check_timer(id: &str, disarm: bool) -> RollbackState {
     tracing::debug!(id, disarm, "checking the rollback timer");
-    // Partial rollbacks come first, because they restore from the full one's copies, which
-    // cancelling removes.
+    // Check the partial rollbacks (one for each kind of lockout) first: they restore from the full
+    // rollback's backups, which disarming removes.
     let partial =
         evidence::Lockout::ALL.map(|lockout| timer_state(&lockout.rollback_id(id), disarm));
     let restored = partial.into_iter().flat_map(|state| {

@@ -595,7 +595,7 @@ fn sorted_tasks(tasks: &[Task]) -> Vec<&Task> {
 }
 
 /// Finds tasks whose arguments changed, for example to a longer timeout, but that changed nothing
-/// on the host. Maps the index of each to its previous identity.
+/// on the host. Maps the index of each to the digest of its previous arguments (`identity`).
 ///
 /// Many modules report their resources only when they change them, so such a task is matched by its
 /// location in the playbook. If the number of tasks at that location differs, for example because a
@@ -635,8 +635,8 @@ fn match_edited_tasks(old: &[Task], executed: &[ExecutedTask]) -> HashMap<usize,
         .collect()
 }
 
-/// Removes and returns the ledger's earlier entry for a task: the one with the same identity, with
-/// its former identity `earlier`, or with the same resources.
+/// Removes and returns the ledger's earlier entry for a task: the one with the same argument digest
+/// (`identity`), with the digest `former_digest`, or with the same resources.
 fn take_earlier_entry(
     old: &mut Vec<Task>,
     executed: &ExecutedTask,

@@ -103,7 +103,7 @@ pub enum ToAgent {
     },
     /// Every host has recorded the run's success: delete its journal.
     Forget,
-    /// A step failed but the run continues, so its result is final.
+    /// A journalled module request failed but the run continues, so its result is final.
     Stand(Box<JournalStep>),
     /// List a project's interrupted runs on this host.
     FindBroken(String),
@@ -121,8 +121,8 @@ pub enum ToAgent {
     /// Roll back the changes to login access that the run with this ID has made.
     PutBack(String),
     /// Return the resources that would no longer be declared if this run ended now. For
-    /// `Run::default()`, return only all [`names`](UndeclaredResources::names) under which the
-    /// ledger has tasks.
+    /// `Run::default()`, return only the project and host [`names`](UndeclaredResources::names)
+    /// under which the ledger has tasks.
     FindUndeclared(Run),
     /// Record that a saved plan is being applied, which must not happen twice.
     UsePlan {
@@ -266,7 +266,7 @@ pub enum FromAgent {
 #[doc(hidden)]
 pub use crate::compat::messages::*;
 
-/// The state of a step when its run was interrupted.
+/// The state of a journalled module request when its run was interrupted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InterruptedStepState {
     /// True if it had finished; false if it had only started a change.
@@ -298,7 +298,7 @@ pub struct UndeclaredResources {
     /// The number of tasks recorded under the project's own name before this run.
     #[serde(default)]
     pub known: usize,
-    /// Other names under which the ledger has the run's tasks.
+    /// Other project or host names under which the ledger has the run's tasks, as after a rename.
     #[serde(default)]
     pub names: Vec<OwnerOverlap>,
     /// True if root also has a ledger on the host, which this user cannot read.

@@ -9,7 +9,7 @@ use std::path::{Component, Path};
 /// The attribute with the number of files in a directory that a plan removes. It is only
 /// information: the apply removes whatever the directory contains by then.
 pub const FILE_COUNT: &str = "files";
-/// Replaces [`FILE_COUNT`] if not all files could be counted.
+/// Replaces [`FILE_COUNT_FIELD`] if not all files could be counted.
 pub const MIN_FILE_COUNT: &str = "files (at least)";
 
 /// The return value that marks a failure as a refusal to destroy a protected resource.

@@ -41,7 +41,7 @@ pub struct Orphan {
     pub is_created: bool,
     pub(super) id: ResourceId,
     pub(super) entry: ResourceRecord,
-    /// The recorded name of a part's container.
+    /// If the orphan is a line or block, the recorded name of the file or crontab that contains it.
     pub(super) container_name: String,
     /// The task's record, without its claims.
     pub(super) record: TaskRecord,
@@ -127,7 +127,7 @@ pub(super) struct RequiredResources<'a> {
     parent_directories: HashSet<PathBuf>,
     paths_by_name: HashMap<OsString, Vec<PathBuf>>,
     parts: HashMap<&'a ResourceId, Vec<&'a ResourceId>>,
-    /// The lines that the parts of each container occupy, computed on demand.
+    /// The line numbers that the required parts of each file or crontab occupy, computed on demand.
     occupied: HashMap<&'a ResourceId, HashSet<usize>>,
 }
 
@@ -180,7 +180,9 @@ impl<'a> RequiredResources<'a> {
         )
     }
 
-    /// Returns true if these tasks need the resource `id` of `owner`.
+    /// Returns true if these tasks need the resource `id`, which the deployment `owner` has
+    /// recorded. `containers` caches the files and crontabs in which lines and blocks are looked
+    /// up.
     pub(super) fn requires(
         &mut self,
         host: &mut Host,
@@ -244,8 +246,8 @@ struct OrphanSearch<'a> {
 }
 
 impl Ledger {
-    /// Returns the orphans of a deployment into which `run` was merged, in the order in which to
-    /// remove them.
+    /// Returns the orphans of the deployment at `index`, in the order in which to remove them.
+    /// `run` must already be merged into the ledger.
     pub(super) fn orphans(
         &self,
         host: &mut Host,
@@ -468,7 +470,8 @@ impl OrphanSearch<'_> {
         }
     }
 
-    /// Returns true if the task may belong to another project of the same name.
+    /// Returns true if the task was recorded from another repository clone, and so may belong to
+    /// another project of the same name.
     fn is_from_other_clone(&self, task: &TaskRecord) -> bool {
         let Some(current_clone) = &self.run.clone else { return false };
         match &task.clone_id {

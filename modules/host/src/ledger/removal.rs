@@ -79,8 +79,8 @@ pub(super) fn prepare(
     for (orphan, step) in
         orphans.iter().zip(&mut steps).filter(|(orphan, _)| orphan.entry.kind != "package")
     {
-        // The profile is the better record of a user. A container that has merely stopped still
-        // counts as unchanged.
+        // `prepare_user` has already compared users that have a recorded profile. A container that
+        // has merely stopped still counts as unchanged.
         if matches!(step, RemovalStep::Run(..)) && orphan.entry.profile.is_none() {
             let is_edit = |change: &Change| {
                 change.action != Action::Create
@@ -217,8 +217,8 @@ fn prepare_packages(
             removal_arguments(Value::list(names.iter().copied().map(Value::str))),
         );
         let is_selected = |change: &Change, all: &[Change]| {
-            // Format 1 recorded `name` for `name:i386`. apt resolves it to that if the host has no
-            // package of its own by that name.
+            // Ledger version 1 recorded `name:i386` as `name`. apt resolves the bare name to that
+            // package if the host has no native package of that name.
             let bare_name = change
                 .name
                 .split(':')
@@ -237,7 +237,8 @@ fn prepare_packages(
     }
 }
 
-/// Performs a step. Returns the reason if the orphan is kept.
+/// Carries out the decision that `prepare` made for an orphan. Returns the reason if the orphan is
+/// kept.
 pub(super) fn perform(
     host: &mut Host,
     modules: ModuleRegistry<'_>,

@@ -43,8 +43,8 @@ impl RunLog {
         self.declarations.push(declaration);
     }
 
-    /// Adds what other agents of this user have declared in the same run. The journal has the true
-    /// order.
+    /// Adds the declarations that other agents of this user have journalled in the same run, and
+    /// adopts the journal's order, which is the order of execution.
     fn add_declarations_of_other_agents(
         &mut self,
         journals: &mut RunJournals,
@@ -68,7 +68,7 @@ impl RunLog {
         }
     }
 
-    /// Returns the run's declarations as the tasks of format 1.
+    /// Returns the run's declarations as tasks of ledger version 1.
     pub fn as_version1(
         &mut self,
         journals: &mut RunJournals,
@@ -303,7 +303,7 @@ impl RunLog {
         (finish_module_run(host, request, status), kept)
     }
 
-    /// Prunes a task of format 1, for programs that send `Request::undo`.
+    /// Prunes a task of ledger version 1, for library users that send `Request::undo`.
     fn undo_version1_task(
         &mut self,
         host: &mut Host,

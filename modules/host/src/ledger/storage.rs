@@ -82,6 +82,7 @@ pub(super) fn has_secret_cron_entries() -> bool {
     })
 }
 
+/// A source of file contents that has none, for a `Host` without a controller.
 struct NoContent;
 
 impl BlobSource for NoContent {
@@ -90,7 +91,8 @@ impl BlobSource for NoContent {
     }
 }
 
-/// Records a run that has no active agent: either it was killed, or a caller passes it in format 1.
+/// Records a run that has no active agent: either it was killed, or a caller passes it in the
+/// format of ledger version 1.
 pub(crate) fn record_past_run(
     run: Run,
     declarations: &[Declaration],
@@ -125,7 +127,7 @@ pub(crate) fn rename_project(project: &str, to: Option<&str>) -> Result<usize, S
         for (host, to) in deployments.iter().filter_map(|(host, _)| Some((host, to?))) {
             let name =
                 |project: &str| TaskOwner { project: project.to_owned(), host: host.clone() };
-            // An empty clone means that the user explicitly assigned these tasks to the project.
+            // An empty clone ID means that the user explicitly assigned these tasks to the project.
             ledger.move_deployment(&name(project), &name(to), Some(String::new()));
         }
         ledger.deployments.retain(|deployment| to.is_some() || deployment.project != project);
@@ -179,7 +181,7 @@ impl Host {
 }
 
 /// Updates the paths whose parent directory is now reached through a link, as after a move of /lib
-/// to /usr/lib. Format 1 has paths as tasks wrote them.
+/// to /usr/lib. Ledger version 1 also stored paths unresolved, as tasks wrote them.
 fn resolve_links(deployment: &mut Deployment) {
     let mut directories: HashMap<PathBuf, Option<PathBuf>> = HashMap::new();
     deployment.move_paths(|path, entry| {

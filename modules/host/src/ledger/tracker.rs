@@ -35,6 +35,7 @@ pub struct Declaration {
     pub(super) owner: Option<TaskOwner>,
     /// The task, without its claims and runs.
     pub(super) task: TaskRecord,
+    /// Each resource that the task manages, with the state in which it was found.
     pub(super) findings: Vec<Finding>,
     pub(super) has_secrets: bool,
     pub(super) changed: bool,
@@ -110,7 +111,8 @@ impl Finding {
 }
 
 impl Declaration {
-    /// Returns the declaration of a step that a resumed run does not repeat.
+    /// Marks the declaration as unchanged, for a journalled request that a resumed run does not
+    /// repeat.
     #[must_use]
     pub fn into_unchanged(mut self) -> Declaration {
         self.changed = false;
@@ -302,8 +304,8 @@ impl TrackedTask {
 }
 
 impl Declaration {
-    /// Adds an entry for each file that the task has edited without declaring a part, so that prune
-    /// can name the edit.
+    /// Adds an entry for each file that the task has edited without declaring which line or block
+    /// it manages, so that prune can report the edit.
     fn add_unlocated_edits(&mut self, args: &Map) {
         if policy::state(args) == Some("absent")
             || self.findings.iter().any(|finding| !finding.claim.incidental)
@@ -342,6 +344,7 @@ impl Declaration {
     }
 }
 
+/// Returns the ID of a task's edit to `file`, for an edit whose position in the file is unknown.
 pub(super) fn edit_id(task: &TaskRecord, file: &str) -> ResourceId {
     ResourceId::named(EDIT_KIND, &format!("{} {file}", task.identity))
 }
@@ -370,7 +373,7 @@ fn recorded_arguments(
 }
 
 impl Host {
-    /// Collects the resources of the current module run. Call it after `begin`.
+    /// Starts collecting the resources of the current module run. Call it after `begin_module_run`.
     pub fn track(&mut self, task: TrackedTask) {
         self.memory.module_run.set(task);
     }

@@ -1,5 +1,5 @@
-//! Converts from and to format 1, which lists tasks with their resources. Released programs read
-//! the ledger in that form.
+//! Converts from and to format 1 (version 1 of `ledger.json`), which lists tasks with their
+//! resources. Released programs read the ledger in that form.
 
 mod modules;
 
@@ -23,8 +23,8 @@ fn id_of(resource: &Resource) -> ResourceId {
     }
 }
 
-/// Returns the entries for one resource of a format 1 task. `edited` has the files to which any of
-/// the project's tasks adds a part.
+/// Converts one resource of a version 1 task to the current ledger format. `edited` lists the files
+/// to which any of the project's tasks adds a line or block.
 fn migrate_resource(
     task: &TaskRecord,
     resource: &Resource,

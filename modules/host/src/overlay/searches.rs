@@ -35,7 +35,7 @@ impl Host {
         self.overlay.searches.clear();
     }
 
-    /// Returns the result of `search`, which must only read files. A plan caches it under the key
+    /// Returns the result of `search`, which must only read files. A plan caches it under
     /// `cache_key` for a few seconds, or until a task would change something.
     ///
     /// # Errors

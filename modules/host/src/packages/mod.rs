@@ -166,7 +166,8 @@ fn is_reviewed(reviewed: &ReviewedPackages, step: &PackageStep) -> bool {
 }
 
 impl Packages<'_> {
-    /// Rejects steps that are not in the reviewed plan, before anything changes.
+    /// Rejects installations and removals that are not in the reviewed plan, before anything
+    /// changes.
     fn require_reviewed(&mut self, steps: &[PackageStep]) -> Result<(), ModuleError> {
         if self.host.is_restricted() {
             return self
@@ -197,15 +198,15 @@ impl Packages<'_> {
             .into())
     }
 
-    /// Records each step as a change and, in a plan, in the overlay. The files, users and units of
-    /// a new package are not predicted.
+    /// Records each installation or removal as a change and, in a plan, in the overlay. The files,
+    /// users and units of a new package are not predicted.
     fn record_steps(&mut self, steps: &[PackageStep]) {
         self.record_steps_with_pins(steps, &[]);
     }
 
-    /// Records each step as a change and, in a plan, in the overlay. `requested` are the names as
-    /// the task gives them: a version pinned there stays known even if the lists or apt's
-    /// preferences change first.
+    /// Records each installation or removal as a change and, in a plan, in the overlay. `requested`
+    /// are the names as written in the task: a version pinned there stays known even if the package
+    /// lists or apt's preferences change first.
     fn record_steps_with_pins(&mut self, steps: &[PackageStep], requested: &[String]) {
         if let Some(step) = steps.first() {
             self.host.record_root_required(|| format!("change the package {}", step.name));

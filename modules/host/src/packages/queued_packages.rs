@@ -1,7 +1,7 @@
 //! Finds the packages of a plan's later tasks, so that they can be resolved together with those of
 //! the current task.
 //!
-//! The agent has the tasks that were sent ahead. For the rest of the playbook it queries the
+//! The agent has the requests that are already queued. For the rest of the playbook it queries the
 //! controller, which can only guess: some of those tasks never run, and their packages may
 //! conflict. No result may therefore depend on a guess, and guessing stops if it does not pay off.
 
@@ -65,8 +65,9 @@ impl Packages<'_> {
         names
     }
 
-    /// Records how many tasks a resolution with guesses has served. It takes about as long as two
-    /// resolutions without guesses.
+    /// Records how many tasks used a dependency resolution that included the guessed packages of
+    /// later tasks. It takes about as long as two ordinary resolutions, so guessing pauses if it
+    /// repeatedly serves fewer than two tasks.
     pub(super) fn record_batch_usage(&mut self, tasks: usize) {
         let backoff = self.host.memory.agent.get_or_default::<Backoff>();
         backoff.misses =
@@ -74,8 +75,8 @@ impl Packages<'_> {
         backoff.tasks_to_skip = backoff.tasks_to_skip.max(BACKOFF_TASK_COUNTS[backoff.misses]);
     }
 
-    /// Stops guessing for the rest of the plan, because the manager cannot resolve the guessed
-    /// packages.
+    /// Stops adding the guessed packages of later tasks to dependency resolutions, because the
+    /// package manager cannot resolve them.
     pub(super) fn stop_guessing_packages(&mut self) {
         self.host.memory.agent.get_or_default::<Backoff>().tasks_to_skip = usize::MAX;
     }

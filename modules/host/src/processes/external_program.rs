@@ -128,7 +128,7 @@ impl Host {
         self.python.libraries.store(hash, &content)
     }
 
-    /// Runs the Python module in `folder` in a fork of a warm interpreter. Returns `None`, without
+    /// Runs the Python module in `directory` in a fork of a warm interpreter. Returns `None`, without
     /// having run it, if there is no such interpreter.
     fn run_forked(
         &mut self,
@@ -147,7 +147,8 @@ impl Host {
         let context = self.programs.command_context();
         let output = self.python.fork(&call, &context).map(|job| job.run(program.name, &context));
         if self.secret {
-            // The variables would remain visible in the process list.
+            // The task's environment variables may be secret, and would remain visible in the
+            // process list.
             self.python.discard_with_environment(context.environment);
         }
         let output = output.transpose()?;

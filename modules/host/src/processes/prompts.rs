@@ -230,7 +230,7 @@ fn wait_for_exit(
     }
 }
 
-/// Finds the earliest prompt in the pending output. Returns its index in `dialogue.questions` and
+/// Finds the earliest prompt in the pending output. Returns its index in `settings.questions` and
 /// the output that follows it.
 fn find_prompt(dialogue: &InteractiveSettings, pending: &[u8]) -> Option<(usize, Vec<u8>)> {
     let text =

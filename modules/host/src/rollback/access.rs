@@ -198,6 +198,7 @@ impl Host {
         if steps.len() > previous_count {
             write_rollback(&directory, &steps, &directory).map_err(io_failure)?;
         }
+        // Each kind of lockout gets a partial rollback, with only the changes that can cause it.
         for lockout in Lockout::ALL {
             let causes: Vec<RollbackStep> =
                 steps.iter().filter(|step| lockout.may_be_caused_by(step)).cloned().collect();
@@ -502,7 +503,7 @@ fn run_rollback_once(directory: &Path) {
 /// Runs the script `put-back` in `directory` with its output in `log`, and marks the rollback as
 /// finished (the file `over`) even if it fails.
 fn run_rollback_script(directory: &Path) {
-    // Makes a resumed run check its finished steps again.
+    // Makes a resumed run check its finished tasks again.
     let _ = store::state_file_path(store::LAST_ROLLBACK_FILE).map(File::create);
     let log = || {
         File::options()

@@ -22,7 +22,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// A lockout that the host can detect by itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Lockout {
-    /// Packets of the connection to the controller or the bus no longer get through.
+    /// Packets of the connection to the controller or the message bus no longer get through.
     ConnectionCut,
     /// No SSH server is listening.
     SshServerDown,
@@ -130,8 +130,8 @@ fn delivery_state_by_ports(
     best_delivery_state(table, |from, to, _| from.ends_with(&local) && to.ends_with(&remote))
 }
 
-/// Looks up the connection to the bus, given the inodes of the sockets of the process that holds
-/// it.
+/// Looks up the connection to the message bus, given the inodes of the sockets of the process that
+/// holds it.
 fn delivery_state_by_inodes(table: &str, inodes: &[String]) -> Option<DeliveryState> {
     best_delivery_state(table, |_, _, inode| {
         inodes.iter().any(|socket_inode| socket_inode == inode)

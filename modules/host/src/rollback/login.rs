@@ -16,7 +16,7 @@ pub(super) struct Login {
 }
 
 /// Returns the login that this agent runs under, found once from its ancestor processes; `None` if
-/// the controller uses neither SSH nor a bus.
+/// the controller uses neither SSH nor a message bus.
 pub(super) fn controller_login() -> Option<&'static Login> {
     static LOGIN: OnceLock<Option<Login>> = OnceLock::new();
     let find = || {

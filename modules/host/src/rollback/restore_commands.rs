@@ -19,7 +19,7 @@ pub(super) enum RollbackPhase {
     Firewall,
 }
 
-/// One rollback step. Steps are stored on hosts as JSON, so the field names cannot change.
+/// One rollback step. Steps are stored on hosts as JSON, so the serialised keys cannot change.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(super) struct RollbackStep {
     /// The phase in which the step runs.
@@ -82,7 +82,7 @@ pub(super) fn rollback_script(steps: &[RollbackStep], directory: &Path) -> Strin
     format!("{}\n", lines.join("\n"))
 }
 
-/// Replaces each `{directory}` in a shell command with a directory, except inside quotes, which
+/// Replaces each `{folder}` in a shell command with `directory`, except inside quotes, which
 /// contain users' file names.
 fn substitute_directory(line: &str, directory: &str) -> String {
     let (mut filled, mut quote, mut is_escaped) = (String::new(), None, false);

@@ -7,7 +7,7 @@ use std::io::Write;
 /// The suffix of a journal whose run has succeeded.
 pub(crate) const DONE_SUFFIX: &str = ".done";
 
-/// The journal entry to write when a step is about to change something.
+/// The journal entry to write when a module request is about to change something.
 pub struct PendingJournalEntry {
     pub(crate) file: File,
     pub(crate) line: Vec<u8>,
@@ -15,7 +15,7 @@ pub struct PendingJournalEntry {
 
 impl PendingJournalEntry {
     pub(crate) fn write(mut self) {
-        // Without the entry, a resumed run does not count the interrupted step as a change.
+        // Without the entry, a resumed run does not count the interrupted request as a change.
         let _ = self.file.write_all(&self.line);
     }
 }

@@ -27,7 +27,7 @@ pub use crate::compat::state_files_run_lock::*;
 /// [`protocol::messages::LOCK_HEARTBEAT_INTERVAL`].
 const HEARTBEAT_TIMEOUT_SECS: u64 = 60;
 
-/// A process that holds the lock. Holders are stored in `lock.json`, so the field names cannot
+/// A process that holds the lock. Holders are stored in `lock.json`, so the serialised keys cannot
 /// change.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 struct LockHolder {
@@ -133,7 +133,7 @@ fn update_if_exists(update: impl FnOnce(&mut Vec<LockHolder>)) {
     }
 }
 
-/// Refreshes the time of this process's last heartbeat (`heard`) in the lock file.
+/// Refreshes the time of this process's last heartbeat in the lock file.
 pub fn record_heartbeat() {
     update_if_exists(|holders| {
         holders
@@ -193,9 +193,9 @@ pub(crate) fn monotonic_secs() -> u64 {
     rustix::time::clock_gettime(rustix::time::ClockId::Monotonic).tv_sec.unsigned_abs()
 }
 
-/// Kills a lock holder whose last heartbeat (`heard`) is over `HEARTBEAT_TIMEOUT_SECS` seconds old,
-/// and returns true if it did. A holder with a running child is spared, because its controller may
-/// only be suspended.
+/// Kills a lock holder whose last heartbeat is over `HEARTBEAT_TIMEOUT_SECS` seconds old, and
+/// returns true if it did. A holder with a running child is spared, because its controller may only
+/// be suspended.
 fn kill_if_stale(holder: &LockHolder, processes: ProcFs<'_>) -> bool {
     let stale_pid = to_pid(holder.pid).filter(|_| {
         holder.pid != std::process::id()
@@ -282,8 +282,8 @@ impl ProcFs<'_> {
         self.find(std::process::id()).is_some()
     }
 
-    /// Returns true if the process of a lock entry is still alive. Its start time (`began`) must
-    /// match, because PIDs are reused.
+    /// Returns true if the process of a lock entry is still alive. Its start time must match,
+    /// because PIDs are reused.
     fn is_alive(self, holder: &LockHolder) -> bool {
         match self.find(holder.pid) {
             Some(now) if holder.start_ticks != 0 => {

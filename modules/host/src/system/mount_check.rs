@@ -100,8 +100,9 @@ impl Mounts<'_> {
         ))
     }
 
-    /// Test-mounts a line at a temporary directory and unmounts it again, so that the existing
-    /// mount is kept if the new one fails. Does nothing in a plan or for a bind mount of a file.
+    /// Test-mounts an fstab entry at a temporary directory and unmounts it again, so that the
+    /// existing mount is kept if the new one fails. Does nothing in a plan or for a bind mount of a
+    /// file.
     pub(super) fn test_mount(&mut self, line: &FstabEntry) -> Result<(), ModuleError> {
         if !self.host.is_live() {
             return Ok(());

@@ -229,8 +229,9 @@ impl Mounts<'_> {
         Ok((self.host.files().converge(fstab, &desired)?, backup_path))
     }
 
-    /// Mounts a line, through `fstab` if one is given, replacing a different source that is mounted
-    /// there. `force_remount` remounts it even if it is mounted, because its line changed.
+    /// Mounts the entry `line`, through the file `fstab` if one is given, replacing a different
+    /// source that is mounted there. `force_remount` remounts it even if it is mounted, because the
+    /// entry has changed.
     pub fn mount(
         &mut self,
         line: &FstabEntry,
@@ -363,8 +364,8 @@ impl Mounts<'_> {
         Ok(())
     }
 
-    /// Mounts a line without an fstab entry, or remounts it if generic options such as `ro` differ.
-    /// Fails if another source is mounted there.
+    /// Mounts the file system that `line` describes without using fstab, or remounts it if generic
+    /// options such as `ro` differ. Fails if another source is mounted there.
     pub fn mount_without_fstab(&mut self, line: &FstabEntry) -> Result<(), ModuleError> {
         let current = self.active_mount_at(Path::new(&line.path))?;
         if let Some(other) = &current

@@ -105,7 +105,8 @@ impl Host {
         self.converge_setting_dyn(setting, wanted, &observe, Box::new(work))
     }
 
-    /// Takes trait objects, so that the body is not compiled again for each module.
+    /// Implements `converge_setting_with`. Takes trait objects, so that the body is not compiled
+    /// again for each module.
     fn converge_setting_dyn(
         &mut self,
         setting: Setting<'_>,
@@ -148,7 +149,7 @@ impl Host {
     }
 
     /// Records the changes of several resources and runs the one command that makes them all;
-    /// returns `None` in a plan. Each step is a name with its value before and after.
+    /// returns `None` in a plan. Each of `changes` is a name with its value before and after.
     ///
     /// # Errors
     /// The command fails.
@@ -165,8 +166,8 @@ impl Host {
             .transpose()
     }
 
-    /// Records changes to several resources of one kind. Each step is a name with the field's value
-    /// before and after.
+    /// Records changes to several resources of one kind. Each of `changes` is a name with the
+    /// field's value before and after.
     pub fn record_batch(&mut self, (kind, field): (&str, &str), steps: &[(String, Value, Value)]) {
         for (name, before, after) in steps {
             let action = match (before, after) {

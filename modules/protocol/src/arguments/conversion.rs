@@ -64,6 +64,7 @@ pub fn home_of(user: &str) -> Option<String> {
     Some(entry[5].to_string())
 }
 
+/// Expands `~`, `~USER`, `$NAME` and `${NAME}` in a path, using the given lookups.
 fn expand_path(
     text: &str,
     variable: impl Fn(&str) -> Option<String>,

@@ -33,8 +33,8 @@ pub fn encode<T: Serialize>(message: &T) -> io::Result<Vec<u8>> {
     encode_with_capacity(message, 0)
 }
 
-/// Like [`encode`], but preallocates room for `content` bytes. A growing buffer would be copied,
-/// and could end up twice as large.
+/// Like [`encode`], but preallocates room for `content_bytes` bytes. A growing buffer would be
+/// copied, and could end up twice as large.
 pub fn encode_with_capacity<T: Serialize>(message: &T, content: usize) -> io::Result<Vec<u8>> {
     // Most messages fit.
     let mut bytes = Vec::with_capacity(512 + content);

@@ -132,7 +132,8 @@ pub struct RollbackTimer {
     pub again: bool,
 }
 
-/// A step of a run that changes hosts.
+/// Identifies one module request (a step) in a host's journal, so that an interrupted run can be
+/// resumed.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct JournalStep {
     /// The run under which it is journalled: this run, or the one that it resumes.

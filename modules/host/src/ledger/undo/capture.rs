@@ -185,7 +185,8 @@ impl Host {
             let content = change.action == Action::Delete || !resolved.is_dir();
             recorder.watch_path(&resolved, ObserveOptions { content, flags: false });
             if let Some(watched) = recorder.capture.watched.get_mut(first) {
-                // The name of a temporary file is only a pattern.
+                // A new temporary file is reported under a name pattern, so that path never comes
+                // to exist.
                 watched.must_differ = change.action != Action::Create || watched.before.is_some();
             }
         });
@@ -431,6 +432,7 @@ impl Recorder<'_> {
         self.capture.watched.push(Watched { resource, detail, before, must_differ: false });
     }
 
+    /// Returns true if a resource's content may be secret. A user's content is the password hash.
     fn is_secret(&mut self, resource: &Resource, content: Option<&[u8]>) -> bool {
         match resource {
             // An empty hash or `*` only means that there is no password.

@@ -132,7 +132,8 @@ impl Restorer<'_> {
         })
     }
 
-    /// Lists a resource that was not restored.
+    /// Adds a resource to `answer.unrestored` if restoring it failed, and remembers the first
+    /// error.
     ///
     /// # Errors
     /// A change was refused because the reviewed plan does not have it.

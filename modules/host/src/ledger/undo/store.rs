@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 const VERSION: u32 = 1;
 const DESCRIPTION_FILE: &str = "run.json";
 const LOG_FILE: &str = "changes.jsonl";
-/// The number of runs whose description is kept, as in the ledger's history.
+/// The number of runs whose metadata is kept, as in the ledger's history.
 const MAX_DESCRIBED_RUNS: usize = 100;
 /// The store takes at most this fraction of the free space, so that tasks do not run out of it.
 const FREE_SPACE_DIVISOR: u64 = 10;
@@ -69,8 +69,8 @@ fn cannot_write(path: &Path, error: &io::Error) -> String {
     format!("cannot write {}: {}", path.display(), io_error_message(error))
 }
 
-/// Reads the description of a run. If it is unreadable or from a later release, the run is
-/// described as expired, so that it is reported instead of skipped.
+/// Reads a run's `run.json`. If it is unreadable or from a later release, the run is treated as
+/// expired, so that it is reported instead of skipped.
 pub(super) fn read_description(directory: &Path) -> StoredRun {
     let id = directory.file_name().unwrap_or_default().to_string_lossy().into_owned();
     match store::read::<StoredRun>(&directory.join(DESCRIPTION_FILE)) {
@@ -83,7 +83,7 @@ fn entries(directory: &Path) -> impl Iterator<Item = fs::DirEntry> + use<> {
     fs::read_dir(directory).into_iter().flatten().flatten()
 }
 
-/// Returns an owner's runs, oldest first.
+/// Returns the runs of a project on an inventory host, oldest first.
 pub(in crate::ledger) fn stored_runs(owner: &TaskOwner) -> Vec<StoredRun> {
     let Some(directory) = owner_directory(owner) else { return Vec::new() };
     let mut runs: Vec<StoredRun> =
@@ -97,7 +97,7 @@ fn data_bytes(directory: &Path) -> u64 {
     files.filter_map(|entry| entry.metadata().ok()).map(|file| file.len()).sum()
 }
 
-/// Deletes a run's changes. Its description stays, so that an undo can report what is missing.
+/// Deletes a run's changes. Its metadata stays, so that an undo can report what is missing.
 fn expire(directory: &Path) -> Result<(), String> {
     let mark = |run: &mut StoredRun| run.is_expired = true;
     store::edit_volatile(&directory.join(DESCRIPTION_FILE), mark, |_| false)?;

@@ -409,7 +409,8 @@ impl Packages<'_> {
         Ok(simulation)
     }
 
-    /// Drops the steps that earlier tasks of the same plan would already have performed.
+    /// Drops the installations and removals that earlier tasks of the same plan would already have
+    /// performed.
     fn without_planned_steps(&mut self, steps: Vec<PackageStep>) -> Vec<PackageStep> {
         steps
             .into_iter()

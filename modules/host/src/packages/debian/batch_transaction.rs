@@ -73,7 +73,7 @@ pub(super) fn parse_not_upgraded_count(apt_output: &str) -> usize {
 
 impl BatchTransaction {
     /// Parses steps in the format of `apt-get --simulate`. A transaction with a downgrade or a
-    /// foreign architecture cannot be split into shares.
+    /// foreign architecture cannot be split by task, so it is left empty.
     fn parse(apt_output: &str, requested: &[&str], installed: &DpkgDatabase) -> BatchTransaction {
         let mut lines: HashMap<&str, Vec<String>> = HashMap::new();
         for line in apt_output.lines() {
@@ -330,8 +330,8 @@ impl BatchTransaction {
             .then_some(Some(chosen))
     }
 
-    /// Returns true if the installed version of `other` cannot remain once apt has processed
-    /// `cause`.
+    /// Returns true if apt must upgrade or remove `other` once it has processed `cause`. `is_done`
+    /// identifies the packages that it has processed by then.
     fn displaces(
         &self,
         cause: &AffectedPackage,
@@ -364,10 +364,10 @@ impl BatchTransaction {
                 }))
     }
 
-    /// Returns the share of a task that requests the new packages `task_packages`: those packages,
-    /// and everything that must be installed or removed with them. `is_done` identifies the
-    /// packages that earlier tasks have processed. Returns `None` if the transaction does not show
-    /// what apt would do for the task alone.
+    /// Returns the part of the transaction that belongs to a task that requests the new packages
+    /// `task_packages`: those packages, and everything that must be installed or removed with them.
+    /// `is_done` identifies the packages that earlier tasks have processed. Returns `None` if the
+    /// transaction does not show what apt would do for the task alone.
     pub(super) fn packages_for_task(
         &self,
         task_packages: &[&str],
@@ -380,8 +380,8 @@ impl BatchTransaction {
             .collect::<Option<_>>()?;
         let mut names: HashSet<&str> =
             share.iter().map(|at| self.affected[*at].name.as_str()).collect();
-        // Look for displaced packages only after adding all dependencies, because a dependency may
-        // replace what they need.
+        // Look for forced upgrades and removals only after adding all dependencies, because a
+        // dependency may replace what those packages need.
         let (mut unvisited, mut causes): (Vec<usize>, Vec<usize>) =
             (share.iter().copied().collect(), Vec::new());
         loop {

@@ -202,8 +202,8 @@ impl DpkgDatabase {
     }
 }
 
-/// dpkg's cached status, valid while its files have these times, sizes and inodes. Reading them
-/// takes longer than most tasks.
+/// dpkg's cached status, valid while its files have these times, sizes and inodes. Parsing the
+/// files takes longer than most tasks.
 #[derive(Debug)]
 pub(crate) struct CachedDpkgDatabase {
     file_stats: [(Option<SystemTime>, u64, u64); 2],

@@ -29,8 +29,8 @@ pub(crate) struct BatchSimulation {
     held: HashSet<String>,
     /// The number of packages that apt reports as not upgraded.
     not_upgraded: usize,
-    /// The number of tasks whose steps were derived from this simulation; `None` if it includes no
-    /// guessed packages.
+    /// The number of tasks whose steps were derived from this simulation; `None` if it covers only
+    /// queued tasks, and no packages that later tasks are merely expected to install.
     use_count: Option<usize>,
     pub(super) transaction: BatchTransaction,
 }

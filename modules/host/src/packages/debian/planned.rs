@@ -211,8 +211,9 @@ impl Packages<'_> {
         Ok(Arc::new(expected))
     }
 
-    /// Writes the status and marks that the earlier tasks of a plan would leave. Returns `None` if
-    /// they change neither, or if the files cannot be written.
+    /// Writes temporary copies of dpkg's status and apt's manual and automatic marks, as the
+    /// earlier tasks of a plan would leave them. Returns `None` if those tasks change neither, or
+    /// if the files cannot be written.
     pub(super) fn write_planned_status(&mut self) -> Result<Option<PlannedStatus>, ModuleError> {
         let (installed, planned) = (self.dpkg_database()?, self.planned_packages()?);
         let is_complete = planned.len() == self.planned_states(RESOLVED_VERSION_KIND).len();

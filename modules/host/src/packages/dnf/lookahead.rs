@@ -35,12 +35,12 @@ struct BatchResolution {
     installed: HashSet<String>,
     /// True if dnf is known to install recommended packages.
     installs_recommends: bool,
-    /// The number of tasks that have used this resolution; `None` if it includes no guessed
-    /// packages.
+    /// The number of tasks that have used this resolution; `None` if it covers only queued tasks,
+    /// and no packages that later tasks are merely expected to install.
     use_count: Option<usize>,
 }
 
-/// An incoming package, with the names of its capabilities.
+/// A package that the transaction installs, with the names of its capabilities.
 #[derive(Debug)]
 struct IncomingPackage {
     row: TransactionRow,

@@ -10,6 +10,7 @@ use crate::ledger::undo::model::{CONTENT_FIELD, Resource, field};
 const SECONDS_PER_DAY: f64 = 86_400.0;
 
 impl Restorer<'_> {
+    /// Restores a group that the reverted runs changed or removed. Ignores other resources.
     pub(super) fn restore_group(
         &mut self,
         resource: &Resource,
@@ -26,6 +27,7 @@ impl Restorer<'_> {
         require_fully_restored(&target)
     }
 
+    /// Removes a group that the reverted runs created. Ignores other resources.
     pub(super) fn remove_group(
         &mut self,
         resource: &Resource,
@@ -43,6 +45,8 @@ impl Restorer<'_> {
         Ok(self.host.accounts().remove_group(name, &DesiredGroup::default())?)
     }
 
+    /// Restores a user that the reverted runs changed or removed. A user that they created is only
+    /// added to `answer.new_users`, for a later step to remove.
     pub(super) fn restore_user(
         &mut self,
         resource: &Resource,

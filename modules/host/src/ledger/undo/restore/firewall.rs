@@ -101,6 +101,7 @@ impl Restorer<'_> {
         Ok(self.host.firewall().converge(backend, &[ports], is_open, is_permanent, zone)?)
     }
 
+    /// Restores an on/off setting. The three `commands` query it, turn it on and turn it off.
     fn restore_flag(
         &mut self,
         setting: Setting<'_>,

@@ -12,7 +12,7 @@ use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 
-/// The one transaction of a step, and the packages that it leaves out.
+/// The package transaction of an undo step, and the packages that it cannot restore.
 #[derive(Default)]
 pub(super) struct PackagePlan {
     /// The module and its arguments.
@@ -40,6 +40,8 @@ fn installed_version(facts: &Value, name: &str) -> Option<String> {
 }
 
 impl PackagePlan {
+    /// Decides which packages an undo step removes or returns to their previous versions. The plan
+    /// is empty for steps that do not concern packages.
     pub(super) fn of(
         host: &mut Host,
         modules: ModuleRegistry<'_>,

@@ -84,6 +84,7 @@ impl<'a> Restorer<'a> {
         }
     }
 
+    /// Removes a path that the reverted runs created, unless it has changed since.
     fn remove_new_path(
         &mut self,
         path: &Path,

@@ -44,6 +44,7 @@ impl Restorer<'_> {
         }
     }
 
+    /// Stops or disables a service that the reverted runs started or enabled.
     pub(super) fn stop_service(
         &mut self,
         resource: &Resource,
@@ -68,11 +69,14 @@ impl Restorer<'_> {
         Ok(self.converge_service(*manager, name, &desired)?)
     }
 
+    /// Starts and enables services as they were before the reverted runs. If `restarts` is true,
+    /// also reloads systemd and repeats those runs' restarts, so that the restored configuration
+    /// takes effect.
     pub(super) fn start_services(&mut self, restarts: bool) -> Result<(), ModuleError> {
         let history = self.history;
         if restarts {
             let result = self.reload_managers();
-            self.report_result("the unit files of systemd", result)?;
+            self.report_result("systemd unit files", result)?;
         }
         for (resource, service_history) in &history.resources {
             let result = self.start_service(resource, service_history);

@@ -64,6 +64,7 @@ impl Restorer<'_> {
         Ok(())
     }
 
+    /// Restores a crontab, mount or kernel parameter. Ignores other resources.
     pub(super) fn restore_setting(
         &mut self,
         resource: &Resource,

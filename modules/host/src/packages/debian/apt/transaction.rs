@@ -12,8 +12,9 @@ use crate::{Command, Output};
 use protocol::outcome::{Failure, ModuleError};
 
 impl Packages<'_> {
-    /// Records the steps of the apt-get command `args` as changes, and runs it unless this is a
-    /// plan. `requested` are the names as the task gives them. Returns the output (in a plan the
+    /// Records each installation and removal of the apt-get command `args` as a change, and runs
+    /// the command unless this is a plan. `pending` are the packages not yet in the desired state,
+    /// and `requested` the names as written in the task. Returns the output (in a plan the
     /// simulation's), or `None` if the plan cannot simulate it yet.
     pub(super) fn run_apt_transaction(
         &mut self,

@@ -60,8 +60,9 @@ impl BatchTransaction {
         Some(Candidates::Nothing)
     }
 
-    /// Returns true if a removed package is also displaced by a task that has not run. Without that
-    /// task, an upgrade might have been enough.
+    /// Returns true if the package at `index` is removed, and a task that has not run also forces
+    /// it to change. Without that task, an upgrade might have been enough. `share` holds the
+    /// current task's packages.
     fn is_removed_for_other_task(
         &self,
         index: usize,
