@@ -294,6 +294,8 @@ impl BlobSource for ContentFetcher {
         })
     }
 
+    /// Records the directory listing being copied and how many of its bytes are unread, so that the
+    /// next files can be prefetched.
     fn read_along(&mut self, current_listing: Option<(&Listing, usize)>) {
         self.current_listing =
             current_listing.map(|(listing, bytes_left)| (listing.clone(), bytes_left));
@@ -326,6 +328,7 @@ impl BlobSource for ContentFetcher {
         matches!(answer, Some(ContentChunk { data: ChunkData::Bytes(bytes, _), .. }) if bytes == APPROVED)
     }
 
+    /// Asks the controller which packages later tasks install.
     fn later_packages(&mut self) -> Vec<String> {
         if self
             .events

@@ -23,6 +23,8 @@ pub fn core_agent_main() -> ExitCode {
     })
 }
 
+/// Sets up the process and passes its arguments to `command`, which returns `None` if it does not
+/// recognise them. `name` names the executable in the resulting error.
 fn run(name: &str, command: impl FnOnce(&[&str]) -> Option<ExitCode>) -> ExitCode {
     // This must precede any thread or lookup, which could load a name service that a static program
     // cannot use.

@@ -539,6 +539,7 @@ pub(crate) fn run_module(
     }
 }
 
+/// Looks up a module and runs it, without syncing its writes to disk.
 fn run_by_name(
     find: ModuleLookup,
     host: &mut Host,

@@ -139,8 +139,8 @@ fn set_limit(args: &Args, lines: &mut Lines) -> Result<String, ModuleError> {
     }
 }
 
-/// Returns the existing value `existing` if `use_max` or `use_min` keeps it or both mean unlimited;
-/// otherwise the task's value.
+/// Returns `existing` if `use_max` or `use_min` keeps it or both values mean unlimited; otherwise
+/// the task's value.
 fn value_to_write<'a>(args: &'a Args, existing: &'a str) -> &'a str {
     let numeric_limit =
         |value: &str| if is_unlimited(value) { i64::MAX } else { value.parse().unwrap_or(0) };

@@ -49,7 +49,7 @@ struct Collector<'a> {
     facts: Map,
 }
 
-/// Gets an IMDSv2 token from the metadata service at `root` and returns metadata, user data and
+/// Gets an IMDSv2 token from the metadata service at `base_url` and returns metadata, user data and
 /// tags as `ansible_ec2_…` facts.
 fn gather(root: &str, ttl: u64, host: &mut Host) -> Result<Map, ModuleError> {
     let mut request = metadata_request(&format!("{root}/api/token"));
@@ -110,7 +110,7 @@ impl Collector<'_> {
             .then(|| String::from_utf8_lossy(&response.body).into_owned()))
     }
 
-    /// Stores every entry of a metadata directory as a fact prefixed with `name`, recursing up to
+    /// Stores every entry of a metadata directory as a fact prefixed with `fact_prefix`, recursing up to
     /// `depth` levels.
     fn collect_directory(
         &mut self,

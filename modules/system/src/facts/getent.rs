@@ -70,6 +70,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .map_or_else(unknown, |key| Value::map([(key, unknown())]));
         return Ok(Outcome::new().with("ansible_facts", Value::map([(name.as_str(), facts)])));
     }
+    // In a plan, derive getent's exit code (0: found, 2: not found) from the planned entries.
     let code = match output.code {
         0 | 2 if args.key.is_some() && !host.is_live() => {
             if found.is_empty() {

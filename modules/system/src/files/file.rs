@@ -230,7 +230,7 @@ fn desired_attributes(args: &Args, touch: bool) -> Result<DesiredPath, ModuleErr
         "preserve" => Ok(None),
         "now" => Ok(Some(SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64())),
         text => parse_time(text, format).map(Some).ok_or_else(|| {
-            path_error(args, format!("the time {text:?} does not have the form {format:?}, and is neither `now` nor `preserve`"))
+            path_error(args, format!("the time {text:?} does not match the format {format:?}, and is neither `now` nor `preserve`"))
         }),
     }
     };

@@ -53,7 +53,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "Unable to slurp file: {src_text}: a part of the path is a file, not a directory"
         )));
     }
-    // For the first chunk of a transfer, also return the cause, so that `fetch` can act on it.
+    // For the first chunk of a transfer, also set the return value that `cause` names, so that
+    // `fetch` can act on it.
     let not_a_file = |message: String, cause: &str| {
         let error = ModuleError::failed(message);
         if args.most.is_some() && args.from == 0 {

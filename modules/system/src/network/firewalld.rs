@@ -161,7 +161,7 @@ impl FirewallCli<'_> {
     }
 }
 
-/// Adds the item to the zone or removes it, according to `state`, unless a query shows that nothing
+/// Adds the setting to the zone or removes it, according to `state`, unless a query shows that nothing
 /// needs to change.
 fn converge_zone_setting(
     args: &Args,
@@ -315,7 +315,7 @@ fn requested_settings(args: &Args) -> Result<Vec<ZoneSetting>, ModuleError> {
             .into());
     }
     if items.is_empty() && args.zone.is_none() {
-        return Err(ModuleError::failed("no zone setting is given"));
+        return Err(ModuleError::failed("`firewalld` needs `zone` or a setting such as `service` or `port`"));
     }
     if matches!(args.state, State::Present | State::Absent) && !items.is_empty() {
         return Err(ModuleError::failed(

@@ -196,6 +196,7 @@ fn read_properties(name: &str, host: &mut Host) -> Result<Option<Properties>, Mo
                 .map(|(key, value)| (key.into(), value.into()))
                 .collect(),
         )),
+        // nmcli(1): exit code 10 means that the connection does not exist.
         10 => Ok(None),
         _ => Err(host.defer_failure(Failure::new(format!(
             "cannot query NetworkManager: {}",
@@ -337,6 +338,7 @@ fn setting_group(kind: Kind) -> &'static str {
     }
 }
 
+/// Returns true if a NetworkManager property holds a password or key.
 fn is_secret(property: &str) -> bool {
     let name = property.rsplit('.').next().unwrap_or_default();
     let is_metadata = name.ends_with("-flags") || name == "wep-key-type";

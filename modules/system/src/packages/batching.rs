@@ -79,7 +79,8 @@ pub fn wait_for_queued_installs(
     queue: &mut VecDeque<ToAgent>,
     jobs: &Receiver<ToAgent>,
 ) -> bool {
-    // Only wait in a plan, for a queued request that has no rollback timer.
+    // Only wait in a plan, for a request that has a queue position (`turn`) and no rollback timer
+    // (`guard`).
     if request.live || request.turn.is_none() || request.guard.is_some() {
         return false;
     }

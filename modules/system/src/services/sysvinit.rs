@@ -40,6 +40,7 @@ module! {
 /// Builds the result `status`: `changed`, `rc`, `stdout` and `stderr`, once under `enabled` and
 /// once under the name of the wanted state.
 fn status_result(args: &Args, host: &Host) -> Value {
+    // With `true`, checks whether `enabled` changed; with `false`, whether any other field did.
     let is_changed = |enabled: bool| {
         host.changes()
             .iter()

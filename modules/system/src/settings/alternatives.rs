@@ -241,7 +241,7 @@ struct LinkGroup {
     paths: Vec<(String, i64)>,
     /// The name and link path of each slave link.
     links: Vec<(String, String)>,
-    /// The slave targets of each alternative: its index in `paths`, the slave's name, and the
+    /// The slave targets of each alternative: its index in `alternatives`, the slave's name, and the
     /// target.
     slave_targets: Vec<(usize, String, String)>,
 }

@@ -206,7 +206,7 @@ fn clean_releases(
             old.push((stat.times.2, release));
         }
     }
-    // Break ties by name, which is often a timestamp.
+    // Sort by ctime, newest first. Break ties by name, which is often a timestamp.
     old.sort_by(|(left_time, left_path), (right_time, right_path)| {
         right_time.total_cmp(left_time).then_with(|| right_path.cmp(left_path))
     });

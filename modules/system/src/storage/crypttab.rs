@@ -91,6 +91,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let found = lines.texts().enumerate().find_map(|(at, text)| {
         Some((at, CrypttabEntry::parse(text).filter(|line| line.0[0] == name)?))
     });
+    // An entry's fields are name, device, password and options. The message `?` means that nothing
+    // changed.
     let message = match (args.state, found) {
         (State::Absent, Some((at, _))) => {
             lines.remove(at);

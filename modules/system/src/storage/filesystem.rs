@@ -195,7 +195,7 @@ fn probe_device(device: &str, host: &mut Host) -> Result<Value, ModuleError> {
     })
 }
 
-/// Builds the `mkfs`, `mkswap` or `pvcreate` command for the type `kind`; `replace` adds its force
+/// Builds the `mkfs`, `mkswap` or `pvcreate` command for `fstype`; `replace` adds its force
 /// flag.
 fn mkfs_command(args: &Args, kind: &str, replace: bool) -> Result<Command, ModuleError> {
     let (program, force_flag, uuid_flag): (&[&str], &str, &str) = match kind {

@@ -165,7 +165,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Records that the file will be created, with unknown checksums and size, in a plan that cannot
-/// reach the server yet. `dest_is_directory` is true if `dest` is a directory.
+/// reach the server yet.
 fn plan_download(
     args: &Args,
     host: &mut Host,

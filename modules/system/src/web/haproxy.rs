@@ -167,8 +167,8 @@ fn parse_stats(text: &str) -> Vec<Server> {
     lines.filter_map(row).collect()
 }
 
-/// Brings one server to the wanted state, checks and weight. Returns the command line and HAProxy's
-/// reply; `None` if nothing had to change.
+/// Converges one server's state, its health and agent checks, and its weight. Returns the command
+/// line and HAProxy's reply; `None` if nothing had to change.
 fn converge_server(
     args: &Args,
     server: &Server,

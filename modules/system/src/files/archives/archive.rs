@@ -339,8 +339,8 @@ fn zip_member_name<R: Read>(
     file: &zip::read::ZipFile<'_, R>,
     archive: &[u8],
 ) -> zip::result::ZipResult<PathBuf> {
-    // The upper byte of "version made by" in the central header identifies the system (APPNOTE.TXT,
-    // 4.4.2).
+    // The upper byte of "version made by" in the central header identifies the system; 3 is Unix
+    // (APPNOTE.TXT, 4.4.2).
     let header = usize::try_from(file.central_header_start())
         .ok()
         .and_then(|start| archive.get(start..)?.strip_prefix(b"PK\x01\x02"));

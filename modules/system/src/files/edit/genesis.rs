@@ -220,7 +220,7 @@ fn set_path(json: &mut Json, path: &str, value: Json) -> Result<(), ModuleError>
     Ok(())
 }
 
-/// Returns the items of the list or dictionary at `path`, each with its identity or name; `None` if
+/// Returns the items of the list or dictionary at `path`, each with its merge key or name; `None` if
 /// the path is missing or null.
 fn items_with_identity(
     part: &Json,
@@ -243,7 +243,8 @@ fn items_with_identity(
     }
 }
 
-/// Returns an item's identity: the canonical JSON of its `key`, or of the whole item.
+/// Returns the string by which duplicate items are recognised: the canonical JSON of the item's
+/// field `key`, or of the whole item.
 fn identity(item: &Json, key: Option<&str>) -> Result<String, ModuleError> {
     match key {
         Some(key) => get_path(item, key).map(canonical_json).ok_or_else(|| {
@@ -276,7 +277,7 @@ fn canonical_json(json: &Json) -> String {
 /// Returns the merged genesis and the number of items in each merged list.
 ///
 /// Every node must produce the same text regardless of inventory order, so parts are sorted by the
-/// contents of their merged lists, and items by their identity.
+/// contents of their merged lists, and items by their merge keys.
 fn merge_parts(args: &Args, parts: Vec<Json>) -> Result<(Json, Vec<(String, usize)>), ModuleError> {
     let key = args.key.as_deref();
     let mut merge_paths: Vec<String> = Vec::new();

@@ -152,8 +152,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     })
 }
 
-/// Returns the line that the ledger records as managed by this task. Returns `None` if `backrefs`
-/// matches nothing, or if the file is not UTF-8, because the ledger could not decode it.
+/// Returns the part of the file (the task's line) that the ledger records as managed by this task.
+/// Returns `None` if `backrefs` matches nothing, or if the file is not UTF-8, because the ledger
+/// could not decode it.
 fn declared_part(args: &Args, lines: &[String]) -> Result<Option<FilePart>, ModuleError> {
     let text = args.line.as_deref().unwrap_or_default();
     let has_search = args.regexp.is_some() || args.search_string.is_some();

@@ -78,8 +78,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(build_outcome(changed, unchanged))
 }
 
-/// Prefixes an option with `--` unless it begins with a dash: most playbooks write options without
-/// them.
+/// Prefixes an option with `--` unless it begins with a dash, because most playbooks omit the
+/// dashes.
 pub(super) fn as_long_option(option: &str) -> String {
     if option.starts_with('-') { option.to_owned() } else { format!("--{option}") }
 }

@@ -67,7 +67,7 @@ impl Brew {
         Command::new([self.program.as_str()].into_iter().chain(arguments.iter().copied()))
     }
 
-    /// Queries `brew info` for a package. Returns `None` if there is no such package. `kind` is
+    /// Queries `brew info` for a package. Returns `None` if there is no such package. `kind_flag` is
     /// `--cask` or `--formula`.
     fn package_info(
         &self,
@@ -90,7 +90,8 @@ impl Brew {
         })
     }
 
-    /// Brings one package into the wanted state. Returns true if something changed.
+    /// Converges one package. `kind_flag` is `--cask` or `--formula`. Returns true if something
+    /// changed.
     fn converge(
         &self,
         kind: &str,

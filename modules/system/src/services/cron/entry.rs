@@ -58,8 +58,8 @@ impl TimeField {
         }
     }
 
-    /// Parses a number or the name of a month or weekday; `None` if it is invalid or outside the
-    /// field's range.
+    /// Parses a number or the name of a month or weekday (`self.3`); `None` if it is invalid or
+    /// outside the field's range (`self.1..=self.2`).
     fn parse_value(&self, text: &str) -> Option<u32> {
         let named_value = self
             .3

@@ -140,8 +140,8 @@ impl Git<'_> {
     }
 
     /// Returns an untracked path that blocks the next version's file `path`: a non-directory among
-    /// its parents, or a file inside a directory at `path`. `removed_paths` holds the tracked paths
-    /// that change; `dirs` caches parents already checked.
+    /// its parents, or a file inside a directory at `path`. `tracked_paths` holds the tracked paths
+    /// that change; `checked_dirs` caches parents already checked.
     fn find_blocking_path(
         &self,
         host: &mut Host,
@@ -168,8 +168,7 @@ impl Git<'_> {
         }
     }
 
-    /// Returns the first file under `dir`, recursively, that is not among the tracked paths
-    /// `removed_paths`.
+    /// Returns the first file under `dir`, recursively, that is not in `tracked_paths`.
     fn first_untracked_in(
         &self,
         host: &mut Host,

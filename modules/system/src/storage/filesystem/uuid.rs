@@ -23,7 +23,7 @@ pub(super) fn record_planned_uuid(device: &str, uuid: Option<&str>, host: &mut H
     host.set_planned_state(KIND, &format!("{device} {FIELD}"), value);
 }
 
-/// Sets the UUID of the file system of type `kind` on `device` to `wanted`.
+/// Sets the UUID of the file system of type `fstype` on `device` to `wanted`.
 pub(super) fn converge(
     device: &str,
     kind: &str,

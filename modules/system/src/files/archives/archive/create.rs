@@ -227,7 +227,7 @@ impl Sources {
     }
 
     /// Collects the members, each with its path on the host. A directory is a member only if it is
-    /// inside a target.
+    /// inside one of the included paths.
     fn collect_members(
         &self,
         args: &Args,

@@ -132,6 +132,7 @@ impl Options {
     }
 }
 
+/// Returns true if the whitespace-separated `list` contains `option`.
 fn is_listed(list: &str, option: &str) -> bool {
     list.split_whitespace().any(|listed| listed == option)
 }

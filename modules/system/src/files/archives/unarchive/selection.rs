@@ -12,8 +12,8 @@ use std::ffi::OsString;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 
-/// Returns the selected members with their paths below `dest`. `stored_names` are their names as in
-/// the archive, where tar counts a leading `./` as a component.
+/// Returns the selected members with their paths below `dest`. `stored_names` are the names exactly
+/// as the archive has them, which matters because `--strip-components` counts a leading `./`.
 pub(super) fn select_and_rename(
     members: Vec<Member>,
     stored_names: &[PathBuf],

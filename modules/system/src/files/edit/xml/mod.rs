@@ -229,7 +229,7 @@ fn read_source(args: &Args, host: &mut Host) -> Result<(Option<PathBuf>, String)
 }
 
 /// Runs the task's query or edit on the document. Returns the result and whether it was a query, an
-/// edit or only pretty-printing.
+/// edit or only pretty-printing. `editor.shown` is the XPath as written, for messages.
 fn run_operation(
     args: &Args,
     expression: Option<&Expression>,
@@ -295,7 +295,7 @@ fn xpath_location(editor: &Editor<'_>, item: &Item) -> String {
 }
 
 /// Adds the texts or attributes of the matched elements to the result as `matches`, with their
-/// `count`. Fails if none match.
+/// `count`. If none match, fails and quotes the XPath (`editor.shown`).
 fn add_matched_content(
     content_kind: Shown,
     editor: &Editor<'_>,
