@@ -57,7 +57,7 @@ fn warn_failure(summary: &str, reason: &str) {
     eprint(&format!("[WARNING]: {summary}: {}\n", terminal::escape::escape_single_line(reason)));
 }
 
-/// Posts JSON to a URL, with `agent` as the user agent.
+/// Posts JSON to a URL, with the given `User-Agent` header.
 ///
 /// # Errors
 /// The request fails or its status is not 2xx. The message omits the URL, which may be a secret.

@@ -17,7 +17,7 @@ pub struct Tree {
 }
 
 impl Tree {
-    /// Creates a writer for the directory `directory`, creating the directory if necessary.
+    /// Creates a writer for `directory`, creating the directory if necessary.
     ///
     /// # Errors
     /// The directory cannot be created.

@@ -66,7 +66,7 @@ impl Run {
         let graphs = self.build_graphs(paths);
         self.report_file_warnings();
         graphs?;
-        // When invoked under an Ansible command name, keep the output the same as Ansible's.
+        // `forgetful` is set under an Ansible command name, where the output must match Ansible's.
         if !self.settings.forgetful {
             self.compiler.unknown_tag_warnings().into_iter().for_each(|warning| self.warn(warning));
         }

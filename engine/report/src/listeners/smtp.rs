@@ -50,8 +50,8 @@ pub(super) fn send(
         .map_err(|error| format!("{server}:{port}: {error}"))
 }
 
-/// Connects with STARTTLS if that works, and else without. The certificate is not verified: local
-/// servers make their own, and the alternative is no encryption at all (RFC 7435).
+/// Connects with STARTTLS, falling back to plain text. The certificate is not verified: local
+/// servers often use self-signed ones, and the alternative is no encryption at all (RFC 7435).
 fn connect_opportunistically(server: &str, port: u16) -> Result<SmtpConnection, Box<dyn Error>> {
     let (tls, client) = (unverified_tls(server)?, client_id());
     let connect_plaintext =

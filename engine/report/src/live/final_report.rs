@@ -106,6 +106,7 @@ fn with_all_addresses<'a>(text: &str, messages: impl Iterator<Item = &'a str>) -
     )
 }
 
+/// Formats one failure: its diagnostic, or else the task's location, message, last output and hint.
 fn failure_text(task: &TaskInfo, result: &TaskResult, p: Paint) -> String {
     let mut out = String::new();
     match &result.problem {

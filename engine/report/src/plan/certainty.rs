@@ -21,7 +21,7 @@ pub(crate) struct Certainty<'a> {
     tentative: usize,
     /// The tasks that cause unknown entries, with their counts, in descending order.
     causes: Vec<(TaskLabel<'a>, usize)>,
-    /// The cause of each unknown row, keyed by the row's address.
+    /// The cause of each unknown row (a task's result on one host), keyed by its memory address.
     cause_by_row: HashMap<*const PlannedResult, TaskLabel<'a>>,
 }
 

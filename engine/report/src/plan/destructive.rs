@@ -31,8 +31,9 @@ impl DestructiveChange<'_> {
         }
     }
 
-    /// Returns the directory that contains all of many paths, with a trailing slash, and the names
-    /// relative to it. The directory is empty if there is none worth naming.
+    /// Splits a long list of paths into their common directory, with a trailing slash, and the
+    /// names relative to it. The directory is empty if the list is short or the paths share only
+    /// `/`.
     pub(crate) fn relative_names(&self) -> (&str, Vec<&str>) {
         let first = self.names.first().filter(|_| self.names.len() > LONG_ENTRY_NAMES);
         let first = first.map_or("", String::as_str);

@@ -366,7 +366,7 @@ fn common_directory(plan: &Plan) -> &str {
 /// Splits the reason why a result is unknown into its subject (such as a path; possibly empty) and
 /// the general cause that other rows may share.
 pub(crate) fn split_reason(reason: &str) -> (&str, &str) {
-    // Plans that released versions saved say "may be made by" and "comes first".
+    // Plans saved by older versions use the wording "may be made by" and "comes first".
     if let Some(at) = reason.find(" may be created by ").or_else(|| reason.find(" may be made by "))
     {
         return (&reason[..at], &reason[at + 1..]);
@@ -489,7 +489,7 @@ pub(crate) fn format_values(action: Action, field: &PlannedField) -> (Option<Str
         value => value.to_string(),
     };
     match action {
-        // A diff has the arguments of a removal, and no current state to compare a `state` with.
+        // `engine diff` does not know the current state, so show only the declared value.
         Action::Delete | Action::Update
             if matches!(field.before, Value::Null)
                 && (action == Action::Delete || field.name == "state") =>

@@ -28,7 +28,7 @@ pub struct Overview<'a> {
     origin: Option<(&'a PlanOptions, &'a Extras)>,
 }
 
-/// One of the parts in which a report lists changes.
+/// A top-level division of a report: the commit's changes, the drift, or all changes together.
 #[derive(Clone, Copy)]
 pub(crate) struct Part {
     /// `None` if this is the only part.
@@ -68,7 +68,7 @@ impl<'a> Overview<'a> {
         Overview { plan: &saved.plan, annotations, origin: Some((&saved.command, extras)) }
     }
 
-    /// Creates the overview of a plan of which only the changes are known.
+    /// Creates the overview of a plan without its origin or annotations.
     pub(crate) fn of_plan(plan: &'a Plan) -> Overview<'a> {
         Overview { plan, annotations: &NO_ANNOTATIONS, origin: None }
     }

@@ -9,8 +9,8 @@ use terminal::paint::Paint;
 
 const HEADING: &str = "Also runs, without reporting a change (`changed_when`)";
 
-/// Returns the sign, the action, and its task and hosts. The hosts are left out if they are all
-/// `host_count` hosts of the plan.
+/// Returns an entry's marker (`!`, or `?` if unknown), its action, and its task and hosts. The
+/// hosts are omitted if the entry applies to all `host_count` hosts of the plan.
 fn describe_entry(entry: &Unreported, host_count: usize) -> (&'static str, String, String) {
     let action = &entry.action;
     let hosts: Vec<&str> = entry.hosts.iter().map(String::as_str).collect();

@@ -61,6 +61,7 @@ pub(crate) async fn run_action(ctx: &TaskContext<'_>, scope: &HostScope) -> Resu
     let redactor = Arc::new(Redactor::for_task(&args, &[], ctx.run.templates.vault()));
     // A result can be unknown only in a plan, or if `--target` (`aims`) skips some tasks.
     let may_be_unknown = !ctx.run.live || !ctx.run.settings.aims.is_empty();
+    // The subject is what the task acts on, such as a path. It labels an unknown result.
     let subject_argument = may_be_unknown.then(|| subject::only_subject_argument(&args));
     let query = ctx
         .run
@@ -84,7 +85,7 @@ pub(crate) async fn run_action(ctx: &TaskContext<'_>, scope: &HostScope) -> Resu
     if let Some(argument) = subject_argument {
         result = result.map(|result| subject::add_if_unknown(ctx, scope, name, &argument, result));
     }
-    // `async_status` forwards a module's result.
+    // Needed here too, because `async_status` forwards a module's result, which may hold secrets.
     result.iter_mut().for_each(|result| external::register_secrets(ctx, result));
     let is_result_read = ctx.task.register.is_some() || ctx.task.reads_own_results;
     let result =

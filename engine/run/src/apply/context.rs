@@ -36,6 +36,7 @@ pub(crate) struct TaskContext<'a> {
     pub(crate) inherited: &'a Arc<Context>,
     pub(crate) host: &'a str,
     pub(crate) scope: HostScope,
+    /// The task's name, module and location, as events report them.
     pub(crate) name: Arc<TaskInfo>,
     /// The index among the play's handlers, if the task is a handler.
     pub(crate) handler_index: Option<usize>,

@@ -31,7 +31,7 @@ impl Run {
     /// Evaluates only the start of each play, and returns the inspector's answer.
     ///
     /// # Errors
-    /// The same as [`Run::run_playbooks_inner`].
+    /// The same as [`Run::run_playbooks`].
     pub fn explain_plays(
         self: &Arc<Run>,
         inspector: &Inspector,

@@ -12,8 +12,9 @@ use plan::event::{Event, TaskInfo, TaskResult};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
-/// Builds the event name for a task recorded in a ledger. The ID excludes the host, so that
-/// identical tasks are grouped in the output.
+/// Describes a task recorded in a ledger, for events. `identity` distinguishes tasks with the same
+/// name, and is usually a digest of the arguments. The ID excludes the host, so that identical
+/// tasks are grouped in the output.
 fn recorded_task_name(
     name: &str,
     module: &str,

@@ -307,8 +307,8 @@ pub(crate) async fn mark_changes_unknown(
             (&target.connection, target.user.as_ref(), reason.to_owned());
         let definition =
             modules::registry::find(&ctx.task.action.module).filter(|_| path.is_none());
-        // The known words of a command usually show what it writes, and the known part of a name
-        // shows which units may be stopped.
+        // The known part of a command line usually shows what it writes, and the known part of a
+        // service name shows which systemd units may be stopped.
         let stops_unit = definition
             .is_some_and(|definition| modules::registry::stops_unit(definition.name, args));
         let partial_argument_names: &[&str] =

@@ -76,7 +76,7 @@ pub struct Run {
     pub(crate) queues: HostQueues,
     /// In a plan, the tasks that install system packages.
     pub(crate) package_tasks: PackageTasks,
-    /// The run's ID, and its records on hosts and on the bus.
+    /// The run's ID, and its records on hosts and on the message bus.
     pub(crate) records: RunRecords,
     /// The git commit of the playbooks.
     pub commit: CommitLookup,

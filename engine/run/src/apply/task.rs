@@ -276,7 +276,7 @@ fn apply_outcome(
         }
     }
     let mut result = outcome.to_task_result(elapsed, None);
-    // The plan guard has already checked the changes.
+    // Under a reviewed plan, the changes have already been checked, so they need no fingerprints.
     let sealer = run.settings.sealer.as_ref().filter(|_| run.rules.reviewed_plan.get().is_none());
     result.seals = sealer
         .map(|sealer| sealer.fingerprint_changes(&outcome.changes, outcome.hidden))

@@ -23,7 +23,7 @@ struct Data<'a> {
     plays: Vec<Play<'a>>,
     tasks: Vec<Task<'a>>,
     rows: Vec<serde_json::Value>,
-    /// Diffs.
+    /// The deduplicated diffs, which attributes refer to by index.
     #[serde(serialize_with = "serialize_escaped_list")]
     texts: Vec<Cow<'a, str>>,
     groups: Vec<Group>,
@@ -247,9 +247,8 @@ fn build_data<'a>(
     }
 }
 
-/// Converts the planned result of task `number` on one host into rows of the page: one per change,
-/// and one for a failure or for an unknown result without changes. Adds diffs to `texts`. [`Line`]
-/// explains the one-letter fields.
+/// Converts a task's planned result on one host into rows of the page: one per change, and one for
+/// a failure or for an unknown result without changes. Adds their diffs to `diffs`.
 fn build_rows<'a>(
     number: usize,
     task: &'a PlannedTask,
@@ -318,7 +317,7 @@ fn build_rows<'a>(
 }
 
 /// Converts a changed field for the page: its values before and after, or the index of its diff,
-/// which is added to `texts`.
+/// which is added to `diffs`.
 fn build_attribute<'a>(
     field: &'a PlannedField,
     texts: &mut IndexSet<Cow<'a, str>>,

@@ -82,7 +82,7 @@ fn without_some_resources(sections: &[Section], max_bytes: usize) -> String {
     let mut out = String::new();
     for (index, (section, body)) in sections.iter().zip(&bodies).enumerate() {
         let remaining_bytes = max_bytes.saturating_sub(out.len() + MAX_OMISSION_NOTE_BYTES);
-        // A large section leaves the later ones their share.
+        // Reserve space for the later sections, so that a large one cannot crowd them out.
         let fair_share = remaining_bytes / (sections.len() - index);
         let reserved: usize = sizes[index + 1..].iter().map(|size| fair_share.min(*size)).sum();
         let allowed_bytes =

@@ -62,7 +62,7 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
         }
         "reset_connection" => {
             let target = resolve_target(ctx, scope)?;
-            // A plan changes nothing that requires a new login, and its state is kept on the host.
+            // A plan needs no new login, and reconnecting would discard the agent's overlay.
             if ctx.run.live {
                 ctx.run.remotes.reset(&target.connection).await;
             }

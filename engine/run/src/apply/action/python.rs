@@ -197,7 +197,7 @@ impl PluginState {
         Ok(Some(value))
     }
 
-    /// Runs the action, module or shell command that the plugin asks for.
+    /// Runs the action, module or shell command (`Line`) that the plugin requests.
     async fn run_requested_action(
         &mut self,
         ctx: &TaskContext<'_>,

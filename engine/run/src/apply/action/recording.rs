@@ -51,6 +51,7 @@ pub(crate) fn snapshot_key<'m>(
 }
 
 /// Records a result under its snapshot key, unless the plan has only predicted it.
+/// `asks_for_version` is true if the task is a command that queries a program's version.
 pub(super) fn record_result(
     ctx: &TaskContext<'_>,
     key: (&str, String),

@@ -54,6 +54,7 @@ impl TaskContext<'_> {
             .changed_when
             .as_ref()
             .is_some_and(|node| matches!(node.data(), Data::Bool(false)));
+        // `remembers` is true if hosts store their pending handlers between runs.
         if !self.run.live || !self.run.settings.remembers || changes_nothing {
             return Vec::new();
         }

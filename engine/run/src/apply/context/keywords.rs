@@ -180,7 +180,7 @@ pub(crate) fn condition_list(node: &Node) -> Vec<Node> {
     node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec)
 }
 
-/// Builds the error for a keyword value of the wrong type. `kind` is the Python name of the
+/// Builds the error for a keyword value of the wrong type. `expected_type` is the Python name of the
 /// expected type.
 pub(crate) fn keyword_type_error(
     keyword: &str,

@@ -1,4 +1,4 @@
-//! Builds the task names used in events.
+//! Builds the task descriptions used in events.
 
 use crate::apply::run::Run;
 use crate::graph::Step;
@@ -9,7 +9,8 @@ use playbook::Task;
 use protocol::value::Value;
 use std::sync::Arc;
 
-/// Returns the name of a step's task on a host. The name is cached if it is the same on all hosts.
+/// Returns the description of a step's task on a host, for events. It is cached if it is the same
+/// on all hosts.
 pub(crate) fn task_name(
     run: &Run,
     step: &Step,

@@ -88,7 +88,7 @@ fn allows_pipelining(run: &Run, step: &Step) -> bool {
     let may_repeat_role =
         std::iter::successors(step.context.role.as_ref(), |role| role.parent.as_ref())
             .any(|role| role.once);
-    // `--resume` and `--target` select individual tasks.
+    // `--resume` and `--target` (`aims`) select individual tasks.
     let selects_tasks = run.resumed_run().is_some() || !run.settings.aims.is_empty();
     let is_verbose_or_stepping =
         run.fleet.options.verbosity > 2 || run.more_settings.steps.is_some();

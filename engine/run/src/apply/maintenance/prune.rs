@@ -140,7 +140,7 @@ impl HostPruner<'_> {
     }
 
     /// Fails the host and returns false if there are so many removals that the wrong inventory or
-    /// playbook may be in use.
+    /// playbook may be in use. `--prune-max` (`most`) overrides the default limit.
     fn check_removal_limit(&self, ledgers: &[LedgerOrphans], protection: &Protection) -> bool {
         let counts_toward_limit = |orphan: &&Orphan| {
             orphan.retention.is_none()
@@ -174,7 +174,8 @@ impl HostPruner<'_> {
         false
     }
 
-    /// Returns the orphans to send to the host. A saved plan removes only what it lists.
+    /// Returns the orphans (resources that are no longer declared) to ask the agent to remove, and
+    /// records why others are kept. A saved plan removes only what it lists.
     fn orphans_to_remove(
         &mut self,
         ledger: &LedgerOrphans,

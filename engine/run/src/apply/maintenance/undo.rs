@@ -308,7 +308,8 @@ impl<'a> HostUndo<'a> {
             let text = "the remaining steps: the undo was interrupted; run it again to continue";
             self.undo.not_undone.add(host, text.to_owned());
         }
-        // A host that has deviated from the plan has its exit reason already.
+        // A host that deviated from the reviewed plan (`Stale`) has already been removed from the
+        // play.
         let exit = self.exit_reason.or(self.has_failed.then_some(HostExit::Failed));
         if let Some(exit) = exit.filter(|exit| *exit != HostExit::Stale) {
             run.progress.remove_from_play(host, exit);

@@ -1,4 +1,4 @@
-//! What the host records about a task: its step in the run's journal, and its entry in the ledger.
+//! What the host records about a task: its entry in the run's journal, and its entry in the ledger.
 
 use super::environment::render_environment;
 use crate::apply::context::TaskContext;

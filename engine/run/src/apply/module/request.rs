@@ -154,9 +154,10 @@ pub(crate) async fn send_with_journal_step(
         // Check mode sees the real host, not the changes that earlier tasks have planned.
         fresh: !live && (ctx.run.live || ctx.run.settings.forgetful),
         declarer: stable_task_id(ctx.host, &ctx.name.name, module, &ctx.name.place),
-        // Nothing has changed yet, so a failure would also occur in the apply.
+        // True if no earlier task may have changed anything, so a failure would also occur in the
+        // apply.
         first: !ctx.run.live && ctx.run.progress.has_no_possible_effects(),
-        // A `check_mode: false` task really runs during a plan.
+        // True if a `check_mode: false` task really runs during a plan.
         aside: live && !ctx.run.live,
         looks: is_read_only,
         environment,
@@ -166,12 +167,12 @@ pub(crate) async fn send_with_journal_step(
         owes: if live { ctx.handlers_to_record(scope, step.step().is_some()) } else { Vec::new() },
         record,
         secret,
-        // Nothing reads the return values, so the agent may omit expensive ones.
+        // True if nothing reads the return values, so the agent may omit expensive ones.
         unseen: ctx.task.register.is_none()
             && !ctx.task.reads_own_results
             && !ctx.run.observer.is_curious(),
         only: selected_resources,
-        // A task with `revert_after` already has its own guard.
+        // Enables the lockout guard, unless `revert_after` already protects the task.
         access: if (live || !ctx.run.live) && guard.is_none() {
             ctx.lockout_rollback_id(scope, &target.connection)?
         } else {
@@ -272,6 +273,7 @@ pub(crate) async fn send_with_journal_step(
             .filter(|change| change.action != Action::Run)
             .for_each(mark_as_made_by_plan);
     }
+    // The task changed login access, which the lockout guard must verify.
     if response.access {
         ctx.run.access_changes.record(&target.connection, target.user.as_ref());
     }

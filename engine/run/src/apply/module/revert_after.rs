@@ -164,7 +164,7 @@ fn rolled_back_error(
         .fold(Diagnostic::new(Kind::Failed, summary).at(&ctx.task.place), |error, restored| {
             error.note(format!("restored: {restored}"))
         });
-    Box::new(error.hint("check that the change allows SSH connections from the controller, or connections from an outbound-only host to the bus"))
+    Box::new(error.hint("check that the change allows SSH connections from the controller, or connections from an outbound-only host to the message bus"))
 }
 
 #[cfg(test)]

@@ -14,7 +14,8 @@ use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
 const SUBJECT_ARGUMENTS: [&str; 9] =
     ["path", "dest", "name", "pkg", "url", "src", "_raw_params", "cmd", "argv"];
 
-/// Returns only the argument that names the subject.
+/// Returns only the argument that names the task's subject: the path, name or command line that it
+/// acts on.
 pub(crate) fn only_subject_argument(args: &Map) -> Map {
     SUBJECT_ARGUMENTS
         .iter()
@@ -64,7 +65,8 @@ pub(super) fn unrendered_argument<'a>(ctx: &'a TaskContext<'_>, name: &str) -> O
     free_form.or_else(|| action.args.iter().find(|(key, _)| key == name).map(|(_, node)| node))
 }
 
-/// Returns the change that a plan shows for a task that it cannot examine.
+/// Returns the change that a plan shows for a task whose real changes cannot be predicted. It names
+/// only the subject (a path, name or command line).
 pub(crate) fn placeholder_change(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
@@ -91,7 +93,8 @@ pub(crate) fn module_may_change_host(module: &str) -> bool {
         && !controller_actions::has_trait(module, Trait::ChangesNoHost)
 }
 
-/// Adds the subject to the changes of a result that is known only after apply.
+/// Adds the task's subject (the path, name or command line that it acts on) to the changes of a
+/// result that is known only after apply.
 pub(crate) fn add_if_unknown(
     ctx: &TaskContext<'_>,
     scope: &HostScope,

@@ -27,7 +27,7 @@ pub(crate) fn insert_steps(
         let rules = synchronization_rules(&run, &batch);
         let successors = dag::successors(dag, current_node);
         // If only some hosts get new steps, the others wait for them, unless those steps affect no
-        // other host.
+        // other host. `once` is `run_once`; `meets` is a failure check across all hosts.
         let needs_barrier = |step: &Arc<Step>| {
             step.is_include()
                 || dag::observes_other_hosts(step, &rules)

@@ -51,6 +51,7 @@ pub(crate) async fn visit(
             run.queues.drain(&hosts).await;
             None
         }
+        // All hosts have finished the step, so apply `any_errors_fatal` and `max_fail_percentage`.
         Vertex::Meet { step, hosts } => {
             run.queues.drain(&hosts).await;
             batch.check_failures(&run, &step);

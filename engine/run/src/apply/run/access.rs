@@ -51,7 +51,7 @@ pub(crate) struct AccessChanges {
 }
 
 impl AccessChanges {
-    /// Records that a change which may lock out logins was made over this connection and `become`
+    /// Records that a change which may cause a lockout was made over this connection and `become`
     /// user, to be checked later.
     pub(crate) fn record(&self, connection: &Connection, user: Option<&Become>) {
         let mut unchecked = lock(&self.unchecked);
@@ -85,8 +85,8 @@ impl AccessChanges {
 }
 
 impl Run {
-    /// Returns the ID under which a host keeps rollback data for changes that may lock out logins,
-    /// or `None` unless the connection needs a login.
+    /// Returns the ID under which a host keeps rollback data for changes that may cause a lockout,
+    /// or `None` if the connection needs no login.
     pub(crate) fn lockout_rollback_id(&self, connection: &Connection) -> Option<String> {
         needs_login(connection).then(|| self.access_rollback_id())
     }
@@ -128,7 +128,7 @@ impl Run {
         }
     }
 
-    /// Returns this run's ID for the rollback of changes that may lock out logins.
+    /// Returns this run's ID for the rollback of changes that may cause a lockout.
     fn access_rollback_id(&self) -> String {
         format!("{} access", self.records.started.id())
     }
@@ -148,7 +148,7 @@ impl Run {
         self.check_access(false).await
     }
 
-    /// Returns true if the run has made changes that may lock out logins, and has not checked them
+    /// Returns true if the run has made changes that may cause a lockout, and has not checked them
     /// yet.
     pub fn has_unchecked_access(&self) -> bool {
         !lock(&self.access_changes.unchecked).is_empty()
@@ -266,7 +266,7 @@ impl Run {
             return None;
         }
         let logins = logins.as_slice();
-        // Another port or account does not help a host that connects to the bus itself.
+        // Another port or account does not help a host that connects to the message bus itself.
         let uses_ssh = logins.iter().any(|(connection, _)| connection.kind.ssh().is_some());
         if may_open_port
             && uses_ssh
@@ -497,7 +497,7 @@ impl Run {
             .connection_and_user(host)
             .is_ok_and(|(connection, _)| matches!(connection.kind, ConnectionKind::Bus(_)));
         let hint = if uses_bus {
-            "check that the changes allow new connections from the host to the bus, and do not revoke the login user's privileges"
+            "check that the changes allow new connections from the host to the message bus, and do not revoke the login user's privileges"
         } else {
             "check that the changes allow the login user to connect over SSH from the controller"
         };

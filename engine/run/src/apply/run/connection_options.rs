@@ -236,7 +236,7 @@ impl<'a> ConnectionOptions<'a> {
         )
     }
 
-    /// Resolves the user to log in as, over SSH or the bus.
+    /// Resolves the user to log in as, over SSH or the message bus.
     fn login_user(&self) -> Result<Option<String>> {
         let user = self
             .string_option(&["ansible_ssh_user", "ansible_user"], "remote_user")?

@@ -17,13 +17,13 @@ use queries::LedgerUsage;
 use std::sync::OnceLock;
 use transport::bus::{RunHeartbeat, RunInputs};
 
-/// The controller's side of the records that hosts and the bus keep about a run.
+/// The controller's side of the records that hosts and the message bus keep about a run.
 pub(crate) struct RunRecords {
     /// The run's ID and start time.
     pub(crate) started: RunStart,
     /// The steps that hosts record so that the run can be resumed.
     pub(crate) journal: Journal,
-    /// Announces on the bus that the run is still active.
+    /// Announces on the message bus that the run is still active.
     pub(crate) heartbeat: tokio::sync::Mutex<Option<RunHeartbeat>>,
     /// The inputs of the run that this one has taken over.
     original_inputs: OnceLock<RunInputs>,

@@ -1,5 +1,4 @@
-//! Connects requests to the guard of a reviewed plan, which approves or refuses changes before
-//! hosts make them.
+//! Checks requests against the reviewed plan, approving or refusing changes before hosts make them.
 
 use super::Run;
 use super::redaction::Redactor;

@@ -162,7 +162,7 @@ impl TaskContext<'_> {
                         "break_when",
                     ];
                     return Err(Box::new(
-                        Diagnostic::input(format!("`loop_control` has no `{other}`"))
+                        Diagnostic::input(format!("`loop_control` has no key `{other}`"))
                             .at(key.place())
                             .suggest_similar(other, supported),
                     ));

@@ -159,7 +159,7 @@ fn redacted_message(ctx: &TaskContext<'_>, scope: &HostScope, message: &str) -> 
 }
 
 /// Returns the label for the task's unknown result: a description, and a digest of the task's
-/// declarations from index `first` onwards.
+/// declarations from index `first_declaration` onwards.
 pub(super) fn result_label(ctx: &TaskContext<'_>, first: usize) -> String {
     let mut builder = IdentityBuilder::default();
     let declarations = lock(&ctx.declarations);
@@ -171,7 +171,7 @@ pub(super) fn result_label(ctx: &TaskContext<'_>, first: usize) -> String {
 }
 
 /// Returns an unknown outcome. If the playbook reads it, it is labelled with a digest of the task's
-/// declarations from index `first` on.
+/// declarations from index `first_declaration` onwards.
 fn unknown_outcome(ctx: &TaskContext<'_>, changed: Changed, first: usize) -> TaskOutcome {
     let is_result_read = ctx.task.registered_names().next().is_some() || ctx.task.reads_own_results;
     let label = if is_result_read { result_label(ctx, first) } else { String::new() };
@@ -249,8 +249,8 @@ fn declare_unreadable_sources(ctx: &TaskContext<'_>, collector: &Collector) {
     }
 }
 
-/// In an offline run, starts a play. If it has no hosts although a task may have added some, any
-/// change in its directory may affect them.
+/// In an offline run, starts a play. If it has no hosts but `group_by` or `add_host` may give it
+/// some, declares a digest of its directory, because any change there may affect those hosts.
 pub(crate) fn begin_play(
     run: &Run,
     name: &str,

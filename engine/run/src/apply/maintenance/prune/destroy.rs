@@ -155,7 +155,7 @@ impl Run {
         for ledger in &mut ledgers {
             // Another role may have orphans of its own.
             ledger.orphans.retain(|orphan| report.covers(&orphan.task.name));
-            // Only an apply can confirm a former name, because it compares the tasks.
+            // Only an apply can confirm that the host was renamed, because it compares the tasks.
             for name in ledger.other_names.iter().filter(|name| self.may_be_former_name(host, name))
             {
                 let text = format!(

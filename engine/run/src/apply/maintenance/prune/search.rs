@@ -1,4 +1,5 @@
-//! Collects a host's orphans from the ledgers of all users that the project has used there.
+//! Collects a host's orphans (resources that are no longer declared) from the ledgers of all users
+//! that the project has used there.
 
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;

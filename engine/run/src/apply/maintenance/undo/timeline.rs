@@ -37,8 +37,8 @@ fn merge_histories<'a>(histories: &[&'a HostHistory]) -> IndexMap<&'a str, Merge
             run.is_significant |= recorded.has_changed;
         }
     }
-    // An ID starts with the time to the second. Without a more exact time, a run counts as the last
-    // of its second, so that it is reported instead of overlooked.
+    // A run ID starts with a timestamp in whole seconds. A run without a precise start time sorts
+    // last within its second, so that it is reported instead of overlooked.
     runs.sort_by_cached_key(|id, run| {
         (id.split('-').next().map(str::to_owned), run.started == 0, run.started)
     });

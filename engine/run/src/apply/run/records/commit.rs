@@ -42,7 +42,7 @@ impl CommitLookup {
     }
 
     /// Returns the commit. An untracked file makes the work tree dirty only if the run has read it,
-    /// so a saved plan does not.
+    /// so saving a plan in the repository does not make it dirty.
     pub fn get(&self) -> Option<Commit> {
         let find = || {
             let id = self.id.clone()?;

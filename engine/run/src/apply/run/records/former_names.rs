@@ -179,8 +179,9 @@ impl Run {
         None
     }
 
-    /// Records the findings from a host's ledgers. `is_recorded` is true if the agents have already
-    /// written this run to them.
+    /// Records what a host's ledgers reported: likely renames, conflicts with other projects,
+    /// last-applied commits and undeclared resources. `is_recorded` is true if the agents have
+    /// already written this run to the ledgers.
     async fn record_inspections(
         &self,
         host: &str,
@@ -290,11 +291,11 @@ impl Run {
             );
             let hints = vec![
                 format!(
-                    "if the project was renamed or moved into a repository: `engine project rename '{}' '{project}'`, with your `-i`",
+                    "if the project was renamed or moved into a repository: `engine project rename '{}' '{project}'`, with the same `-i` option",
                     name.project
                 ),
                 format!(
-                    "if it is a different project that no longer exists: `engine project forget '{}'`, with your `-i`",
+                    "if it is a different project that no longer exists: `engine project forget '{}'`, with the same `-i` option",
                     name.project
                 ),
             ];
@@ -303,6 +304,7 @@ impl Run {
     }
 }
 
+/// Returns true if the run executed all of the project's tasks on the report's host.
 fn is_complete(report: &RunReport) -> bool {
     report.run.hosts.iter().any(|host_run| host_run.complete)
 }

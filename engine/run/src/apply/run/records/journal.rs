@@ -1,5 +1,6 @@
-//! The run journal: each host records the steps that it has finished. A run that resumes an
-//! interrupted one replays their results, up to the first unfinished step.
+//! The run journal: each host records the steps that it has finished. Here, a step is one
+//! journalled module request, so a task may have several. A run that resumes an interrupted one
+//! replays their results, up to the first unfinished step.
 
 use crate::apply::run::Run;
 use crate::apply::run::connection_options::Target;
@@ -40,8 +41,8 @@ pub(crate) struct FinishedStep {
     failed: bool,
 }
 
-/// A step and its occurrence number. Dropping it unfinished releases the number, because the step
-/// will run again.
+/// Reserves the occurrence number that distinguishes a journalled module request from identical
+/// ones. Dropping it unfinished releases the number, because the request will be sent again.
 pub(crate) struct StepReservation<'a> {
     journal: &'a Journal,
     step: Option<Box<JournalStep>>,
@@ -66,8 +67,8 @@ impl Drop for StepReservation<'_> {
 }
 
 impl Journal {
-    /// Wraps a step in a reservation that releases its occurrence number on drop, unless it is
-    /// taken.
+    /// Wraps a journalled module request in a reservation that releases its occurrence number on
+    /// drop, unless it is taken.
     pub(crate) fn reserve(&self, step: Option<Box<JournalStep>>) -> StepReservation<'_> {
         StepReservation { journal: self, step }
     }
@@ -85,7 +86,8 @@ impl Journal {
         self.with_host(host, |journal| journal.is_past_resume_point)
     }
 
-    /// Returns the number of steps that the current task has finished on a host.
+    /// Returns the number of journalled module requests that the current task has finished on a
+    /// host.
     pub(crate) fn finished_step_count(&self, host: &str) -> usize {
         self.with_host(host, |journal| journal.finished_steps.len())
     }
@@ -112,8 +114,8 @@ impl Journal {
         });
     }
 
-    /// Records a step as finished in the current task. A step that is not read-only and that the
-    /// resumed run had not finished ends the replay on its host.
+    /// Records a journalled module request as finished in the current task. A request that is not
+    /// read-only and that the resumed run had not finished ends the replay on its host.
     pub(crate) fn record_response(
         &self,
         step: Box<JournalStep>,
@@ -202,8 +204,8 @@ impl Run {
         self.remotes.interrupted_runs(&connection, None, project).await
     }
 
-    /// Ends a task's journal steps on a host. If something failed but the host continues
-    /// (`continues`), marks them as final so that a resumed run does not repeat them.
+    /// Clears the list of a finished task's journalled module requests. If something failed but the
+    /// host `continues`, marks them as final so that a resumed run does not repeat them.
     pub(crate) async fn finish_journal_steps(&self, host: &str, continues: bool, failed: bool) {
         let finished = self
             .records

@@ -29,7 +29,7 @@ pub(crate) fn stable_task_id(host: &str, name: &str, module: &str, place: &str) 
     format!("{:.8x}", Sha256::digest([host, name, &file, line].join("\n")))
 }
 
-/// Returns how the ID of a run that started at this time begins.
+/// Returns the timestamp prefix of the ID of a run that started at this time.
 fn run_id_prefix(started_at: &str) -> String {
     started_at.replace([':', '-'], "")
 }
@@ -100,7 +100,7 @@ impl ReviewedPlan {
         if is_complete {
             return Diagnostic::new(
                 Kind::Applied,
-                format!("the plan `{plan}` was applied on {applied_at}{applied_by}, all of it"),
+                format!("the plan `{plan}` was fully applied on {applied_at}{applied_by}"),
             );
         }
         let error = Diagnostic::new(Kind::Stale, format!("the plan `{plan}` has been applied"));

@@ -1,5 +1,5 @@
-//! Controller failover: the record of an active run that is kept on the bus, and how another
-//! controller takes the run over.
+//! Controller failover: the record of an active run that is kept on the message bus, and how
+//! another controller takes the run over.
 
 use super::takeover_inputs;
 use crate::apply::run::Run;
@@ -78,7 +78,7 @@ impl Run {
 
     /// Checks that this controller has the inputs that the run `run` was started with, and stops
     /// this run if a template later reads an environment variable that differs. Returns false if
-    /// the bus has no record of the inputs.
+    /// the message bus has no record of the inputs.
     async fn require_original_inputs(
         self: &Arc<Self>,
         run: &str,
@@ -140,7 +140,7 @@ impl Run {
             });
         }
         if !has_inputs {
-            let summary = format!("the bus has no record of the inputs of the run {run}");
+            let summary = format!("the message bus has no record of the inputs of the run {run}");
             let error = Diagnostic::new(Kind::Stale, summary)
                 .hint("both controllers need the same version of `engine`")
                 .hint("to finish the run, use `engine apply --resume` with its original inputs");
