@@ -217,7 +217,7 @@ fn seventeen_days_of_a_small_team() {
     team.apply(&[]).expect_exit(0);
     assert_output_contains(
         &team.apply(&[]).expect_exit(0),
-        &["Nothing to do: the plan `plan.json` was applied on ", " by user-"],
+        &["Nothing to do: the plan `plan.json` was fully applied on ", " by user-"],
     );
     assert_eq!(team.on_each("cat /srv/payments"), ["paid\n"; 3]);
 
