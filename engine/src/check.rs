@@ -84,13 +84,13 @@ pub fn check(
     paths.iter().for_each(|path| walker.check_path(path));
     let all_names_known = inventory.is_some() && !walker.variable_usage.has_dynamic_names;
     let mut undefined_names: Vec<String> = Vec::new();
-    for VariableUse { name, place, conditional, .. } in walker.variable_usage.undefined() {
+    for VariableUse { name, location, conditional, .. } in walker.variable_usage.undefined() {
         if !all_names_known {
             undefined_names.push(name);
             continue;
         }
-        let undefined =
-            Diagnostic::input(format!("the variable `{name}` is not defined anywhere")).at(&place);
+        let undefined = Diagnostic::input(format!("the variable `{name}` is not defined anywhere"))
+            .at(&location);
         let mut undefined = undefined.suggest_similar(&name, walker.variable_usage.defined());
         if undefined.hints.is_empty() {
             undefined =
@@ -103,12 +103,12 @@ pub fn check(
     }
     let missing: Vec<_> =
         walker.variable_usage.missing_required().filter(|_| all_names_known).cloned().collect();
-    for (name, role, place) in missing {
+    for (name, role, location) in missing {
         walker.error(
             Diagnostic::input(format!(
                 "role `{role}` needs the variable `{name}`, which nothing defines"
             ))
-            .at(&place),
+            .at(&location),
         );
     }
     for plugin in walker.variable_usage.missing_plugins() {

@@ -35,7 +35,7 @@ use host::state::{leftovers, pending_handlers, run_lock, store};
 use host::{BlobSource, Host};
 use output::{MessageWriter, UnbufferedStdout};
 use protocol::messages;
-use protocol::messages::{FULL_AGENT, FromAgent, LockResponse, RunIdentity, ToAgent};
+use protocol::messages::{FULL_AGENT_BLOB_PREFIX, FromAgent, LockResponse, RunIdentity, ToAgent};
 use protocol::outcome::Failure;
 use runner::{RunnerState, process_messages};
 use std::fs::File;
@@ -252,7 +252,7 @@ fn send_hello(
     };
     messages::write_frame(output, &hello)?;
     let mut runner_state = RunnerState::default();
-    runner_state.log.journal.claim = claim;
+    runner_state.records.journal.claim = claim;
     Ok(runner_state)
 }
 
@@ -330,10 +330,12 @@ fn route_messages(
         // Both receivers live as long as the runner, which only ends after `Stop` or with the
         // process.
         let _ = match message {
-            ToAgent::Blob { hash, data, last } if hash.starts_with(FULL_AGENT) => {
+            ToAgent::Blob { hash, data, last } if hash.starts_with(FULL_AGENT_BLOB_PREFIX) => {
                 download.add_chunk(hash, &data, last)
             }
-            ToAgent::NoBlob { hash, why } if hash.starts_with(FULL_AGENT) => download.fail(why),
+            ToAgent::NoBlob { hash, why } if hash.starts_with(FULL_AGENT_BLOB_PREFIX) => {
+                download.fail(why)
+            }
             ToAgent::Blob { hash, data, last } => {
                 blobs.send(ContentChunk { hash, data: ChunkData::Bytes(data, last) }).ok()
             }

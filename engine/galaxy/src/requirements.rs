@@ -354,8 +354,8 @@ impl RequirementsParser<'_> {
     /// Returns a requirement with this origin and the entry's source position, without name or
     /// version.
     fn requirement(&self, kind: Kind, entry: &Node, origin: Origin) -> Requirement {
-        let place = entry.place().clone();
-        let asked_by = format!("{}:{}", self.path.display(), place.line);
+        let location = entry.place().clone();
+        let asked_by = format!("{}:{}", self.path.display(), location.line);
         Requirement {
             kind,
             name: None,
@@ -363,7 +363,7 @@ impl RequirementsParser<'_> {
             origin,
             signatures: Vec::new(),
             asked_by,
-            place,
+            place: location,
         }
     }
 
@@ -623,11 +623,11 @@ fn string_field(entry: &Node, key: &str) -> Option<String> {
 /// Returns a number as it is spelt in the source at the node's position, so that `1.10` keeps its
 /// zero.
 fn number_as_written(node: &Node) -> Option<String> {
-    let place = node.place();
-    let line = place.source.line(place.line)?;
+    let location = node.place();
+    let line = location.source.line(location.line)?;
     let rest: String = line
         .chars()
-        .skip(place.column.checked_sub(1)? as usize)
+        .skip(location.column.checked_sub(1)? as usize)
         .take_while(|character| character.is_ascii_digit() || *character == '.')
         .collect();
     rest.parse::<f64>().ok().map(|_| rest)

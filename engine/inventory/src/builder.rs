@@ -44,9 +44,9 @@ pub(super) struct InventoryBuilder {
 }
 
 impl InventoryBuilder {
-    /// Records an input error at `place` without stopping.
-    pub(super) fn record_error(&mut self, place: &SourceLocation, summary: impl Into<String>) {
-        self.errors.push(Diagnostic::input(summary).at(place));
+    /// Records an input error at `location` without stopping.
+    pub(super) fn record_error(&mut self, location: &SourceLocation, summary: impl Into<String>) {
+        self.errors.push(Diagnostic::input(summary).at(location));
     }
 
     pub(super) fn warn(&mut self, warning: Diagnostic) {
@@ -106,13 +106,13 @@ impl InventoryBuilder {
     }
 
     /// Adds a child group to a parent. A cycle is an error.
-    pub(super) fn add_child(&mut self, parent: &str, child: &str, place: &SourceLocation) {
+    pub(super) fn add_child(&mut self, parent: &str, child: &str, location: &SourceLocation) {
         let (parent, child) = (&*self.group_name(parent), &*self.group_name(child));
         self.ensure_group(child);
         self.ensure_group(parent);
         if self.inventory.contains_group(child, parent) {
             let error =
-                Diagnostic::input(format!("group `{child}` would contain itself")).at(place);
+                Diagnostic::input(format!("group `{child}` would contain itself")).at(location);
             self.errors.push(error.label(format!("`{parent}` is already within `{child}`")));
             return;
         }
@@ -140,7 +140,7 @@ impl InventoryBuilder {
         &mut self,
         host_pattern: &str,
         group: &str,
-        place: &SourceLocation,
+        location: &SourceLocation,
     ) -> Vec<String> {
         let (names, port) = match host_names::expand(host_pattern) {
             Ok(expanded) => expanded,
@@ -149,7 +149,7 @@ impl InventoryBuilder {
                     "`{}` is not a valid host name",
                     host_pattern.escape_debug()
                 ))
-                .at(place)
+                .at(location)
                 .label(reason);
                 self.errors.push(error);
                 return Vec::new();
@@ -159,7 +159,7 @@ impl InventoryBuilder {
             self.add_host(name, group);
             if let Some(port) = port {
                 let node = language::yaml::Node::new(
-                    place.clone(),
+                    location.clone(),
                     language::yaml::Data::Int(port.into()),
                 );
                 self.set_host_var(name, "ansible_port", Var::Source(node));
@@ -198,7 +198,7 @@ impl InventoryBuilder {
             None => {
                 let error = Diagnostic::input("`ansible_group_priority` must be a whole number");
                 self.errors.push(match variable_location(&var) {
-                    Some(place) => error.at(place),
+                    Some(location) => error.at(location),
                     None => error.note(format!("group `{group}`")),
                 });
             }
@@ -225,7 +225,8 @@ impl InventoryBuilder {
         if let Some(text) = value.as_str().filter(|t| t.starts_with('-')) {
             let error = Diagnostic::input(format!("`{name}` cannot start with `-`"))
                 .label(format!("ssh would parse `{text}` as an option"));
-            self.errors.push(variable_location(var).map_or(error.clone(), |place| error.at(place)));
+            self.errors
+                .push(variable_location(var).map_or(error.clone(), |location| error.at(location)));
         }
     }
 

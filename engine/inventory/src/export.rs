@@ -116,9 +116,9 @@ fn rendered_variable(
     if scope.lookup(variable).is_none() {
         return Ok(None);
     }
-    let place = language::source::SourceLocation::synthetic(variable);
+    let location = language::source::SourceLocation::synthetic(variable);
     let value = templates.render_value(
-        &Node::new(place, Data::Str(format!("{{{{ {variable} }}}}").into())),
+        &Node::new(location, Data::Str(format!("{{{{ {variable} }}}}").into())),
         scope,
     )?;
     Ok(Some(value.reveal().clone())

@@ -95,34 +95,35 @@ pub fn stops_merging(binding: &Binding) -> bool {
 
 /// Converts a value to a node that is never rendered, or returns `None` if a node cannot represent
 /// it.
-fn value_to_node(value: &Value, place: &SourceLocation) -> Option<Node> {
+fn value_to_node(value: &Value, location: &SourceLocation) -> Option<Node> {
     let data = match value {
         Value::Null => Data::Null,
         Value::Bool(b) => Data::Bool(*b),
         Value::Int(i) => Data::Int(*i),
         Value::Float(f) => Data::Float(*f),
-        Value::Str(s) => Data::Unsafe(Node::new(place.clone(), Data::Str(s.clone()))),
+        Value::Str(s) => Data::Unsafe(Node::new(location.clone(), Data::Str(s.clone()))),
         Value::List(items) => {
-            Data::List(items.iter().map(|v| value_to_node(v, place)).collect::<Option<_>>()?)
+            Data::List(items.iter().map(|v| value_to_node(v, location)).collect::<Option<_>>()?)
         }
         Value::Map(pairs) => {
             // Keys are strings and are never rendered.
-            let pair =
-                |(k, v): (&Value, &Value)| Some((key_to_node(k, place)?, value_to_node(v, place)?));
+            let pair = |(k, v): (&Value, &Value)| {
+                Some((key_to_node(k, location)?, value_to_node(v, location)?))
+            };
             Data::Map(pairs.iter().map(pair).collect::<Option<_>>()?)
         }
         Value::Unknown(_) | Value::Secret(_) => return None,
     };
-    Some(Node::new(place.clone(), data))
+    Some(Node::new(location.clone(), data))
 }
 
 /// Converts a dictionary key into a node that is never rendered: a plain string unless it contains
 /// `{`.
-fn key_to_node(value: &Value, place: &SourceLocation) -> Option<Node> {
+fn key_to_node(value: &Value, location: &SourceLocation) -> Option<Node> {
     match value {
         Value::Str(text) if !text.contains('{') => {
-            Some(Node::new(place.clone(), Data::Str(text.clone())))
+            Some(Node::new(location.clone(), Data::Str(text.clone())))
         }
-        other => value_to_node(other, place),
+        other => value_to_node(other, location),
     }
 }

@@ -242,10 +242,10 @@ impl<'a> Options<'a> {
         requirement: &str,
         value: &Value,
     ) -> Box<Diagnostic> {
-        let place = self.file.get(name).map_or_else(|| self.file.place(), Node::place);
+        let location = self.file.get(name).map_or_else(|| self.file.place(), Node::place);
         Box::new(
             Diagnostic::input(format!("`{name}` {requirement}"))
-                .at(place)
+                .at(location)
                 .label(format!("this is {}", value.redacted())),
         )
     }

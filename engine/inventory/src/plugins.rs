@@ -183,10 +183,10 @@ pub(super) fn read(
         Some(Err(error)) => Some(Err(error)),
         Some(_) if playbook::library::ansible_installation().is_some() => None,
         Some(Ok(name)) => {
-            let place = config.get(name).map_or_else(|| config.place(), Node::place);
+            let location = config.get(name).map_or_else(|| config.place(), Node::place);
             let error =
                 Diagnostic::input(format!("`{name}` needs the original plugin `{}`", plugin.name))
-                    .at(place);
+                    .at(location);
             Some(Err(Box::new(error.hint(
                 "remove the option, or install ansible-core and that collection on this machine",
             ))))

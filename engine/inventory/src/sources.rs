@@ -74,11 +74,12 @@ fn skip_source(source_name: &str, before: Inventory, builder: &mut InventoryBuil
     for error in std::mem::take(&mut builder.errors) {
         let label_text =
             error.label.as_ref().map_or_else(String::new, |label| format!(": {label}"));
-        let place = error.place.as_ref().map_or_else(String::new, |place| format!(" ({place})"));
+        let location =
+            error.place.as_ref().map_or_else(String::new, |location| format!(" ({location})"));
         let details: Vec<String> =
             error.notes.iter().chain(&error.hints).map(|line| format!("; {line}")).collect();
         builder.warn(Diagnostic::input(format!(
-            "Failed to parse inventory {source_name}: {}{label_text}{place}{}",
+            "Failed to parse inventory {source_name}: {}{label_text}{location}{}",
             error.summary,
             details.concat()
         )));
@@ -109,10 +110,10 @@ pub fn is_host_list(source_name: &str) -> bool {
 /// Reads one `-i` argument into `builder`: a comma-separated list of hosts, a directory or a file.
 fn read_source(source_name: &str, builder: &mut InventoryBuilder) {
     if is_host_list(source_name) {
-        let place = SourceLocation { length: 0, ..SourceLocation::synthetic("--inventory") };
+        let location = SourceLocation { length: 0, ..SourceLocation::synthetic("--inventory") };
         builder.source = Some(PathBuf::from(source_name));
         for host in source_name.split(',').map(str::trim).filter(|h| !h.is_empty()) {
-            builder.add_host_range(host, "ungrouped", &place);
+            builder.add_host_range(host, "ungrouped", &location);
         }
         builder.source = None;
         return;

@@ -441,9 +441,9 @@ fn errors_show_their_location() {
         ("x.toml", "[a\n", "this is not valid TOML", "x.toml:1:3"),
         ("x.toml", "[a]\nhosts = 1\n", "`hosts` of group `a` must be a dictionary", "x.toml:2:9"),
     ];
-    for (name, text, summary, place) in table {
+    for (name, text, summary, location) in table {
         let shown = rendered_errors(name, text);
-        assert!(shown.contains(summary) && shown.contains(place), "{text}\n{shown}");
+        assert!(shown.contains(summary) && shown.contains(location), "{text}\n{shown}");
     }
     let inventory = read_inventory(
         "w.yml",

@@ -94,8 +94,8 @@ impl Diagnostic {
     }
     /// Sets the source location, unless the diagnostic has one already.
     #[must_use]
-    pub fn at(mut self, place: &SourceLocation) -> Diagnostic {
-        self.place.get_or_insert_with(|| place.clone());
+    pub fn at(mut self, location: &SourceLocation) -> Diagnostic {
+        self.place.get_or_insert_with(|| location.clone());
         self
     }
     /// Sets Ansible's wording of the error, which a task result shows as `msg`.

@@ -190,27 +190,27 @@ impl Templates {
     pub fn variables_read(
         &self,
         text: &str,
-        place: &SourceLocation,
+        location: &SourceLocation,
         is_condition: bool,
     ) -> Result<TemplateReferences> {
         match is_condition {
-            true => condition::variables_read(text, place),
-            false => variables::variables_read(text, place),
+            true => condition::variables_read(text, location),
+            false => variables::variables_read(text, location),
         }
     }
 
     /// Renders the content of a template file. The result is a string, a secret string or unknown.
     ///
     /// # Errors
-    /// The same as [`Templates::render_value`], located in the file. `place` is the start of the
+    /// The same as [`Templates::render_value`], located in the file. `location` is the start of the
     /// file.
     pub fn render_text(
         &self,
         text: &str,
-        place: &SourceLocation,
+        location: &SourceLocation,
         scope: &Arc<dyn Scope>,
     ) -> Result<Value> {
-        self.report_secrets(files::render_file(text, &[], place, &self.new_frame(scope)), scope)
+        self.report_secrets(files::render_file(text, &[], location, &self.new_frame(scope)), scope)
     }
 
     /// Renders a template file. The Jinja `options` (`trim_blocks`, `block_start_string`, …) apply
@@ -225,10 +225,10 @@ impl Templates {
         options: &[(&'static str, String)],
         scope: &Arc<dyn Scope>,
     ) -> Result<Value> {
-        let place = SourceLocation { source: file.clone(), line: 1, column: 1, length: 0 };
+        let location = SourceLocation { source: file.clone(), line: 1, column: 1, length: 0 };
         let render = || {
             self.render_in_frame(scope, |frame| {
-                files::render_file(file.text(), options, &place, frame)
+                files::render_file(file.text(), options, &location, frame)
             })
         };
         self.report_secrets(
@@ -253,9 +253,10 @@ impl Templates {
         options: &[(&'static str, String)],
         scope: &Arc<dyn Scope>,
     ) -> Option<String> {
-        let place = SourceLocation { source: file.clone(), line: 1, column: 1, length: 0 };
-        let try_render =
-            || partial::render_file_partially(file.text(), options, &place, &self.new_frame(scope));
+        let location = SourceLocation { source: file.clone(), line: 1, column: 1, length: 0 };
+        let try_render = || {
+            partial::render_file_partially(file.text(), options, &location, &self.new_frame(scope))
+        };
         try_render().or_else(|| unreadable::with_all_defined(try_render).flatten())
     }
 
@@ -269,16 +270,16 @@ impl Templates {
         request: PluginRequest,
         scope: &Arc<dyn Scope>,
     ) -> Result<Option<Value>> {
-        let (frame, place) = (self.new_frame(scope), SourceLocation::synthetic("a plugin"));
+        let (frame, location) = (self.new_frame(scope), SourceLocation::synthetic("a plugin"));
         let mut missing = false;
         let compute_reply = || {
             let reply = user_plugins::handle_plugin_request(request, &frame)
-                .map_err(|e| Box::new(errors::to_diagnostic(&e, &place, None, &frame)))?;
+                .map_err(|e| Box::new(errors::to_diagnostic(&e, &location, None, &frame)))?;
             missing = reply.is_none();
             Ok(convert::to_jinja(reply.unwrap_or(Value::Null)))
         };
         let value = self.report_secrets(
-            evaluate::compute_as_data(&place, &frame, || frame.run_as_current(compute_reply)),
+            evaluate::compute_as_data(&location, &frame, || frame.run_as_current(compute_reply)),
             scope,
         )?;
         Ok(Some(value).filter(|_| !missing))

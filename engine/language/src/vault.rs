@@ -120,16 +120,16 @@ impl Vault {
         &self.passwords
     }
 
-    /// Decrypts the ciphertext at `place`. The password for its vault ID is tried first, then all
-    /// others.
+    /// Decrypts the ciphertext at `location`. The password for its vault ID is tried first, then
+    /// all others.
     ///
     /// # Errors
     /// The ciphertext is corrupt, or no password decrypts it.
-    pub fn decrypt(&self, ciphertext: &str, place: &SourceLocation) -> Result<Arc<[u8]>> {
+    pub fn decrypt(&self, ciphertext: &str, location: &SourceLocation) -> Result<Arc<[u8]>> {
         if let Some(cached) = lock(&self.plaintexts).get(ciphertext) {
             return Ok(cached.clone());
         }
-        let (plain, _) = self.decrypt_and_identify(ciphertext, place)?;
+        let (plain, _) = self.decrypt_and_identify(ciphertext, location)?;
         lock(&self.plaintexts).insert(ciphertext.to_owned(), plain.clone());
         Ok(plain)
     }
@@ -141,13 +141,14 @@ impl Vault {
     pub fn decrypt_and_identify(
         &self,
         text: &str,
-        place: &SourceLocation,
+        location: &SourceLocation,
     ) -> Result<(Arc<[u8]>, &VaultPassword)> {
         if self.passwords.is_empty() {
-            return Err(Box::new(self.password_error(Vault::id_of(text).as_deref()).at(place)));
+            return Err(Box::new(self.password_error(Vault::id_of(text).as_deref()).at(location)));
         }
-        let envelope: Envelope =
-            text.parse().map_err(|reason| Box::new(envelope::corrupt_error(reason).at(place)))?;
+        let envelope: Envelope = text
+            .parse()
+            .map_err(|reason| Box::new(envelope::corrupt_error(reason).at(location)))?;
         let has_matching_id = |s: &&VaultPassword| envelope.id.as_deref() == Some(s.id.as_str());
         let fallback_passwords = self
             .passwords
@@ -165,12 +166,12 @@ impl Vault {
                 Err(cipher::DecryptError::Padding) => {
                     return Err(Box::new(
                         envelope::corrupt_error(envelope::Malformed("its padding is wrong"))
-                            .at(place),
+                            .at(location),
                     ));
                 }
             }
         }
-        Err(Box::new(self.password_error(envelope.id.as_deref()).at(place)))
+        Err(Box::new(self.password_error(envelope.id.as_deref()).at(location)))
     }
 
     /// Returns the vault ID in a ciphertext's header.
@@ -183,8 +184,8 @@ impl Vault {
     ///
     /// # Errors
     /// The same as [`Vault::decrypt`].
-    pub fn decrypt_string(&self, text: &str, place: &SourceLocation) -> Result<Arc<str>> {
-        let plain: Arc<str> = byte_text::decode_lossless(&self.decrypt(text, place)?).into();
+    pub fn decrypt_string(&self, text: &str, location: &SourceLocation) -> Result<Arc<str>> {
+        let plain: Arc<str> = byte_text::decode_lossless(&self.decrypt(text, location)?).into();
         self.record_secret(plain.clone());
         lock(&self.ciphertexts).entry(plain.clone()).or_insert_with(|| text.into());
         Ok(plain)

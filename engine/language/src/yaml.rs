@@ -19,7 +19,7 @@ pub struct Node(Arc<Inner>);
 
 #[derive(Debug)]
 struct Inner {
-    place: SourceLocation,
+    location: SourceLocation,
     data: Data,
 }
 
@@ -51,12 +51,12 @@ pub enum Data {
 
 impl Node {
     /// Creates a node.
-    pub fn new(place: SourceLocation, data: Data) -> Node {
-        Node(Arc::new(Inner { place, data }))
+    pub fn new(location: SourceLocation, data: Data) -> Node {
+        Node(Arc::new(Inner { location, data }))
     }
     /// Returns the node's source location.
     pub fn place(&self) -> &SourceLocation {
-        &self.0.place
+        &self.0.location
     }
     /// Returns true if a string value anywhere in the node equals `text`, which is then trusted as
     /// an expression. Keys, `!unsafe` values and `!vault` values are ignored.

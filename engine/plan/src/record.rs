@@ -198,13 +198,13 @@ impl Observer for Recorder {
 impl PlannedTask {
     /// Creates the plan entry for a task, without any host results.
     pub(crate) fn of(task: &TaskInfo) -> PlannedTask {
-        let TaskInfo { name, module, place, path, handler, register, .. } = task;
-        let (name, module, place, path, register) =
-            (name.clone(), module.clone(), place.clone(), path.clone(), register.clone());
+        let TaskInfo { name, module, place: location, path, handler, register, .. } = task;
+        let (name, module, location, path, register) =
+            (name.clone(), module.clone(), location.clone(), path.clone(), register.clone());
         PlannedTask {
             name,
             module,
-            place,
+            place: location,
             path,
             handler: *handler,
             register,

@@ -166,9 +166,9 @@ impl Files {
 
     /// Records a warning, unless it is a duplicate.
     pub(super) fn warn(&self, warning: Diagnostic) {
-        let place = warning.place.as_ref().map(ToString::to_string).unwrap_or_default();
+        let location = warning.place.as_ref().map(ToString::to_string).unwrap_or_default();
         let mut state = self.state();
-        if state.warned.insert(format!("{place} {}", warning.summary)) {
+        if state.warned.insert(format!("{location} {}", warning.summary)) {
             state.warnings.push(warning);
         }
     }

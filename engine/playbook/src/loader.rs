@@ -71,9 +71,9 @@ impl Loader {
         self.register_plugins(path);
         let document = self.files.document(path).map_err(|error| vec![*error])?;
         let Some(document) = document else {
-            let place =
+            let location =
                 SourceLocation { source: Source::new(path, ""), line: 0, column: 0, length: 0 };
-            return Err(vec![Diagnostic::input("the playbook is empty").at(&place)]);
+            return Err(vec![Diagnostic::input("the playbook is empty").at(&location)]);
         };
         let mut reader = Reader::new(path, &self.files);
         let plays = reader.parse_plays(&document);
@@ -167,10 +167,11 @@ impl Loader {
     }
 
     /// Warns about a variable that shadows a keyword or function.
-    pub fn warn_if_reserved(&self, name: &str, place: &SourceLocation) {
+    pub fn warn_if_reserved(&self, name: &str, location: &SourceLocation) {
         if super::keywords::is_reserved(name) {
             self.files.warn(
-                Diagnostic::input(format!("Found variable using reserved name '{name}'")).at(place),
+                Diagnostic::input(format!("Found variable using reserved name '{name}'"))
+                    .at(location),
             );
         }
     }

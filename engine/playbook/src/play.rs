@@ -216,9 +216,10 @@ impl Reader<'_> {
     /// Parses one entry of `roles` or `dependencies`: a name, or a dictionary with keywords and
     /// parameters.
     fn parse_role_use(&mut self, node: &Node) -> Option<RoleUse> {
-        let place = node.place().clone();
+        let location = node.place().clone();
         if let Some(old) = node.as_str().filter(|text| text.contains(',') && !is_template(text)) {
-            let error = Diagnostic::input(format!("`{old}` is not a valid role name")).at(&place);
+            let error =
+                Diagnostic::input(format!("`{old}` is not a valid role name")).at(&location);
             self.error(
                 error
                     .hint("write `role: NAME`")
@@ -228,7 +229,7 @@ impl Reader<'_> {
         }
         if let Data::Str(_) | Data::Int(_) = node.data() {
             return Some(RoleUse {
-                place,
+                place: location,
                 name: node.clone(),
                 keywords: Arc::new(Keywords::default()),
                 params: Vec::new(),
@@ -240,14 +241,16 @@ impl Reader<'_> {
                     "a role must be a name or a dictionary, not {}",
                     describe_type(node)
                 ))
-                .at(&place),
+                .at(&location),
             );
             return None;
         };
         let Some(name) = non_null_value(node, "role").or_else(|| non_null_value(node, "name"))
         else {
             self.error(
-                Diagnostic::input("the role has no name").at(&place).hint("name it with `role:`"),
+                Diagnostic::input("the role has no name")
+                    .at(&location)
+                    .hint("name it with `role:`"),
             );
             return None;
         };
@@ -263,6 +266,11 @@ impl Reader<'_> {
                 }
             }
         }
-        Some(RoleUse { place, name, keywords: Arc::new(self.parse_keywords(node)), params })
+        Some(RoleUse {
+            place: location,
+            name,
+            keywords: Arc::new(self.parse_keywords(node)),
+            params,
+        })
     }
 }

@@ -33,8 +33,9 @@ impl<'a> Reader<'a> {
 
     /// Returns the value, or all errors in source order.
     pub(super) fn finish<T>(mut self, value: T) -> Result<T, Vec<Diagnostic>> {
-        self.errors
-            .sort_by_key(|error| error.place.as_ref().map(|place| (place.line, place.column)));
+        self.errors.sort_by_key(|error| {
+            error.place.as_ref().map(|location| (location.line, location.column))
+        });
         if self.errors.is_empty() { Ok(value) } else { Err(self.errors) }
     }
 
@@ -49,9 +50,9 @@ impl<'a> Reader<'a> {
             let mut errors = errors.into_iter();
             let first = errors.next().unwrap_or_else(|| Diagnostic::input("invalid file"));
             Box::new(errors.fold(first, |first, other| {
-                let place = other.place.as_ref().map(|p| format!("{p}: ")).unwrap_or_default();
+                let location = other.place.as_ref().map(|p| format!("{p}: ")).unwrap_or_default();
                 let hints: String = other.hints.iter().map(|hint| format!(" ({hint})")).collect();
-                first.note(format!("also {place}{}{hints}", other.summary))
+                first.note(format!("also {location}{}{hints}", other.summary))
             }))
         })
     }

@@ -48,11 +48,11 @@ fn format_action(action: &Action) -> String {
 }
 
 fn format_error(error: &Diagnostic) -> String {
-    let place =
+    let location =
         error.place.as_ref().map(|p| format!("{}:{} ", p.line, p.column)).unwrap_or_default();
     let extra: Vec<String> =
         error.notes.iter().chain(&error.hints).map(|s| format!(" | {s}")).collect();
-    format!("{place}{}{}", error.summary, extra.concat())
+    format!("{location}{}{}", error.summary, extra.concat())
 }
 
 /// The tasks of a file, or its error.

@@ -4,7 +4,7 @@ use super::compression::{Compression, Link};
 use super::contents::ContentStore;
 use super::startup::executable::{Executable, UploadFormat};
 use protocol::messages::{
-    self, FRAME_LIMIT, FULL_AGENT, FromAgent, MAX_CONTENT_CHUNK_BYTES, ToAgent,
+    self, FRAME_LIMIT, FULL_AGENT_BLOB_PREFIX, FromAgent, MAX_CONTENT_CHUNK_BYTES, ToAgent,
 };
 use std::io::{self, BufRead, BufReader, Read};
 use std::sync::Arc;
@@ -125,12 +125,17 @@ pub(super) async fn send_full_agent(agent: &Executable, frames: &mpsc::Sender<Ve
         match tokio::try_join!(agent.identity(), agent.compressed(UploadFormat::Zstd)) {
             Ok(pair) => pair,
             Err(error) => {
-                return send(ToAgent::NoBlob { hash: FULL_AGENT.to_owned(), why: error.summary })
-                    .await;
+                return send(ToAgent::NoBlob {
+                    hash: FULL_AGENT_BLOB_PREFIX.to_owned(),
+                    why: error.summary,
+                })
+                .await;
             }
         };
-    let (name, mut chunks) =
-        (format!("{FULL_AGENT}{}", identity.hash), packed.chunks(MAX_CONTENT_CHUNK_BYTES));
+    let (name, mut chunks) = (
+        format!("{FULL_AGENT_BLOB_PREFIX}{}", identity.hash),
+        packed.chunks(MAX_CONTENT_CHUNK_BYTES),
+    );
     while let Some(chunk) = chunks.next() {
         send(ToAgent::Blob { hash: name.clone(), data: chunk.to_vec(), last: chunks.len() == 0 })
             .await;

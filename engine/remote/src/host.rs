@@ -532,7 +532,7 @@ impl Host {
             Some(locking_run) => {
                 let pending_handlers =
                     locking_run.acquire_lock(&self.connection.host, &agent).await?;
-                agent.request_ledger_names().await;
+                agent.request_task_owners().await;
                 pending_handlers
             }
             None => agent.pending_handlers.clone(),

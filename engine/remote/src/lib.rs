@@ -106,7 +106,7 @@ impl Shared {
                 let transport = bus.open(connection).await?;
                 if matches!(&transport, Transport::Bus(route) if route.is_reconnect_untested()) {
                     self.emit_warning(format!(
-                        "{} may be unable to reconnect to the bus: its agent is too old to test that; run `engine enroll` again",
+                        "{} may be unable to reconnect to the message bus: its agent is too old to test that; run `engine enroll` again",
                         connection.host
                     ));
                 }
@@ -500,10 +500,10 @@ impl Remotes {
     }
     /// Takes the project and host names under which the ledgers of a host's live agents have tasks.
     /// Agents report them after locking the host, so they are unavailable in a plan.
-    pub async fn take_ledger_names(&self, host: &str) -> Option<Vec<ledger::TaskOwner>> {
+    pub async fn take_task_owners(&self, host: &str) -> Option<Vec<ledger::TaskOwner>> {
         let mut names = Vec::new();
         for agent in self.live_agents(host) {
-            names.extend(agent.take_ledger_names().await?);
+            names.extend(agent.take_task_owners().await?);
         }
         Some(names)
     }

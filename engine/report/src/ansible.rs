@@ -429,22 +429,22 @@ impl AnsibleOutput {
             false => format!("[ERROR]: Task failed: {kind} failed: {error_text}\n"),
         };
         // The source line may contain the value that `no_log` hides.
-        text.extend(task.at.as_ref().map(|place| source_excerpt(place, !result.hidden)));
+        text.extend(task.at.as_ref().map(|location| source_excerpt(location, !result.hidden)));
         // The cause may be on a later line of the task, or in another file such as a template.
-        let is_elsewhere = |place: &&SourceLocation| {
-            task.at
-                .as_ref()
-                .is_some_and(|at| at.line != place.line || at.source.path() != place.source.path())
+        let is_elsewhere = |location: &&SourceLocation| {
+            task.at.as_ref().is_some_and(|at| {
+                at.line != location.line || at.source.path() != location.source.path()
+            })
         };
         let cause = result.problem.as_ref().filter(|_| !result.hidden);
-        if let Some((problem, place)) =
+        if let Some((problem, location)) =
             cause.and_then(|problem| Some((problem, problem.place.as_ref().filter(is_elsewhere)?)))
         {
             let _ = write!(
                 text,
                 "\n<<< caused by >>>\n\n{}\n{}",
                 escape_multiline(problem.ansible_message()),
-                source_excerpt(place, true)
+                source_excerpt(location, true)
             );
         }
         let is_first_occurrence = lock(&self.state).printed_messages.insert(text.clone());
@@ -579,21 +579,21 @@ impl AnsibleOutput {
             }
             Event::TaskDone { task, host, result } => self.print_task_result(task, host, result),
             Event::Warning { text, problem } => {
-                let place = problem
-                    .as_ref()
-                    .and_then(|p| p.place.as_ref())
-                    .map_or_else(String::new, |place| {
-                        format!(".\nOrigin: {}\n", escape_single_line(&place.to_string()))
-                    });
+                let location = problem.as_ref().and_then(|p| p.place.as_ref()).map_or_else(
+                    String::new,
+                    |location| {
+                        format!(".\nOrigin: {}\n", escape_single_line(&location.to_string()))
+                    },
+                );
                 // Prefer Ansible's wording (`said`), if the diagnostic has one.
                 let text = problem.as_ref().and_then(|p| p.said.as_ref()).map_or_else(
                     || text.clone(),
-                    |error_text| escape_multiline(error_text).into_owned(),
+                    |ansible_message| escape_multiline(ansible_message).into_owned(),
                 );
-                let text = if place.is_empty() {
+                let text = if location.is_empty() {
                     text
                 } else {
-                    format!("{}{place}", text.trim_end_matches('.'))
+                    format!("{}{location}", text.trim_end_matches('.'))
                 };
                 if lock(&self.state).printed_messages.insert(text.clone()) {
                     self.console

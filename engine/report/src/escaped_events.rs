@@ -59,8 +59,8 @@ fn escape_task(task: &mut Arc<TaskInfo>, host: &mut String) {
         .into_iter()
         .any(|text| matches!(escape_single_line(text), Cow::Owned(_)))
     {
-        let TaskInfo { name, module, place, .. } = Arc::make_mut(task);
-        [name, module, place]
+        let TaskInfo { name, module, place: location, .. } = Arc::make_mut(task);
+        [name, module, location]
             .into_iter()
             .for_each(|text| escape_in_place(text, escape_single_line));
     }

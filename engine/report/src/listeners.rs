@@ -4,7 +4,7 @@ mod json;
 mod junit;
 mod log_plays;
 mod mail;
-mod notices;
+mod notifications;
 mod profile_tasks;
 mod python;
 mod slack;
@@ -19,8 +19,8 @@ pub use log_plays::LogPlays;
 pub use mail::Mail;
 pub use mail::MailDelivery;
 pub use mail::MailEnvelope;
-pub use notices::Notifier;
-pub use notices::NotifyWhen;
+pub use notifications::Notifier;
+pub use notifications::NotifyWhen;
 pub use profile_tasks::ProfileTasks;
 pub use python::Callback;
 pub use python::PythonCallbacks;
@@ -61,14 +61,14 @@ fn warn_failure(summary: &str, reason: &str) {
 ///
 /// # Errors
 /// The request fails or its status is not 2xx. The message omits the URL, which may be a secret.
-fn post_json(url: &str, body: &Json, agent: &str, validate_certs: bool) -> Result<(), String> {
+fn post_json(url: &str, body: &Json, user_agent: &str, validate_certs: bool) -> Result<(), String> {
     let request = Request {
         method: "POST".into(),
         headers: vec![("Content-Type".into(), "application/json".into())],
         body: Some(body.to_string().into_bytes()),
         timeout: DELIVERY_TIMEOUT,
         validate_certs,
-        agent: agent.to_owned(),
+        agent: user_agent.to_owned(),
         limit: 1 << 20,
         ..Request::get(url)
     };
@@ -109,12 +109,12 @@ impl Observer for JobEventEmitter {
         if matches!(event, Event::PlayStarted { .. }) {
             language::locks::lock(&self.started_tasks).clear();
         }
-        let print_heading = |task: &plan::event::TaskInfo| {
+        let emit_task_start = |task: &plan::event::TaskInfo| {
             if language::locks::lock(&self.started_tasks).insert(task.id) {
                 self.events.begin_task(task, || {});
             }
         };
-        self.events.emit_around(event, print_heading, || {});
+        self.events.emit_around(event, emit_task_start, || {});
     }
 
     fn notice(&self, notice: &Notice) {

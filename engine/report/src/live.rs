@@ -74,8 +74,8 @@ impl ProgressDisplay {
             std::thread::spawn(move || {
                 while let Some(state) = state.upgrade() {
                     let waiting_line = {
-                        let State { progress, grouper: tally, .. } = &mut *lock(&state);
-                        progress.waiting_line(tally, paint)
+                        let State { progress, grouper, .. } = &mut *lock(&state);
+                        progress.waiting_line(grouper, paint)
                     };
                     drop(state);
                     waiting_line.into_iter().for_each(|line| eprint(&format!("{line}\n")));
@@ -143,8 +143,8 @@ impl ProgressDisplay {
 
     /// Shows in the progress display that a host has started a task.
     fn on_task_started(&self, host: &str, task: &TaskInfo) {
-        let State { progress, grouper: tally, .. } = &mut *lock(&self.state);
-        progress.start_task(host, &task.name, tally);
+        let State { progress, grouper, .. } = &mut *lock(&self.state);
+        progress.start_task(host, &task.name, grouper);
     }
 
     /// Records a task's result on a host, and prints its warnings and any result lines that are
@@ -155,7 +155,7 @@ impl ProgressDisplay {
         }
         let result_line = self.result_line(task, result);
         let mut state = lock(&self.state);
-        let State { progress, grouper: tally, failures, .. } = &mut *state;
+        let State { progress, grouper, failures, .. } = &mut *state;
         if result.is_failure() {
             failures.push((host.to_string(), task.clone(), result.clone()));
         }
@@ -163,9 +163,9 @@ impl ProgressDisplay {
         let (host_line, grouped_line) =
             if self.verbosity > 0 { (result_line, None) } else { (None, result_line) };
         let mut lines =
-            tally.record_task_done(host, task.id, &task.name, grouped_line, result.is_failure());
+            grouper.record_task_done(host, task.id, &task.name, grouped_line, result.is_failure());
         lines.extend(host_line.map(|result_line| result_line.render(host)));
-        progress.finish_task(host, tally);
+        progress.finish_task(host, grouper);
         drop(state);
         self.print_lines(lines);
     }

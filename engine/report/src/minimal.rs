@@ -136,7 +136,7 @@ impl MinimalOutput {
         let mark = if matches!(status_label, "FAILED" | "UNREACHABLE") { "!" } else { "" };
         let text = match self.one_line {
             true if mark.is_empty() => to_indented_json(&result).replace('\n', ""),
-            true => to_oneline_json(&result),
+            true => to_oneline_callback_json(&result),
             false => to_indented_json(&result),
         };
         format!("{host} | {status_label}{mark} => {}", escape_json(&text))
@@ -149,18 +149,21 @@ fn print_line(text: &str) {
 }
 
 /// Formats JSON as the `oneline` callback does: on one line, with a space after colons only.
-fn to_oneline_json(json: &serde_json::Value) -> String {
+fn to_oneline_callback_json(json: &serde_json::Value) -> String {
     use serde_json::Value as J;
     match json {
         J::Object(map) => {
             let entries: Vec<String> = map
                 .iter()
-                .map(|(k, v)| format!("{}: {}", J::from(k.as_str()), to_oneline_json(v)))
+                .map(|(k, v)| format!("{}: {}", J::from(k.as_str()), to_oneline_callback_json(v)))
                 .collect();
             format!("{{{}}}", entries.join(","))
         }
         J::Array(items) => {
-            format!("[{}]", items.iter().map(to_oneline_json).collect::<Vec<_>>().join(","))
+            format!(
+                "[{}]",
+                items.iter().map(to_oneline_callback_json).collect::<Vec<_>>().join(",")
+            )
         }
         other => other.to_string(),
     }

@@ -64,10 +64,10 @@ impl Span {
     /// Formats the span's name, followed by its dimmed `file:line` if it has one.
     fn label(&self, paint: Paint) -> String {
         match &self.location {
-            Some(place) => format!(
+            Some(location) => format!(
                 "{}  {}",
                 escape_single_line(&self.name),
-                paint.dim(&escape_single_line(place))
+                paint.dim(&escape_single_line(location))
             ),
             None => escape_single_line(&self.name).into_owned(),
         }
@@ -126,12 +126,12 @@ impl Profiler {
             || ended.saturating_sub(result.elapsed),
             |at| at.saturating_duration_since(self.started),
         );
-        let (name, place, module) =
+        let (name, location, module) =
             (task.name.clone(), Some(task.place.clone()), task.module.clone());
         let span = Span {
             host: host.to_owned(),
             name,
-            location: place,
+            location,
             module,
             item_count: items,
             is_skipped: result.status == Status::Skipped,
@@ -353,11 +353,11 @@ mod tests {
 
     fn span(host: &str, name: &str, began: u64, ended: u64) -> Span {
         let at = Duration::from_millis;
-        let place = Some(format!("site.yaml:{}", name.len()));
+        let location = Some(format!("site.yaml:{}", name.len()));
         Span {
             host: host.into(),
             name: name.into(),
-            location: place,
+            location,
             module: "copy".into(),
             item_count: 0,
             is_skipped: false,

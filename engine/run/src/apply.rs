@@ -85,10 +85,11 @@ impl Run {
         let mut number = 0;
         let mut entered_dirs = IndexSet::new();
         for path in paths {
-            for play_use in self.load_plays(path, &[], 0)? {
+            for occurrence in self.load_plays(path, &[], 0)? {
                 number += 1;
-                let play_use = PlayOccurrence { number, ..play_use };
-                let dir = play_use.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
+                let occurrence = PlayOccurrence { number, ..occurrence };
+                let dir =
+                    occurrence.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
                 self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
                 if entered_dirs.insert(dir.clone()) {
                     self.fleet
@@ -96,7 +97,7 @@ impl Run {
                         .into_iter()
                         .for_each(|warning| self.warn(warning));
                 }
-                play::run(self, &play_use, &dir).await?;
+                play::run(self, &occurrence, &dir).await?;
                 self.report_file_warnings();
                 let errors = std::mem::take(&mut *language::locks::lock(&self.termination.errors));
                 if !errors.is_empty() {
@@ -132,10 +133,11 @@ impl Run {
     ) -> Result<Vec<(String, crate::graph::dag::Dag)>, Vec<Diagnostic>> {
         let (mut graphs, mut problems) = (Vec::new(), Vec::new());
         for path in paths {
-            for play_use in self.load_plays(path, &[], 0)? {
-                let dir = play_use.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
+            for occurrence in self.load_plays(path, &[], 0)? {
+                let dir =
+                    occurrence.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
                 self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
-                match play::build_graph(self, &play_use, &dir) {
+                match play::build_graph(self, &occurrence, &dir) {
                     Ok(graph) => graphs.push(graph),
                     Err(errors) => problems.extend(errors),
                 }
@@ -147,10 +149,10 @@ impl Run {
     /// The hosts, tags and tasks of each play of a playbook, for `--list-tasks` and the like.
     pub fn listings(self: &Arc<Run>, path: &Path) -> Result<Vec<PlayListing>, Vec<Diagnostic>> {
         let mut listings = Vec::new();
-        for play_use in self.load_plays(path, &[], 0)? {
-            let dir = play_use.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
+        for occurrence in self.load_plays(path, &[], 0)? {
+            let dir = occurrence.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
             self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
-            listings.push(play::listing(self, &play_use, &dir)?);
+            listings.push(play::listing(self, &occurrence, &dir)?);
         }
         Ok(listings)
     }
@@ -218,10 +220,10 @@ impl Run {
                     }
                     let mut import_chain = imports.to_vec();
                     import_chain.push(import.keywords.clone());
-                    let place = import.file.place();
+                    let location = import.file.place();
                     let imported = self.load_plays(&file, &import_chain, depth + 1);
                     plays.extend(imported.map_err(|errors| {
-                        errors.into_iter().map(|e| e.at(place)).collect::<Vec<_>>()
+                        errors.into_iter().map(|e| e.at(location)).collect::<Vec<_>>()
                     })?);
                 }
             }

@@ -56,7 +56,8 @@ pub(crate) struct Declaration {
     /// The sorted digests of the unknown conditions under which the declaration applies.
     pub(crate) conditions: Vec<String>,
     /// The descriptions of all unknown inputs, by digest.
-    pub(crate) causes: BTreeMap<String, String>,
+    #[serde(rename = "causes")]
+    pub(crate) unknown_inputs: BTreeMap<String, String>,
     /// Why the effect of any change to the declaration is unknown.
     pub(crate) unknown_reason: Option<String>,
     /// Why the task cannot be evaluated in full.
@@ -121,7 +122,7 @@ impl Declaration {
             action: if category == Category::Command { Action::Run } else { Action::Update },
             attributes: Vec::new(),
             conditions: Vec::new(),
-            causes: BTreeMap::new(),
+            unknown_inputs: BTreeMap::new(),
             unknown_reason: None,
             error: None,
             delegate: None,

@@ -62,9 +62,9 @@ impl TemplatingChanges {
 
     /// Returns the warnings, given all templates and expressions of the project.
     pub(super) fn warnings(&self, texts: &[(String, SourceLocation)]) -> Vec<Diagnostic> {
-        let string_use_warning = |subject: &str, place: &SourceLocation| {
+        let string_use_warning = |subject: &str, location: &SourceLocation| {
             Diagnostic::input(format!("{subject} is a string, but is used as a list or dictionary"))
-                .at(place)
+                .at(location)
                 .note(STRING_NOT_CONVERTED)
                 .hint(STRING_NOT_CONVERTED_HINT)
         };
@@ -81,12 +81,12 @@ impl TemplatingChanges {
                 None => {}
             }
         }
-        for (text, place) in texts {
+        for (text, location) in texts {
             for (name, definition) in self.collection_like_strings.iter().filter(|(name, _)| {
                 variable_uses(text, name).any(|(before, after)| needs_collection(before, after))
             }) {
                 warnings.push(
-                    string_use_warning(&format!("`{name}`"), place)
+                    string_use_warning(&format!("`{name}`"), location)
                         .note(format!("it is defined at {definition}")),
                 );
             }
@@ -96,14 +96,14 @@ impl TemplatingChanges {
             }) {
                 let warning =
                     Diagnostic::input(format!("`{name}` may be null, which has no length"))
-                        .at(place);
+                        .at(location);
                 warnings.push(warning.note(EMPTY_IS_NULL).hint(EMPTY_IS_NULL_HINT));
             }
             for name in variables_with_diff_read(text)
                 .filter(|name| self.results_without_diff.contains(*name))
             {
                 let warning =
-                    Diagnostic::input(format!("the result `{name}` has no `diff`")).at(place);
+                    Diagnostic::input(format!("the result `{name}` has no `diff`")).at(location);
                 warnings.push(warning.note(DIFF_ON_REQUEST).hint(DIFF_ON_REQUEST_HINT));
             }
         }

@@ -272,7 +272,7 @@ impl Checker<'_> {
         role: &Role,
         entry: &str,
         passed_vars: &[&(String, Node)],
-        place: &SourceLocation,
+        location: &SourceLocation,
     ) {
         let Some(options) = role
             .argument_specs
@@ -300,7 +300,7 @@ impl Checker<'_> {
                 && role.defaults.get(name).is_none()
                 && role.vars.get(name).is_none()
             {
-                self.variable_usage.require(name, role, place);
+                self.variable_usage.require(name, role, location);
             }
         }
     }

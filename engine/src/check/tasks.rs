@@ -408,23 +408,23 @@ pub(super) fn argument<'t>(task: &'t Task, name: &str) -> Option<&'t Node> {
 
 /// Returns a warning for an argument that the action accepts but ignores.
 fn ignored_argument_warning(task: &Task) -> Option<Diagnostic> {
-    let argument_place = |names: &[&str]| {
+    let argument_location = |names: &[&str]| {
         names.iter().find_map(|name| argument(task, name)).map(|node| node.place())
     };
-    let warning_with_hint = |place: &SourceLocation, problem: &str, hint: &str| {
-        Diagnostic::input(problem).at(place).hint(hint)
+    let warning_with_hint = |location: &SourceLocation, problem: &str, hint: &str| {
+        Diagnostic::input(problem).at(location).hint(hint)
     };
     match short_name(&task.action.module) {
-        "raw" => argument_place(&["creates", "removes"]).map(|place| {
+        "raw" => argument_location(&["creates", "removes"]).map(|location| {
             warning_with_hint(
-                place,
+                location,
                 "`raw` always runs, whether or not the file exists",
                 "`command` and `shell` support `creates` and `removes`",
             )
         }),
-        "fetch" => argument_place(&["mode"]).map(|place| {
+        "fetch" => argument_location(&["mode"]).map(|location| {
             warning_with_hint(
-                place,
+                location,
                 "`fetch` accepts `mode` but ignores it",
                 "set the mode in a `file` task with `delegate_to: localhost` and `become: false`",
             )

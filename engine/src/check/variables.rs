@@ -59,7 +59,7 @@ const BUILTIN_NAMES: &[&str] = &[
 #[derive(Debug, Clone)]
 pub(super) struct VariableUse {
     pub(super) name: String,
-    pub(super) place: SourceLocation,
+    pub(super) location: SourceLocation,
     /// True if the use depends on a condition.
     pub(super) conditional: bool,
     /// The variable whose value contains this use. The use only matters if that variable is itself
@@ -115,8 +115,8 @@ impl VariableUsage {
 
     /// Records a variable that a role requires. If it is undefined, the error points to where the
     /// role is used.
-    pub(super) fn require(&mut self, name: &str, role: &Role, place: &SourceLocation) {
-        self.required.push((name.to_owned(), role.name.clone(), place.clone()));
+    pub(super) fn require(&mut self, name: &str, role: &Role, location: &SourceLocation) {
+        self.required.push((name.to_owned(), role.name.clone(), location.clone()));
     }
 
     /// Returns the required variables that are undefined, each with the role and the location of
@@ -137,23 +137,23 @@ impl VariableUsage {
     pub(super) fn scan_text(
         &mut self,
         text: &str,
-        place: &SourceLocation,
+        location: &SourceLocation,
         is_condition: bool,
         templates: &Templates,
     ) {
-        let Ok(names) = templates.variables_read(text, place, is_condition) else { return };
-        self.template_texts.push((text.to_owned(), place.clone()));
+        let Ok(names) = templates.variables_read(text, location, is_condition) else { return };
+        self.template_texts.push((text.to_owned(), location.clone()));
         self.optional.extend(names.optional);
         names
             .called
             .into_iter()
-            .for_each(|(kind, name, ..)| self.record_call(kind, name, place.clone()));
+            .for_each(|(kind, name, ..)| self.record_call(kind, name, location.clone()));
         let (conditional, enclosing_variable) = (self.conditional, &self.enclosing_variable);
         let uses = names.read.into_iter().map(|(name, ..)| {
             let conditional = conditional || names.conditional.contains(&name);
             VariableUse {
                 name,
-                place: place.clone(),
+                location: location.clone(),
                 conditional,
                 enclosing_variable: enclosing_variable.clone(),
             }
@@ -176,26 +176,26 @@ impl VariableUsage {
         }
         for (name, line, column) in names.read {
             let length = u32::try_from(name.chars().count()).unwrap_or(0);
-            let place = SourceLocation { line, column, length, ..start.clone() };
+            let location = SourceLocation { line, column, length, ..start.clone() };
             self.template_texts.extend(start.source.line(line).map(|text| {
-                (text.to_owned(), SourceLocation { column: 1, length: 0, ..place.clone() })
+                (text.to_owned(), SourceLocation { column: 1, length: 0, ..location.clone() })
             }));
             let conditional = self.conditional || names.conditional.contains(&name);
-            self.used.push(VariableUse { name, place, conditional, enclosing_variable: None });
+            self.used.push(VariableUse { name, location, conditional, enclosing_variable: None });
         }
     }
 
     /// Records the first place where a filter or test is used.
-    fn record_call(&mut self, kind: Kind, name: String, place: SourceLocation) {
-        self.plugin_calls.entry((kind, name)).or_insert(place);
+    fn record_call(&mut self, kind: Kind, name: String, location: SourceLocation) {
+        self.plugin_calls.entry((kind, name)).or_insert(location);
     }
 
     /// Returns each filter or test that does not exist or cannot be loaded, at its first use.
     pub(super) fn missing_plugins(&self) -> Vec<MissingPlugin> {
         self.plugin_calls
             .iter()
-            .filter_map(|((kind, name), place)| {
-                let problem = missing_plugin_error(*kind, name)?.at(place);
+            .filter_map(|((kind, name), location)| {
+                let problem = missing_plugin_error(*kind, name)?.at(location);
                 let is_of_collection = name.contains('.');
                 let may_work_elsewhere =
                     is_of_collection || language::plugins::find(*kind, name, false).is_err();

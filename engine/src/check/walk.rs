@@ -385,13 +385,13 @@ impl<'a> Checker<'a> {
         if play_scope.has_dynamic_handlers {
             return;
         }
-        for (name, place) in &play_scope.notified {
+        for (name, location) in &play_scope.notified {
             // `role : handler` refers to a handler in a role.
             let short = name.rsplit_once(" : ").map_or(name.as_str(), |(_, short)| short);
             if !play_scope.handlers.contains(name) && !play_scope.handlers.contains(short) {
                 let problem =
                     Diagnostic::input(format!("no handler is named `{name}` or listens to it"))
-                        .at(place);
+                        .at(location);
                 let problem =
                     problem.suggest_similar(name, play_scope.handlers.iter().map(String::as_str));
                 match play_scope.is_standalone_role {

@@ -204,14 +204,18 @@ const TARGETS: [Target; 7] = [
         "a template",
         |text, _| {
             let templates = Templates::new();
-            let place = SourceLocation {
+            let location = SourceLocation {
                 source: Source::new("page.j2", text),
                 line: 1,
                 column: 1,
                 length: 0,
             };
-            drop(templates.variables_read(text, &place, false));
-            drop(templates.render_text(text, &place, &(Arc::new(SampleScope) as Arc<dyn Scope>)));
+            drop(templates.variables_read(text, &location, false));
+            drop(templates.render_text(
+                text,
+                &location,
+                &(Arc::new(SampleScope) as Arc<dyn Scope>),
+            ));
         },
         &[
             "{% for i in x if i %}{{ loop.index }}: {{ i | default('none', true) | string | upper }}\n{% else %}none{% endfor %}",

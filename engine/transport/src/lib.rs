@@ -273,7 +273,7 @@ impl Transport {
                 }
                 ConnectionKind::Bus(_) => {
                     let error = Diagnostic::input(format!(
-                        "{} is reached over a bus, but no bus is configured",
+                        "{} is reached over a message bus, but none is configured",
                         connection.host
                     ));
                     Err(Box::new(

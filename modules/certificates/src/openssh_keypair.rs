@@ -371,70 +371,71 @@ mod tests {
 
     #[test]
     fn matching_key_pairs_are_kept() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let key = |more: serde_json::Value| {
             merge_arguments(json!({"path": "/scratch/id", "type": "ed25519"}), &more)
         };
-        let (outcome, changes) = bench.assert_converges(&MODULE, key(json!({})));
+        let (outcome, changes) = harness.assert_converges(&MODULE, key(json!({})));
         assert_eq!((changes.len(), return_value_text(&outcome, "size").as_str()), (2, "256"));
         assert!(!format!("{changes:?}").contains("PRIVATE KEY"), "a key is shown nowhere");
         assert!(
-            bench
+            harness
                 .tree()
                 .iter()
                 .any(|line| line.starts_with("id 600 -----BEGIN OPENSSH PRIVATE KEY")),
             "{:?}",
-            bench.tree()
+            harness.tree()
         );
-        let first = bench.read("id");
-        let (outcome, changes) = bench.assert_converges(&MODULE, key(json!({"comment": "of me"})));
+        let first = harness.read("id");
+        let (outcome, changes) =
+            harness.assert_converges(&MODULE, key(json!({"comment": "of me"})));
         assert_eq!((changes.len(), return_value_text(&outcome, "comment").as_str()), (1, "of me"));
-        assert!(bench.read("id.pub").unwrap().ends_with(" of me\n"));
-        std::fs::remove_file(bench.path("id.pub")).unwrap();
+        assert!(harness.read("id.pub").unwrap().ends_with(" of me\n"));
+        std::fs::remove_file(harness.path("id.pub")).unwrap();
         assert_eq!(
-            bench.assert_converges(&MODULE, key(json!({}))).1.len(),
+            harness.assert_converges(&MODULE, key(json!({}))).1.len(),
             1,
             "the public key comes back"
         );
         assert_eq!(
-            bench
+            harness
                 .assert_converges(&MODULE, key(json!({"type": "ecdsa", "regenerate": "never"})))
                 .1
                 .len(),
             0
         );
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, key(json!({"type": "ecdsa", "regenerate": "fail"})))
                 .contains("ed25519 with 256 bits")
         );
-        assert_eq!(bench.read("id"), first);
-        bench.assert_converges(&MODULE, key(json!({"type": "ecdsa", "size": 384})));
-        bench.assert_converges(
+        assert_eq!(harness.read("id"), first);
+        harness.assert_converges(&MODULE, key(json!({"type": "ecdsa", "size": 384})));
+        harness.assert_converges(
             &MODULE,
             key(json!({"type": "ecdsa", "size": 384, "private_key_format": "pkcs8"})),
         );
-        assert!(bench.read("id").unwrap().contains("BEGIN PRIVATE KEY"));
-        assert_ne!(bench.read("id"), first);
+        assert!(harness.read("id").unwrap().contains("BEGIN PRIVATE KEY"));
+        assert_ne!(harness.read("id"), first);
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, key(json!({"type": "ecdsa", "size": 100})))
                 .contains("100 bits")
         );
-        assert_eq!(bench.assert_converges(&MODULE, key(json!({"state": "absent"}))).1.len(), 2);
+        assert_eq!(harness.assert_converges(&MODULE, key(json!({"state": "absent"}))).1.len(), 2);
     }
 
     #[test]
     fn passphrases_round_trip() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let key = |passphrase: &str| json!({"path": "/scratch/id", "type": "ed25519", "passphrase": passphrase});
-        bench.assert_converges(&MODULE, key("it's secret"));
-        assert!(bench.expect_failure(&MODULE, key("")).contains("passphrase"));
-        assert!(bench.expect_failure(&MODULE, key("another")).contains("passphrase"));
-        bench.apply(&MODULE, json!({"path": "/scratch/open", "type": "ed25519"}));
+        harness.assert_converges(&MODULE, key("it's secret"));
+        assert!(harness.expect_failure(&MODULE, key("")).contains("passphrase"));
+        assert!(harness.expect_failure(&MODULE, key("another")).contains("passphrase"));
+        harness.apply(&MODULE, json!({"path": "/scratch/open", "type": "ed25519"}));
         let closed = json!({"path": "/scratch/open", "type": "ed25519", "passphrase": "x"});
         assert!(
-            bench.expect_failure(&MODULE, closed).contains("passphrase"),
+            harness.expect_failure(&MODULE, closed).contains("passphrase"),
             "it is open to anybody"
         );
     }

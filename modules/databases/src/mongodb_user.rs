@@ -390,19 +390,19 @@ esac
 
     #[test]
     fn users_are_created_changed_and_removed() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("bin/mongosh", SHELL);
-        let path = format!("{}:/usr/bin:/bin", bench.path("bin").display());
-        let first = bench.path("first");
+        let mut harness = ModuleHarness::new();
+        harness.install_program("bin/mongosh", SHELL);
+        let path = format!("{}:/usr/bin:/bin", harness.path("bin").display());
+        let first = harness.path("first");
         let mut run = |more: Json| {
             let given = merge_arguments(json!({"database": "shop", "name": "app"}), &more);
             let given = Value::from_json(&given);
             let args = Args::parse("mongodb_user", given.as_map().unwrap()).expect("valid");
             let fields = [false, true, true].map(|live| {
-                bench.host.begin_module_run(live, vec![("PATH".into(), path.clone())]);
-                converge(&args, &mut bench.host).expect("it works");
-                let changes = bench.host.finish_module_run();
-                bench.host.clear_overlay();
+                harness.host.begin_module_run(live, vec![("PATH".into(), path.clone())]);
+                converge(&args, &mut harness.host).expect("it works");
+                let changes = harness.host.finish_module_run();
+                harness.host.clear_overlay();
                 changes
                     .iter()
                     .flat_map(|change| &change.fields)

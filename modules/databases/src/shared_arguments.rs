@@ -92,7 +92,7 @@ macro_rules! arguments {
         }
         impl $name {
             /// Rejects strings that look like SQL injection, unless `trust_input` is set.
-            fn refuse_suspicious(&self, texts: &[&str]) -> Result<(), $crate::contract::protocol::outcome::ModuleError> {
+            fn reject_sql_injection(&self, texts: &[&str]) -> Result<(), $crate::contract::protocol::outcome::ModuleError> {
                 let suspicious = texts.iter().find(|text| !self.trust_input && $crate::postgresql::is_suspicious(text));
                 suspicious.map_or(Ok(()), |text| Err($crate::contract::protocol::outcome::ModuleError::failed(format!("Passed input '{text}' is potentially dangerous"))))
             }

@@ -270,7 +270,9 @@ pub(crate) mod services_init_scripts {
 }
 
 pub(crate) mod services_systemd {
-    pub use crate::services::systemd::{ConvergedUnit as Converged, RunState as Run};
+    pub use crate::services::systemd::{
+        ConvergedUnit as Converged, RunState as Run, full_unit_name as full_name,
+    };
 }
 
 pub(crate) mod ledger_journal {

@@ -153,7 +153,7 @@ pub struct Host {
     /// unrestricted.
     pub reviewed: Option<protocol::messages::ReviewedPackages>,
     /// Set while a request may only make reviewed changes.
-    restriction: Option<review::Restriction>,
+    restriction: Option<review::ReviewRestriction>,
     /// The package lists that this plan has fetched into a private directory. The inner value is
     /// `None` if fetching failed.
     fetched_package_lists: Option<Option<state::private_directory::PrivateDirectory>>,
@@ -361,8 +361,8 @@ impl Host {
 
     /// Announces that the module iterates over `listing`, of which `bytes_left` bytes remain, so
     /// that later entries' content is prefetched with each fetch.
-    pub fn announce_listing(&mut self, listing: &Listing, left: usize) {
-        self.blobs.read_along(Some((listing, left)));
+    pub fn announce_listing(&mut self, listing: &Listing, bytes_left: usize) {
+        self.blobs.read_along(Some((listing, bytes_left)));
     }
 
     /// Fetches the content with this digest if it has at most `max_bytes` bytes; otherwise the

@@ -3,7 +3,7 @@
 use protocol::change::Change;
 use protocol::outcome::Failure;
 use protocol::protection::{
-    Destruction, Protection, REFUSED_BY_RULE, is_path_kind, pattern_path, removed_home,
+    Destruction, Protection, REFUSED_BY_RULE_KEY, is_path_kind, pattern_path, removed_home,
 };
 use std::path::Path;
 
@@ -22,7 +22,7 @@ pub(crate) fn protection_failure(protection: &Protection, change: &Change) -> Op
     };
     Some(
         Failure::new(format!("refused to {verb} {kind} {name}: {rule}"))
-            .with(REFUSED_BY_RULE, true),
+            .with(REFUSED_BY_RULE_KEY, true),
     )
 }
 

@@ -222,9 +222,9 @@ impl Host {
     /// its first change, so that they survive an interrupted run. Writes nothing in a plan.
     pub(crate) fn persist_before_first_change(&mut self) {
         if self.live
-            && let Some(beginning) = self.beginning.take()
+            && let Some(journal_entry) = self.beginning.take()
         {
-            beginning.write();
+            journal_entry.write();
         }
         let pending_handlers = std::mem::take(&mut self.owes);
         if self.live && !pending_handlers.is_empty() {
@@ -250,7 +250,7 @@ impl Host {
     /// is set to any earlier action that may make the change unnecessary.
     pub(crate) fn record_unchecked(&mut self, mut change: Change) {
         if let Some(cause) =
-            self.assumptions.as_ref().and_then(|guesses| guesses.prerequisite.as_ref())
+            self.assumptions.as_ref().and_then(|assumptions| assumptions.prerequisite.as_ref())
         {
             for field in &mut change.fields {
                 field.before = protocol::value::Value::unknown(format!("{cause} is still pending"));
@@ -260,7 +260,7 @@ impl Host {
         if change.action == protocol::change::Action::Run && change.brought_by.is_none() {
             // The command runs unless its `creates` path exists by then.
             change.brought_by =
-                self.assumptions.as_ref().and_then(|guesses| guesses.possible_creator());
+                self.assumptions.as_ref().and_then(|assumptions| assumptions.possible_creator());
         }
         if matches!(change.kind.as_str(), "user" | "group" | "hostname" | "mount") {
             self.record_root_required(|| format!("change the {} {}", change.kind, change.name));

@@ -27,7 +27,8 @@ pub struct HostHandover {
     #[serde(with = "messages::bytes")]
     overlay: Vec<u8>,
     secret_files: Option<HashSet<String>>,
-    hides_all: bool,
+    #[serde(rename = "hides_all")]
+    treats_all_as_secret: bool,
     /// The run whose changes to login access are rolled back if the connection is lost.
     guarded_run: Option<String>,
 }
@@ -40,7 +41,7 @@ impl Host {
         HostHandover {
             overlay,
             secret_files: self.secret_files.paths.take(),
-            hides_all: self.secret_files.treats_all_as_secret,
+            treats_all_as_secret: self.secret_files.treats_all_as_secret,
             guarded_run: access::guarded_run_id(),
         }
     }
@@ -51,7 +52,8 @@ impl Host {
     /// # Errors
     /// The overlay cannot be parsed.
     pub fn restore_handover(&mut self, handover: HostHandover) -> io::Result<()> {
-        let HostHandover { overlay, secret_files, hides_all, guarded_run } = handover;
+        let HostHandover { overlay, secret_files, treats_all_as_secret: hides_all, guarded_run } =
+            handover;
         guarded_run.as_deref().into_iter().for_each(access::start_watchdog);
         self.secret_files = SecretFiles { paths: secret_files, treats_all_as_secret: hides_all };
         self.import_overlay(&overlay)

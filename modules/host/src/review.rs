@@ -38,7 +38,7 @@ pub fn fingerprint(key: &str, value: &Value) -> String {
 }
 
 /// The state of a module run that may make only the changes in a reviewed plan.
-pub(crate) struct Restriction {
+pub(crate) struct ReviewRestriction {
     request_id: u64,
     review: Review,
     stage: ApprovalStage,
@@ -62,7 +62,7 @@ enum ApprovalStage {
     Refused,
 }
 
-impl Restriction {
+impl ReviewRestriction {
     /// Returns a change as it appears in a plan.
     fn as_planned<'c>(&self, change: &'c Change) -> Cow<'c, Change> {
         let mut change = match &self.content_placeholder {
@@ -118,7 +118,7 @@ impl Host {
     /// Restricts the following module runs, which belong to `request`, to the changes in `review`.
     /// `None` lifts the restriction.
     pub fn restrict_to_review(&mut self, request: u64, review: Option<Review>) {
-        self.restriction = review.map(|review| Restriction {
+        self.restriction = review.map(|review| ReviewRestriction {
             request_id: request,
             review,
             stage: ApprovalStage::Unchecked,
@@ -130,7 +130,7 @@ impl Host {
     }
 
     /// Returns true if this is an apply that is restricted to reviewed changes.
-    pub fn is_restricted(&self) -> bool {
+    pub fn is_restricted_to_review(&self) -> bool {
         self.live && self.restriction.is_some()
     }
 

@@ -65,11 +65,11 @@ impl Host {
     /// Names the first change that cannot be rolled back.
     pub fn require_revertible(
         &mut self,
-        guard: &RollbackTimer,
+        timer: &RollbackTimer,
         module: &str,
         changes: &[Change],
     ) -> Result<(), ModuleError> {
-        let reruns_command = guard.again && matches!(module, "command" | "shell");
+        let reruns_command = timer.again && matches!(module, "command" | "shell");
         let irreversible =
             changes.iter().find(|change| !restore_commands::can_roll_back(change, reruns_command));
         let Some(Change { kind, name, .. }) = irreversible else { return Ok(()) };
@@ -86,11 +86,11 @@ impl Host {
     /// The backup or the timer fails; the caller must then change nothing.
     pub fn arm_rollback_timer(
         &mut self,
-        guard: &RollbackTimer,
+        timer: &RollbackTimer,
         changes: &[Change],
     ) -> Result<(), ModuleError> {
         tracing::debug!(changes = changes.len(), "arming the rollback timer");
-        let directory = timer_directory(&guard.id).ok_or_else(|| {
+        let directory = timer_directory(&timer.id).ok_or_else(|| {
             ModuleError::failed("`revert_after` has no home directory to store rollback data in")
         })?;
         let backup_error = |e: io::Error| {
@@ -116,7 +116,7 @@ impl Host {
             )?;
             let token = directory.join(format!("armed-{}", steps.len()));
             File::create(&token)?.sync_all()?;
-            start_countdown(&directory, &token, guard.seconds + CHANGE_GRACE_SECS)?;
+            start_countdown(&directory, &token, timer.seconds + CHANGE_GRACE_SECS)?;
             Ok(token)
         };
         write().map(drop).map_err(backup_error)
@@ -126,8 +126,8 @@ impl Host {
 /// Restarts the rollback timer once the change is made, so that the controller has the full time to
 /// reconnect: firewall tools that run once per rule may have used it up. Does nothing if the timer
 /// has fired or is disarmed.
-pub fn restart_timer(guard: &RollbackTimer) {
-    let Some(directory) = timer_directory(&guard.id) else { return };
+pub fn restart_timer(timer: &RollbackTimer) {
+    let Some(directory) = timer_directory(&timer.id) else { return };
     let old_tokens = armed_tokens(&directory);
     let token = directory.join(format!("armed-made-{}", old_tokens.len()));
     // The timer has already fired, been disarmed or been restarted.
@@ -135,7 +135,7 @@ pub fn restart_timer(guard: &RollbackTimer) {
         return;
     }
     let is_started =
-        File::create(&token).is_ok() && start_countdown(&directory, &token, guard.seconds).is_ok();
+        File::create(&token).is_ok() && start_countdown(&directory, &token, timer.seconds).is_ok();
     // If the first countdown has expired, or the new one cannot start, the first one stays in
     // effect.
     if !is_started
@@ -303,51 +303,54 @@ mod tests {
 
     #[test]
     fn paths_are_restored() {
-        let mut bench = TestHost::new();
-        bench.write("a file", "before\n");
-        bench.write("gone/deep/x", "x");
-        let path = |name: &str| bench.path(name).display().to_string();
+        let mut harness = TestHost::new();
+        harness.write("a file", "before\n");
+        harness.write("gone/deep/x", "x");
+        let path = |name: &str| harness.path(name).display().to_string();
         let changes = [
             Change::new(Action::Update, "file", path("a file")),
             Change::new(Action::Create, "directory", path("new")),
             Change::new(Action::Create, "file", path("new/it's")),
             Change::new(Action::Delete, "directory", path("gone")),
         ];
-        let before = bench.tree();
+        let before = harness.tree();
         let kept = tempfile::tempdir().unwrap();
         let mut steps = Vec::new();
         for change in &changes {
-            bench.host.back_up_resource(change, kept.path(), &mut steps).unwrap();
+            harness.host.back_up_resource(change, kept.path(), &mut steps).unwrap();
         }
-        bench.write("a file", "after\n");
-        bench.write("new/it's", "new");
-        fs::remove_dir_all(bench.path("gone")).unwrap();
+        harness.write("a file", "after\n");
+        harness.write("new/it's", "new");
+        fs::remove_dir_all(harness.path("gone")).unwrap();
         put_back(kept.path(), &steps);
-        assert_eq!(bench.tree(), before);
+        assert_eq!(harness.tree(), before);
     }
 
     #[test]
     fn user_supplied_names_and_commands_are_not_altered() {
-        let mut bench = TestHost::new();
-        bench.write("it's {folder}", "before\n");
+        let mut harness = TestHost::new();
+        harness.write("it's {folder}", "before\n");
         let (kept, mut steps) = (tempfile::tempdir().unwrap(), Vec::new());
-        let command = format!("folder=again; echo ${{folder}} >{}", bench.path("said").display());
-        let file =
-            Change::new(Action::Update, "file", bench.path("it's {folder}").display().to_string());
+        let command = format!("folder=again; echo ${{folder}} >{}", harness.path("said").display());
+        let file = Change::new(
+            Action::Update,
+            "file",
+            harness.path("it's {folder}").display().to_string(),
+        );
         for change in [file, Change::new(Action::Run, "command", command)] {
-            bench.host.back_up_resource(&change, kept.path(), &mut steps).unwrap();
+            harness.host.back_up_resource(&change, kept.path(), &mut steps).unwrap();
         }
-        bench.write("it's {folder}", "after\n");
+        harness.write("it's {folder}", "after\n");
         put_back(kept.path(), &steps);
         assert_eq!(
-            ["it's {folder}", "said"].map(|name| fs::read_to_string(bench.path(name)).unwrap()),
+            ["it's {folder}", "said"].map(|name| fs::read_to_string(harness.path(name)).unwrap()),
             ["before\n", "again\n"]
         );
     }
 
     #[test]
     fn irreversible_changes_are_refused() {
-        let mut bench = TestHost::new();
+        let mut harness = TestHost::new();
         let guard = RollbackTimer { id: "x".into(), seconds: 9, again: false };
         let mut reported = |module: &str, kind: &str, again| {
             let changes = [Change::new(
@@ -355,7 +358,7 @@ mod tests {
                 kind,
                 "nginx",
             )];
-            bench
+            harness
                 .host
                 .require_revertible(&RollbackTimer { again, ..guard.clone() }, module, &changes)
                 .is_ok()

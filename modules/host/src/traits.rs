@@ -48,7 +48,7 @@ pub struct ModuleTraits {
     /// It only reports the result of an earlier task, so it is not compared with a reviewed plan.
     pub not_reviewed: bool,
     /// It only runs a program, so the statistics do not expect it to declare resources.
-    pub only_runs: bool,
+    pub only_runs_program: bool,
     /// It only works on files, so it finishes quickly and cannot affect the connection.
     pub only_touches_files: bool,
     /// Its tasks declare the paths that they write, so `--prune` may remove those paths.
@@ -122,7 +122,7 @@ impl ModuleTraits {
         not_journalled: false,
         not_pipelined: false,
         not_reviewed: false,
-        only_runs: false,
+        only_runs_program: false,
         only_touches_files: false,
         owns_files: false,
         plan_has_side_effects: false,

@@ -176,10 +176,10 @@ pub fn reject_unknown(
 
 /// Returns Ansible's message for undeclared arguments.
 fn unsupported_parameters_message(module: &str, args: &Map, declared: &[Argument]) -> String {
-    let all = |argument: &Argument| {
+    let name_and_aliases = |argument: &Argument| {
         std::iter::once(argument.name).chain(argument.aliases.iter().copied()).collect::<Vec<_>>()
     };
-    let supported: Vec<&str> = declared.iter().flat_map(all).collect();
+    let supported: Vec<&str> = declared.iter().flat_map(name_and_aliases).collect();
     let mut unsupported: Vec<String> = args
         .keys()
         .map(ToString::to_string)

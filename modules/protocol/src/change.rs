@@ -139,13 +139,13 @@ impl Change {
     /// Returns true if a planned change is certain to happen; false if an earlier task
     /// (`brought_by`) may have made it already, or only parts of the content are known.
     pub fn is_certain(&self) -> bool {
-        let is_whole = |field: &Field| {
+        let is_whole_content = |field: &Field| {
             field.name == "content"
                 && field.partial.is_none()
                 && matches!(&field.after, Value::Str(text) if !text.is_empty())
         };
         match &self.brought_by {
-            Some(_) => !self.is_persistent() || self.fields.iter().any(is_whole),
+            Some(_) => !self.is_persistent() || self.fields.iter().any(is_whole_content),
             None => {
                 !self.fields.iter().all(|field| field.partial.is_some()) || self.fields.is_empty()
             }

@@ -9,13 +9,14 @@ mod methods;
 
 pub(crate) mod messages {
     pub use crate::messages::{
-        AppliedPlanRecord as PlanUse, InterruptedStepState as Earlier, JournalStep as Step,
-        LOCK_HEARTBEAT_INTERVAL as BEAT, LockResponse as LockAnswer, LockResponse as Claimed,
-        MAX_BATCHED_BLOB_BYTES as SMALL, MAX_CONTENT_CHUNK_BYTES as PIECE, PendingHandler as Owed,
-        QueuePosition as Turn, RetainedResource as Kept, RollbackState as Guarded,
-        RollbackTimer as Guard, RunIdentity as Claim, UndeclaredResources as Undeclared,
-        UndoRequest as Undo, compress_frame as compressed,
-        encode_with_capacity as encode_with_room,
+        AppliedPlanRecord as PlanUse, FULL_AGENT_BLOB_PREFIX as FULL_AGENT,
+        InterruptedStepState as Earlier, JournalStep as Step,
+        LATER_PACKAGES_REQUEST as LATER_PACKAGES, LOCK_HEARTBEAT_INTERVAL as BEAT,
+        LockResponse as LockAnswer, LockResponse as Claimed, MAX_BATCHED_BLOB_BYTES as SMALL,
+        MAX_CONTENT_CHUNK_BYTES as PIECE, PendingHandler as Owed, QueuePosition as Turn,
+        RetainedResource as Kept, RollbackState as Guarded, RollbackTimer as Guard,
+        RunIdentity as Claim, UndeclaredResources as Undeclared, UndoRequest as Undo,
+        compress_frame as compressed, encode_with_capacity as encode_with_room,
     };
 }
 

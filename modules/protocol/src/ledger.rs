@@ -394,7 +394,7 @@ impl Ledger {
         let Some(first_host) = run.hosts.first() else { return Vec::new() };
         let declared: Vec<&ExecutedTask> = executed
             .iter()
-            .filter(|seen| seen.record.host == first_host.host && !seen.resources.is_empty())
+            .filter(|task| task.record.host == first_host.host && !task.resources.is_empty())
             .collect();
         let is_other = |task: &&Task| {
             let (project, host) = (task.project == run.project, task.host == first_host.host);
@@ -412,14 +412,14 @@ impl Ledger {
                 tasks.iter().map(|task| (task.module.as_str(), task.identity.as_str())).collect();
             let recorded_resources: HashSet<(&str, &str)> =
                 tasks.iter().flat_map(|task| &task.resources).map(Resource::key).collect();
-            let is_recorded = |seen: &&&ExecutedTask| {
-                identities.contains(&(seen.module.as_str(), seen.record.identity.as_str()))
-                    || seen.resources.iter().any(|r| recorded_resources.contains(&r.key()))
+            let is_recorded = |task: &&&ExecutedTask| {
+                identities.contains(&(task.module.as_str(), task.record.identity.as_str()))
+                    || task.resources.iter().any(|r| recorded_resources.contains(&r.key()))
             };
             let declared_identities: HashSet<(&str, &str)> =
                 declared.iter().map(|s| (s.module.as_str(), s.record.identity.as_str())).collect();
             let declared_resources: HashSet<(&str, &str)> =
-                declared.iter().flat_map(|seen| &seen.resources).map(Resource::key).collect();
+                declared.iter().flat_map(|task| &task.resources).map(Resource::key).collect();
             let is_same = |task: &&&Task| {
                 declared_identities.contains(&(task.module.as_str(), task.identity.as_str()))
                     || task.resources.iter().any(|r| declared_resources.contains(&r.key()))
@@ -475,16 +475,16 @@ impl Ledger {
                 resource.whole;
         }
         let mut new = Vec::new();
-        let former_identities = match_edited_tasks(&old, &executed);
-        for (index, seen) in
+        let former_digests = match_edited_tasks(&old, &executed);
+        for (index, executed_task) in
             executed.into_iter().map(ExecutedTask::without_unrecorded_data).enumerate()
         {
             let before = take_earlier_entry(
                 &mut old,
-                &seen,
-                former_identities.get(&index).map(String::as_str),
+                &executed_task,
+                former_digests.get(&index).map(String::as_str),
             );
-            let mut resources = managed_resources(before.as_ref(), &seen);
+            let mut resources = managed_resources(before.as_ref(), &executed_task);
             for resource in &mut resources {
                 if let Some(whole) =
                     created_whole.get(&(resource.kind.clone(), resource.name.clone()))
@@ -497,21 +497,22 @@ impl Ledger {
                 continue;
             }
             let since = before.as_ref().map_or_else(|| run.id.clone(), |task| task.since.clone());
-            let last_changed_run =
-                before.filter(|_| !seen.changed).map_or_else(|| run.id.clone(), |task| task.set);
+            let last_changed_run = before
+                .filter(|_| !executed_task.changed)
+                .map_or_else(|| run.id.clone(), |task| task.set);
             let ExecutedTask {
-                record: TaskMetadata { project, host, name, place, identity, .. },
+                record: TaskMetadata { project, host, name, place: location, identity, .. },
                 module,
                 args,
                 environment,
                 ..
-            } = seen;
+            } = executed_task;
             let clone = run.clone.clone();
             let task = Task {
                 project,
                 host,
                 name,
-                place,
+                place: location,
                 module,
                 identity,
                 args,
@@ -617,16 +618,16 @@ fn match_edited_tasks(old: &[Task], executed: &[ExecutedTask]) -> HashMap<usize,
     let old_identities: HashSet<(&str, &str, &str)> =
         old.iter().map(|task| (&*task.host, &*task.module, &*task.identity)).collect();
     let mut current: HashMap<LocationKey<'_>, Vec<usize>> = HashMap::new();
-    for (number, seen) in
-        executed.iter().enumerate().filter(|(_, seen)| !seen.changed && seen.resources.is_empty())
+    for (index, task) in
+        executed.iter().enumerate().filter(|(_, task)| !task.changed && task.resources.is_empty())
     {
-        let TaskMetadata { project, host, place, identity, .. } = &seen.record;
-        if !old_identities.contains(&(host, &seen.module, identity)) {
-            current.entry((project, host, &seen.module, place)).or_default().push(number);
+        let TaskMetadata { project, host, place: location, identity, .. } = &task.record;
+        if !old_identities.contains(&(host, &task.module, identity)) {
+            current.entry((project, host, &task.module, location)).or_default().push(index);
         }
     }
-    let pairs = current.into_iter().filter_map(|(place, numbers)| {
-        Some((before.get(&place).filter(|b| b.len() == numbers.len())?, numbers))
+    let pairs = current.into_iter().filter_map(|(location, numbers)| {
+        Some((before.get(&location).filter(|b| b.len() == numbers.len())?, numbers))
     });
     pairs
         .flat_map(|(before, numbers)| {
@@ -640,7 +641,7 @@ fn match_edited_tasks(old: &[Task], executed: &[ExecutedTask]) -> HashMap<usize,
 fn take_earlier_entry(
     old: &mut Vec<Task>,
     executed: &ExecutedTask,
-    earlier: Option<&str>,
+    former_digest: Option<&str>,
 ) -> Option<Task> {
     let same_host_and_module = |task: &Task| {
         (&task.project, &task.host, &task.module)
@@ -655,8 +656,8 @@ fn take_earlier_entry(
     let position_by_identity = |identity: &str| {
         old.iter().position(|task| same_host_and_module(task) && task.identity == identity)
     };
-    let exact =
-        position_by_identity(&executed.record.identity).or_else(|| position_by_identity(earlier?));
+    let exact = position_by_identity(&executed.record.identity)
+        .or_else(|| position_by_identity(former_digest?));
     let at = exact.or_else(|| {
         old.iter().position(|task| same_host_and_module(task) && has_same_resources(task))
     })?;

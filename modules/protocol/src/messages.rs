@@ -22,6 +22,9 @@ pub use request::{
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
+#[doc(hidden)]
+pub use crate::compat::messages::*;
+
 /// The version of both sides. The controller only works with an agent of the same version.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// The maximum number of bytes kept from each of a program's two output streams.
@@ -31,10 +34,10 @@ pub const LOCK_HEARTBEAT_INTERVAL: Duration = Duration::from_secs(15);
 /// The name that a core agent requests in place of a digest to get the full agent. The response is
 /// compressed with zstd. Its digest is this prefix followed by the agent's SHA-256, which is also
 /// the agent's file name on the host.
-pub const FULL_AGENT: &str = "agent-";
+pub const FULL_AGENT_BLOB_PREFIX: &str = "agent-";
 /// The name that an agent requests in place of a digest to get the packages that later tasks of a
 /// plan will install. The response is a single chunk with one name per line.
-pub const LATER_PACKAGES: &str = "later-packages";
+pub const LATER_PACKAGES_REQUEST: &str = "later-packages";
 
 /// A message from the controller to an agent.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -262,9 +265,6 @@ pub enum FromAgent {
     /// The response to `TakeOverlay`.
     Overlay(#[serde(with = "bytes")] Vec<u8>),
 }
-
-#[doc(hidden)]
-pub use crate::compat::messages::*;
 
 /// The state of a journalled module request when its run was interrupted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -8,12 +8,12 @@ use std::path::{Component, Path};
 
 /// The attribute with the number of files in a directory that a plan removes. It is only
 /// information: the apply removes whatever the directory contains by then.
-pub const FILE_COUNT: &str = "files";
+pub const FILE_COUNT_FIELD: &str = "files";
 /// Replaces [`FILE_COUNT_FIELD`] if not all files could be counted.
-pub const MIN_FILE_COUNT: &str = "files (at least)";
+pub const MIN_FILE_COUNT_FIELD: &str = "files (at least)";
 
 /// The return value that marks a failure as a refusal to destroy a protected resource.
-pub const REFUSED_BY_RULE: &str = "refused_by_rule";
+pub const REFUSED_BY_RULE_KEY: &str = "refused_by_rule";
 
 /// How a change destroys its resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]

@@ -8,8 +8,8 @@ use host::processes::background;
 use protocol::change::Change;
 use protocol::listing::{Listing, ListingEntry, ListingEntryKind};
 use protocol::messages::{
-    FromAgent, LATER_PACKAGES, MAX_BATCHED_BLOB_BYTES, MAX_CONTENT_CHUNK_BYTES, PackageFiles,
-    SmallBlob,
+    FromAgent, LATER_PACKAGES_REQUEST, MAX_BATCHED_BLOB_BYTES, MAX_CONTENT_CHUNK_BYTES,
+    PackageFiles, SmallBlob,
 };
 use protocol::outcome::{Failure, ModuleError};
 use protocol::review::{APPROVAL_REQUEST, APPROVED};
@@ -332,13 +332,20 @@ impl BlobSource for ContentFetcher {
     fn later_packages(&mut self) -> Vec<String> {
         if self
             .events
-            .send(Event::send(FromAgent::NeedBlob { hash: LATER_PACKAGES.into(), most: u64::MAX }))
+            .send(Event::send(FromAgent::NeedBlob {
+                hash: LATER_PACKAGES_REQUEST.into(),
+                most: u64::MAX,
+            }))
             .is_err()
         {
             return Vec::new();
         }
         // Anything else is left over from an abandoned transfer.
-        match self.chunks.iter().find(|chunk| chunk.hash == LATER_PACKAGES).map(|chunk| chunk.data)
+        match self
+            .chunks
+            .iter()
+            .find(|chunk| chunk.hash == LATER_PACKAGES_REQUEST)
+            .map(|chunk| chunk.data)
         {
             Some(ChunkData::Bytes(names, _)) => {
                 String::from_utf8_lossy(&names).lines().map(str::to_owned).collect()

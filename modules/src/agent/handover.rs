@@ -13,7 +13,7 @@ use host::files::sync_directories;
 use host::replacement::{self, HostHandover};
 use host::rollback;
 use host::state::run_lock;
-use protocol::messages::{FULL_AGENT, FromAgent};
+use protocol::messages::{FULL_AGENT_BLOB_PREFIX, FromAgent};
 use protocol::outcome::Failure;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -44,14 +44,14 @@ impl Handover {
     /// Restores the core agent's state in a new host and in this process. Returns the runner's
     /// state, and whether the run was stopped.
     pub(super) fn restore(self, host: &mut Host) -> io::Result<(RunnerState, bool)> {
-        let Handover { host: memory, runner_state: mut progress, is_run_stopped: is_held } = self;
-        progress.log.journal.reopen()?;
-        if let Some(claim) = &progress.log.journal.claim {
+        let Handover { host: host_state, mut runner_state, is_run_stopped: was_run_stopped } = self;
+        runner_state.records.journal.reopen()?;
+        if let Some(claim) = &runner_state.records.journal.claim {
             run_lock::bind_liveness_socket(&claim.run);
             rollback::access::expect_heartbeats();
         }
-        host.restore_handover(memory)?;
-        Ok((progress, is_held))
+        host.restore_handover(host_state)?;
+        Ok((runner_state, was_run_stopped))
     }
 }
 
@@ -119,13 +119,15 @@ impl FullAgentFetcher {
             ))
         };
         // If the receiver is gone, the download below fails too.
-        let _ = events
-            .send(Event::send(FromAgent::NeedBlob { hash: FULL_AGENT.to_owned(), most: u64::MAX }));
+        let _ = events.send(Event::send(FromAgent::NeedBlob {
+            hash: FULL_AGENT_BLOB_PREFIX.to_owned(),
+            most: u64::MAX,
+        }));
         let received =
             self.downloads.recv().unwrap_or_else(|_| Err("the connection ended".to_owned()));
         let ReceivedAgent { name, compressed, pause } = received.map_err(|why| failure(&why))?;
         let program = zstd::decode_all(&compressed[..]).map_err(|e| failure(&e.to_string()))?;
-        if name != format!("{FULL_AGENT}{:x}", Sha256::digest(&program)) {
+        if name != format!("{FULL_AGENT_BLOB_PREFIX}{:x}", Sha256::digest(&program)) {
             return Err(failure("it arrived damaged")
                 .hint("was its file on the controller replaced during the run? Run again"));
         }

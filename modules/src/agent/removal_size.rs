@@ -1,7 +1,7 @@
 //! Counts the files that a planned removal would delete, so that a reviewer sees its size.
 
 use protocol::change::{Action, Change, Field};
-use protocol::protection::{FILE_COUNT, MIN_FILE_COUNT, removed_home};
+use protocol::protection::{FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD, removed_home};
 use protocol::value::Value;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -17,7 +17,7 @@ pub(super) fn add_file_counts(changes: &mut [Change]) {
         let Some(directory) = directory.or_else(|| removed_home(change)) else { continue };
         let (count, is_complete) = count_files(Path::new(directory), deadline);
         if count > 0 {
-            let name = if is_complete { FILE_COUNT } else { MIN_FILE_COUNT }.to_owned();
+            let name = if is_complete { FILE_COUNT_FIELD } else { MIN_FILE_COUNT_FIELD }.to_owned();
             change.fields.push(Field {
                 name,
                 before: count.into(),
@@ -67,7 +67,7 @@ mod tests {
         let mut changes = [Change::new(Action::Delete, "directory", root.to_string_lossy())];
         add_file_counts(&mut changes);
         let field = &changes[0].fields[0];
-        assert_eq!((field.name.as_str(), &field.before), (FILE_COUNT, &Value::Int(2)));
+        assert_eq!((field.name.as_str(), &field.before), (FILE_COUNT_FIELD, &Value::Int(2)));
         assert!(!count_files(root, Instant::now()).1, "there was no time to finish");
     }
 }

@@ -21,7 +21,7 @@ use system::packages::batching::{queued_packages, wait_for_queued_installs};
 /// The state of the runner thread.
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct RunnerState {
-    pub(super) log: RunRecords,
+    pub(super) records: RunRecords,
     /// The most recent step that failed.
     last_failed: Option<QueuePosition>,
     /// Messages that were received but not started. They may be inspected before their turn.
@@ -45,8 +45,10 @@ fn is_refused(request: &Request, failed: Option<QueuePosition>, run_stopped: &At
 /// sent immediately. So is everything before a task that may cut the connection, or the controller
 /// would blame the earlier task.
 pub(super) fn can_batch(response: &Response, live: bool, next: Option<&ToAgent>) -> bool {
-    let is_harmless = matches!(next, Some(ToAgent::Run(next)) if !next.live || crate::registry::traits(&next.module).only_touches_files);
-    is_harmless && matches!(response.status, Status::Done) && (!live || response.changes.is_empty())
+    let next_keeps_connection = matches!(next, Some(ToAgent::Run(next)) if !next.live || crate::registry::traits(&next.module).only_touches_files);
+    next_keeps_connection
+        && matches!(response.status, Status::Done)
+        && (!live || response.changes.is_empty())
 }
 
 /// Processes messages in order, until the connection ends or the full agent takes over. A core
@@ -59,7 +61,7 @@ pub(super) fn process_messages(
     events: &Sender<Event>,
     run_stopped: &AtomicBool,
 ) {
-    let RunnerState { mut log, last_failed: mut failed, mut waiting } = state;
+    let RunnerState { mut records, last_failed: mut failed, mut waiting } = state;
     let children = host.children();
     let event_sender = events.clone();
     host.on_streamed_changes(move |id, after, changes| {
@@ -100,7 +102,7 @@ pub(super) fn process_messages(
                 waiting.extend(jobs.try_iter());
                 let handover = Handover::new(
                     host,
-                    RunnerState { log, last_failed: failed, waiting },
+                    RunnerState { records, last_failed: failed, waiting },
                     run_stopped.load(Ordering::Relaxed),
                 );
                 let _ = events.send(Event::HandOver(program, Box::new(handover)));
@@ -164,7 +166,7 @@ pub(super) fn process_messages(
                 );
                 let started = Instant::now();
                 super::log::set_muted(request.secret);
-                let response = handle_request(find, &mut host, *request, timeout, &mut log);
+                let response = handle_request(find, &mut host, *request, timeout, &mut records);
                 super::log::set_muted(false);
                 tracing::debug!(request = response.id, elapsed = ?started.elapsed(), "the module returned");
                 shutdown::set_step_in_progress(false);
@@ -183,16 +185,16 @@ pub(super) fn process_messages(
                 }
             }
             ToAgent::Close { run, well: has_succeeded } => {
-                let close_result = log.ledger.close(
+                let close_result = records.ledger.close(
                     &mut host,
                     ModuleRegistry {
                         run: &|host, name, args| work::run_module(find, host, name, args),
                         traits: crate::registry::traits,
                     },
-                    &mut log.journal,
+                    &mut records.journal,
                     run,
                 );
-                log.journal.close(has_succeeded);
+                records.journal.close(has_succeeded);
                 rollback::remove_finished_timers();
                 // The controller does not wait for this process to exit, so do this now.
                 sync_directories();
@@ -207,7 +209,7 @@ pub(super) fn process_messages(
                 ))
             }
             ToAgent::Stand(step) => {
-                log.journal.mark_failure_final(&step);
+                records.journal.mark_failure_final(&step);
                 continue;
             }
             ToAgent::LookAtGuard { id, disarm } => {
@@ -238,7 +240,7 @@ pub(super) fn process_messages(
                 Event::send(FromAgent::Undeclared(ledger_file::names(user)))
             }
             ToAgent::FindUndeclared(run) => {
-                let executed_tasks = log.ledger.as_version1(&mut log.journal, &run);
+                let executed_tasks = records.ledger.as_version1(&mut records.journal, &run);
                 Event::send(FromAgent::Undeclared(ledger_file::undeclared(
                     user,
                     &run,
@@ -251,7 +253,7 @@ pub(super) fn process_messages(
             ToAgent::Lock(claim) => {
                 let lock_answer = try_lock_host(&claim);
                 rollback::access::expect_heartbeats();
-                log.journal.claim = Some(claim);
+                records.journal.claim = Some(claim);
                 Event::send(FromAgent::Locked(lock_answer))
             }
             ToAgent::ReadLedger => {
@@ -286,7 +288,7 @@ pub(super) fn process_messages(
                 continue;
             }
             ToAgent::Forget => {
-                log.journal.delete_completed();
+                records.journal.delete_completed();
                 continue;
             }
             ToAgent::Stop => {

@@ -44,13 +44,13 @@ fn run_if_targeted(
     host: &mut Host,
     request: Request,
     timeout: Option<Duration>,
-    log: &mut RunRecords,
+    records: &mut RunRecords,
 ) -> Response {
     let targets = request.only.clone().unwrap_or_default();
     let planned =
         Request { live: false, aside: false, record: None, owes: Vec::new(), ..request.clone() };
     let (mut response, (resources, _)) =
-        execute_with_rollback_timer(find, host, planned, timeout, log);
+        execute_with_rollback_timer(find, host, planned, timeout, records);
     let is_touched = |target: &&ResourcePattern| {
         let manages = response.changes.iter().any(|change| target.matches_change_or_parent(change))
             || resources.iter().any(|r| target.matches_resource(&r.kind, &r.name));
@@ -69,7 +69,14 @@ fn run_if_targeted(
         return response;
     }
     let response = if request.live {
-        execute_with_rollback_timer(find, host, Request { aside: true, ..request }, timeout, log).0
+        execute_with_rollback_timer(
+            find,
+            host,
+            Request { aside: true, ..request },
+            timeout,
+            records,
+        )
+        .0
     } else {
         response
     };
@@ -82,30 +89,30 @@ pub(super) fn handle_request(
     host: &mut Host,
     mut request: Request,
     timeout: Option<Duration>,
-    log: &mut RunRecords,
+    records: &mut RunRecords,
 ) -> Response {
     if request.live {
         leftovers::enable_tracking();
     }
     let is_probe = Review::is_probe(&request);
     host.restrict_to_review(request.id, Review::take_from(&mut request));
-    log.secrets = TaskSecrets::take_from(&mut request);
+    records.secrets = TaskSecrets::take_from(&mut request);
     let traits = registry::traits(&request.module);
-    host.begin_undo_recording(&mut request, &log.secrets, traits);
+    host.begin_undo_recording(&mut request, &records.secrets, traits);
     let mut response = if ledger::is_query(&request) {
-        log.ledger.handle_query(
+        records.ledger.handle_query(
             host,
             ModuleRegistry {
                 run: &|host, name, args| run_module(find, host, name, args),
                 traits: registry::traits,
             },
-            &mut log.journal,
+            &mut records.journal,
             &request,
         )
     } else {
         // Check mode (`fresh`) and drift checks (`remembered`) produce no plan to review.
         let is_for_review = !request.live && !request.fresh && !request.remembered;
-        let mut response = run_or_resume(find, host, request, is_probe, timeout, log);
+        let mut response = run_or_resume(find, host, request, is_probe, timeout, records);
         if is_for_review {
             removal_size::add_file_counts(&mut response.changes);
         }
@@ -126,18 +133,18 @@ fn run_or_resume(
     mut request: Request,
     is_probe: bool,
     timeout: Option<Duration>,
-    log: &mut RunRecords,
+    records: &mut RunRecords,
 ) -> Response {
     let (id, live) = (request.id, request.live);
     let are_probes_outdated = request.args.shift_remove(OUTDATED_PROBES_ARGUMENT).is_some();
     if request.only.is_some() {
-        return run_if_targeted(find, host, request, timeout, log);
+        return run_if_targeted(find, host, request, timeout, records);
     }
     let Some(step) = request.step.clone() else {
-        return execute_with_rollback_timer(find, host, request, timeout, log).0;
+        return execute_with_rollback_timer(find, host, request, timeout, records).0;
     };
     if step.resumes
-        && let Some(why) = log.journal.corruption_reason(&step)
+        && let Some(why) = records.journal.corruption_reason(&step)
     {
         let failure =
             Failure::new(format!("cannot determine the progress of the run to resume: {why}"));
@@ -147,15 +154,16 @@ fn run_or_resume(
             Vec::new(),
         );
     }
-    let finished = if step.resumes { log.journal.journalled_result(&step) } else { None };
-    let earlier = finished.as_ref().and_then(|finished| finished.response.earlier);
-    let is_outdated = are_probes_outdated && log.journal.is_unconfirmed(&step);
+    let finished = if step.resumes { records.journal.journalled_result(&step) } else { None };
+    let interrupted_state = finished.as_ref().and_then(|finished| finished.response.earlier);
+    let is_outdated = are_probes_outdated && records.journal.is_unconfirmed(&step);
     match finished {
         Some(finished) if !is_outdated && is_still_valid(find, host, &request, &finished) => {
-            log.journal
+            records
+                .journal
                 .declaration(&step)
                 .into_iter()
-                .for_each(|declaration| log.ledger.push(declaration.into_unchanged()));
+                .for_each(|declaration| records.ledger.push(declaration.into_unchanged()));
             return Response { id, ..finished.response };
         }
         None if step.asks => return Response { id, ..Response::default() },
@@ -165,24 +173,26 @@ fn run_or_resume(
         find(&request.module).is_some_and(|module| module.foresight == Foresight::Reads);
     // A change that was started before the interruption may be complete by now, but must still be
     // reported as a change.
-    let had_begun =
-        step.resumes && earlier.is_none() && log.journal.was_interrupted_mid_change(&step);
+    let had_begun = step.resumes
+        && interrupted_state.is_none()
+        && records.journal.was_interrupted_mid_change(&step);
     let earlier = if had_begun {
         Some(InterruptedStepState { finished: false, changed: true, stands: false })
     } else {
-        earlier
+        interrupted_state
     };
-    log.start_entry =
-        if live && !is_read_only { log.journal.prepare_start_entry(&step) } else { None };
-    let (mut response, traces) = execute_with_rollback_timer(find, host, request, timeout, log);
+    records.start_entry =
+        if live && !is_read_only { records.journal.prepare_start_entry(&step) } else { None };
+    let (mut response, effects) =
+        execute_with_rollback_timer(find, host, request, timeout, records);
     let is_first_completion = !earlier.is_some_and(|earlier| earlier.finished) && !is_read_only;
     // A step that failed because the agent is exiting is not finished.
     let was_interrupted =
         matches!(response.status, Status::Failed(_)) && host.children().is_shutting_down();
     let is_refused = matches!(response.status, Status::Refused);
-    log.journal.mark_next_as_probe(is_probe);
+    records.journal.mark_next_as_probe(is_probe);
     let journal_result = if live && !was_interrupted && !is_refused {
-        log.journal.write(&step, &response, traces, had_begun, is_first_completion)
+        records.journal.write(&step, &response, effects, had_begun, is_first_completion)
     } else {
         Ok(())
     };
@@ -229,10 +239,10 @@ fn execute_with_rollback_timer(
     host: &mut Host,
     request: Request,
     timeout: Option<Duration>,
-    log: &mut RunRecords,
+    records: &mut RunRecords,
 ) -> (Response, StepEffects) {
     let Some(guard) = request.guard.clone() else {
-        return execute_request(find, host, request, timeout, log);
+        return execute_request(find, host, request, timeout, records);
     };
     let id = request.id;
     let error_response = |changes: Vec<Change>, error: ModuleError| match error {
@@ -257,24 +267,24 @@ fn execute_with_rollback_timer(
         owes: Vec::new(),
         ..request.clone()
     };
-    let (response, traces) = execute_request(find, host, planned, timeout, log);
+    let (response, effects) = execute_request(find, host, planned, timeout, records);
     plan.into_iter().for_each(|plan| host.restore_plan(plan));
     let changes = response.changes.clone();
     if let Err(error) = host.require_revertible(&guard, &module, &changes) {
         return error_response(changes, error);
     }
     if !live {
-        return (response, traces);
+        return (response, effects);
     }
     let guarded = !changes.is_empty();
     if guarded && let Err(error) = host.arm_rollback_timer(&guard, &changes) {
         return error_response(Vec::new(), error);
     }
-    let (response, traces) = execute_request(find, host, request, timeout, log);
+    let (response, effects) = execute_request(find, host, request, timeout, records);
     if guarded {
         host::rollback::restart_timer(&guard);
     }
-    (Response { guarded, ..response }, traces)
+    (Response { guarded, ..response }, effects)
 }
 
 /// The return values that depend on a file's content.
@@ -287,12 +297,13 @@ fn execute_request(
     host: &mut Host,
     request: Request,
     timeout: Option<Duration>,
-    log: &mut RunRecords,
+    records: &mut RunRecords,
 ) -> (Response, StepEffects) {
     if request.module == background::ASYNC_WRAPPER_MODULE {
         return (start_async_job(find, host, request), StepEffects::default());
     }
-    let tracked = TrackedTask::of(&request, registry::traits(&request.module), log.secrets.clone());
+    let tracked =
+        TrackedTask::of(&request, registry::traits(&request.module), records.secrets.clone());
     let Request {
         id,
         module,
@@ -329,7 +340,7 @@ fn execute_request(
     host.is_awaited = !is_before_any_change;
     host.declarer = task_id;
     host.reviewed = packages;
-    host.beginning = if live { log.start_entry.take() } else { None };
+    host.beginning = if live { records.start_entry.take() } else { None };
     let overlay_before = (is_declared_read_only && !live).then(|| host.overlay().clone());
     // Changes that are inspected again below must not be streamed.
     if !live
@@ -400,12 +411,12 @@ fn execute_request(
     }
     response.access = host.finish_lockout_tracking();
     response.warnings = host.take_warnings();
-    let traces = (host.take_declared_resources(), None);
+    let effects = (host.take_declared_resources(), None);
     let is_read_only = find(&module).is_some_and(|module| module.foresight == Foresight::Reads);
     let declaration =
         host.take_tracked().and_then(|task| task.finish(&args, is_read_only, result.is_err()));
-    log.journal.set_next_declaration(declaration.clone().filter(|_| live));
-    declaration.into_iter().for_each(|declaration| log.ledger.push(declaration));
+    records.journal.set_next_declaration(declaration.clone().filter(|_| live));
+    declaration.into_iter().for_each(|declaration| records.ledger.push(declaration));
     match result {
         Ok(outcome) => {
             response.status = if outcome.skipped { Status::Skipped } else { Status::Done };
@@ -468,7 +479,7 @@ fn execute_request(
     if let Some(plan) = suspended_plan {
         host.restore_plan(plan);
     }
-    (response, traces)
+    (response, effects)
 }
 
 /// Plans one task, for tests of modules.
@@ -509,7 +520,7 @@ fn start_async_job(find: ModuleLookup, host: &mut Host, request: Request) -> Res
     let started = Job::from_request(host, request).and_then(|job| {
         // The job's process cannot reach the controller, so its changes are checked before it
         // starts.
-        if host.is_restricted() {
+        if host.is_restricted_to_review() {
             let Request { module, args, .. } = &job.request;
             host.check_by_dry_run(module, |host| run_module(find, host, module, args))?;
         }

@@ -8,24 +8,24 @@ use protocol::outcome::ModuleError;
 use serde_json::json;
 
 /// A host with a planned package that installs files under `/scratch/etc`.
-fn bench() -> ModuleHarness {
-    let mut bench = ModuleHarness::new();
-    let made = bench.path("etc");
-    bench
+fn harness() -> ModuleHarness {
+    let mut harness = ModuleHarness::new();
+    let made = harness.path("etc");
+    harness
         .host
         .overlay()
         .add_possible_creator("the package shop", PossibleEffects::Paths([made].into()));
-    bench
+    harness
 }
 
 /// Plans a task and summarizes each change: its action, the package that may provide the file, and
 /// its fields.
 fn plan_summary(
-    bench: &mut ModuleHarness,
+    harness: &mut ModuleHarness,
     module: &Module,
     args: serde_json::Value,
 ) -> Vec<String> {
-    let ran = bench.plan(module, args);
+    let ran = harness.plan(module, args);
     ran.result.expect("planned");
     let field = |field: &protocol::change::Field| {
         format!("{}: {} -> {}", field.name, field.before, field.after)
@@ -40,9 +40,9 @@ fn plan_summary(
 
 #[test]
 fn declared_state_is_shown_regardless_of_package_files() {
-    let mut bench = bench();
+    let mut harness = harness();
     let site = json!({"dest": "/scratch/etc/conf.d/site.conf", "content": "a\n", "mode": "0640", "owner": "0", "group": "0"});
-    let [change] = plan_summary(&mut bench, &system::files::copy::MODULE, site.clone())
+    let [change] = plan_summary(&mut harness, &system::files::copy::MODULE, site.clone())
         .try_into()
         .expect("one change, and no folder");
     assert!(
@@ -51,24 +51,24 @@ fn declared_state_is_shown_regardless_of_package_files() {
     );
     assert!(change.contains("content: (known after apply) -> a\n"), "{change}");
     assert_eq!(
-        plan_summary(&mut bench, &system::files::copy::MODULE, site),
+        plan_summary(&mut harness, &system::files::copy::MODULE, site),
         Vec::<String>::new(),
         "the plan remembers it"
     );
     let other = json!({"dest": "/scratch/other/site.conf", "content": "a\n"});
     assert!(
-        bench.plan(&system::files::copy::MODULE, other).result.is_err(),
+        harness.plan(&system::files::copy::MODULE, other).result.is_err(),
         "the package does not bring that folder"
     );
     let gone = plan_summary(
-        &mut bench,
+        &mut harness,
         &system::files::file::MODULE,
         json!({"path": "/scratch/etc/default", "state": "absent"}),
     );
     assert_eq!(gone, ["Delete file (the package shop) state: (known after apply) -> absent"]);
     assert_eq!(
         plan_summary(
-            &mut bench,
+            &mut harness,
             &system::files::file::MODULE,
             json!({"path": "/scratch/etc/default", "state": "absent"})
         ),
@@ -78,13 +78,13 @@ fn declared_state_is_shown_regardless_of_package_files() {
 
 #[test]
 fn known_lines_of_a_future_file_are_shown() {
-    let mut bench = bench();
+    let mut harness = harness();
     let mut edit = |more: serde_json::Value| {
         let args = contract::test_support::merge_arguments(
             json!({"path": "/scratch/etc/shop.conf"}),
             &more,
         );
-        plan_summary(&mut bench, &system::files::edit::lineinfile::MODULE, args)
+        plan_summary(&mut harness, &system::files::edit::lineinfile::MODULE, args)
     };
     assert_eq!(
         edit(json!({"regexp": "^a=", "line": "a=1"})),
@@ -103,14 +103,14 @@ fn known_lines_of_a_future_file_are_shown() {
     );
     let mode = |mode: &str| json!({"path": "/scratch/etc/shop.conf", "mode": mode});
     assert_eq!(
-        plan_summary(&mut bench, &system::files::file::MODULE, mode("0644")),
+        plan_summary(&mut harness, &system::files::file::MODULE, mode("0644")),
         ["Update file (sure) mode: (known after apply) -> 0644"]
     );
     assert_eq!(
-        plan_summary(&mut bench, &system::files::file::MODULE, mode("0600")),
+        plan_summary(&mut harness, &system::files::file::MODULE, mode("0600")),
         ["Update file (sure) mode: 0644 -> 0600"]
     );
-    let stat = bench
+    let stat = harness
         .run(false, &system::files::stat::MODULE, json!({"path": "/scratch/etc/shop.conf"}))
         .result
         .expect("there");
@@ -119,7 +119,7 @@ fn known_lines_of_a_future_file_are_shown() {
         .map(|name| stat.get(name).expect("told").to_string());
     assert_eq!(reported, ["True", "True", "0600", "(known after apply)", "(known after apply)"]);
     assert!(matches!(
-        bench
+        harness
             .run(false, &system::files::slurp::MODULE, json!({"src": "/scratch/etc/shop.conf"}))
             .result,
         Err(ModuleError::Unknown(_))
@@ -210,26 +210,27 @@ fn paths_below_a_future_directory_do_not_fail_the_plan() {
     let mut failed = Vec::new();
     for (creator, creator_args) in &creators {
         for (follower, follower_args) in &followers {
-            let mut bench = ModuleHarness::new();
-            bench.install_program(
+            let mut harness = ModuleHarness::new();
+            harness.install_program(
                 "bin/zfs",
                 "#!/bin/sh\necho 'dataset does not exist' >&2; exit 1\n",
             );
-            bench.write("new/.keep", "");
-            std::fs::remove_file(bench.path("new/.keep")).expect("there");
+            harness.write("new/.keep", "");
+            std::fs::remove_file(harness.path("new/.keep")).expect("there");
             if creator_args.to_string().contains("to-come") {
                 super::plan_with_agent(
-                    &mut bench,
+                    &mut harness,
                     "shell",
                     json!({"_raw_params": "curl -o /scratch/to-come https://files.example.org/x"}),
                 )
                 .expect("planned");
             }
-            if let Err(why) = super::plan_with_agent(&mut bench, creator, creator_args.clone()) {
+            if let Err(why) = super::plan_with_agent(&mut harness, creator, creator_args.clone()) {
                 failed.push(format!("{creator} {creator_args}: {why}"));
                 break;
             }
-            if let Err(why) = super::plan_with_agent(&mut bench, follower, follower_args.clone()) {
+            if let Err(why) = super::plan_with_agent(&mut harness, follower, follower_args.clone())
+            {
                 failed.push(format!(
                     "{follower} {follower_args} after {creator} {creator_args}: {why}"
                 ));
@@ -242,22 +243,22 @@ fn paths_below_a_future_directory_do_not_fail_the_plan() {
 /// Mounting over a directory hides its previous content.
 #[test]
 fn mount_hides_existing_content() {
-    let mut bench = ModuleHarness::new();
-    bench.write("new/old.conf", "a\n");
+    let mut harness = ModuleHarness::new();
+    harness.write("new/old.conf", "a\n");
     let copy = |name: &str| json!({"dest": format!("/scratch/new/{name}"), "content": "a\n"});
     assert_eq!(
-        plan_summary(&mut bench, &system::files::copy::MODULE, copy("old.conf")),
+        plan_summary(&mut harness, &system::files::copy::MODULE, copy("old.conf")),
         Vec::<String>::new()
     );
     let mount =
         json!({"path": "/scratch/new", "src": "none", "fstype": "tmpfs", "state": "ephemeral"});
-    super::plan_with_agent(&mut bench, "mount", mount.clone()).expect("planned");
-    let [change] = plan_summary(&mut bench, &system::files::copy::MODULE, copy("old.conf"))
+    super::plan_with_agent(&mut harness, "mount", mount.clone()).expect("planned");
+    let [change] = plan_summary(&mut harness, &system::files::copy::MODULE, copy("old.conf"))
         .try_into()
         .expect("it is rewritten");
     assert!(change.starts_with("Create file (sure)"), "nothing else can be in it: {change}");
     assert!(
-        bench.plan(&system::files::copy::MODULE, copy("sub/x")).result.is_err(),
+        harness.plan(&system::files::copy::MODULE, copy("sub/x")).result.is_err(),
         "its folder is certain to be missing"
     );
 }

@@ -81,9 +81,9 @@ fn examples_are_accepted_and_unknown_arguments_refused() {
 
 #[test]
 fn null_satisfies_one_of_the_required_arguments() {
-    let mut bench = ModuleHarness::new();
-    bench.install_program("apk", "#!/bin/sh\n");
-    bench.install_program("pacman", "#!/bin/sh\n");
+    let mut harness = ModuleHarness::new();
+    harness.install_program("apk", "#!/bin/sh\n");
+    harness.install_program("pacman", "#!/bin/sh\n");
     for (name, needs) in [
         ("apk", "name, update_cache, upgrade"),
         ("pacman", "name, update_cache, upgrade"),
@@ -94,7 +94,7 @@ fn null_satisfies_one_of_the_required_arguments() {
         let refused = (module.check)(&Map::default()).expect_err("none is named");
         assert_eq!(refused.familiar, Some(format!("one of the following is required: {needs}")));
         let ModuleRunResult { result, changes, .. } =
-            bench.run(true, module, serde_json::json!({"name": null}));
+            harness.run(true, module, serde_json::json!({"name": null}));
         assert!(
             result.is_ok() && changes.is_empty(),
             "`{name}` has nothing to do: {result:?} {changes:?}"
@@ -182,12 +182,12 @@ fn apply_matches_the_plan_and_is_idempotent() {
     let mut changing_examples = 0;
     for (module, text) in examples().filter(|(module, text)| can_run(module, text)) {
         let given: serde_json::Value = serde_json::from_str(text).expect("checked above");
-        let mut bench = ModuleHarness::new();
-        let untouched = bench.tree();
-        let planned = changes_or_error(bench.run(false, module, given.clone()));
-        let planned_again = changes_or_error(bench.run(false, module, given.clone()));
-        assert_eq!(bench.tree(), untouched, "`{}`: a plan changes nothing: {text}", module.name);
-        let applied = changes_or_error(bench.run(true, module, given.clone()));
+        let mut harness = ModuleHarness::new();
+        let untouched = harness.tree();
+        let planned = changes_or_error(harness.run(false, module, given.clone()));
+        let planned_again = changes_or_error(harness.run(false, module, given.clone()));
+        assert_eq!(harness.tree(), untouched, "`{}`: a plan changes nothing: {text}", module.name);
+        let applied = changes_or_error(harness.run(true, module, given.clone()));
         assert_eq!(planned, applied, "`{}`: the plan is what happens: {text}", module.name);
         let Ok(changes) = &applied else {
             assert!(
@@ -203,14 +203,14 @@ fn apply_matches_the_plan_and_is_idempotent() {
             "`{}`: a plan sees what it planned: {text}",
             module.name
         );
-        let again = changes_or_error(bench.run(true, module, given.clone()));
+        let again = changes_or_error(harness.run(true, module, given.clone()));
         assert_eq!(
             again,
             Ok(Vec::new()),
             "`{}`: a second apply changes nothing: {text}",
             module.name
         );
-        let plan = changes_or_error(bench.run(false, module, given));
+        let plan = changes_or_error(harness.run(false, module, given));
         assert_eq!(plan, Ok(Vec::new()), "`{}`: a plan after apply is empty: {text}", module.name);
         changing_examples += usize::from(!changes.is_empty());
     }
@@ -223,12 +223,12 @@ fn apply_matches_the_plan_and_is_idempotent() {
 #[test]
 fn plans_of_local_modules_complete() {
     for (module, text) in examples().filter(|(module, _)| module.effects == Effects::Local) {
-        let mut bench = ModuleHarness::new();
-        let untouched = bench.tree();
+        let mut harness = ModuleHarness::new();
+        let untouched = harness.tree();
         let given: serde_json::Value = serde_json::from_str(text).expect("checked above");
         // Failure is allowed, because this machine may lack what the example needs.
-        let _ = bench.run(false, module, given);
-        assert_eq!(bench.tree(), untouched, "`{}`: a plan changes nothing: {text}", module.name);
+        let _ = harness.run(false, module, given);
+        assert_eq!(harness.tree(), untouched, "`{}`: a plan changes nothing: {text}", module.name);
     }
 }
 
@@ -236,14 +236,14 @@ fn plans_of_local_modules_complete() {
 fn a_plan_does_not_fail_for_what_it_cannot_know() {
     for (module, text) in examples().filter(|(module, text)| can_run(module, text)) {
         let given: serde_json::Value = serde_json::from_str(text).expect("checked above");
-        let mut bench = ModuleHarness::new();
-        let by_itself = changes_or_error(bench.run(false, module, given.clone()));
-        let mut bench = ModuleHarness::new();
-        bench
+        let mut harness = ModuleHarness::new();
+        let by_itself = changes_or_error(harness.run(false, module, given.clone()));
+        let mut harness = ModuleHarness::new();
+        harness
             .host
             .overlay()
             .add_possible_creator("something", host::overlay::creators::PossibleEffects::Anything);
-        let afterwards = bench.run(false, module, given).result;
+        let afterwards = harness.run(false, module, given).result;
         let fails = matches!(&afterwards, Err(ModuleError::Failed(_)));
         assert!(
             by_itself.is_err() || !fails,

@@ -19,13 +19,13 @@ use protocol::messages::{Request, Status};
 /// Plans a task through the agent, which keeps its effects for later tasks. Returns the failure
 /// message on error.
 fn plan_with_agent(
-    bench: &mut ModuleHarness,
+    harness: &mut ModuleHarness,
     module: &str,
     args: serde_json::Value,
 ) -> Result<Vec<Change>, String> {
-    let (args, environment) = (bench.arguments(&args), bench.environment.clone());
+    let (args, environment) = (harness.arguments(&args), harness.environment.clone());
     let request = Request { module: module.into(), args, environment, ..Request::default() };
-    let response = crate::agent::work::plan_request(&mut bench.host, request);
+    let response = crate::agent::work::plan_request(&mut harness.host, request);
     match response.status {
         Status::Failed(failure) => Err(failure.message),
         _ => Ok(response.changes),

@@ -37,8 +37,8 @@ mod tests {
 
     #[test]
     fn text_ends_with_a_newline() {
-        let mut bench = ModuleHarness::new();
-        bench.assert_converges(&MODULE, json!({"text": "Welcome", "path": "/scratch/motd"}));
-        assert_eq!(bench.read("motd").as_deref(), Some("Welcome\n"));
+        let mut harness = ModuleHarness::new();
+        harness.assert_converges(&MODULE, json!({"text": "Welcome", "path": "/scratch/motd"}));
+        assert_eq!(harness.read("motd").as_deref(), Some("Welcome\n"));
     }
 }

@@ -6,10 +6,10 @@ use serde_json::json;
 
 #[test]
 fn a_plan_fails_for_an_immutable_file_as_its_apply_does() {
-    let mut bench = ModuleHarness::new();
-    bench.write("fixed", "old");
+    let mut harness = ModuleHarness::new();
+    harness.write("fixed", "old");
     let flags = |letters: &str| json!({"path": "/scratch/fixed", "attributes": letters});
-    if bench.run(true, &system::files::file::MODULE, flags("+i")).result.is_err() {
+    if harness.run(true, &system::files::file::MODULE, flags("+i")).result.is_err() {
         // Setting the immutable flag needs privileges and file system support.
         return;
     }
@@ -18,34 +18,34 @@ fn a_plan_fails_for_an_immutable_file_as_its_apply_does() {
         (&system::files::file::MODULE, json!({"path": "/scratch/fixed", "state": "absent"})),
         (&system::files::file::MODULE, json!({"path": "/scratch/fixed", "mode": "0600"})),
     ] {
-        let planned = bench.run(false, module, given.clone()).result;
-        let applied = bench.run(true, module, given.clone()).result;
+        let planned = harness.run(false, module, given.clone()).result;
+        let applied = harness.run(true, module, given.clone()).result;
         let (Err(planned), Err(applied)) = (planned, applied) else { panic!("{given} is done") };
         assert_eq!(format!("{planned:?}"), format!("{applied:?}"));
     }
     // One immutable file keeps the whole tree from being removed.
-    bench.write("other/a/program", "x");
+    harness.write("other/a/program", "x");
     let nested_flags =
         |letters: &str| json!({"path": "/scratch/other/a/program", "attributes": letters});
-    bench.apply(&system::files::file::MODULE, nested_flags("+i"));
-    bench.write("other/kept", "x");
+    harness.apply(&system::files::file::MODULE, nested_flags("+i"));
+    harness.write("other/kept", "x");
     let gone = json!({"path": "/scratch/other", "state": "absent"});
     for live in [false, true] {
         let Err(ModuleError::Failed(failure)) =
-            bench.run(live, &system::files::file::MODULE, gone.clone()).result
+            harness.run(live, &system::files::file::MODULE, gone.clone()).result
         else {
             panic!("it is gone")
         };
         assert!(failure.message.contains("other/a/program is immutable"), "{}", failure.message);
-        assert_eq!(bench.read("other/kept").as_deref(), Some("x"));
+        assert_eq!(harness.read("other/kept").as_deref(), Some("x"));
     }
-    bench.apply(&system::files::file::MODULE, nested_flags("-i"));
-    bench.assert_converges(&system::files::file::MODULE, gone);
+    harness.apply(&system::files::file::MODULE, nested_flags("-i"));
+    harness.assert_converges(&system::files::file::MODULE, gone);
     // An earlier task in the plan can clear the flag.
-    bench.host.clear_overlay();
-    assert!(bench.run(false, &system::files::file::MODULE, flags("-i")).result.is_ok());
+    harness.host.clear_overlay();
+    assert!(harness.run(false, &system::files::file::MODULE, flags("-i")).result.is_ok());
     assert!(
-        bench
+        harness
             .run(
                 false,
                 &system::files::copy::MODULE,
@@ -54,6 +54,6 @@ fn a_plan_fails_for_an_immutable_file_as_its_apply_does() {
             .result
             .is_ok()
     );
-    bench.host.clear_overlay();
-    bench.apply(&system::files::file::MODULE, flags("-i"));
+    harness.host.clear_overlay();
+    harness.apply(&system::files::file::MODULE, flags("-i"));
 }

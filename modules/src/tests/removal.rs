@@ -7,17 +7,17 @@ use std::os::unix::ffi::OsStrExt;
 
 #[test]
 fn tree_is_removed_regardless_of_file_names() {
-    let mut bench = ModuleHarness::new();
-    bench.write("other/kept", "x");
-    bench.write("d/a/b/c", "x");
-    std::fs::write(bench.path("d/a").join(std::ffi::OsStr::from_bytes(b"caf\xe9")), "x")
+    let mut harness = ModuleHarness::new();
+    harness.write("other/kept", "x");
+    harness.write("d/a/b/c", "x");
+    std::fs::write(harness.path("d/a").join(std::ffi::OsStr::from_bytes(b"caf\xe9")), "x")
         .expect("written");
-    std::os::unix::fs::symlink("../other", bench.path("d/link")).expect("made");
-    bench.assert_converges(
+    std::os::unix::fs::symlink("../other", harness.path("d/link")).expect("made");
+    harness.assert_converges(
         &system::files::file::MODULE,
         json!({"path": "/scratch/d", "state": "absent"}),
     );
-    assert_eq!(bench.tree(), ["other/ 755", "other/kept 644 x"]);
+    assert_eq!(harness.tree(), ["other/ 755", "other/kept 644 x"]);
 }
 
 /// Moves this thread into a private mount namespace, and returns whether that was permitted.
@@ -43,35 +43,35 @@ fn nested_mounts_are_preserved() {
     if !enter_mount_namespace() {
         return;
     }
-    let mut bench = ModuleHarness::new();
-    bench.write("share/photo", "precious");
-    bench.write("app/program", "x");
-    std::fs::create_dir(bench.path("app/uploads")).expect("made");
-    mount_bind(bench.path("share"), bench.path("app/uploads")).expect("mounted");
+    let mut harness = ModuleHarness::new();
+    harness.write("share/photo", "precious");
+    harness.write("app/program", "x");
+    std::fs::create_dir(harness.path("app/uploads")).expect("made");
+    mount_bind(harness.path("share"), harness.path("app/uploads")).expect("mounted");
     let given = json!({"path": "/scratch/app", "state": "absent"});
-    let planned = bench.run(false, &system::files::file::MODULE, given.clone());
-    let message = bench.expect_failure(&system::files::file::MODULE, given.clone());
+    let planned = harness.run(false, &system::files::file::MODULE, given.clone());
+    let message = harness.expect_failure(&system::files::file::MODULE, given.clone());
     assert!(message.contains("app/uploads is mounted below it"), "{message}");
     assert!(planned.result.is_err() && planned.changes.is_empty());
     assert_eq!(
-        (bench.read("share/photo").as_deref(), bench.read("app/program").as_deref()),
+        (harness.read("share/photo").as_deref(), harness.read("app/program").as_deref()),
         (Some("precious"), Some("x"))
     );
     // The low-level removal refuses too, even without the earlier check.
-    let error = host::files::remove::remove(&bench.path("app")).expect_err("refused");
+    let error = host::files::remove::remove(&harness.path("app")).expect_err("refused");
     assert_eq!(
-        (error.kind(), bench.read("share/photo").as_deref()),
+        (error.kind(), harness.read("share/photo").as_deref()),
         (std::io::ErrorKind::ResourceBusy, Some("precious"))
     );
-    unmount(bench.path("app/uploads"), UnmountFlags::empty()).expect("unmounted");
-    bench.assert_converges(&system::files::file::MODULE, given);
-    assert_eq!(bench.read("share/photo").as_deref(), Some("precious"));
+    unmount(harness.path("app/uploads"), UnmountFlags::empty()).expect("unmounted");
+    harness.assert_converges(&system::files::file::MODULE, given);
+    assert_eq!(harness.read("share/photo").as_deref(), Some("precious"));
 }
 
 #[test]
 fn impossible_paths_are_absent() {
-    let mut bench = contract::test_support::ModuleHarness::new();
-    bench.write("file", "a=1\n");
+    let mut harness = contract::test_support::ModuleHarness::new();
+    harness.write("file", "a=1\n");
     for (module, mut args) in [
         ("user", serde_json::json!({"name": ""})),
         ("group", serde_json::json!({"name": "a:b"})),
@@ -80,6 +80,6 @@ fn impossible_paths_are_absent() {
         ("blockinfile", serde_json::json!({"marker": "# old", "path": "/scratch/file"})),
     ] {
         args["state"] = "absent".into();
-        assert_eq!(super::plan_with_agent(&mut bench, module, args), Ok(Vec::new()), "{module}");
+        assert_eq!(super::plan_with_agent(&mut harness, module, args), Ok(Vec::new()), "{module}");
     }
 }

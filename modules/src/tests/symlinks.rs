@@ -8,14 +8,14 @@ const ANN: u32 = 4711;
 
 /// Creates root's file `secret`, and Ann's symlink to it in a directory with this mode and owner.
 fn bench_with_symlink(mode: u32, owner: u32) -> ModuleHarness {
-    let bench = ModuleHarness::new();
-    std::fs::create_dir(bench.path("d")).expect("made");
-    std::fs::set_permissions(bench.path("d"), PermissionsExt::from_mode(mode)).expect("set");
-    bench.write("secret", "one\n");
-    symlink("../secret", bench.path("d/l")).expect("made");
-    lchown(bench.path("d/l"), Some(ANN), None).expect("given");
-    lchown(bench.path("d"), Some(owner), None).expect("given");
-    bench
+    let harness = ModuleHarness::new();
+    std::fs::create_dir(harness.path("d")).expect("made");
+    std::fs::set_permissions(harness.path("d"), PermissionsExt::from_mode(mode)).expect("set");
+    harness.write("secret", "one\n");
+    symlink("../secret", harness.path("d/l")).expect("made");
+    lchown(harness.path("d/l"), Some(ANN), None).expect("given");
+    lchown(harness.path("d"), Some(owner), None).expect("given");
+    harness
 }
 
 #[test]

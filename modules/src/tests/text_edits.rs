@@ -254,18 +254,18 @@ fn the_rest_of_a_file_stays_byte_by_byte() {
     for row in edit_cases() {
         let (name, file) = (row.module.name, file_of(row.module));
         for _ in 0..12 {
-            let mut bench = ModuleHarness::new();
+            let mut harness = ModuleHarness::new();
             let before = rng.file(row.unrelated_lines, required_header(row.module));
-            bench.write(file, &before);
+            harness.write(file, &before);
             for step in &row.steps {
-                bench.assert_converges(row.module, merge_arguments(row.common.clone(), step));
-                let after = std::fs::read(bench.path(file)).unwrap_or_default();
+                harness.assert_converges(row.module, merge_arguments(row.common.clone(), step));
+                let after = std::fs::read(harness.path(file)).unwrap_or_default();
                 let shown = || {
                     format!("{name} {step}:\n{}\n{}", before.escape_ascii(), after.escape_ascii())
                 };
                 assert!(preserves_lines(&after, &before), "{}", shown());
             }
-            let after = std::fs::read(bench.path(file)).unwrap_or_default();
+            let after = std::fs::read(harness.path(file)).unwrap_or_default();
             let is_restored = after
                 .strip_prefix(before.as_slice())
                 .is_some_and(|end| end.trim_ascii().is_empty() && end.len() <= 2);
@@ -283,16 +283,16 @@ fn the_rest_of_a_file_stays_byte_by_byte() {
 fn only_matches_are_replaced() {
     let mut rng = SeededRandom(3);
     for _ in 0..20 {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let (above, below) = (rng.file(&["%=%"], "# first\n"), rng.file(&["%=%"], "\n"));
         let with = |own: &str| [above.as_slice(), own.as_bytes(), below.as_slice()].concat();
-        bench.write("f", with("x=1"));
-        bench.assert_converges(
+        harness.write("f", with("x=1"));
+        harness.assert_converges(
             &system::files::edit::replace::MODULE,
             json!({"path": "/scratch/f", "regexp": "x=1", "replace": "x=\u{e9}"}),
         );
         assert_eq!(
-            std::fs::read(bench.path("f")).unwrap().escape_ascii().to_string(),
+            std::fs::read(harness.path("f")).unwrap().escape_ascii().to_string(),
             with("x=\u{e9}").escape_ascii().to_string()
         );
     }
@@ -313,12 +313,12 @@ fn no_value_adds_a_line() {
                     continue;
                 };
                 for line_break in ["\n", "\r"] {
-                    let mut bench = ModuleHarness::new();
-                    bench.write(file, required_header(row.module));
+                    let mut harness = ModuleHarness::new();
+                    harness.write(file, required_header(row.module));
                     let mut args = args.clone();
                     args[argument] = format!("{}{line_break}evil", text.trim_end()).into();
-                    let result = bench.run(true, row.module, args).result;
-                    let after = bench.read(file).unwrap_or_default();
+                    let result = harness.run(true, row.module, args).result;
+                    let after = harness.read(file).unwrap_or_default();
                     let added =
                         after.split(['\n', '\r']).any(|line| line.trim_start().starts_with("evil"));
                     assert!(!added, "`{}`: `{argument}` adds a line: {after:?}", row.module.name);
@@ -341,7 +341,7 @@ fn utf_16_files_get_no_utf_8_lines() {
             .flat_map(u16::to_le_bytes)
             .collect::<Vec<u8>>()
     };
-    let mut bench = ModuleHarness::new();
+    let mut harness = ModuleHarness::new();
     let before = utf16("[s]\r\nx=1\r\n");
     for (module, more) in [
         (&system::files::edit::lineinfile::MODULE, json!({"line": "y=2"})),
@@ -353,17 +353,17 @@ fn utf_16_files_get_no_utf_8_lines() {
         ),
         (&system::accounts::htpasswd::MODULE, json!({"name": "ann", "password": "x"})),
     ] {
-        bench.write("f", &before);
+        harness.write("f", &before);
         let output =
-            bench.expect_failure(module, merge_arguments(json!({"path": "/scratch/f"}), &more));
+            harness.expect_failure(module, merge_arguments(json!({"path": "/scratch/f"}), &more));
         assert!(output.contains("is in UTF-16"), "{}: {output}", module.name);
-        assert_eq!(std::fs::read(bench.path("f")).unwrap(), before, "{}", module.name);
+        assert_eq!(std::fs::read(harness.path("f")).unwrap(), before, "{}", module.name);
     }
-    bench.apply(
+    harness.apply(
         &system::files::edit::lineinfile::MODULE,
         json!({"path": "/scratch/f", "line": "y=2", "encoding": "utf-16"}),
     );
-    let text = std::fs::read(bench.path("f")).unwrap();
+    let text = std::fs::read(harness.path("f")).unwrap();
     let units: Vec<u16> =
         text.chunks(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]])).collect();
     assert!(

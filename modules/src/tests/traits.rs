@@ -43,7 +43,10 @@ fn each_trait_belongs_to_exactly_these_modules() {
     );
     assert_eq!(flagged(|traits| traits.not_journalled), "async_status wait_for");
     assert_eq!(flagged(|traits| traits.not_pipelined), "async_status foreign synchronize");
-    assert_eq!(flagged(|traits| traits.only_runs), "command expect script shell uri wait_for");
+    assert_eq!(
+        flagged(|traits| traits.only_runs_program),
+        "command expect script shell uri wait_for"
+    );
     assert_eq!(
         flagged(|traits| traits.only_touches_files),
         "blockinfile copy file lineinfile replace stat"

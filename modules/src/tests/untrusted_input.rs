@@ -26,14 +26,14 @@ struct Target {
 }
 
 fn plan_module(
-    bench: &mut ModuleHarness,
+    harness: &mut ModuleHarness,
     module: &contract::module::Module,
     args: &serde_json::Value,
 ) {
     let args = Value::from_json(args).as_map().cloned().unwrap_or_default();
-    bench.host.begin_module_run(false, Vec::new());
-    let _ = (module.converge)(&args, &mut bench.host);
-    bench.host.finish_module_run();
+    harness.host.begin_module_run(false, Vec::new());
+    let _ = (module.converge)(&args, &mut harness.host);
+    harness.host.finish_module_run();
 }
 
 /// A fake ZooKeeper server that repeats the same bytes in response to every request, up to 32 MiB.
@@ -119,13 +119,13 @@ fn targets() -> Vec<Target> {
         [compress_frame(frame.clone()), frame]
     });
     let plan = {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         plan_module(
-            &mut bench,
+            &mut harness,
             &system::files::file::MODULE,
             &json!({"path": "/scratch/a", "state": "directory"}),
         );
-        bench.host.export_overlay()
+        harness.host.export_overlay()
     };
     let texts =
         |texts: &[&str]| texts.iter().map(|text| text.as_bytes().to_vec()).collect::<Vec<_>>();
@@ -202,10 +202,10 @@ fn targets() -> Vec<Target> {
         },
         Target {
             name: "XML",
-            read: |bytes, bench| {
+            read: |bytes, harness| {
                 let (document, path) = (String::from_utf8_lossy(bytes), "/a/b[@c='1']/text()");
                 plan_module(
-                    bench,
+                    harness,
                     &system::files::edit::xml::MODULE,
                     &json!({"xmlstring": document, "xpath": path, "value": "2"}),
                 );
@@ -216,10 +216,10 @@ fn targets() -> Vec<Target> {
         },
         Target {
             name: "XPath",
-            read: |bytes, bench| {
+            read: |bytes, harness| {
                 let path = String::from_utf8_lossy(bytes);
                 plan_module(
-                    bench,
+                    harness,
                     &system::files::edit::xml::MODULE,
                     &json!({"xmlstring": "<a><b c='1'>x</b><b/></a>", "xpath": path, "count": true}),
                 );
@@ -231,12 +231,12 @@ fn targets() -> Vec<Target> {
         },
         Target {
             name: "tables of what is mounted, and of what runs when",
-            read: |bytes, bench| {
-                bench.write("f", bytes);
+            read: |bytes, harness| {
+                harness.write("f", bytes);
                 let mount = json!({"fstab": "/scratch/f", "path": "/mnt/x", "src": "/dev/x", "fstype": "ext4", "state": "present"});
-                plan_module(bench, &system::storage::mount::MODULE, &mount);
+                plan_module(harness, &system::storage::mount::MODULE, &mount);
                 plan_module(
-                    bench,
+                    harness,
                     &system::services::cron::MODULE,
                     &json!({"cron_file": "/scratch/f", "name": "x", "user": "root", "job": "true"}),
                 );
@@ -300,7 +300,7 @@ fn parsers_survive_untrusted_input() {
         .ok()
         .and_then(|s| s.parse().ok())
         .map(Duration::from_secs);
-    let (started, targets, mut bench) = (Instant::now(), targets(), ModuleHarness::new());
+    let (started, targets, mut harness) = (Instant::now(), targets(), ModuleHarness::new());
     let mut seed = 0;
     while seed < 400 || seconds.is_some_and(|s| started.elapsed() < s) {
         for target in &targets {
@@ -308,7 +308,7 @@ fn parsers_survive_untrusted_input() {
             let sample = &target.samples[rng.below(target.samples.len())];
             let bytes = mutate(&mut rng, sample);
             let began = thread_cpu_time();
-            let read = catch_unwind(AssertUnwindSafe(|| (target.read)(&bytes, &mut bench)));
+            let read = catch_unwind(AssertUnwindSafe(|| (target.read)(&bytes, &mut harness)));
             let shown = || String::from_utf8_lossy(&bytes).into_owned();
             assert!(read.is_ok(), "{}, seed {seed}: panicked at {:?}", target.name, shown());
             assert!(

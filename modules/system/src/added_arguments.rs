@@ -21,7 +21,7 @@ macro_rules! module_with_added_arguments {
                 const NO_LEADING_DASH: &'static [&'static str] = <super::Args as Arguments>::NO_LEADING_DASH;
 
                 fn declared() -> &'static [Argument] {
-                    static ALL: LazyLock<Vec<Argument>> = LazyLock::new($crate::added_arguments::merged::<super::Args, super::AddedArgs>);
+                    static ALL: LazyLock<Vec<Argument>> = LazyLock::new($crate::added_arguments::merged_declarations::<super::Args, super::AddedArgs>);
                     &ALL
                 }
 
@@ -43,7 +43,7 @@ macro_rules! module_with_added_arguments {
 pub(crate) use module_with_added_arguments;
 
 /// Returns the declarations of the released and the added arguments.
-pub(crate) fn merged<Released: Arguments, Added: Arguments>() -> Vec<Argument> {
+pub(crate) fn merged_declarations<Released: Arguments, Added: Arguments>() -> Vec<Argument> {
     let mut all = Released::declared().to_vec();
     for added in Added::declared() {
         match all.iter_mut().find(|released| released.name == added.name) {

@@ -12,3 +12,39 @@ pub(crate) mod commands {
 pub(crate) mod files_archives_archive {
     pub use protocol::wildcard::matches;
 }
+
+pub(crate) mod files_find {
+    pub use crate::files::find::AgeStamp as Stamp;
+}
+
+pub(crate) mod network_firewall {
+    pub use crate::network::firewall::BackendChoice as Use;
+}
+
+pub(crate) mod network_nmcli {
+    pub use crate::network::nmcli::GeneralArgs as Own;
+}
+
+pub(crate) mod packages_apt {
+    pub use crate::packages::apt::UpgradeKind as UpgradeOf;
+}
+
+pub(crate) mod packages_package {
+    pub use crate::packages::package::CommonArgs as Common;
+}
+
+pub(crate) mod services_systemd {
+    pub use crate::services::systemd::ManagerScope as ManagerOf;
+}
+
+pub(crate) mod facts_mount_facts {
+    pub use crate::facts::mount_facts::OnTimeout as Late;
+}
+
+pub(crate) mod files_edit_xml {
+    pub use crate::files::edit::xml::ContentKind as Shown;
+}
+
+pub(crate) mod network_iptables {
+    pub use crate::network::iptables::RulePosition as Where;
+}

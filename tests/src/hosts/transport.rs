@@ -49,7 +49,8 @@ impl Hosts {
         self.transport.as_ref().is_some_and(BusTransport::is_outbound)
     }
 
-    /// Gives an outbound-only host a new connection to the bus. Does nothing for other hosts.
+    /// Gives an outbound-only host a new connection to the message bus. Does nothing for other
+    /// hosts.
     pub fn reconnect_if_outbound(&self, index: usize) {
         if self.are_outbound() {
             restart_bus_agent(self, index);
@@ -124,7 +125,7 @@ impl BusTransport {
     }
 }
 
-/// Starts or restarts a host's connection to the bus, and waits until it is ready.
+/// Starts or restarts a host's connection to the message bus, and waits until it is ready.
 fn restart_bus_agent(hosts: &Hosts, index: usize) {
     hosts.sh(index, "systemctl restart engine-agent");
     let log = "journalctl -q -o cat \

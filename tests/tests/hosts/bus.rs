@@ -58,7 +58,7 @@ fn outbound_host_is_applied_to_and_traffic_is_private() {
     drop(edge);
     let gone = bus.apply(OUTBOUND_INVENTORY, &tasks, &[]);
     assert!(
-        gone.code == 4 && combined_output(&gone).contains("`edge` is not on the bus"),
+        gone.code == 4 && combined_output(&gone).contains("`edge` is not on the message bus"),
         "{}",
         combined_output(&gone)
     );

@@ -55,7 +55,8 @@ fn package_managers_outlive_the_session_and_the_service_that_began_them() {
         apply.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     wait_for_file(&hosts, "srv/begun");
     hosts.sh(0, "loginctl terminate-user ubuntu");
-    // A connection to the bus is not part of the session, so that run lasts until its agent exits.
+    // A connection to the message bus is not part of the session, so that run lasts until its agent
+    // exits.
     if !hosts.are_outbound() {
         apply.wait().unwrap();
     }

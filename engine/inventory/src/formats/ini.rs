@@ -34,28 +34,28 @@ pub(crate) fn read(source: &Source, builder: &mut InventoryBuilder) {
         let indentation = line.chars().take_while(|c| c.is_whitespace()).count();
         let column = u32::try_from(indentation + 1).unwrap_or(u32::MAX);
         let length = u32::try_from(text.chars().count()).unwrap_or(u32::MAX);
-        let place = SourceLocation { source: source.clone(), line: number, column, length };
+        let location = SourceLocation { source: source.clone(), line: number, column, length };
         if text.starts_with('[')
-            && let Some(header) = parse_header(text, &place, builder, &mut declared)
+            && let Some(header) = parse_header(text, &location, builder, &mut declared)
         {
             section = header;
             continue;
         }
         match &section {
-            Section::Hosts(group) => parse_host_line(text, group, &place, builder),
-            Section::Vars(group) => parse_variable_line(text, group, &place, builder),
+            Section::Hosts(group) => parse_host_line(text, group, &location, builder),
+            Section::Vars(group) => parse_variable_line(text, group, &location, builder),
             Section::Children(parent) => {
-                parse_child_line(text, parent, &place, builder, &mut declared)
+                parse_child_line(text, parent, &location, builder, &mut declared)
             }
         }
     }
     let known_groups: Vec<String> =
         builder.inventory.groups.keys().filter(|g| !is_undeclared(g, &declared)).cloned().collect();
-    for (name, place, usage) in &declared.references {
+    for (name, location, usage) in &declared.references {
         if !declared.groups.contains(name) && !known_groups.contains(name) {
             let error =
                 Diagnostic::input(format!("{usage} the group `{name}`, which is not declared"))
-                    .at(place);
+                    .at(location);
             builder.errors.push(
                 error
                     .suggest_similar(name, known_groups.iter().map(String::as_str))
@@ -74,7 +74,7 @@ fn is_undeclared(name: &str, declared: &GroupDeclarations) -> bool {
 /// host line that starts with `[`: an IPv6 address or a range.
 fn parse_header(
     text: &str,
-    place: &SourceLocation,
+    location: &SourceLocation,
     builder: &mut InventoryBuilder,
     declared: &mut GroupDeclarations,
 ) -> Option<Section> {
@@ -88,7 +88,7 @@ fn parse_header(
     let name = name.to_owned();
     if name.is_empty() || name.contains(char::is_whitespace) {
         builder.record_error(
-            place,
+            location,
             "a section is `[group]`, `[group:vars]` or `[group:children]`, without spaces",
         );
     }
@@ -101,12 +101,12 @@ fn parse_header(
         }
         "vars" => {
             if !exists {
-                declared.references.push((name.clone(), place.clone(), "variables are set for"));
+                declared.references.push((name.clone(), location.clone(), "variables are set for"));
             }
             Section::Vars(name)
         }
         _ => {
-            let error = Diagnostic::input(format!("unknown kind of section `{kind}`")).at(place);
+            let error = Diagnostic::input(format!("unknown kind of section `{kind}`")).at(location);
             builder.errors.push(error.suggest_similar(kind, ["vars", "children", "hosts"]));
             Section::Hosts(name)
         }
@@ -117,34 +117,34 @@ fn parse_header(
 fn parse_child_line(
     text: &str,
     parent: &str,
-    place: &SourceLocation,
+    location: &SourceLocation,
     builder: &mut InventoryBuilder,
     declared: &mut GroupDeclarations,
 ) {
     let name = text.split('#').next().unwrap_or_default().trim();
     if name.contains(char::is_whitespace) {
         return builder
-            .record_error(place, "each line in a `children` section must be one group name");
+            .record_error(location, "each line in a `children` section must be one group name");
     }
     if !builder.inventory.groups.contains_key(name) {
-        declared.references.push((name.to_owned(), place.clone(), "`children` lists"));
+        declared.references.push((name.to_owned(), location.clone(), "`children` lists"));
     }
-    builder.add_child(parent, name, place);
+    builder.add_child(parent, name, location);
 }
 
 /// Parses a `name=value` line of a `[group:vars]` section and sets the group's variable.
 fn parse_variable_line(
     text: &str,
     group: &str,
-    place: &SourceLocation,
+    location: &SourceLocation,
     builder: &mut InventoryBuilder,
 ) {
     match text.split_once('=') {
         Some((name, value)) => {
-            let value = python_literal::parse_or_string(value.trim(), place);
+            let value = python_literal::parse_or_string(value.trim(), location);
             builder.set_group_var(group, name.trim(), Var::Source(value));
         }
-        None => builder.record_error(place, "expected `name=value`"),
+        None => builder.record_error(location, "expected `name=value`"),
     }
 }
 
@@ -152,7 +152,7 @@ fn parse_variable_line(
 fn parse_host_line(
     text: &str,
     group: &str,
-    place: &SourceLocation,
+    location: &SourceLocation,
     builder: &mut InventoryBuilder,
 ) {
     let words = match split_shell_words(text) {
@@ -160,21 +160,21 @@ fn parse_host_line(
         Err(why) => {
             return builder
                 .errors
-                .push(Diagnostic::input("cannot read this host line").at(place).label(why));
+                .push(Diagnostic::input("cannot read this host line").at(location).label(why));
         }
     };
     let Some((name, assignments)) = words.split_first() else { return };
-    let names = builder.add_host_range(&name.text, group, &name.location_in(place));
+    let names = builder.add_host_range(&name.text, group, &name.location_in(location));
     for word in assignments {
-        let place = word.location_in(place);
+        let location = word.location_in(location);
         let Some((key, value)) = word.text.split_once('=') else {
-            let error = Diagnostic::input("expected `name=value`").at(&place);
+            let error = Diagnostic::input("expected `name=value`").at(&location);
             builder
                 .errors
                 .push(error.hint("write one host per line, and quote values that contain spaces"));
             continue;
         };
-        let value = python_literal::parse_or_string(value, &place);
+        let value = python_literal::parse_or_string(value, &location);
         for name in &names {
             builder.set_host_var(name, key, Var::Source(value.clone()));
         }

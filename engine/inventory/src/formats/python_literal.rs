@@ -8,18 +8,18 @@ use language::yaml::{Data, Node};
 const DEPTH_LIMIT: usize = 100;
 
 /// Parses the text after `=` as a Python literal, or keeps it as a string if it is not one.
-pub fn parse_or_string(text: &str, place: &SourceLocation) -> Node {
-    let mut reader = Reader { rest: text.trim_start_matches([' ', '\t']), place, depth: 0 };
+pub fn parse_or_string(text: &str, location: &SourceLocation) -> Node {
+    let mut reader = Reader { rest: text.trim_start_matches([' ', '\t']), location, depth: 0 };
     let literal = reader.parse_top_level().filter(|_| {
         reader.skip_space();
         reader.rest.is_empty()
     });
-    literal.unwrap_or_else(|| Node::new(place.clone(), Data::Str(text.into())))
+    literal.unwrap_or_else(|| Node::new(location.clone(), Data::Str(text.into())))
 }
 
 struct Reader<'a> {
     rest: &'a str,
-    place: &'a SourceLocation,
+    location: &'a SourceLocation,
     depth: usize,
 }
 
@@ -32,7 +32,7 @@ impl Reader<'_> {
     }
 
     fn node(&self, data: Data) -> Node {
-        Node::new(self.place.clone(), data)
+        Node::new(self.location.clone(), data)
     }
 
     /// Skips whitespace, then consumes `token` and returns true if it comes next.

@@ -52,16 +52,16 @@ fn load_script_output(
     builder: &mut InventoryBuilder,
 ) -> Result<()> {
     let output = run_script(&["--list"])?;
-    let place = SourceLocation::synthetic(&path.display().to_string());
+    let location = SourceLocation::synthetic(&path.display().to_string());
     let Some(groups) = output.as_map() else {
         return Err(Box::new(
-            Diagnostic::input("an inventory script must print a JSON dictionary").at(&place),
+            Diagnostic::input("an inventory script must print a JSON dictionary").at(&location),
         ));
     };
     for (name, body) in groups {
         let name = name.to_string();
         if name != "_meta" {
-            add_group(&name, body, &place, builder)?;
+            add_group(&name, body, &location, builder)?;
         }
     }
     match output.get("_meta").and_then(|m| m.get("hostvars")) {
@@ -110,18 +110,18 @@ fn set_host_variables(host: &str, vars: &Value, builder: &mut InventoryBuilder) 
 fn add_group(
     name: &str,
     body: &Value,
-    place: &SourceLocation,
+    location: &SourceLocation,
     builder: &mut InventoryBuilder,
 ) -> Result<()> {
     builder.ensure_group(name);
     let malformed_error = |problem: &str| {
         Box::new(
             Diagnostic::input(format!("{problem} of group `{name}` in the script's output"))
-                .at(place),
+                .at(location),
         )
     };
     if let Some(hosts) = body.as_list() {
-        return hosts.iter().try_for_each(|host| add_host(host, name, place, builder));
+        return hosts.iter().try_for_each(|host| add_host(host, name, location, builder));
     }
     let map = body
         .as_map()
@@ -129,15 +129,15 @@ fn add_group(
     let sections = ["hosts", "vars", "children"];
     if !map.is_empty() && !sections.iter().any(|s| map.contains_key(*s)) {
         // The legacy form: a single host with its variables.
-        add_host(&Value::str(name), name, place, builder)?;
+        add_host(&Value::str(name), name, location, builder)?;
         set_host_variables(name, body, builder);
         return Ok(());
     }
     for host in list(map, "hosts").ok_or_else(|| malformed_error("`hosts` is not a list"))? {
-        add_host(host, name, place, builder)?;
+        add_host(host, name, location, builder)?;
     }
     for child in list(map, "children").ok_or_else(|| malformed_error("`children` is not a list"))? {
-        builder.add_child(name, &child.to_string(), place);
+        builder.add_child(name, &child.to_string(), location);
     }
     for (key, value) in map.get("vars").and_then(Value::as_map).into_iter().flatten() {
         builder.set_group_var(name, &key.to_string(), Var::Data(value.clone()));
@@ -157,14 +157,14 @@ fn list<'a>(map: &'a Map, key: &str) -> Option<&'a [Value]> {
 fn add_host(
     host: &Value,
     group: &str,
-    place: &SourceLocation,
+    location: &SourceLocation,
     builder: &mut InventoryBuilder,
 ) -> Result<()> {
     let name = host.to_string();
     if let Some(why) = host_names::invalid_name_reason(&name) {
         return Err(Box::new(
             Diagnostic::input(format!("`{}` is not a valid host name", name.escape_debug()))
-                .at(place)
+                .at(location)
                 .label(why),
         ));
     }

@@ -14,9 +14,9 @@ use toml::de::{DeTable, DeValue};
 pub(crate) fn parse(source: &Source) -> Result<Node> {
     let text = source.text();
     let document = DeTable::parse(text).map_err(|error| {
-        let place = span_location(source, &error.span().unwrap_or_default());
+        let location = span_location(source, &error.span().unwrap_or_default());
         Box::new(
-            Diagnostic::input(format!("this is not valid TOML: {}", error.message())).at(&place),
+            Diagnostic::input(format!("this is not valid TOML: {}", error.message())).at(&location),
         )
     })?;
     let groups = table_to_pairs(source, document.get_ref());

@@ -46,9 +46,9 @@ pub(crate) fn read(vagrantfile: &Path, builder: &mut InventoryBuilder) -> Result
         return super::substitute_hosts::read(vagrantfile, builder);
     }
     let directory = vars_dir_of(vagrantfile);
-    let place = SourceLocation::synthetic(&vagrantfile.display().to_string());
+    let location = SourceLocation::synthetic(&vagrantfile.display().to_string());
     let run_ssh_config =
-        || run_vagrant(&directory, &["ssh-config"]).map_err(|error| Box::new(error.at(&place)));
+        || run_vagrant(&directory, &["ssh-config"]).map_err(|error| Box::new(error.at(&location)));
     let (started_at, mut output) = (Instant::now(), run_ssh_config()?);
     // `vagrant up` boots machines in parallel, and their configuration is unavailable until they
     // are ready.
@@ -57,7 +57,7 @@ pub(crate) fn read(vagrantfile: &Path, builder: &mut InventoryBuilder) -> Result
         output = run_ssh_config()?;
     }
     if !output.status.success() {
-        return Err(Box::new(ssh_config_error(&directory, &output).at(&place)));
+        return Err(Box::new(ssh_config_error(&directory, &output).at(&location)));
     }
     let config = String::from_utf8_lossy(&output.stdout);
     let machines = parse_host_blocks(&config)?;
@@ -66,7 +66,7 @@ pub(crate) fn read(vagrantfile: &Path, builder: &mut InventoryBuilder) -> Result
     {
         return Err(Box::new(
             Diagnostic::input("a Vagrant machine's name is not a valid host name")
-                .at(&place)
+                .at(&location)
                 .label(why),
         ));
     }
@@ -88,7 +88,7 @@ pub(crate) fn read(vagrantfile: &Path, builder: &mut InventoryBuilder) -> Result
                     "machine `{}` did not report its private address",
                     machine.name
                 ))
-                .at(&place);
+                .at(&location);
                 builder.warn(error_lines.into_iter().fold(warning, Diagnostic::note));
             }
         }

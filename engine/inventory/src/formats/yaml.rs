@@ -43,10 +43,10 @@ pub(crate) fn read(root: &Node, builder: &mut InventoryBuilder) {
 
 fn unknown_plugin(
     name: &protocol::value::Value,
-    place: &language::source::SourceLocation,
+    location: &language::source::SourceLocation,
 ) -> Diagnostic {
     let error =
-        Diagnostic::input(format!("the inventory plugin `{name}` is not supported")).at(place);
+        Diagnostic::input(format!("the inventory plugin `{name}` is not supported")).at(location);
     error.hint("install ansible-core to use it, or use an executable script that prints JSON")
 }
 

@@ -57,7 +57,7 @@ impl Renderer {
         );
         self.out.push('\n');
         match &diagnostic.place {
-            Some(place) => self.write_snippet(place, diagnostic.label.as_deref()),
+            Some(location) => self.write_snippet(location, diagnostic.label.as_deref()),
             None => diagnostic
                 .label
                 .iter()
@@ -94,14 +94,16 @@ impl Renderer {
 
     /// Writes the location and its source line, with carets and the label below. The line is
     /// omitted if the source is secret.
-    fn write_snippet(&mut self, place: &SourceLocation, label: Option<&str>) {
+    fn write_snippet(&mut self, location: &SourceLocation, label: Option<&str>) {
         self.write_styled(FRAME, "  -->");
-        let _ = writeln!(self.out, " {}", escape_control_chars(&place.to_string()));
-        let Some(line) = place.source.line(place.line).filter(|_| !place.source.is_secret()) else {
+        let _ = writeln!(self.out, " {}", escape_control_chars(&location.to_string()));
+        let Some(line) =
+            location.source.line(location.line).filter(|_| !location.source.is_secret())
+        else {
             return label.iter().for_each(|label| self.write_labelled_line(BOLD, "note", label));
         };
-        let snippet = SnippetLine::new(line, place.column as usize, place.length as usize);
-        let number = place.line.to_string();
+        let snippet = SnippetLine::new(line, location.column as usize, location.length as usize);
+        let number = location.line.to_string();
         self.write_styled(FRAME, &format!("   {number} |"));
         let _ = writeln!(self.out, " {}", snippet.text.trim_end());
         self.write_styled(FRAME, &format!("   {:width$} |", "", width = number.len()));

@@ -121,14 +121,14 @@ fn encoding_error(path: &Path, error: &decode::DecodeError) -> Diagnostic {
     let count = |n: usize| u32::try_from(n).unwrap_or(0);
     let line = count(text.matches('\n').count()) + 1;
     let column = count(text.rsplit('\n').next().unwrap_or_default().chars().count()) + 1;
-    let place = SourceLocation {
+    let location = SourceLocation {
         source: Source::new(path, String::from_utf8_lossy(bytes)),
         line,
         column,
         length: 1,
     };
     let hint = format!("save it as UTF-8, e.g. `iconv -f latin1 -t utf-8 {}`", path.display());
-    diagnostic.at(&place).label(format!("the byte 0x{byte:02x}")).hint(hint)
+    diagnostic.at(&location).label(format!("the byte 0x{byte:02x}")).hint(hint)
 }
 
 #[cfg(test)]

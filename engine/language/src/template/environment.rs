@@ -93,14 +93,14 @@ impl Environments {
         }
     }
 
-    fn check_text(&self, text: &str, place: &SourceLocation) -> crate::diagnostic::Result<()> {
+    fn check_text(&self, text: &str, location: &SourceLocation) -> crate::diagnostic::Result<()> {
         let compiled = Syntax::from_header(text).and_then(|(syntax, body, _)| {
             self.for_syntax(&syntax)?
                 .environment
                 .get_template(&template_name::for_text(body))
                 .map(|_| ())
         });
-        compiled.map_err(|error| Box::new(syntax_diagnostic(&error, place, None)))
+        compiled.map_err(|error| Box::new(syntax_diagnostic(&error, location, None)))
     }
 
     /// Returns the cached environment for a syntax. Creates a new one if there is none, if it has
@@ -141,10 +141,10 @@ impl Engine for Environments {
     fn evaluate(
         &self,
         text: &str,
-        place: &SourceLocation,
+        location: &SourceLocation,
         frame: &Arc<Frame>,
     ) -> crate::diagnostic::Result<JinjaValue> {
-        evaluate::evaluate(text, place, frame)
+        evaluate::evaluate(text, location, frame)
     }
 
     fn native_names(&self, kind: Kind) -> &'static [&'static str] {
@@ -228,7 +228,7 @@ fn mark_without_context(names: JinjaValue) -> JinjaValue {
 
 /// Wraps a binary operator so that it returns a `Placeholder` operand (a placeholder in partial
 /// rendering) instead of computing.
-fn gap_aware_operator(
+fn placeholder_aware_operator(
     compute: fn(JinjaValue, JinjaValue) -> Result<JinjaValue, Error>,
 ) -> impl Fn(JinjaValue, JinjaValue) -> Result<JinjaValue, Error> + Send + Sync + 'static {
     let is_gap = |value: &JinjaValue| value.downcast_object_ref::<Placeholder>().is_some();
@@ -243,15 +243,18 @@ fn gap_aware_operator(
 /// call.
 fn add_functions(environment: &mut Environment<'static>) {
     environment.add_function(rewrite::MAKE_MUTABLE, containers::into_mutable);
-    environment.add_function(rewrite::ADD, gap_aware_operator(operators::add));
-    environment.add_function(rewrite::SUBTRACT, gap_aware_operator(operators::subtract));
-    environment.add_function(rewrite::MULTIPLY, gap_aware_operator(operators::multiply));
-    environment.add_function(rewrite::DIVIDE, gap_aware_operator(operators::divide));
+    environment.add_function(rewrite::ADD, placeholder_aware_operator(operators::add));
+    environment.add_function(rewrite::SUBTRACT, placeholder_aware_operator(operators::subtract));
+    environment.add_function(rewrite::MULTIPLY, placeholder_aware_operator(operators::multiply));
+    environment.add_function(rewrite::DIVIDE, placeholder_aware_operator(operators::divide));
+    environment.add_function(
+        rewrite::DIVIDE_FLOORED,
+        placeholder_aware_operator(operators::divide_floored),
+    );
+    environment.add_function(rewrite::POWER, placeholder_aware_operator(operators::power));
+    environment.add_function(rewrite::MODULO, placeholder_aware_operator(operators::modulo));
     environment
-        .add_function(rewrite::DIVIDE_FLOORED, gap_aware_operator(operators::divide_floored));
-    environment.add_function(rewrite::POWER, gap_aware_operator(operators::power));
-    environment.add_function(rewrite::MODULO, gap_aware_operator(operators::modulo));
-    environment.add_function(rewrite::CONCATENATE, gap_aware_operator(operators::concatenate));
+        .add_function(rewrite::CONCATENATE, placeholder_aware_operator(operators::concatenate));
     environment.add_function(rewrite::NEGATE, operators::negate);
     environment.add_function(rewrite::COMPARE, operators::compare_in_chain);
     environment.add_function(rewrite::PREVIOUS_OPERAND, operators::previous_operand);

@@ -69,9 +69,9 @@ fn yaml(text: &str) -> Node {
 
 /// Wraps a template in a node, as if it were written in a playbook.
 fn template_node(text: &str) -> Node {
-    let place =
+    let location =
         SourceLocation { source: Source::new("site.yaml", text), line: 1, column: 1, length: 0 };
-    Node::new(place, Data::Str(text.into()))
+    Node::new(location, Data::Str(text.into()))
 }
 
 /// Returns a scope from YAML, whose templates are rendered on use.

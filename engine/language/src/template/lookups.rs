@@ -350,13 +350,13 @@ fn render_defined_terms(items: &[Node], frame: &Arc<Frame>) -> Result<Vec<Value>
     use super::values::lazy_value::LazyValue;
     let slots = items.iter().map(|item| frame::lazy_node(item, frame).resolve(None)).collect();
     let lazy_list = JinjaValue::from_object(List::new(slots));
-    let place = items
+    let location = items
         .first()
         .map_or_else(|| crate::source::SourceLocation::synthetic("terms"), |i| i.place().clone());
-    let defined = evaluate::compute_as_data(&place, frame, || {
+    let defined = evaluate::compute_as_data(&location, frame, || {
         let defined = frame
             .run_as_current(|| convert::to_data_skipping_undefined(&lazy_list))
-            .map_err(|e| Box::new(to_diagnostic(&e, &place, None, frame)))?;
+            .map_err(|e| Box::new(to_diagnostic(&e, &location, None, frame)))?;
         Ok(JinjaValue::from_object(List::new(
             defined.as_list().unwrap_or_default().iter().cloned().map(LazyValue::Data).collect(),
         )))

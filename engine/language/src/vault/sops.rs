@@ -104,10 +104,10 @@ pub(super) fn decrypt_variables(source: &Source) -> Result<Option<Source>> {
     // The built-in decryption returns timestamps as strings.
     let prefers_program = source.text().contains(",type:time]");
     let text = first_success(built_in, run_sops, prefers_program, &options).map_err(|failure| {
-        let place = SourceLocation { source: source.clone(), line: 1, column: 1, length: 0 };
+        let location = SourceLocation { source: source.clone(), line: 1, column: 1, length: 0 };
         let error =
             Diagnostic::input(format!("cannot decrypt this SOPS file: {}", failure.summary))
-                .at(&place);
+                .at(&location);
         let error = failure.notes.into_iter().fold(error, Diagnostic::note);
         Box::new(failure.hint.into_iter().fold(error, Diagnostic::hint))
     })?;

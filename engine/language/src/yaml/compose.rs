@@ -100,9 +100,9 @@ impl Composer<'_, '_, '_> {
 
     /// Builds the node that starts with this event, consuming the events of its contents.
     fn read_node(&mut self, event: Event) -> Result<SizedNode> {
-        let place = self.place(event.start_mark, event.end_mark);
+        let location = self.place(event.start_mark, event.end_mark);
         match event.data {
-            EventData::Alias { anchor } => self.resolve_alias(&anchor, place),
+            EventData::Alias { anchor } => self.resolve_alias(&anchor, location),
             EventData::Scalar { anchor, tag, mut value, style, .. } => {
                 let block = matches!(style, ScalarStyle::Literal | ScalarStyle::Folded);
                 if block
@@ -111,25 +111,25 @@ impl Composer<'_, '_, '_> {
                 {
                     value.pop();
                 }
-                self.open_anchor(anchor.as_deref(), &place)?;
-                self.count_nodes(1, &place)?;
-                let node = scalar(place, tag.as_deref(), value, style)?;
+                self.open_anchor(anchor.as_deref(), &location)?;
+                self.count_nodes(1, &location)?;
+                let node = scalar(location, tag.as_deref(), value, style)?;
                 Ok(self.close_anchor(anchor, SizedNode { node, size: 1, height: 0 }))
             }
             EventData::SequenceStart { anchor, tag, .. } => {
-                let place = SourceLocation { length: 0, ..place };
-                self.read_container(anchor, &place, |composer| {
-                    composer.read_list(place.clone(), tag.as_deref())
+                let location = SourceLocation { length: 0, ..location };
+                self.read_container(anchor, &location, |composer| {
+                    composer.read_list(location.clone(), tag.as_deref())
                 })
             }
             EventData::MappingStart { anchor, tag, .. } => {
-                let place = SourceLocation { length: 0, ..place };
-                self.read_container(anchor, &place, |composer| {
-                    composer.read_map(place.clone(), tag.as_deref())
+                let location = SourceLocation { length: 0, ..location };
+                self.read_container(anchor, &location, |composer| {
+                    composer.read_map(location.clone(), tag.as_deref())
                 })
             }
             _ => Err(Box::new(
-                Diagnostic::input("the YAML ends in the middle of a value").at(&place),
+                Diagnostic::input("the YAML ends in the middle of a value").at(&location),
             )),
         }
     }
@@ -139,14 +139,14 @@ impl Composer<'_, '_, '_> {
     fn read_container(
         &mut self,
         anchor: Option<String>,
-        place: &SourceLocation,
+        location: &SourceLocation,
         read: impl FnOnce(&mut Self) -> Result<SizedNode>,
     ) -> Result<SizedNode> {
-        self.open_anchor(anchor.as_deref(), place)?;
-        self.count_nodes(1, place)?;
+        self.open_anchor(anchor.as_deref(), location)?;
+        self.count_nodes(1, location)?;
         self.depth += 1;
         if self.depth > DEPTH_LIMIT {
-            return Err(Box::new(diagnostics::too_deep_error(place, DEPTH_LIMIT)));
+            return Err(Box::new(diagnostics::too_deep_error(location, DEPTH_LIMIT)));
         }
         let sized = read(self)?;
         self.depth -= 1;
@@ -154,13 +154,13 @@ impl Composer<'_, '_, '_> {
     }
 
     /// Registers an anchor whose node is still being read; fails if the name is used twice.
-    fn open_anchor(&mut self, anchor: Option<&str>, place: &SourceLocation) -> Result<()> {
+    fn open_anchor(&mut self, anchor: Option<&str>, location: &SourceLocation) -> Result<()> {
         let Some(anchor) = anchor else { return Ok(()) };
         match self.anchors.insert(anchor.to_owned(), AnchorState::Open) {
             None => Ok(()),
             Some(first) => {
                 let mut error = Diagnostic::input(format!("the anchor `&{anchor}` is used twice"))
-                    .at(place)
+                    .at(location)
                     .label("second use of this name");
                 if let AnchorState::Done(first) = first {
                     error = error.note(format!("first use: {}", first.node.place()));
@@ -180,38 +180,38 @@ impl Composer<'_, '_, '_> {
 
     /// Adds `size` to the count of nodes, in which an alias counts at each use, and fails above
     /// `NODE_LIMIT`.
-    fn count_nodes(&mut self, size: u64, place: &SourceLocation) -> Result<()> {
+    fn count_nodes(&mut self, size: u64, location: &SourceLocation) -> Result<()> {
         self.size = self.size.saturating_add(size);
         if self.size > NODE_LIMIT {
-            return Err(Box::new(diagnostics::too_big_error(place, NODE_LIMIT)));
+            return Err(Box::new(diagnostics::too_big_error(location, NODE_LIMIT)));
         }
         Ok(())
     }
 
-    fn resolve_alias(&mut self, anchor: &str, place: SourceLocation) -> Result<SizedNode> {
+    fn resolve_alias(&mut self, anchor: &str, location: SourceLocation) -> Result<SizedNode> {
         match self.anchors.get(anchor) {
             Some(AnchorState::Done(sized)) => {
                 let sized = sized.clone();
                 if self.depth + sized.height > DEPTH_LIMIT {
-                    return Err(Box::new(diagnostics::too_deep_error(&place, DEPTH_LIMIT)));
+                    return Err(Box::new(diagnostics::too_deep_error(&location, DEPTH_LIMIT)));
                 }
-                self.count_nodes(sized.size, &place)?;
+                self.count_nodes(sized.size, &location)?;
                 Ok(sized)
             }
             Some(AnchorState::Open) => Err(Box::new(
                 Diagnostic::input(format!("`*{anchor}` is inside the value it refers to"))
-                    .at(&place)
+                    .at(&location)
                     .label("would contain itself"),
             )),
             None => Err(Box::new(diagnostics::unknown_alias_error(
                 anchor,
                 self.anchors.keys().map(String::as_str),
-                &place,
+                &location,
             ))),
         }
     }
 
-    fn read_list(&mut self, place: SourceLocation, tag: Option<&str>) -> Result<SizedNode> {
+    fn read_list(&mut self, location: SourceLocation, tag: Option<&str>) -> Result<SizedNode> {
         let (mut items, mut size, mut height) = (Vec::new(), 1, 0);
         loop {
             let event = self.next()?;
@@ -223,15 +223,15 @@ impl Composer<'_, '_, '_> {
             height = height.max(item.height);
             items.push(item.node);
         }
-        let node = Node::new(place.clone(), Data::List(items));
+        let node = Node::new(location.clone(), Data::List(items));
         Ok(SizedNode {
-            node: apply_tag(node, tag, &["seq", "omap", "pairs"], &place)?,
+            node: apply_tag(node, tag, &["seq", "omap", "pairs"], &location)?,
             size,
             height: height + 1,
         })
     }
 
-    fn read_map(&mut self, place: SourceLocation, tag: Option<&str>) -> Result<SizedNode> {
+    fn read_map(&mut self, location: SourceLocation, tag: Option<&str>) -> Result<SizedNode> {
         let (mut explicit, mut merged, mut size, mut height) = (Vec::new(), Vec::new(), 1, 0);
         loop {
             let event = self.next()?;
@@ -255,17 +255,18 @@ impl Composer<'_, '_, '_> {
             }
         }
         // Merged pairs are copied into this dictionary, so they count again.
-        self.count_nodes(merged.len() as u64, &place)?;
-        let node = Node::new(place.clone(), Data::Map(self.deduplicate_pairs(merged, explicit)?));
+        self.count_nodes(merged.len() as u64, &location)?;
+        let node =
+            Node::new(location.clone(), Data::Map(self.deduplicate_pairs(merged, explicit)?));
         if tag.and_then(standard_tag_name) == Some("set") {
             let keys = node.as_map().unwrap_or_default().iter().map(|(k, _)| k.clone()).collect();
             return Ok(SizedNode {
-                node: Node::new(place, Data::List(keys)),
+                node: Node::new(location, Data::List(keys)),
                 size,
                 height: height + 1,
             });
         }
-        Ok(SizedNode { node: apply_tag(node, tag, &["map"], &place)?, size, height: height + 1 })
+        Ok(SizedNode { node: apply_tag(node, tag, &["map"], &location)?, size, height: height + 1 })
     }
 
     /// Puts merged pairs before the dictionary's own. For equal keys, the last value is kept at the
@@ -309,18 +310,18 @@ fn apply_tag(
     node: Node,
     tag: Option<&str>,
     allowed: &[&str],
-    place: &SourceLocation,
+    location: &SourceLocation,
 ) -> Result<Node> {
     match tag {
         None | Some("!") => Ok(node),
-        Some("!unsafe") => Ok(Node::new(place.clone(), Data::Unsafe(node))),
+        Some("!unsafe") => Ok(Node::new(location.clone(), Data::Unsafe(node))),
         Some(tag) if standard_tag_name(tag).is_some_and(|name| allowed.contains(&name)) => Ok(node),
-        Some(tag) => Err(Box::new(diagnostics::unknown_tag_error(tag, place))),
+        Some(tag) => Err(Box::new(diagnostics::unknown_tag_error(tag, location))),
     }
 }
 
 fn scalar(
-    place: SourceLocation,
+    location: SourceLocation,
     tag: Option<&str>,
     text: String,
     style: ScalarStyle,
@@ -330,22 +331,22 @@ fn scalar(
         None if style == ScalarStyle::Plain => resolve(&text),
         None | Some("!") => Data::Str(text.into()),
         Some("!vault" | "!vault-encrypted") => Data::Vault(text.into()),
-        Some("!unsafe") => Data::Unsafe(Node::new(place.clone(), Data::Str(text.into()))),
+        Some("!unsafe") => Data::Unsafe(Node::new(location.clone(), Data::Str(text.into()))),
         Some(tag) => match standard_tag_name(tag) {
             Some("str" | "merge") => Data::Str(text.into()),
-            Some("binary") => Data::Str(decode_binary(&text, &place)?.into()),
+            Some("binary") => Data::Str(decode_binary(&text, &location)?.into()),
             Some(kind @ ("int" | "float" | "bool" | "null" | "timestamp")) => {
-                parse_tagged_scalar(kind, &text, &place)?
+                parse_tagged_scalar(kind, &text, &location)?
             }
-            _ => return Err(Box::new(diagnostics::unknown_tag_error(tag, &place))),
+            _ => return Err(Box::new(diagnostics::unknown_tag_error(tag, &location))),
         },
     };
-    Ok(Node::new(place, data))
+    Ok(Node::new(location, data))
 }
 
 /// Parses a scalar as the type that its tag names (`!!int`, `!!float`, `!!bool`, `!!null`,
 /// `!!timestamp`); fails if it is not one.
-fn parse_tagged_scalar(kind: &str, text: &str, place: &SourceLocation) -> Result<Data> {
+fn parse_tagged_scalar(kind: &str, text: &str, location: &SourceLocation) -> Result<Data> {
     match (kind, resolve(text)) {
         ("int", data @ Data::Int(_))
         | ("float", data @ Data::Float(_))
@@ -364,18 +365,18 @@ fn parse_tagged_scalar(kind: &str, text: &str, place: &SourceLocation) -> Result
         ("timestamp", date @ (Data::Exact(_) | Data::Str(_))) => Ok(date),
         _ => Err(Box::new(
             Diagnostic::input(format!("`{text}` is not a YAML {kind}"))
-                .at(place)
+                .at(location)
                 .label(format!("tagged `!!{kind}`")),
         )),
     }
 }
 
 /// Decodes a `!!binary` scalar from base64.
-fn decode_binary(text: &str, place: &SourceLocation) -> Result<String> {
+fn decode_binary(text: &str, location: &SourceLocation) -> Result<String> {
     use base64::Engine;
     let compact: String = text.split_whitespace().collect();
     let invalid = |reason: String| {
-        Box::new(Diagnostic::input("cannot read this `!!binary` value").at(place).label(reason))
+        Box::new(Diagnostic::input("cannot read this `!!binary` value").at(location).label(reason))
     };
     let bytes = base64::engine::general_purpose::STANDARD
         .decode(compact)

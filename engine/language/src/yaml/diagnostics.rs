@@ -7,9 +7,9 @@ use libyaml_safer::{Error, Mark};
 
 /// Returns the error for vault-encrypted text that is parsed as YAML without being decrypted.
 pub(super) fn encrypted_text_error(source: &Source) -> Diagnostic {
-    let place = SourceLocation { source: source.clone(), line: 1, column: 1, length: 14 };
+    let location = SourceLocation { source: source.clone(), line: 1, column: 1, length: 14 };
     Diagnostic::input("vault-encrypted content cannot be parsed as YAML here")
-        .at(&place)
+        .at(&location)
         .hint("decrypt it first: `engine vault decrypt`")
 }
 
@@ -17,15 +17,16 @@ pub(super) fn encrypted_text_error(source: &Source) -> Diagnostic {
 pub(super) fn syntax_error(source: &Source, error: &Error) -> Diagnostic {
     let Some(problem) = error.problem_mark() else { return unpositioned_error(source, error) };
     let mark = construct_start(error).unwrap_or(problem);
-    let place = mark_to_place(source, mark);
-    let line = source.line(place.line).unwrap_or_default();
-    let mut diagnostic = Diagnostic::input(reword_problem(error.problem())).at(&place);
+    let location = mark_to_location(source, mark);
+    let line = source.line(location.line).unwrap_or_default();
+    let mut diagnostic = Diagnostic::input(reword_problem(error.problem())).at(&location);
     if let (Some(context), Some(start)) = (error.context(), error.context_mark())
         && start.line < mark.line
     {
         diagnostic = diagnostic.note(format!("{context} that starts at line {}", start.line + 1));
     }
-    let previous_line = place.line.checked_sub(1).and_then(|n| source.line(n)).unwrap_or_default();
+    let previous_line =
+        location.line.checked_sub(1).and_then(|n| source.line(n)).unwrap_or_default();
     match hint_for_error(error, line, previous_line) {
         Some(hint) => diagnostic.hint(hint),
         None => diagnostic,
@@ -42,7 +43,7 @@ fn construct_start(error: &Error) -> Option<Mark> {
 
 /// Converts a parser mark to a place; a mark past the end of the file becomes the end of its last
 /// line.
-fn mark_to_place(source: &Source, mark: Mark) -> SourceLocation {
+fn mark_to_location(source: &Source, mark: Mark) -> SourceLocation {
     let clamp = |n: u64| u32::try_from(n + 1).unwrap_or(u32::MAX);
     let (mut line, mut column) = (clamp(mark.line), clamp(mark.column));
     // At the end of the file, the parser points at a line that does not exist.
@@ -148,14 +149,14 @@ fn unpositioned_error(source: &Source, error: &Error) -> Diagnostic {
     for (number, line) in source.text().lines().enumerate() {
         if let Some((column, character)) = line.chars().enumerate().find(|(_, c)| !allowed(*c)) {
             let clamp = |n: usize| u32::try_from(n + 1).unwrap_or(u32::MAX);
-            let place = SourceLocation {
+            let location = SourceLocation {
                 source: source.clone(),
                 line: clamp(number),
                 column: clamp(column),
                 length: 1,
             };
             return Diagnostic::input("YAML does not allow this character")
-                .at(&place)
+                .at(&location)
                 .label(format!("U+{:04X}", u32::from(character)))
                 .hint(format!(
                     "remove it, or write \"\\u{:04X}\" in a double-quoted string",
@@ -173,16 +174,16 @@ fn unpositioned_error(source: &Source, error: &Error) -> Diagnostic {
 
 /// Returns the error for `key: {{ x }}` without quotes, or for another container as a key.
 pub(super) fn container_key_error(key: &Node) -> Diagnostic {
-    let place = key.place();
-    let line = place.source.line(place.line).unwrap_or_default();
-    let before: String = line.chars().take(place.column as usize - 1).collect();
+    let location = key.place();
+    let line = location.source.line(location.line).unwrap_or_default();
+    let before: String = line.chars().take(location.column as usize - 1).collect();
     match template_hint(line).filter(|_| before.ends_with('{')) {
         Some(hint) => Diagnostic::input("a value that starts with a template must be quoted")
-            .at(&SourceLocation { column: place.column - 1, length: 2, ..place.clone() })
+            .at(&SourceLocation { column: location.column - 1, length: 2, ..location.clone() })
             .label("YAML reads `{` as the start of a dictionary")
             .hint(hint),
         None => Diagnostic::input(format!("a {} cannot be a key", key.type_name()))
-            .at(place)
+            .at(location)
             .hint("quote the key to make it a string"),
     }
 }
@@ -198,11 +199,11 @@ pub(super) fn duplicate_key_warning(key: &Node, first: &Node) -> Diagnostic {
         .with_ansible_message(format!("Found duplicate mapping key '{name}'."))
 }
 
-pub(super) fn unknown_tag_error(tag: &str, place: &SourceLocation) -> Diagnostic {
+pub(super) fn unknown_tag_error(tag: &str, location: &SourceLocation) -> Diagnostic {
     let short_tag = tag
         .strip_prefix("tag:yaml.org,2002:")
         .map_or_else(|| tag.to_owned(), |name| format!("!!{name}"));
-    let diagnostic = Diagnostic::input(format!("unknown YAML tag `{short_tag}`")).at(place);
+    let diagnostic = Diagnostic::input(format!("unknown YAML tag `{short_tag}`")).at(location);
     match protocol::arguments::closest_match(
         &short_tag,
         ["!vault", "!unsafe", "!!str", "!!int", "!!float", "!!bool", "!!binary"],
@@ -215,21 +216,21 @@ pub(super) fn unknown_tag_error(tag: &str, place: &SourceLocation) -> Diagnostic
 pub(super) fn unknown_alias_error<'a>(
     name: &str,
     anchors: impl Iterator<Item = &'a str>,
-    place: &SourceLocation,
+    location: &SourceLocation,
 ) -> Diagnostic {
     let diagnostic = Diagnostic::input(format!("no anchor `&{name}` before this alias"))
-        .at(place)
+        .at(location)
         .suggest_similar(name, anchors);
     diagnostic.hint("quote the value if the `*` belongs to it")
 }
 
-pub(super) fn too_deep_error(place: &SourceLocation, limit: usize) -> Diagnostic {
-    Diagnostic::input(format!("lists and dictionaries nest more than {limit} deep")).at(place)
+pub(super) fn too_deep_error(location: &SourceLocation, limit: usize) -> Diagnostic {
+    Diagnostic::input(format!("lists and dictionaries nest more than {limit} deep")).at(location)
 }
 
-pub(super) fn too_big_error(place: &SourceLocation, limit: u64) -> Diagnostic {
+pub(super) fn too_big_error(location: &SourceLocation, limit: u64) -> Diagnostic {
     Diagnostic::input(format!(
         "this file has more than {limit} values after its aliases are expanded"
     ))
-    .at(place)
+    .at(location)
 }

@@ -39,14 +39,14 @@ pub(super) fn check(source: &Source, text: &str) -> Result<()> {
         Ok(Some((mark, tag))) => {
             let number = |n: u64| u32::try_from(n + 1).unwrap_or(u32::MAX);
             let length = u32::try_from(tag.chars().count()).unwrap_or(0);
-            let place = SourceLocation {
+            let location = SourceLocation {
                 source: source.clone(),
                 line: number(mark.line),
                 column: number(mark.column),
                 length,
             };
-            let error =
-                Diagnostic::input(format!("a value is missing after the tag `{tag}`")).at(&place);
+            let error = Diagnostic::input(format!("a value is missing after the tag `{tag}`"))
+                .at(&location);
             Err(Box::new(error.hint("quote the value if the `!` belongs to it")))
         }
         Ok(None) => Ok(()),

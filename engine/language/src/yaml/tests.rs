@@ -173,11 +173,11 @@ fn errors_have_a_location_and_a_hint() {
         ("a: [\"x\"!, y]\n", "1:8", "a value is missing after the tag `!`", "quote the value"),
         ("a: !!int x\n", "1:4", "`x` is not a YAML int", ""),
     ];
-    for (text, place, summary, hint) in table {
+    for (text, location, summary, hint) in table {
         let error = parse_error(text);
         assert_eq!(
             (error.place.clone().unwrap().to_string().as_str(), error.summary.as_str()),
-            (format!("t.yaml:{place}").as_str(), summary),
+            (format!("t.yaml:{location}").as_str(), summary),
             "{text}"
         );
         assert!(error.hints.join(" ").contains(hint), "{text}: {:?}", error.hints);

@@ -7,7 +7,7 @@ use crate::{PlannedChange, PlannedField, partial_match, staleness};
 use language::printable::truncated_value;
 use language::vault::REDACTED;
 use protocol::change::{Action, DIRECTORY_CONTENTS_FIELD, OR_NEWER_SUFFIX, PartialContent};
-use protocol::protection::{FILE_COUNT, MIN_FILE_COUNT, is_path_kind as is_path};
+use protocol::protection::{FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD, is_path_kind as is_path};
 use protocol::value::Value;
 use std::collections::HashMap;
 use std::path::Path;
@@ -15,7 +15,8 @@ use std::path::Path;
 /// Returns true for the number of files in a directory that is removed. Only plans count them, and
 /// the number may change before the apply.
 pub(crate) fn is_file_count(change: &PlannedChange, field: &PlannedField) -> bool {
-    change.action == Action::Delete && matches!(field.name.as_str(), FILE_COUNT | MIN_FILE_COUNT)
+    change.action == Action::Delete
+        && matches!(field.name.as_str(), FILE_COUNT_FIELD | MIN_FILE_COUNT_FIELD)
 }
 
 /// Returns true if `found` creates a parent directory of a planned file, where a package was

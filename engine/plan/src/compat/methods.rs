@@ -35,7 +35,7 @@ impl PlannedResult {
         self.is_tolerated_failure()
     }
 
-    /// Alias for `is_worth_showing`.
+    /// Alias for `is_reportable`.
     pub fn says_anything(&self) -> bool {
         self.is_reportable()
     }

@@ -29,9 +29,9 @@ fn is_definite_typo(name: &str) -> bool {
 }
 
 /// Builds the error for an unknown module, suggesting the closest name.
-pub fn unknown_module_error(name: &str, place: &SourceLocation) -> Diagnostic {
+pub fn unknown_module_error(name: &str, location: &SourceLocation) -> Diagnostic {
     let error = Diagnostic::input(format!("unknown module `{name}`"))
-        .at(place)
+        .at(location)
         .suggest_similar(short_name(name), builtin_module_names());
     let reason =
         "This often indicates a misspelling, missing collection, or incorrect module path.";
@@ -41,7 +41,7 @@ pub fn unknown_module_error(name: &str, place: &SourceLocation) -> Diagnostic {
         return error;
     }
     // Installation instructions make the generic hints unnecessary.
-    if let Some(install_hint) = library::collection_install_hint(name, place.source.path()) {
+    if let Some(install_hint) = library::collection_install_hint(name, location.source.path()) {
         return error.hint(install_hint);
     }
     let error = if error.hints.is_empty() {
@@ -61,7 +61,7 @@ impl Reader<'_> {
         value: &Node,
         args: Option<&Node>,
     ) -> Option<Action> {
-        let place = key.place().clone();
+        let location = key.place().clone();
         let mut action = match key.as_str()? {
             keyword @ ("action" | "local_action") => {
                 let parsed = self.parse_action_keyword(keyword, value)?;
@@ -74,8 +74,8 @@ impl Reader<'_> {
                 Action { local: keyword == "local_action", ..parsed }
             }
             module => {
-                let module = self.follow_redirects(module, &place);
-                let mut action = bare_action(place, module);
+                let module = self.follow_redirects(module, &location);
+                let mut action = bare_action(location, module);
                 self.parse_arguments(&mut action, value);
                 action
             }
@@ -87,7 +87,7 @@ impl Reader<'_> {
     }
 
     /// Returns a module's name after collection redirects, and records their warnings and errors.
-    fn follow_redirects(&mut self, name: &str, place: &SourceLocation) -> String {
+    fn follow_redirects(&mut self, name: &str, location: &SourceLocation) -> String {
         if is_builtin_module(name) || is_template(name) {
             return name.to_owned();
         }
@@ -96,11 +96,11 @@ impl Reader<'_> {
                 route
                     .warnings
                     .into_iter()
-                    .for_each(|warning| self.files.warn(Diagnostic::input(warning).at(place)));
+                    .for_each(|warning| self.files.warn(Diagnostic::input(warning).at(location)));
                 route.name
             }
             Err(reason) => {
-                self.error(Diagnostic::input(reason).at(place));
+                self.error(Diagnostic::input(reason).at(location));
                 name.to_owned()
             }
         }
@@ -112,10 +112,10 @@ impl Reader<'_> {
     pub(crate) fn report_unknown_module(
         &mut self,
         name: &str,
-        place: &SourceLocation,
+        location: &SourceLocation,
         can_defer: bool,
     ) {
-        let error = unknown_module_error(name, place);
+        let error = unknown_module_error(name, location);
         if !can_defer || is_definite_typo(name) {
             self.error(error);
         }
@@ -168,28 +168,28 @@ impl Reader<'_> {
         &mut self,
         keyword: &str,
         text: &str,
-        place: &SourceLocation,
+        location: &SourceLocation,
     ) -> Option<Action> {
         let first = match key_value::split(text) {
             Ok((_, words)) => words.first().map(|word| word.text),
             Err(error) => {
-                self.report_unbalanced(&error, keyword, place);
+                self.report_unbalanced(&error, keyword, location);
                 return None;
             }
         };
         let Some(module) = first else {
-            self.error(Diagnostic::input(format!("`{keyword}` needs a module name")).at(place));
+            self.error(Diagnostic::input(format!("`{keyword}` needs a module name")).at(location));
             return None;
         };
-        let mut locator = WordLocator::new(place, text);
-        let place = locator.locate_next(module);
-        let mut action = bare_action(place.clone(), self.follow_redirects(module, &place));
+        let mut locator = WordLocator::new(location, text);
+        let location = locator.locate_next(module);
+        let mut action = bare_action(location.clone(), self.follow_redirects(module, &location));
         let rest = text.trim_start()[module.len()..].trim_start();
         if !rest.is_empty() {
-            let arguments_place = locator.locate_next(rest);
+            let arguments_location = locator.locate_next(rest);
             self.parse_string_arguments(
                 &mut action,
-                &Node::new(arguments_place, Data::Str(rest.into())),
+                &Node::new(arguments_location, Data::Str(rest.into())),
                 rest,
             );
         }
@@ -287,26 +287,26 @@ impl Reader<'_> {
             && words.iter().any(is_stray);
         let mut locator = WordLocator::new(value.place(), text);
         for word in &words {
-            let place = locator.locate_next(word.text);
+            let location = locator.locate_next(word.text);
             if let Some((key, argument_value)) = parse_option(word) {
                 set_argument(
                     &mut action.args,
                     &key,
-                    Node::new(place, Data::Str(argument_value.into())),
+                    Node::new(location, Data::Str(argument_value.into())),
                 );
             } else if argument_template == Some(word.text) {
-                action.templates.push(Node::new(place, Data::Str(word.text.into())));
+                action.templates.push(Node::new(location, Data::Str(word.text.into())));
             }
         }
         if let Some(free_form) = key_value::join_free_form(leading_space, &words, |word| {
             parse_option(word).is_some() || argument_template == Some(word.text)
         }) {
-            let place = if free_form == text {
+            let location = if free_form == text {
                 value.place().clone()
             } else {
                 WordLocator::new(value.place(), text).locate_next(&free_form)
             };
-            action.free_form = Some(Node::new(place, Data::Str(free_form.into())));
+            action.free_form = Some(Node::new(location, Data::Str(free_form.into())));
         }
     }
 
@@ -337,12 +337,12 @@ impl Reader<'_> {
     }
 
     /// Records the error for a quote or template that is never closed in a module's arguments.
-    fn report_unbalanced(&mut self, error: &Unbalanced, module: &str, place: &SourceLocation) {
+    fn report_unbalanced(&mut self, error: &Unbalanced, module: &str, location: &SourceLocation) {
         let error = Diagnostic::input(format!(
             "`{}` is never closed in the arguments of `{module}`",
             error.0
         ))
-        .at(place);
+        .at(location);
         self.error(error.hint(
             "write the arguments as a dictionary, or quote text that contains an apostrophe",
         ));
@@ -363,21 +363,21 @@ pub fn parse_key_values(text: &str, source: &Source) -> Result<Vars> {
     let mut locator = WordLocator::new(&start, text);
     let mut vars = Vars::new();
     for word in words {
-        let place = locator.locate_next(word.text);
+        let location = locator.locate_next(word.text);
         let Some((key, value)) = key_value::key_value(word.text) else {
             return Err(Box::new(
-                Diagnostic::input(format!("`{}` is not `name=value`", word.text)).at(&place),
+                Diagnostic::input(format!("`{}` is not `name=value`", word.text)).at(&location),
             ));
         };
-        set_argument(&mut vars, &key, Node::new(place, Data::Str(value.into())));
+        set_argument(&mut vars, &key, Node::new(location, Data::Str(value.into())));
     }
     Ok(vars)
 }
 
 /// Returns a call of `module` without any arguments.
-fn bare_action(place: SourceLocation, module: String) -> Action {
+fn bare_action(location: SourceLocation, module: String) -> Action {
     Action {
-        place,
+        place: location,
         module,
         args: Vars::new(),
         free_form: None,

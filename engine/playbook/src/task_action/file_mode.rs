@@ -10,11 +10,11 @@ use protocol::arguments::ArgumentType;
 /// gets different permissions than intended.
 pub(super) fn decimal_mode_warning(module: &str, name: &str, value: &Node) -> Option<Diagnostic> {
     let Data::Int(number) = value.data() else { return None };
-    let place = value.place();
-    let line = place.source.line(place.line)?;
+    let location = value.place();
+    let line = location.source.line(location.line)?;
     let written: String = line
         .chars()
-        .skip((place.column as usize).saturating_sub(1))
+        .skip((location.column as usize).saturating_sub(1))
         .take_while(char::is_ascii_digit)
         .collect();
     let intended_mode = u32::from_str_radix(&written, 8)
@@ -35,7 +35,7 @@ pub(super) fn decimal_mode_warning(module: &str, name: &str, value: &Node) -> Op
         let warning = Diagnostic::input(format!(
             "`{name}: {written}` is a decimal number, so the mode is {number:04o}"
         ))
-        .at(place);
+        .at(location);
         warning.hint(format!("write `{name}: \"{written:0>4}\"`"))
     })
 }

@@ -240,16 +240,16 @@ pub(crate) struct WordLocator {
 }
 
 impl WordLocator {
-    /// Creates a finder for the scalar at `place`, whose parsed value is `text`.
-    pub(crate) fn new(place: &SourceLocation, text: &str) -> WordLocator {
+    /// Creates a finder for the scalar at `location`, whose parsed value is `text`.
+    pub(crate) fn new(location: &SourceLocation, text: &str) -> WordLocator {
         // A folded scalar has more source lines than its value, so estimate them from its length.
         let lines = text.matches('\n').count() + 1 + text.len() / 60;
-        let column = (place.column as usize).saturating_sub(1);
+        let column = (location.column as usize).saturating_sub(1);
         WordLocator {
-            scalar: place.clone(),
-            line: place.line,
+            scalar: location.clone(),
+            line: location.line,
             column,
-            last_line: place.line + u32::try_from(lines).unwrap_or(u32::MAX / 2),
+            last_line: location.line + u32::try_from(lines).unwrap_or(u32::MAX / 2),
         }
     }
 

@@ -129,12 +129,12 @@ impl Reader {
                     }
                 });
             }
-            FromAgent::NeedBlob { hash, .. } if hash == messages::FULL_AGENT => {
+            FromAgent::NeedBlob { hash, .. } if hash == messages::FULL_AGENT_BLOB_PREFIX => {
                 if let Some((frames, full)) = self.frames.upgrade().zip(self.full_agent.clone()) {
                     tokio::spawn(async move { send_full_agent(&full, &frames).await });
                 }
             }
-            FromAgent::NeedBlob { hash, .. } if hash == messages::LATER_PACKAGES => {
+            FromAgent::NeedBlob { hash, .. } if hash == messages::LATER_PACKAGES_REQUEST => {
                 // An agent runs requests in order, so the oldest is the current request.
                 let id = lock(&self.pending)
                     .requests

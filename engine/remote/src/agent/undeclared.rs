@@ -22,15 +22,15 @@ impl Agent {
         }
     }
 
-    /// Requests the names under which the ledger has tasks. The host must be locked, so that the
-    /// reply stays valid until the run ends.
-    pub(crate) async fn request_ledger_names(&self) {
+    /// Requests the project and host names under which the ledger has tasks. The host must be
+    /// locked, so that the reply stays valid until the run ends.
+    pub(crate) async fn request_task_owners(&self) {
         let reply = self.send_query(&ToAgent::FindUndeclared(Run::default())).await;
         *lock(&self.ledger_names) = reply.ok();
     }
 
-    /// Takes the reply to `request_ledger_names`; `None` if there is none.
-    pub(crate) async fn take_ledger_names(&self) -> Option<Vec<TaskOwner>> {
+    /// Takes the reply to `request_task_owners`; `None` if there is none.
+    pub(crate) async fn take_task_owners(&self) -> Option<Vec<TaskOwner>> {
         let reply = lock(&self.ledger_names).take()?;
         let FromAgent::Undeclared(undeclared_reply) = reply.receive().await.ok()? else {
             return None;

@@ -320,9 +320,9 @@ mod tests {
                 && !hint.contains('\n'),
             "{hint}"
         );
-        let place = dir.path().join("engine-agent-armv7");
-        assert!(hint.ends_with(&format!("{}`", place.display())), "{hint}");
-        std::fs::write(&place, "other").unwrap();
+        let location = dir.path().join("engine-agent-armv7");
+        assert!(hint.ends_with(&format!("{}`", location.display())), "{hint}");
+        std::fs::write(&location, "other").unwrap();
         for _ in 0..2 {
             program.load_agent_for("pi", "Linux armv7l").unwrap();
         }

@@ -46,11 +46,11 @@ impl Console {
         let text = text.trim_matches('\n');
         let Some(log) = self.log.as_ref().filter(|_| !text.is_empty()) else { return };
         let now = language::template::format_current_time("%Y-%m-%d %H:%M:%S,%f");
-        let to_milliseconds = &now[..now.len().saturating_sub(3)];
+        let timestamp = &now[..now.len().saturating_sub(3)];
         // Keep printing even if the log cannot be written, as on a full disk.
         let _ = writeln!(
             lock(log),
-            "{to_milliseconds} p={} u={} n=ansible {level}| {}",
+            "{timestamp} p={} u={} n=ansible {level}| {}",
             std::process::id(),
             self.user,
             strip_colours(text)

@@ -159,7 +159,7 @@ impl JobEvents {
             .name
             .split_once(" : ")
             .map_or((None, task.name.as_str()), |(role, task_name)| (Some(role), task_name));
-        let place = task.at.as_ref().map(|at| {
+        let location = task.at.as_ref().map(|at| {
             let path = std::path::absolute(at.source.path())
                 .unwrap_or_else(|_| at.source.path().to_path_buf());
             format!("{}:{}", path.display(), at.line)
@@ -170,7 +170,7 @@ impl JobEvents {
             ("task_action".into(), json!(task.module)),
             ("resolved_action".into(), json!(task.module)),
             ("task_args".into(), json!(task.arguments())),
-            ("task_path".into(), json!(place.unwrap_or_else(|| task.place.clone()))),
+            ("task_path".into(), json!(location.unwrap_or_else(|| task.place.clone()))),
         ]);
         data.extend(role.map(|role| ("role".to_owned(), json!(role))));
         data

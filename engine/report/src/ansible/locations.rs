@@ -22,36 +22,41 @@ pub(super) fn task_path_line(task: &TaskInfo) -> String {
 
 /// Formats an error as Ansible's `[ERROR]` block, with source excerpt, notes and hints.
 pub fn error_block(error: &Diagnostic) -> String {
-    let place = error.place.as_ref().map(|place| source_excerpt(place, true)).unwrap_or_default();
+    let location =
+        error.place.as_ref().map(|location| source_excerpt(location, true)).unwrap_or_default();
     let notes: String = error
         .notes
         .iter()
         .chain(&error.hints)
         .map(|note| format!("{}\n", escape_multiline(note)))
         .collect();
-    format!("[ERROR]: {}\n{place}{notes}", escape_multiline(error.ansible_message()))
+    format!("[ERROR]: {}\n{location}{notes}", escape_multiline(error.ansible_message()))
 }
 
 /// Formats `Origin: <file>:<line>:<column>`, followed by that source line and the two before it if
 /// `shows_source` is true and the source is not secret.
-pub(super) fn source_excerpt(place: &SourceLocation, shows_source: bool) -> String {
-    let path = std::path::absolute(place.source.path())
-        .unwrap_or_else(|_| place.source.path().to_path_buf());
+pub(super) fn source_excerpt(location: &SourceLocation, shows_source: bool) -> String {
+    let path = std::path::absolute(location.source.path())
+        .unwrap_or_else(|_| location.source.path().to_path_buf());
     let mut text = format!(
         "Origin: {}:{}:{}\n\n",
         escape_single_line(&path.display().to_string()),
-        place.line,
-        place.column
+        location.line,
+        location.column
     );
-    if place.source.is_secret() || !shows_source {
+    if location.source.is_secret() || !shows_source {
         return text;
     }
-    let width = place.line.to_string().len();
-    for number in place.line.saturating_sub(2).max(1)..=place.line {
-        let source_line = escape_single_line(place.source.line(number).unwrap_or_default());
+    let width = location.line.to_string().len();
+    for number in location.line.saturating_sub(2).max(1)..=location.line {
+        let source_line = escape_single_line(location.source.line(number).unwrap_or_default());
         let _ = writeln!(text, "{}", format!("{number:>width$} {source_line}").trim_end());
     }
-    let _ =
-        writeln!(text, "{}^ column {}", " ".repeat(width + place.column as usize), place.column);
+    let _ = writeln!(
+        text,
+        "{}^ column {}",
+        " ".repeat(width + location.column as usize),
+        location.column
+    );
     text
 }

@@ -230,8 +230,8 @@ mod tests {
             junit.hear(&JobEvent { name: name.into(), data }, &mut || {});
         };
         let event = |task: &str, line: u8, res: Json| {
-            let (place, action) = (format!("/p/roles/r/main.yml:{line}"), "command");
-            json!({"task": task, "task_path": place, "task_action": action, "task_args": "a=1", "play": "P", "host": "h", "res": res})
+            let (location, action) = (format!("/p/roles/r/main.yml:{line}"), "command");
+            json!({"task": task, "task_path": location, "task_action": action, "task_args": "a=1", "play": "P", "host": "h", "res": res})
         };
         send_event("runner_on_ok", event("one", 1, json!({"changed": true, "msg": "done"})));
         send_event("runner_on_failed", event("two", 2, json!({"msg": "a<b"})));

@@ -44,11 +44,11 @@ impl ProfileTasks {
 
     /// Formats the line below a task heading: the current time, the previous task's duration, and
     /// the total elapsed time.
-    fn format_timing_line(&self, last: Duration) -> String {
+    fn format_timing_line(&self, previous_duration: Duration) -> String {
         let now = language::template::format_current_time("%A %d %B %Y  %H:%M:%S");
         let line = format!(
             "{now} ({}){:>17}",
-            format_duration(last),
+            format_duration(previous_duration),
             format_duration(self.run_start.elapsed())
         );
         format!("{line} {}\n", "*".repeat(WIDTH.saturating_sub(line.chars().count() + 1).max(3)))

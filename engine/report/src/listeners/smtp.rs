@@ -117,7 +117,7 @@ fn deliver(
     to: &[&str],
     text: &str,
 ) -> Result<(), Box<dyn Error>> {
-    let completed = |reply: Response| require_severity(&reply, Severity::PositiveCompletion);
+    let require_success = |reply: Response| require_severity(&reply, Severity::PositiveCompletion);
     if let Some(Login { user, password }) = login {
         if !connection.is_encrypted() {
             return Err("the server does not support TLS, so the password was not sent".into());
@@ -127,19 +127,19 @@ fn deliver(
         // Microsoft's servers offer only `LOGIN`.
         let needs_login = server.supports_auth_mechanism(Mechanism::Login)
             && !server.supports_auth_mechanism(Mechanism::Plain);
-        completed(if needs_login {
+        require_success(if needs_login {
             connection.auth(&[Mechanism::Login], &credentials)?
         } else {
             connection.command(Auth::new(Mechanism::Plain, credentials, None)?)?
         })?;
     }
     // lettre's `Envelope` rejects addresses without a domain, such as the default recipient `root`.
-    completed(connection.command(format!("MAIL FROM:<{from}>\r\n"))?)?;
+    require_success(connection.command(format!("MAIL FROM:<{from}>\r\n"))?)?;
     for recipient in to {
-        completed(connection.command(format!("RCPT TO:<{recipient}>\r\n"))?)?;
+        require_success(connection.command(format!("RCPT TO:<{recipient}>\r\n"))?)?;
     }
     require_severity(&connection.command(Data)?, Severity::PositiveIntermediate)?;
-    completed(connection.message(text.as_bytes())?)?;
+    require_success(connection.message(text.as_bytes())?)?;
     // The server has accepted the message, so the reply to `QUIT` does not matter.
     let _ = connection.quit();
     Ok(())

@@ -5,7 +5,7 @@ use super::overview::Overview;
 use crate::similar_messages::replace_host_name;
 use indexmap::{IndexMap, IndexSet};
 use plan::{HostResult, PlannedChange};
-use protocol::protection::{Destruction, FILE_COUNT, MIN_FILE_COUNT};
+use protocol::protection::{Destruction, FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD};
 
 /// Entries with more resources than this are counted, and listed last so that they do not bury the
 /// others.
@@ -74,7 +74,7 @@ struct Resource<'a> {
     change: &'a PlannedChange,
     hosts: IndexSet<&'a str>,
     /// The smallest and largest number of files on a host.
-    files: (i64, i64),
+    file_count_range: (i64, i64),
     is_count_incomplete: bool,
 }
 
@@ -83,7 +83,7 @@ impl<'a> Resource<'a> {
         Resource {
             change,
             hosts: IndexSet::new(),
-            files: (i64::MAX, 0),
+            file_count_range: (i64::MAX, 0),
             is_count_incomplete: false,
         }
     }
@@ -91,15 +91,16 @@ impl<'a> Resource<'a> {
     /// Adds a host that destroys the resource, and updates the range of file counts.
     fn add(&mut self, host: &'a str, change: &PlannedChange) {
         let count = |name: &str| change.fields.iter().find(|f| f.name == name)?.before.as_int();
-        let files = count(FILE_COUNT).or_else(|| count(MIN_FILE_COUNT)).unwrap_or(0);
-        self.files = (self.files.0.min(files), self.files.1.max(files));
-        self.is_count_incomplete |= count(MIN_FILE_COUNT).is_some();
+        let files = count(FILE_COUNT_FIELD).or_else(|| count(MIN_FILE_COUNT_FIELD)).unwrap_or(0);
+        self.file_count_range =
+            (self.file_count_range.0.min(files), self.file_count_range.1.max(files));
+        self.is_count_incomplete |= count(MIN_FILE_COUNT_FIELD).is_some();
         self.hosts.insert(host);
     }
 
-    fn size(&self) -> Option<String> {
+    fn describe_size(&self) -> Option<String> {
         let suffix = if self.is_count_incomplete { " or more" } else { "" };
-        match self.files {
+        match self.file_count_range {
             (_, 0) => None,
             (1, 1) => Some(format!("with 1 file{suffix}")),
             (min, max) if min == max => Some(format!("with {max} files{suffix}")),
@@ -134,7 +135,7 @@ pub(crate) fn collect<'a>(
     let mut entries: Vec<DestructiveChange<'a>> = Vec::new();
     let mut positions: IndexMap<(DestructiveAction<'a>, Vec<&'a str>), usize> = IndexMap::new();
     for ((action, name, home), resource) in resources {
-        let (size, Resource { change, hosts, .. }) = (resource.size(), resource);
+        let (size, Resource { change, hosts, .. }) = (resource.describe_size(), resource);
         let (name, home) = if hosts.len() > 1 {
             (name, home)
         } else {

@@ -35,9 +35,10 @@ pub fn render_overview(overview: &Overview<'_>) -> String {
         );
         for task in &play.tasks {
             for (host, row) in &task.hosts {
-                let (name, host, place) =
+                let (name, host, location) =
                     (escape_xml(&task.name), escape_xml(host), escape_xml(&task.place));
-                let _ = write!(out, "    <testcase name=\"{name} ({place})\" classname=\"{host}\"");
+                let _ =
+                    write!(out, "    <testcase name=\"{name} ({location})\" classname=\"{host}\"");
                 let body = testcase_body(row);
                 let _ = if body.is_empty() {
                     writeln!(out, "/>")

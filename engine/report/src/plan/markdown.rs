@@ -256,7 +256,8 @@ fn write_resource(
     row: &PlannedResult,
     suffix: &str,
 ) {
-    let (mut short, mut long, mut diffs) = (Vec::new(), String::new(), String::new());
+    let (mut short_attributes, mut long_attributes, mut diffs) =
+        (Vec::new(), String::new(), String::new());
     for field in change.notable_fields() {
         if let Some(text) = outline::changed_lines(field) {
             diffs.push_str(&fenced_block("diff", &text));
@@ -270,8 +271,8 @@ fn write_resource(
         let value = before.map(|before| format!("{} → ", code(&before))).unwrap_or_default()
             + &code(&after);
         match is_long {
-            true => drop(writeln!(long, "  - {} {value}", escape_inline(&field.name))),
-            false => short.push(format!("{} {value}", escape_inline(&field.name))),
+            true => drop(writeln!(long_attributes, "  - {} {value}", escape_inline(&field.name))),
+            false => short_attributes.push(format!("{} {value}", escape_inline(&field.name))),
         }
     }
     let script = outline::multiline_script(change).map(|script| fenced_block("", script));
@@ -281,7 +282,11 @@ fn write_resource(
         format!(" {}", code(&change.name))
     };
     let script = script.unwrap_or_default();
-    let short = if short.is_empty() { String::new() } else { format!(": {}", short.join(", ")) };
+    let short = if short_attributes.is_empty() {
+        String::new()
+    } else {
+        format!(": {}", short_attributes.join(", "))
+    };
     let caveat = change.uncertainty_note().map(|caveat| format!(" ({caveat})")).unwrap_or_default();
     let note = outline
         .footnote_mark(change)
@@ -289,7 +294,7 @@ fn write_resource(
         .unwrap_or_default();
     let _ = write!(
         out,
-        "- {}{}{name}{caveat}{note}{short}{suffix}\n{script}{diffs}{long}",
+        "- {}{}{name}{caveat}{note}{short}{suffix}\n{script}{diffs}{long_attributes}",
         action_verb(change.action, row),
         escape_inline(&change.kind)
     );

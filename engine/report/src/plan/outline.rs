@@ -345,13 +345,13 @@ pub(crate) fn split_role(task: &PlannedTask) -> (Option<&str>, &str) {
 /// absolute. Relative locations are already short.
 fn common_directory(plan: &Plan) -> &str {
     let places = || plan.plays.iter().flat_map(|play| &play.tasks).map(|task| task.place.as_str());
-    if places().any(|place| !place.starts_with('/')) {
+    if places().any(|location| !location.starts_with('/')) {
         return "";
     }
     // For a role's file, use the directory above `roles`, even if the plan contains no other files.
-    let project_directory = |place| -> &str {
-        let place: &str = place;
-        &place[..place.find("/roles/").or_else(|| place.rfind('/')).map_or(0, |at| at + 1)]
+    let project_directory = |location| -> &str {
+        let location: &str = location;
+        &location[..location.find("/roles/").or_else(|| location.rfind('/')).map_or(0, |at| at + 1)]
     };
     let common = places().map(project_directory).reduce(|prefix, directory| {
         let common_len = prefix.bytes().zip(directory.bytes()).take_while(|(a, b)| a == b).count();
@@ -371,10 +371,10 @@ pub(crate) fn split_reason(reason: &str) -> (&str, &str) {
     {
         return (&reason[..at], &reason[at + 1..]);
     }
-    let first = reason
+    let pending_reason = reason
         .strip_suffix(')')
         .filter(|reason| reason.ends_with(" is still pending") || reason.ends_with(" comes first"));
-    first.and_then(|reason| reason.rsplit_once(" (")).unwrap_or(("", reason))
+    pending_reason.and_then(|reason| reason.rsplit_once(" (")).unwrap_or(("", reason))
 }
 
 /// One entry in the list of a task's changes on a host.

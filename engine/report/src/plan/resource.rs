@@ -147,7 +147,8 @@ fn shorten_content_diff(
                     (Action::Update, _) => "removes",
                     _ => "content",
                 };
-                let line_label = line_label.map(|place| format!(" {place}")).unwrap_or_default();
+                let line_label =
+                    line_label.map(|location| format!(" {location}")).unwrap_or_default();
                 (Some(format!("{verb}{line_label} {line_text}")), String::new())
             }
             _ => (line_label, lines().map(|line| format!("{line}\n")).collect()),
@@ -211,7 +212,7 @@ mod tests {
 
     #[test]
     fn changed_lines_are_shown_with_their_position() {
-        for (text, place, lines) in [
+        for (text, location, lines) in [
             ("@@ -1,2 +1,3 @@\n a\n b\n+c\n", Some("adds line 3 \"c\""), ""),
             ("@@ -4,3 +4,3 @@\n a\n-b\n+c\n d\n", Some("line 5"), "-b\n+c\n"),
             (
@@ -229,7 +230,7 @@ mod tests {
         ] {
             assert_eq!(
                 shortened(Action::Update, text),
-                Some((place.map(str::to_owned), lines.to_owned())),
+                Some((location.map(str::to_owned), lines.to_owned())),
                 "{text}"
             );
         }

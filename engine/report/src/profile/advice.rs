@@ -49,13 +49,13 @@ impl Profile {
                     .map(|span| if is_batched { 1 } else { span.item_count.max(1) })
                     .sum();
                 if calls >= MIN_REPEATED_CALLS {
-                    let place = module_spans
+                    let location = module_spans
                         .iter()
                         .max_by_key(|span| span.item_count)
                         .and_then(|span| span.location.as_deref())
                         .unwrap_or_default();
                     let suggestion = format!(
-                        "`{module}` runs {calls} times, as in {place}: pass a list as its `name` to make a single call"
+                        "`{module}` runs {calls} times, as in {location}: pass a list as its `name` to make a single call"
                     );
                     let max_saving = if is_batched {
                         total_without_longest(&module_spans)
@@ -85,12 +85,12 @@ impl Profile {
                 span.item_count >= MIN_REPEATED_CALLS
                     && playbook::controller_actions::traits(span.module()).starts_process
             }) {
-                let (module, items, place) =
+                let (module, items, location) =
                     (span.module(), span.item_count, span.location.as_deref().unwrap_or_default());
                 let suggestion = format!(
-                    "{place} runs `{module}` for each of {items} items: use one script, or a module that accepts a list"
+                    "{location} runs `{module}` for each of {items} items: use one script, or a module that accepts a list"
                 );
-                add(place.to_owned(), total_without_one_call(&[span], items), suggestion);
+                add(location.to_owned(), total_without_one_call(&[span], items), suggestion);
             }
         }
         let mut suggestions: Vec<Advice> = suggestions.into_values().collect();

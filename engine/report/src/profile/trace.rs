@@ -33,8 +33,8 @@ fn trace_event(span: &Span, category: &str, thread: usize) -> Value {
         "ph": "X", "name": span.name, "cat": category, "pid": 1, "tid": thread,
         "ts": micros(span.began), "dur": micros(span.duration()),
     });
-    if let Some(place) = &span.location {
-        event["args"] = json!({"place": place});
+    if let Some(location) = &span.location {
+        event["args"] = json!({"place": location});
     }
     event
 }

@@ -63,13 +63,13 @@ pub(crate) async fn run_action(ctx: &TaskContext<'_>, scope: &HostScope) -> Resu
     let may_be_unknown = !ctx.run.live || !ctx.run.settings.aims.is_empty();
     // The subject is what the task acts on, such as a path. It labels an unknown result.
     let subject_argument = may_be_unknown.then(|| subject::only_subject_argument(&args));
-    let query = ctx
+    let snapshot_key = ctx
         .run
         .more_settings
         .recorder
         .as_ref()
         .and_then(|_| recording::snapshot_key(ctx, scope, name, &args));
-    let asks_for_version = query.is_some() && crate::declarations::asks_for_version(&args);
+    let asks_for_version = snapshot_key.is_some() && crate::declarations::asks_for_version(&args);
     let mut result = if ctx.run.rules.reviewed_plan.get().is_some() {
         let subject = subject::of(ctx, scope, &args);
         Box::pin(ctx.run_reviewed(
@@ -96,8 +96,8 @@ pub(crate) async fn run_action(ctx: &TaskContext<'_>, scope: &HostScope) -> Resu
     };
     if let Ok(result) = &result {
         recording::record_unit_alias(ctx, scope, name, result);
-        if let Some(query) = query {
-            recording::record_result(ctx, query, asks_for_version, result);
+        if let Some(snapshot_key) = snapshot_key {
+            recording::record_result(ctx, snapshot_key, asks_for_version, result);
         }
     }
     result

@@ -17,7 +17,7 @@ use crate::declarations::Declaration;
 use crate::graph::{Context, Step};
 use crate::vars::HostScope;
 use language::confinement::Identity;
-use name::task_name;
+use name::task_info;
 use plan::event::{Event, TaskInfo};
 use playbook::{Task, short_name};
 use probes::Probes;
@@ -37,7 +37,7 @@ pub(crate) struct TaskContext<'a> {
     pub(crate) host: &'a str,
     pub(crate) scope: HostScope,
     /// The task's name, module and location, as events report them.
-    pub(crate) name: Arc<TaskInfo>,
+    pub(crate) task_info: Arc<TaskInfo>,
     /// The index among the play's handlers, if the task is a handler.
     pub(crate) handler_index: Option<usize>,
     /// True if this is a handler and it is unknown at plan time whether it is notified.
@@ -126,7 +126,7 @@ impl<'a> TaskContext<'a> {
             task,
             inherited: &step.context,
             host,
-            name: task_name(run, step, task, &scope),
+            task_info: task_info(run, step, task, &scope),
             scope,
             handler_index: None,
             may_not_be_notified: false,
@@ -164,10 +164,10 @@ impl TaskContext<'_> {
             }
             if is_valid {
                 self.snapshot.mark_earlier_steps_finished();
-                self.run.progress.begin_task(self.host, &self.name);
+                self.run.progress.begin_task(self.host, &self.task_info);
                 if short_name(&self.task.action.module) != "meta" {
                     self.run.observer.observe(&Event::TaskStarted {
-                        task: self.name.clone(),
+                        task: self.task_info.clone(),
                         host: self.host.to_string(),
                     });
                 }

@@ -38,11 +38,12 @@ impl Run {
         paths: &[PathBuf],
     ) -> Result<Explanation, Vec<Diagnostic>> {
         for path in paths {
-            for play_use in self.load_plays(path, &[], 0)? {
-                let dir = play_use.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
+            for occurrence in self.load_plays(path, &[], 0)? {
+                let dir =
+                    occurrence.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
                 self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
                 inspector.enter_playbook_dir(&dir);
-                let (play, steps) = play::prepare_without_running(self, &play_use, &dir)?;
+                let (play, steps) = play::prepare_without_running(self, &occurrence, &dir)?;
                 for step in &steps {
                     inspect::record_secret_arguments(inspector, step);
                     inspector.add_secret_names(self.secrets_of_included_role(step, &dir));

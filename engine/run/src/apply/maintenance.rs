@@ -15,20 +15,20 @@ use std::sync::Arc;
 /// Describes a task recorded in a ledger, for events. `identity` distinguishes tasks with the same
 /// name, and is usually a digest of the arguments. The ID excludes the host, so that identical
 /// tasks are grouped in the output.
-fn recorded_task_name(
+fn recorded_task_info(
     name: &str,
     module: &str,
-    place: &str,
+    location: &str,
     identity: &str,
     check_mode: bool,
 ) -> Arc<TaskInfo> {
     let mut hasher = DefaultHasher::new();
-    (name, module, place, identity).hash(&mut hasher);
+    (name, module, location, identity).hash(&mut hasher);
     Arc::new(TaskInfo {
         id: (hasher.finish() >> 32) as u32,
         name: name.into(),
         module: module.into(),
-        place: place.into(),
+        place: location.into(),
         // Saved plans identify a removal by this path.
         path: if check_mode {
             Arc::default()

@@ -359,7 +359,7 @@ pub(crate) async fn unknown_arguments_result(
     cause: &str,
 ) -> ActionResult {
     if !ctx.run.live && !modules::registry::is_read_only(module) {
-        mark_changes_unknown(ctx, scope, args, &format!("the task `{}`", ctx.name.name)).await;
+        mark_changes_unknown(ctx, scope, args, &format!("the task `{}`", ctx.task_info.name)).await;
     }
     ActionResult::unknown(format!("depends on {cause}"))
 }

@@ -242,7 +242,7 @@ impl TaskOutcome {
             delegate,
             is_task_error,
             problem,
-            resumed_step: earlier,
+            resumed_step,
         } = result;
         if status == Status::Unknown && returns.is_empty() {
             let mut outcome = TaskOutcome::unknown(register, message.unwrap_or_default());
@@ -330,7 +330,7 @@ impl TaskOutcome {
             notified_handlers: None,
             quiet,
             hidden,
-            is_replayed: earlier.is_some_and(|earlier| earlier.finished) && changes_nothing,
+            is_replayed: resumed_step.is_some_and(|earlier| earlier.finished) && changes_nothing,
             ignored: false,
             cannot_be_ignored: false,
             is_loop_result: false,

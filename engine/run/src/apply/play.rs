@@ -51,12 +51,19 @@ struct SelectedPlay {
 }
 
 /// Renders a play's name and host pattern, and selects and orders its hosts.
-fn prepare(run: &Run, play_use: &PlayOccurrence, dir: &Path) -> Result<SelectedPlay> {
-    let play = &play_use.play;
+fn prepare(run: &Run, occurrence: &PlayOccurrence, dir: &Path) -> Result<SelectedPlay> {
+    let play = &occurrence.play;
     let run_scope = HostScope::of_run(&run.fleet);
-    let vars = play_variables(play_use);
-    let hostless_instance =
-        instantiate_play(run, play_use, dir, String::new(), vars.clone(), Vec::new(), Vec::new())?;
+    let vars = play_variables(occurrence);
+    let hostless_instance = instantiate_play(
+        run,
+        occurrence,
+        dir,
+        String::new(),
+        vars.clone(),
+        Vec::new(),
+        Vec::new(),
+    )?;
     let scope = run_scope.in_play(hostless_instance).template_scope();
     let pattern = render_host_pattern(run, &play.hosts, &scope)?;
     let name = match &play.name {
@@ -74,13 +81,14 @@ fn prepare(run: &Run, play_use: &PlayOccurrence, dir: &Path) -> Result<SelectedP
 /// Builds a play's graph without running it. Includes and handlers are single nodes.
 pub(crate) fn build_graph(
     run: &Arc<Run>,
-    play_use: &PlayOccurrence,
+    occurrence: &PlayOccurrence,
     dir: &Path,
 ) -> Result<(String, Dag), Vec<Diagnostic>> {
-    let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, play_use, dir)?;
+    let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, occurrence, dir)?;
     hosts.iter().try_for_each(|host| run.fleet.check_variable_files(host))?;
-    let instance = instantiate_play(run, play_use, dir, name.clone(), vars, hosts.clone(), hosts)?;
-    let (batch, steps) = compile(run, play_use, instance, Vec::new(), &scope)?;
+    let instance =
+        instantiate_play(run, occurrence, dir, name.clone(), vars, hosts.clone(), hosts)?;
+    let (batch, steps) = compile(run, occurrence, instance, Vec::new(), &scope)?;
     let may_change =
         |step: &Arc<Step>| step.is_include() || step.task().is_some() && needs_plan(step.module());
     // One refusal is enough for all plays.
@@ -98,17 +106,17 @@ pub(crate) fn build_graph(
 /// Lists a play's hosts, tags and tasks, as far as they are known before it runs.
 pub(crate) fn listing(
     run: &Arc<Run>,
-    play_use: &PlayOccurrence,
+    occurrence: &PlayOccurrence,
     dir: &Path,
 ) -> Result<PlayListing, Vec<Diagnostic>> {
-    let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, play_use, dir)?;
+    let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, occurrence, dir)?;
     let instance =
-        instantiate_play(run, play_use, dir, name.clone(), vars, hosts.clone(), hosts.clone())?;
-    let (_, steps) = compile(run, play_use, instance, Vec::new(), &scope)?;
-    let outer_keywords = play_use
+        instantiate_play(run, occurrence, dir, name.clone(), vars, hosts.clone(), hosts.clone())?;
+    let (_, steps) = compile(run, occurrence, instance, Vec::new(), &scope)?;
+    let outer_keywords = occurrence
         .imports
         .iter()
-        .chain([&play_use.play.keywords])
+        .chain([&occurrence.play.keywords])
         .flat_map(|keywords| &keywords.tags);
     let tags = outer_keywords.filter_map(Node::as_str).flat_map(|t| t.split(','));
     let tags = tags.map(|t| t.trim().to_string()).collect();
@@ -128,27 +136,27 @@ pub(crate) fn listing(
 /// Prepares a play for all its hosts as one batch, and returns it with its steps.
 pub(crate) fn prepare_without_running(
     run: &Arc<Run>,
-    play_use: &PlayOccurrence,
+    occurrence: &PlayOccurrence,
     dir: &Path,
 ) -> Result<(Arc<PlayInstance>, Steps), Vec<Diagnostic>> {
-    let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, play_use, dir)?;
-    let instance = instantiate_play(run, play_use, dir, name, vars, hosts.clone(), hosts)?;
-    let (_, steps) = compile(run, play_use, instance.clone(), Vec::new(), &scope)?;
+    let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, occurrence, dir)?;
+    let instance = instantiate_play(run, occurrence, dir, name, vars, hosts.clone(), hosts)?;
+    let (_, steps) = compile(run, occurrence, instance.clone(), Vec::new(), &scope)?;
     Ok((instance, steps))
 }
 
 /// Runs a play: selects hosts, splits them by `serial`, and walks the graph of each batch.
 pub(crate) async fn run(
     run: &Arc<Run>,
-    play_use: &PlayOccurrence,
+    occurrence: &PlayOccurrence,
     dir: &Path,
 ) -> Result<(), Vec<Diagnostic>> {
-    let SelectedPlay { name, pattern, vars, hosts, scope } = prepare(run, play_use, dir)?;
+    let SelectedPlay { name, pattern, vars, hosts, scope } = prepare(run, occurrence, dir)?;
     run.package_tasks.begin_play();
-    check_pattern_matches(run, &pattern, &play_use.play.hosts)?;
-    offline::begin_play(run, &name, &hosts, dir, &play_use.play.place);
+    check_pattern_matches(run, &pattern, &occurrence.play.hosts)?;
+    offline::begin_play(run, &name, &hosts, dir, &occurrence.play.place);
     if hosts.is_empty() {
-        run.warn(no_hosts_warning(run, &name, &pattern, &play_use.play.hosts));
+        run.warn(no_hosts_warning(run, &name, &pattern, &occurrence.play.hosts));
         run.observer.observe(&Event::PlayEmpty { play: name, pattern });
         return Ok(());
     }
@@ -156,16 +164,16 @@ pub(crate) async fn run(
     hosts
         .iter()
         .filter(|_| run.settings.project.is_some())
-        .for_each(|host| run.records.ledger_use.record_play(host, &name));
+        .for_each(|host| run.records.ledger_usage.record_play(host, &name));
     let is_active = |host: &String| run.progress.exit_reason(host).is_none();
     hosts
         .iter()
         .filter(|host| is_active(host))
         .try_for_each(|host| run.fleet.check_variable_files(host))?;
     // As in Ansible, hosts that failed in an earlier play keep their places in the batches.
-    let batches = split_into_batches(run, play_use.play.serial.as_ref(), &hosts, &scope)?;
+    let batches = split_into_batches(run, occurrence.play.serial.as_ref(), &hosts, &scope)?;
     let (batch_count, max_failed_percent) =
-        (batches.len(), max_fail_percentage(run, play_use, &scope)?);
+        (batches.len(), max_fail_percentage(run, occurrence, &scope)?);
     let mut batches = batches.into_iter().enumerate();
     while let Some((number, batch_hosts)) = batches.next() {
         let size = batch_hosts.len();
@@ -179,19 +187,19 @@ pub(crate) async fn run(
         }
         let instance = instantiate_play(
             run,
-            play_use,
+            occurrence,
             dir,
             name.clone(),
             vars.clone(),
             hosts.clone(),
             batch_hosts,
         )?;
-        let (batch, steps) = compile(run, play_use, instance, failed_earlier, &scope)?;
+        let (batch, steps) = compile(run, occurrence, instance, failed_earlier, &scope)?;
         run.observer.observe(&Event::PlayStarted {
             play: name.clone(),
             hosts: batch.instance.batch.clone(),
             free: batch.strategy == Strategy::Free,
-            checks: play_use
+            checks: occurrence
                 .play
                 .keywords
                 .get("check_mode")
@@ -231,10 +239,10 @@ pub(crate) fn render_play_keyword(
 /// Returns the play's `max_fail_percentage`, or `None` if it is unset or not a number.
 fn max_fail_percentage(
     run: &Run,
-    play_use: &PlayOccurrence,
+    occurrence: &PlayOccurrence,
     scope: &Arc<dyn Scope>,
 ) -> Result<Option<f64>> {
-    let value = render_play_keyword(run, play_use.play.max_fail_percentage.as_ref(), scope)?;
+    let value = render_play_keyword(run, occurrence.play.max_fail_percentage.as_ref(), scope)?;
     Ok(value.and_then(|value| f64::from_value(&value).ok()))
 }
 
@@ -343,18 +351,18 @@ type Steps = Vec<Arc<Step>>;
 /// Creates a play's batch and the steps that its hosts run.
 fn compile(
     run: &Arc<Run>,
-    play_use: &PlayOccurrence,
+    occurrence: &PlayOccurrence,
     instance: Arc<PlayInstance>,
     failed_earlier: Vec<String>,
     scope: &Arc<dyn Scope>,
 ) -> Result<(Arc<Batch>, Steps), Vec<Diagnostic>> {
-    let play = &play_use.play;
+    let play = &occurrence.play;
     let mut base = Context {
         dirs: vec![instance.dir.clone()],
-        trail: play_use.number.to_string().into(),
+        trail: occurrence.number.to_string().into(),
         ..Context::default()
     };
-    for outer_keywords in &play_use.imports {
+    for outer_keywords in &occurrence.imports {
         base.when.extend(outer_keywords.when.iter().cloned());
         for tag in outer_keywords.tags.iter().filter_map(Node::as_str) {
             base.tags.extend(tag.split(',').map(|t| t.trim().to_string()));
@@ -398,7 +406,7 @@ fn compile(
         forced_handlers: forces_handlers.then(ForcedHandlers::default),
         dependency_index: Mutex::new(dependency_index),
         fatal_steps: Mutex::default(),
-        max_fail_percentage: max_fail_percentage(run, play_use, scope)?,
+        max_fail_percentage: max_fail_percentage(run, occurrence, scope)?,
         instance,
         has_fatal_failure: AtomicBool::new(false),
         play_ended: AtomicBool::new(false),

@@ -293,11 +293,11 @@ pub(crate) fn emit_warning(observer: &dyn Observer, warning: Diagnostic) {
 }
 
 /// Returns the variables of the imports and the play, lowest precedence first.
-pub(crate) fn play_variables(play_use: &PlayOccurrence) -> Vars {
-    play_use
+pub(crate) fn play_variables(occurrence: &PlayOccurrence) -> Vars {
+    occurrence
         .imports
         .iter()
-        .chain([&play_use.play.keywords])
+        .chain([&occurrence.play.keywords])
         .rev()
         .flat_map(|k| k.vars.iter().cloned())
         .collect()

@@ -277,9 +277,10 @@ fn apply_outcome(
     }
     let mut result = outcome.to_task_result(elapsed, None);
     // Under a reviewed plan, the changes have already been checked, so they need no fingerprints.
-    let sealer = run.settings.sealer.as_ref().filter(|_| run.rules.reviewed_plan.get().is_none());
-    result.seals = sealer
-        .map(|sealer| sealer.fingerprint_changes(&outcome.changes, outcome.hidden))
+    let fingerprinter =
+        run.settings.sealer.as_ref().filter(|_| run.rules.reviewed_plan.get().is_none());
+    result.seals = fingerprinter
+        .map(|fingerprinter| fingerprinter.fingerprint_changes(&outcome.changes, outcome.hidden))
         .unwrap_or_default();
     ctx.emit_unreported_changes(&outcome);
     irreversible::record_if_irreversible(ctx, &outcome);
@@ -292,21 +293,23 @@ fn apply_outcome(
         if result.status == Status::Ok {
             let text = result.message.clone().unwrap_or_default();
             run.observer.observe(&Event::Meta {
-                task: ctx.name.clone(),
+                task: ctx.task_info.clone(),
                 host: ctx.host.to_string(),
                 text,
             });
             return true;
         }
-        run.observer
-            .observe(&Event::TaskStarted { task: ctx.name.clone(), host: ctx.host.to_string() });
+        run.observer.observe(&Event::TaskStarted {
+            task: ctx.task_info.clone(),
+            host: ctx.host.to_string(),
+        });
     }
     if step.module() != "meta" || result.is_failure() {
         statistics::count_result(run, ctx.host, short_name(&ctx.task.action.module), &result);
     }
     let continues = !result.is_failure();
     run.observer.observe(&Event::TaskDone {
-        task: ctx.name.clone(),
+        task: ctx.task_info.clone(),
         host: ctx.host.to_string(),
         result: Arc::new(result),
     });
@@ -379,7 +382,7 @@ impl TaskContext<'_> {
         }
         for UnreportedChange { change, unknown } in outcome.redacted_unreported() {
             self.run.observer.notice(&Notice::Unreported {
-                task: self.name.clone(),
+                task: self.task_info.clone(),
                 host: self.host.to_owned(),
                 change,
                 unknown,

@@ -59,7 +59,7 @@ impl PendingView {
         self.invalidate();
     }
 
-    /// Alias for `settle`.
+    /// Alias for `mark_earlier_steps_finished`.
     pub fn lift(&self) {
         self.mark_earlier_steps_finished();
     }
@@ -74,7 +74,7 @@ impl PendingView {
         self.depends_on_pending_hosts()
     }
 
-    /// Alias for `require_settled`.
+    /// Alias for `require_earlier_steps_finished`.
     pub fn is_over(&self) -> bool {
         self.require_earlier_steps_finished()
     }

@@ -32,7 +32,7 @@ pub struct Comparison {
 struct TaskKey {
     play: usize,
     name: String,
-    place: String,
+    location: String,
     delegate: Option<String>,
     certainty: Certainty,
 }
@@ -102,9 +102,14 @@ fn add_difference(
     let Difference { position, declaration, change, certainty: verdict, .. } = difference;
     let (origin, delegate) = (&declaration.origin, &declaration.delegate);
     let row = PlannedResult { delegate: delegate.clone(), ..empty_row(&verdict) };
-    let (name, place) = (origin.task.clone(), origin.place.clone());
-    let key =
-        TaskKey { play: origin.play, name, place, delegate: delegate.clone(), certainty: verdict };
+    let (name, location) = (origin.task.clone(), origin.place.clone());
+    let key = TaskKey {
+        play: origin.play,
+        name,
+        location,
+        delegate: delegate.clone(),
+        certainty: verdict,
+    };
     let (_, task) = tasks.entry(key).or_insert_with(|| {
         let task = empty_task(&origin.task, &origin.module, &origin.place);
         (position, PlannedTask { handler: origin.handler.is_some(), ..task })
@@ -115,11 +120,11 @@ fn add_difference(
     }
 }
 
-fn empty_task(name: &str, module: &str, place: &str) -> PlannedTask {
+fn empty_task(name: &str, module: &str, location: &str) -> PlannedTask {
     PlannedTask {
         name: name.to_owned(),
         module: module.to_owned(),
-        place: place.to_owned(),
+        place: location.to_owned(),
         path: "".into(),
         handler: false,
         register: None,

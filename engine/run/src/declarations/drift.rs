@@ -35,8 +35,8 @@ impl Comparison {
                 }
             }
         }
-        for (host, place) in &self.untriggered_handlers {
-            hosts.entry(host.as_str()).or_default().tasks.entry(place.as_str()).or_default();
+        for (host, location) in &self.untriggered_handlers {
+            hosts.entry(host.as_str()).or_default().tasks.entry(location.as_str()).or_default();
         }
         for undeclared in &self.plan.left {
             hosts.entry(undeclared.host.as_str()).or_default().undeclared = &undeclared.resources;
@@ -77,11 +77,11 @@ impl HostDifferences<'_> {
     }
 
     /// Returns true if a difference may be the reason for a change by the task at `place`.
-    fn explains(&self, place: &str, row: &PlannedResult, change: &PlannedChange) -> bool {
+    fn explains(&self, location: &str, row: &PlannedResult, change: &PlannedChange) -> bool {
         if self.names.contains(change.name.as_str()) {
             return true;
         }
-        let Some(declared) = self.tasks.get(place) else { return false };
+        let Some(declared) = self.tasks.get(location) else { return false };
         // If every difference of the task has its own change, the others are other items of its loop.
         let is_planned = |declared: &&PlannedChange| {
             declared.kind == change.kind

@@ -33,7 +33,7 @@ pub(super) struct Candidate {
     group: Option<String>,
     binding: Binding,
     /// The location of a value that is not a node, such as the result of `set_fact`.
-    place: Option<SourceLocation>,
+    location: Option<SourceLocation>,
     /// The inventory script or plugin file that returned the value.
     source: Option<PathBuf>,
     status: DefinitionStatus,
@@ -52,7 +52,7 @@ impl Candidate {
     }
 
     fn place(&self) -> Option<&SourceLocation> {
-        self.node().map(Node::place).or(self.place.as_ref())
+        self.node().map(Node::place).or(self.location.as_ref())
     }
 
     /// Returns a definition at the same level.
@@ -185,13 +185,13 @@ impl Explainer<'_> {
         if level == VARS_PROMPT {
             self.notes.add(format!("a run prompts for `{name}`; its default is shown"));
         }
-        let place = if origin == Origin::VarsPrompt { prompt().cloned() } else { None };
+        let location = if origin == Origin::VarsPrompt { prompt().cloned() } else { None };
         Candidate {
             origin,
             level,
             group: layer.and_then(|layer| layer.group.clone()),
             binding,
-            place,
+            location,
             source: None,
             status: DefinitionStatus::Overridden,
             has_path: true,
@@ -313,7 +313,7 @@ impl Explainer<'_> {
                 Secrecy::Undetermined => mask_literals(&written),
             });
             secret_definitions.extend(candidate.unrendered_value().filter(Value::has_secret));
-            let path = candidate.place().map(|place| place.source.path());
+            let path = candidate.place().map(|location| location.source.path());
             let file =
                 path.or(candidate.source.as_deref()).map(|path| self.locations.relative_path(path));
             let line = match (candidate.node(), reference.last_key_name()) {
@@ -322,7 +322,7 @@ impl Explainer<'_> {
                     Some(self.locations.line_of_key(node, key))
                 }
                 (Some(node), _) => Some(self.locations.line_of_key(node, &reference.name)),
-                (None, _) => candidate.place().map(|place| place.line),
+                (None, _) => candidate.place().map(|location| location.line),
             };
             Definition {
                 status: candidate.status,
@@ -351,7 +351,7 @@ fn assignment_candidate(current: &Candidate, assignment: Assignment) -> Candidat
     let name = if assignment.kind == AssignmentKind::Register { "register" } else { "set_fact" };
     Candidate {
         level: (current.level.0, name),
-        place: Some(assignment.place),
+        location: Some(assignment.location),
         status: DefinitionStatus::Overridden,
         ..current.at_same_level(assignment.binding)
     }

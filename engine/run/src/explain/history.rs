@@ -19,7 +19,7 @@ pub(crate) enum AssignmentKind {
 #[derive(Clone)]
 pub(crate) struct Assignment {
     pub(crate) kind: AssignmentKind,
-    pub(crate) place: SourceLocation,
+    pub(crate) location: SourceLocation,
     pub(crate) binding: Binding,
 }
 

@@ -147,8 +147,8 @@ impl Inspector {
 
     /// Records a variable that `include_vars` loads for the scope's host.
     pub(crate) fn record_included(&self, scope: &HostScope, name: &str, node: &Node) {
-        let (place, binding) = (node.place().clone(), Binding::Source(node.clone()));
-        let assignment = Assignment { kind: AssignmentKind::IncludeVars, place, binding };
+        let (location, binding) = (node.place().clone(), Binding::Source(node.clone()));
+        let assignment = Assignment { kind: AssignmentKind::IncludeVars, location, binding };
         self.history.record(scope.host_name().unwrap_or_default(), name, assignment);
         self.add_secret_names(scope.hidden.then(|| name.to_owned()));
     }

@@ -27,32 +27,33 @@ impl Locations {
     }
 
     /// Returns `file:line`.
-    pub(super) fn file_and_line(&self, place: &SourceLocation) -> String {
-        format!("{}:{}", self.relative_path(place.source.path()), place.line)
+    pub(super) fn file_and_line(&self, location: &SourceLocation) -> String {
+        format!("{}:{}", self.relative_path(location.source.path()), location.line)
     }
 
     /// Returns the line on which `key` introduces a value. A dictionary or list in block style
     /// starts on a later line than its key.
     pub(super) fn line_of_key(&self, value: &Node, key: &str) -> u32 {
-        let place = value.place();
+        let location = value.place();
         if !matches!(value.data(), Data::Map(_) | Data::List(_)) {
-            return place.line;
+            return location.line;
         }
         let mut files = lock(&self.line_offsets);
         let offsets = files
-            .entry(place.source.path().to_owned())
-            .or_insert_with(|| line_offsets(&place.source));
+            .entry(location.source.path().to_owned())
+            .or_insert_with(|| line_offsets(&location.source));
         let line = |number: u32| {
             let offset = offsets.get((number as usize).checked_sub(1)?)?;
-            Some(place.source.text().get(*offset..)?.lines().next()?.trim())
+            Some(location.source.text().get(*offset..)?.lines().next()?.trim())
         };
         let is_key = |text: &str| {
             let written = text.split_once(':').map(|(written, _)| written);
             written.is_some_and(|written| written.trim_matches(['"', '\'', '-', ' ']) == key)
         };
         let is_content = |text: &str| !text.is_empty() && !text.starts_with('#');
-        let previous = (1..place.line).rev().find(|number| line(*number).is_some_and(is_content));
-        previous.filter(|number| line(*number).is_some_and(is_key)).unwrap_or(place.line)
+        let previous =
+            (1..location.line).rev().find(|number| line(*number).is_some_and(is_content));
+        previous.filter(|number| line(*number).is_some_and(is_key)).unwrap_or(location.line)
     }
 }
 

@@ -120,9 +120,9 @@ impl Explainer<'_> {
                         templates.evaluate_condition(node, recording).is_ok()
                     }
                     Input::File(file, options) => {
-                        let place =
+                        let location =
                             SourceLocation { source: file.clone(), line: 1, column: 1, length: 0 };
-                        template_names.extend(self.names_in(file.text(), &place, false));
+                        template_names.extend(self.names_in(file.text(), &location, false));
                         is_complete(templates.render_file(file, options, recording))
                     }
                 };
@@ -256,9 +256,9 @@ impl Explainer<'_> {
     }
 
     /// Returns the variable names in a template or condition, and `ansible_facts.NAME` for each fact.
-    fn names_in(&self, text: &str, place: &SourceLocation, is_condition: bool) -> Vec<String> {
+    fn names_in(&self, text: &str, location: &SourceLocation, is_condition: bool) -> Vec<String> {
         // A template with a syntax error reads nothing. Rendering it reports the error.
-        let names = self.templates.variables_read(text, place, is_condition).unwrap_or_default();
+        let names = self.templates.variables_read(text, location, is_condition).unwrap_or_default();
         let facts = text.split(FACTS).skip(1).filter_map(|rest| {
             let rest = rest
                 .strip_prefix('.')

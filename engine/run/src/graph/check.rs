@@ -32,9 +32,9 @@ pub(crate) fn has_stray_text(task: &Task) -> bool {
 /// Builds the error for argument words that are not `name=value`.
 pub(crate) fn stray_text_error(task: &Task) -> Diagnostic {
     let action = &task.action;
-    let place = action.free_form.as_ref().map_or(&action.place, Node::place);
+    let location = action.free_form.as_ref().map_or(&action.place, Node::place);
     let error = Diagnostic::input(format!("`{}` takes no free text", action.module))
-        .at(place)
+        .at(location)
         .label("not `name=value`");
     let error = error.hint("write the arguments as a dictionary, or quote the value");
     let module = if action.module.contains('.') {
@@ -314,14 +314,14 @@ fn located_error(task: &Task, error: ArgumentError) -> Diagnostic {
     let is_unknown = error.argument.as_deref().is_some_and(|name| !accepts_argument(task, name));
     let argument =
         error.argument.as_ref().and_then(|name| task.action.args.iter().find(|(k, _)| k == name));
-    let place = match argument {
-        Some((name, node)) if is_unknown => argument_name_place(node.place(), name),
+    let location = match argument {
+        Some((name, node)) if is_unknown => argument_name_location(node.place(), name),
         Some((_, node)) => node.place().clone(),
         // A missing argument has no location, so point at the whole task.
         None if short_name(&task.action.module) == "include_tasks" => task.place.clone(),
         None => task.action.place.clone(),
     };
-    let mut diagnostic = Diagnostic::input(error.message).at(&place);
+    let mut diagnostic = Diagnostic::input(error.message).at(&location);
     diagnostic.hints = match error.argument.filter(|name| is_unknown && is_task_keyword(name)) {
         Some(name) => vec![format!(
             "`{name}` is a task keyword: indent it to the same level as `{}`",
@@ -336,7 +336,7 @@ fn located_error(task: &Task, error: ArgumentError) -> Diagnostic {
 
 /// Returns the source position of an argument's name if it is on the same line as its value, and
 /// otherwise that of the value.
-fn argument_name_place(value: &SourceLocation, name: &str) -> SourceLocation {
+fn argument_name_location(value: &SourceLocation, name: &str) -> SourceLocation {
     let line = value.source.line(value.line).unwrap_or_default();
     let line_prefix: String = line
         .chars()

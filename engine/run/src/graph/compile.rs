@@ -643,10 +643,16 @@ fn failure_is_fatal(task: &Task, context: &Context) -> bool {
 
 /// Builds an implicit task, such as the one that gathers facts at the start of a play or checks the
 /// arguments of a role.
-fn implicit_task(module: &str, place: SourceLocation, path: &Path, name: Node, args: Vars) -> Task {
+fn implicit_task(
+    module: &str,
+    location: SourceLocation,
+    path: &Path,
+    name: Node,
+    args: Vars,
+) -> Task {
     Task {
         action: Action {
-            place: place.clone(),
+            place: location.clone(),
             module: module.to_string(),
             args,
             free_form: None,
@@ -654,7 +660,7 @@ fn implicit_task(module: &str, place: SourceLocation, path: &Path, name: Node, a
             local: false,
             stray: false,
         },
-        place,
+        place: location,
         path: path.to_path_buf(),
         name: Some(name),
         keywords: Arc::default(),

@@ -98,8 +98,8 @@ fn run_parsed<T>(
 /// Ansible's wording (`said`) if the error has it.
 pub(super) fn format_error(error: &Diagnostic) -> String {
     let mut text = error.said.clone().unwrap_or_else(|| error.summary.clone());
-    if let Some(place) = &error.place {
-        text.push_str(&format!("\nOrigin: {place}"));
+    if let Some(location) = &error.place {
+        text.push_str(&format!("\nOrigin: {location}"));
     }
     error.notes.iter().chain(&error.hints).for_each(|note| text.push_str(&format!("\n{note}")));
     text

@@ -92,6 +92,6 @@
     # Hosts may be enrolled before the bus exists, so this does not fail the command.
     - name: Check that the host is on the bus
       listen: Reconnect
-      fail: {msg: "the host is not on the bus yet, so keep sshd running; see `journalctl -u engine-agent` there"}
+      fail: {msg: "the host is not on the message bus yet, so keep sshd running; see `journalctl -u engine-agent` there"}
       when: not over_bus and joined.rc != 0
       ignore_errors: true

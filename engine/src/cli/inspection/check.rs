@@ -136,10 +136,10 @@ fn print_report(report: &Report) {
 
 fn as_json(report: &Report) -> Value {
     let findings = report.findings.iter().map(|finding| {
-        let Diagnostic { summary, place, notes, hints, .. } = &finding.diagnostic;
+        let Diagnostic { summary, place: location, notes, hints, .. } = &finding.diagnostic;
         let severity = if finding.weight == Severity::Error { "error" } else { "warning" };
-        let path = place.as_ref().map(|place| place.source.path().display().to_string());
-        let (line, column) = place.as_ref().map_or((0, 0), |place| (place.line, place.column));
+        let path = location.as_ref().map(|location| location.source.path().display().to_string());
+        let (line, column) = location.as_ref().map_or((0, 0), |location| (location.line, location.column));
         json!({"weight": severity, "path": path, "line": line, "column": column, "summary": summary, "notes": notes, "hints": hints})
     });
     json!({"version": 1, "findings": findings.collect::<Vec<_>>(), "wanted": report.wanted, "tasks": report.tasks, "files": report.files})

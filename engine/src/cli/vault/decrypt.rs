@@ -24,10 +24,10 @@ impl Decrypt {
         let vault = decryption_secrets(&self.vault)?;
         let files = files_or_stdin(&self.files);
         for file in &files {
-            let (text, place) = read_encrypted(file)?;
+            let (text, location) = read_encrypted(file)?;
             write(
                 &output_path(file, &files, self.output.as_ref())?,
-                &vault.decrypt(&text, &place)?,
+                &vault.decrypt(&text, &location)?,
             )?;
         }
         Ok(EXIT_DONE)

@@ -32,8 +32,8 @@ impl Edit {
         );
         let id = self.encrypt_vault_id.clone().or(configured);
         for file in &self.files {
-            let (text, place) = read_encrypted(file)?;
-            let (before, matching_secret) = vault.decrypt_and_identify(&text, &place)?;
+            let (text, location) = read_encrypted(file)?;
+            let (before, matching_secret) = vault.decrypt_and_identify(&text, &location)?;
             let secret = match &id {
                 Some(id) => select_secret(&vault, Some(id))?.clone(),
                 None => VaultPassword {

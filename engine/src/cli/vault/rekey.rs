@@ -30,8 +30,8 @@ impl Rekey {
         let mut plaintexts = Vec::new();
         // Decrypt all files before changing any.
         for file in &self.files {
-            let (text, place) = read_encrypted(file)?;
-            plaintexts.push((file, vault.decrypt(&text, &place)?));
+            let (text, location) = read_encrypted(file)?;
+            plaintexts.push((file, vault.decrypt(&text, &location)?));
         }
         let secret = self.new_secret()?;
         for (file, bytes) in plaintexts {

@@ -19,8 +19,8 @@ impl View {
     pub(super) fn run(&self) -> CommandResult {
         let vault = decryption_secrets(&self.vault)?;
         for file in files_or_stdin(&self.files) {
-            let (text, place) = read_encrypted(&file)?;
-            write(Path::new("-"), &vault.decrypt(&text, &place)?)?;
+            let (text, location) = read_encrypted(&file)?;
+            write(Path::new("-"), &vault.decrypt(&text, &location)?)?;
         }
         Ok(EXIT_DONE)
     }

@@ -46,7 +46,7 @@ impl BusAddress {
             .filter(|server| !server.is_empty())
             .collect();
         let client = options.connect(servers).await.map_err(|e| {
-            let error = system_error(format!("the bus at {display_urls} cannot be used"), e.to_string());
+            let error = system_error(format!("the message bus at {display_urls} cannot be used"), e.to_string());
             Box::new(match e.kind() {
                 ConnectErrorKind::ServerParse => {
                     error.hint("write it as `nats://bus.example.org:4222`")
@@ -64,8 +64,9 @@ impl BusAddress {
                 _ => error.hint("check that a NATS server is listening at that address"),
             })
         })?;
-        let unusable_error =
-            |why: String| system_error(format!("the bus at {display_urls} cannot be used"), why);
+        let unusable_error = |why: String| {
+            system_error(format!("the message bus at {display_urls} cannot be used"), why)
+        };
         require_version(&client, MIN_SERVER_VERSION).map_err(unusable_error)?;
         let max_payload = client.server_info().max_payload;
         if max_payload < MAX_PACKET_BYTES {

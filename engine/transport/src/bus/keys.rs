@@ -111,7 +111,7 @@ impl BusDirectory {
         let path = self.file("key");
         if !path.exists() {
             let error = Diagnostic::input(format!(
-                "this machine has no key for the bus: {} is missing",
+                "this machine has no key for the message bus: {} is missing",
                 path.display()
             ));
             return Err(Box::new(
@@ -227,8 +227,10 @@ fn parse_key_lines(source: &Source, expected_format: &str) -> Result<Vec<NamedKe
 pub fn validate_name(name: &str) -> Result<&str> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-_.:@".contains(c);
     if name.is_empty() || name.len() > 255 || !name.chars().all(is_allowed) {
-        let error =
-            Diagnostic::input(format!("`{}` cannot be a name on the bus", name.escape_debug()));
+        let error = Diagnostic::input(format!(
+            "`{}` cannot be a name on the message bus",
+            name.escape_debug()
+        ));
         return Err(Box::new(error.hint("use letters, digits, and `-`, `_`, `.`, `:`, `@`")));
     }
     Ok(name)

@@ -62,7 +62,7 @@ pub struct Bus {
     disconnected_workers: Mutex<BTreeSet<String>>,
 }
 
-/// A controller's connection to the bus.
+/// A controller's connection to the message bus.
 struct BusConnection {
     client: Client,
     key: KeyPair,
@@ -168,7 +168,7 @@ impl Bus {
         )
     }
 
-    /// Returns the connection to the bus, connecting on first use.
+    /// Returns the connection to the message bus, connecting on first use.
     async fn bus_connection(&self) -> Result<Arc<BusConnection>> {
         let mut bus_connection = self.bus_connection.lock().await;
         Ok(match &*bus_connection {

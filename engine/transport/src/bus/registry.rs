@@ -74,7 +74,7 @@ impl WorkerRegistry {
             );
             self.no_worker_error(
                 host,
-                &format!("no worker for {site_description} answers on the bus"),
+                &format!("no worker for {site_description} answers on the message bus"),
                 &online,
             )
         })
@@ -104,7 +104,7 @@ impl WorkerRegistry {
         let online = self.online_workers(client, |all| all.iter().any(is_this_host)).await?;
         let is_online = online.iter().any(is_this_host);
         is_online.then(|| self.trusted_key(name)).flatten().ok_or_else(|| {
-            self.no_worker_error(host, &format!("`{name}` is not on the bus"), &online)
+            self.no_worker_error(host, &format!("`{name}` is not on the message bus"), &online)
         })
     }
 
@@ -144,7 +144,9 @@ impl WorkerRegistry {
         is_sufficient: impl Fn(&[Announcement]) -> bool,
     ) -> Result<Vec<Announcement>> {
         let system_error = |why: String| {
-            Box::new(Diagnostic::new(Kind::System, "cannot query the bus for workers").note(why))
+            Box::new(
+                Diagnostic::new(Kind::System, "cannot query the message bus for workers").note(why),
+            )
         };
         let reply = client.new_inbox();
         let mut answers =
@@ -229,7 +231,7 @@ mod tests {
 
     #[test]
     fn host_assignment_is_even_and_stable() {
-        let place = |workers: &[&str]| {
+        let location = |workers: &[&str]| {
             let mut hosts_per_worker = HashMap::new();
             let placed: Vec<String> = (0..100)
                 .filter_map(|host| {
@@ -242,9 +244,9 @@ mod tests {
             );
             placed
         };
-        let (before, after) = (place(&["a", "b", "c", "d"]), place(&["a", "b", "c", "d"]));
+        let (before, after) = (location(&["a", "b", "c", "d"]), location(&["a", "b", "c", "d"]));
         assert_eq!(before, after);
-        let fewer = place(&["a", "b"]);
+        let fewer = location(&["a", "b"]);
         let stayed = before.iter().zip(&fewer).filter(|(one, other)| one == other).count();
         assert!(stayed >= 35, "{stayed}");
         assert_eq!(choose_worker("web", &[], &mut HashMap::new()), None);

@@ -122,7 +122,7 @@ pub struct AbandonedRun {
 fn jetstream_error(why: &dyn std::fmt::Display) -> Box<Diagnostic> {
     let error = Diagnostic::new(
         Kind::System,
-        "the bus does not keep the records that other controllers need to resume runs",
+        "the message bus does not keep the records that other controllers need to resume runs",
     )
     .note(why.to_string());
     Box::new(error.hint("enable JetStream with `nats-server --jetstream`; `engine bus permissions` prints the required permissions"))
@@ -219,7 +219,7 @@ impl Bus {
 /// Returns the bucket, creating it if necessary, with three replicas if the cluster allows.
 async fn open_bucket(client: &Client) -> Result<kv::Store> {
     require_version(client, MIN_SERVER_VERSION).map_err(|why| {
-        let summary = "the bus is too old to keep the records that other controllers need";
+        let summary = "the message bus is too old to keep the records that other controllers need";
         Box::new(Diagnostic::new(Kind::System, summary).note(why))
     })?;
     let (context, is_cluster) =

@@ -86,7 +86,8 @@ fn start_worker(
         let client = options.address.connect(&options.name).await?;
         let subscribe_error = |e: async_nats::SubscribeError| {
             Box::new(
-                Diagnostic::new(Kind::System, "the bus rejected this worker").note(e.to_string()),
+                Diagnostic::new(Kind::System, "the message bus rejected this worker")
+                    .note(e.to_string()),
             )
         };
         let queries = client.subscribe(DISCOVERY_SUBJECT).await.map_err(subscribe_error)?;
@@ -126,7 +127,7 @@ impl Worker {
                 else => break,
             }
         }
-        Err(Box::new(Diagnostic::new(Kind::System, "the connection to the bus was closed")))
+        Err(Box::new(Diagnostic::new(Kind::System, "the connection to the message bus was closed")))
     }
 
     /// Replies to a controller's discovery query with this worker's name, public key and site.
@@ -242,7 +243,7 @@ impl Worker {
     /// most changes to firewalls, so it proves nothing.
     async fn test_new_connection(&self, host: &str) -> Result<()> {
         self.address.connect(&self.name).await.map(drop).map_err(|cause| {
-            let summary = format!("{host} cannot open a new connection to the bus");
+            let summary = format!("{host} cannot open a new connection to the message bus");
             let error = Diagnostic::new(Kind::Unreachable, summary).note(cause.summary.clone());
             Box::new(cause.notes.iter().cloned().fold(error, Diagnostic::note))
         })

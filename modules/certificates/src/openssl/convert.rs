@@ -137,12 +137,12 @@ mod tests {
 
     #[test]
     fn forms_and_passphrases() {
-        let mut bench = ModuleHarness::new();
-        bench.apply(
+        let mut harness = ModuleHarness::new();
+        harness.apply(
             &crate::openssl::key::MODULE,
             json!({"path": "/scratch/rsa", "size": 2048, "passphrase": "old"}),
         );
-        bench
+        harness
             .apply(&crate::openssl::key::MODULE, json!({"path": "/scratch/ed", "type": "Ed25519"}));
         let rsa = |more: serde_json::Value| {
             merge_arguments(
@@ -157,29 +157,29 @@ mod tests {
             (json!({"format": "pkcs1"}), "-----BEGIN RSA"),
             (json!({"dest_passphrase": ""}), "-----BEGIN PRIVATE"),
         ] {
-            assert_eq!(bench.assert_converges(&MODULE, rsa(more.clone())).1.len(), 1, "{more}");
-            assert!(bench.read("new").unwrap().starts_with(head), "{more}");
+            assert_eq!(harness.assert_converges(&MODULE, rsa(more.clone())).1.len(), 1, "{more}");
+            assert!(harness.read("new").unwrap().starts_with(head), "{more}");
         }
         assert!(
-            bench.expect_failure(&MODULE, rsa(json!({"format": "raw"}))).contains("no raw form")
+            harness.expect_failure(&MODULE, rsa(json!({"format": "raw"}))).contains("no raw form")
         );
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, rsa(json!({"src_passphrase": "wrong"})))
                 .contains("passphrase")
         );
-        bench.assert_converges(
+        harness.assert_converges(
             &MODULE,
             json!({"src_path": "/scratch/ed", "dest_path": "/scratch/raw", "format": "raw"}),
         );
-        assert_eq!(std::fs::read(bench.path("raw")).unwrap().len(), 32);
-        bench.assert_converges(
+        assert_eq!(std::fs::read(harness.path("raw")).unwrap().len(), 32);
+        harness.assert_converges(
             &MODULE,
             json!({"src_path": "/scratch/raw", "dest_path": "/scratch/back", "format": "pkcs8"}),
         );
-        assert_eq!(bench.read("back"), bench.read("ed"));
+        assert_eq!(harness.read("back"), harness.read("ed"));
         let pkcs1 =
             json!({"src_path": "/scratch/ed", "dest_path": "/scratch/x", "format": "pkcs1"});
-        assert!(bench.expect_failure(&MODULE, pkcs1).contains("pkcs1"));
+        assert!(harness.expect_failure(&MODULE, pkcs1).contains("pkcs1"));
     }
 }

@@ -545,20 +545,20 @@ mod tests {
     use contract::test_support::{ModuleHarness, merge_arguments, return_value_text};
     use serde_json::{Value as Json, json};
 
-    fn bench() -> ModuleHarness {
-        let mut bench = ModuleHarness::new();
+    fn harness() -> ModuleHarness {
+        let mut harness = ModuleHarness::new();
         for (name, kind) in [
             ("ca", json!({"type": "ECC", "curve": "secp256r1"})),
             ("other", json!({"type": "RSA", "size": 2048})),
         ] {
-            bench.apply(
+            harness.apply(
                 &crate::openssl::key::MODULE,
                 merge_arguments(kind, &json!({"path": format!("/scratch/{name}.key")})),
             );
         }
         let own = json!({"path": "/scratch/crt", "provider": "selfsigned", "privatekey_path": "/scratch/ca.key"});
-        bench.apply(&crate::openssl::certificate::MODULE, own);
-        bench
+        harness.apply(&crate::openssl::certificate::MODULE, own);
+        harness
     }
 
     fn list(more: Json) -> Json {
@@ -569,7 +569,7 @@ mod tests {
 
     #[test]
     fn openssl_reads_the_generated_crl() {
-        let mut bench = bench();
+        let mut harness = harness();
         let day = "20190331202428Z";
         let all = json!([
             {"serial_number": 1234, "revocation_date": day, "issuer": ["DNS:a.example"], "issuer_critical": true},
@@ -591,7 +591,7 @@ mod tests {
             ),
         ] {
             assert_eq!(
-                bench.assert_converges(&MODULE, list(more.clone())).1.len(),
+                harness.assert_converges(&MODULE, list(more.clone())).1.len(),
                 changes,
                 "{more}"
             );
@@ -599,7 +599,7 @@ mod tests {
         let command = ["crl", "-inform", "DER", "-noout", "-text", "-in"].map(String::from);
         let output = std::process::Command::new("openssl")
             .args(command)
-            .arg(bench.path("crl"))
+            .arg(harness.path("crl"))
             .output()
             .unwrap();
         let text = String::from_utf8(output.stdout).unwrap();
@@ -621,14 +621,14 @@ mod tests {
 
     #[test]
     fn crls_grow_and_keep_their_dates() {
-        let mut bench = bench();
+        let mut harness = harness();
         let dated = |all: Json, mode: &str| {
             list(
                 json!({"revoked_certificates": all, "crl_mode": mode, "ignore_timestamps": true, "last_update": "+0s", "next_update": "+7d"}),
             )
         };
         let mut revoked = |all: Json, mode: &str| {
-            let (outcome, changes) = bench.assert_converges(&MODULE, dated(all, mode));
+            let (outcome, changes) = harness.assert_converges(&MODULE, dated(all, mode));
             let numbers = |one: &Value| {
                 format!("{}:{}", one.get("serial_number").unwrap(), one.get("reason").unwrap())
             };
@@ -656,24 +656,24 @@ mod tests {
             revoked(json!([{"serial_number": 6, "reason": "superseded"}]), "update"),
             ("5:None 6:superseded".into(), 1)
         );
-        let (outcome, _) = bench.apply(&MODULE, dated(json!([{"serial_number": 5}]), "generate"));
+        let (outcome, _) = harness.apply(&MODULE, dated(json!([{"serial_number": 5}]), "generate"));
         assert!(
             return_value_text(&outcome, "revoked_certificates").contains("20190101000000Z"),
             "it was revoked on that day"
         );
         // An unreadable CRL may contain further revocations.
-        std::fs::write(bench.path("crl"), "-----BEGIN X509 CRL-----\ncut").unwrap();
+        std::fs::write(harness.path("crl"), "-----BEGIN X509 CRL-----\ncut").unwrap();
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, dated(json!([{"serial_number": 6}]), "update"))
                 .contains("would be lost")
         );
-        bench.assert_converges(&MODULE, dated(json!([{"serial_number": 6}]), "generate"));
+        harness.assert_converges(&MODULE, dated(json!([{"serial_number": 6}]), "generate"));
     }
 
     #[test]
     fn invalid_crls() {
-        let mut bench = bench();
+        let mut harness = harness();
         for (more, why) in [
             (json!({"next_update": null}), "missing: next_update"),
             (json!({"issuer": null}), "missing: issuer, issuer_ordered"),
@@ -688,15 +688,15 @@ mod tests {
             (json!({"revoked_certificates": [{"number": 1}]}), "has no option `number`"),
             (json!({"revoked_certificates": [{"path": "/scratch/ca.key"}]}), "not a certificate"),
         ] {
-            let error = bench.expect_failure(&MODULE, list(more.clone()));
+            let error = harness.expect_failure(&MODULE, list(more.clone()));
             assert!(error.contains(why), "{more}: {error}");
         }
-        bench.assert_converges(
+        harness.assert_converges(
             &MODULE,
             list(
                 json!({"revoked_certificates": [{"serial_number": "01:02:AF"}], "serial_numbers": "hex-octets", "ignore_timestamps": true}),
             ),
         );
-        bench.assert_converges(&MODULE, list(json!({"state": "absent"})));
+        harness.assert_converges(&MODULE, list(json!({"state": "absent"})));
     }
 }

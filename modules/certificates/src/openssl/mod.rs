@@ -234,59 +234,59 @@ mod tests {
 
     #[test]
     fn keys_requests_and_certificates() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let key = json!({"path": "/scratch/key.pem", "type": "ECC", "curve": "secp256r1"});
-        let (outcome, changes) = bench.assert_converges(&super::key::MODULE, key);
+        let (outcome, changes) = harness.assert_converges(&super::key::MODULE, key);
         assert_eq!((return_value_text(&outcome, "type").as_str(), changes.len()), ("ECC", 1));
         assert!(!format!("{changes:?}").contains("PRIVATE KEY"), "a key is shown nowhere");
         assert!(
-            bench
+            harness
                 .tree()
                 .iter()
                 .any(|line| line.starts_with("key.pem 600 -----BEGIN EC PRIVATE KEY")),
             "{:?}",
-            bench.tree()
+            harness.tree()
         );
         let csr = json!({"path": "/scratch/a.csr", "privatekey_path": "/scratch/key.pem", "common_name": "a.example.org", "country_name": "DE",
             "subject_alt_name": ["DNS:a.example.org", "IP:10.0.0.1"], "key_usage": ["digitalSignature", "Key Encipherment"],
             "extended_key_usage": ["serverAuth"], "basic_constraints": ["CA:FALSE"], "basic_constraints_critical": true});
-        bench.assert_converges(&super::csr::MODULE, csr.clone());
+        harness.assert_converges(&super::csr::MODULE, csr.clone());
         let mut other = csr.clone();
         other["subject_alt_name"] = json!(["DNS:b.example.org"]);
-        bench.assert_converges(&super::csr::MODULE, other);
+        harness.assert_converges(&super::csr::MODULE, other);
         let own = json!({"path": "/scratch/a.crt", "privatekey_path": "/scratch/key.pem", "csr_path": "/scratch/a.csr", "provider": "selfsigned"});
-        bench.assert_converges(&super::certificate::MODULE, own.clone());
+        harness.assert_converges(&super::certificate::MODULE, own.clone());
         // A changed CSR regenerates the certificate.
-        bench.assert_converges(&super::csr::MODULE, csr);
-        assert_eq!(bench.assert_converges(&super::certificate::MODULE, own).1.len(), 1);
+        harness.assert_converges(&super::csr::MODULE, csr);
+        assert_eq!(harness.assert_converges(&super::certificate::MODULE, own).1.len(), 1);
         // A private CA.
-        bench.assert_converges(
+        harness.assert_converges(
             &super::key::MODULE,
             json!({"path": "/scratch/ca.key", "type": "Ed25519", "passphrase": "it's secret"}),
         );
-        bench.assert_converges(
+        harness.assert_converges(
             &super::csr::MODULE,
             json!({"path": "/scratch/ca.csr", "privatekey_path": "/scratch/ca.key", "privatekey_passphrase": "it's secret",
             "common_name": "CA", "basic_constraints": ["CA:TRUE"], "use_common_name_for_san": false}),
         );
-        bench.assert_converges(
+        harness.assert_converges(
             &super::certificate::MODULE,
             json!({"path": "/scratch/ca.crt", "privatekey_path": "/scratch/ca.key",
             "privatekey_passphrase": "it's secret", "csr_path": "/scratch/ca.csr", "provider": "selfsigned"}),
         );
         let signed = json!({"path": "/scratch/b.crt", "csr_path": "/scratch/a.csr", "provider": "ownca", "ownca_path": "/scratch/ca.crt",
             "ownca_privatekey_path": "/scratch/ca.key", "ownca_privatekey_passphrase": "it's secret", "ownca_not_after": "+90d"});
-        bench.assert_converges(&super::certificate::MODULE, signed);
-        bench.assert_converges(
+        harness.assert_converges(&super::certificate::MODULE, signed);
+        harness.assert_converges(
             &super::publickey::MODULE,
             json!({"path": "/scratch/key.pub", "privatekey_path": "/scratch/key.pem"}),
         );
-        bench.assert_converges(
+        harness.assert_converges(
             &super::dhparam::MODULE,
             json!({"path": "/scratch/dh.pem", "size": 512}),
         );
-        assert!(bench.read("dh.pem").unwrap().contains("BEGIN DH PARAMETERS"));
-        bench.assert_converges(
+        assert!(harness.read("dh.pem").unwrap().contains("BEGIN DH PARAMETERS"));
+        harness.assert_converges(
             &super::dhparam::MODULE,
             json!({"path": "/scratch/dh.pem", "state": "absent"}),
         );
@@ -294,11 +294,11 @@ mod tests {
 
     #[test]
     fn content_can_replace_file_arguments() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let mut text = |module, args: serde_json::Value, what: &str| {
             let mut args = args;
             args["return_content"] = json!(true);
-            bench
+            harness
                 .assert_converges(module, args)
                 .0
                 .returns
@@ -337,11 +337,11 @@ mod tests {
             .contains("BEGIN DH PARAMETERS")
         );
         assert_eq!(
-            bench.assert_converges(&super::pipe::csr::MODULE, piped).1,
+            harness.assert_converges(&super::pipe::csr::MODULE, piped).1,
             [],
             "the request says the same"
         );
-        let info = bench
+        let info = harness
             .assert_converges(
                 &crate::x509::certificate::MODULE,
                 json!({"path": "/scratch/own.crt"}),
@@ -363,7 +363,7 @@ mod tests {
 
     #[test]
     fn keys_in_other_formats() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let run = |command: &str| {
             String::from_utf8(
                 std::process::Command::new("sh").args(["-c", command]).output().unwrap().stdout,
@@ -379,13 +379,13 @@ mod tests {
                 json!({"path": "/scratch/key", "type": kind, "force": true}),
                 &more,
             );
-            bench.apply(&super::key::MODULE, key);
+            harness.apply(&super::key::MODULE, key);
             let public = json!({"path": "/scratch/key.pub", "privatekey_path": "/scratch/key", "format": "OpenSSH"});
-            bench.assert_converges(&super::publickey::MODULE, public);
-            let own = bench.read("key.pub").unwrap();
+            harness.assert_converges(&super::publickey::MODULE, public);
+            let own = harness.read("key.pub").unwrap();
             // OpenSSH cannot read an Ed25519 private key in openssl's format, but it can validate
             // the public key.
-            let file = |name: &str| bench.path(name).display().to_string();
+            let file = |name: &str| harness.path(name).display().to_string();
             let output = run(&format!(
                 "ssh-keygen -y -f {}; ssh-keygen -lf {}",
                 file("key"),
@@ -407,23 +407,23 @@ mod tests {
             )
         };
         assert!(
-            bench
+            harness
                 .expect_failure(&super::key::MODULE, raw(json!({"passphrase": "x"})))
                 .contains("cannot be encrypted")
         );
-        bench.assert_converges(&super::key::MODULE, raw(json!({})));
-        assert_eq!(std::fs::read(bench.path("raw")).unwrap().len(), 32);
-        bench.assert_converges(
+        harness.assert_converges(&super::key::MODULE, raw(json!({})));
+        assert_eq!(std::fs::read(harness.path("raw")).unwrap().len(), 32);
+        harness.assert_converges(
             &super::key::MODULE,
             raw(json!({"format": "pkcs8", "format_mismatch": "convert"})),
         );
-        assert!(bench.read("raw").unwrap().starts_with("-----BEGIN PRIVATE KEY"));
+        assert!(harness.read("raw").unwrap().starts_with("-----BEGIN PRIVATE KEY"));
     }
 
     #[test]
     fn certificates_have_the_requested_validity() {
-        let mut bench = ModuleHarness::new();
-        bench.apply(
+        let mut harness = ModuleHarness::new();
+        harness.apply(
             &super::key::MODULE,
             json!({"path": "/scratch/key", "type": "ECC", "curve": "secp256r1"}),
         );
@@ -434,7 +434,7 @@ mod tests {
             })
         };
         let (outcome, _) =
-            bench.assert_converges(&super::certificate::MODULE, certificate("20400101000000Z"));
+            harness.assert_converges(&super::certificate::MODULE, certificate("20400101000000Z"));
         assert_eq!(
             (
                 return_value_text(&outcome, "notBefore").as_str(),
@@ -443,7 +443,7 @@ mod tests {
             ("20200101000000Z", "20400101000000Z")
         );
         assert_eq!(
-            bench
+            harness
                 .assert_converges(&super::certificate::MODULE, certificate("20410101000000Z"))
                 .1
                 .len(),
@@ -453,51 +453,51 @@ mod tests {
 
     #[test]
     fn mismatched_keys() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let key = |more: serde_json::Value| {
             merge_arguments(
                 json!({"path": "/scratch/k", "type": "ECC", "curve": "secp256r1"}),
                 &more,
             )
         };
-        bench.assert_converges(&super::key::MODULE, key(json!({})));
-        let first = bench.read("k");
-        bench.assert_converges(
+        harness.assert_converges(&super::key::MODULE, key(json!({})));
+        let first = harness.read("k");
+        harness.assert_converges(
             &super::key::MODULE,
             key(json!({"curve": "secp384r1", "regenerate": "never"})),
         );
-        assert_eq!(bench.read("k"), first);
+        assert_eq!(harness.read("k"), first);
         assert!(
-            bench
+            harness
                 .expect_failure(
                     &super::key::MODULE,
                     key(json!({"curve": "secp384r1", "regenerate": "fail"}))
                 )
                 .contains("curve")
         );
-        bench.assert_converges(
+        harness.assert_converges(
             &super::key::MODULE,
             key(json!({"curve": "secp384r1", "backup": true})),
         );
-        assert_ne!(bench.read("k"), first);
-        bench.assert_converges(
+        assert_ne!(harness.read("k"), first);
+        harness.assert_converges(
             &super::key::MODULE,
             key(json!({"curve": "secp384r1", "format": "pkcs8", "format_mismatch": "convert"})),
         );
-        assert!(bench.read("k").unwrap().starts_with("-----BEGIN PRIVATE KEY"));
+        assert!(harness.read("k").unwrap().starts_with("-----BEGIN PRIVATE KEY"));
         let open = key(json!({"curve": "secp384r1", "passphrase": ""}));
         assert_eq!(
-            bench.assert_converges(&super::key::MODULE, open).1,
+            harness.assert_converges(&super::key::MODULE, open).1,
             [],
             "an empty passphrase is none"
         );
-        bench.assert_converges(
+        harness.assert_converges(
             &super::key::MODULE,
             key(json!({"curve": "secp384r1", "passphrase": "x"})),
         );
-        assert!(bench.read("k").unwrap().contains("ENCRYPTED"));
+        assert!(harness.read("k").unwrap().contains("ENCRYPTED"));
         assert!(
-            bench
+            harness
                 .expect_failure(&super::key::MODULE, key(json!({"curve": "secp384r1", "passphrase": "y", "regenerate": "partial_idempotence"})))
                 .contains("passphrase")
         );

@@ -428,13 +428,13 @@ mod tests {
 
     #[test]
     fn keys_and_certificates_are_packed_and_unpacked() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         for (name, curve) in [("own", "secp256r1"), ("ca", "secp384r1")] {
             let key = json!({"path": format!("/scratch/{name}.key"), "type": "ECC", "curve": curve, "passphrase": "word"});
-            bench.apply(&crate::openssl::key::MODULE, key);
+            harness.apply(&crate::openssl::key::MODULE, key);
             let certificate = json!({"path": format!("/scratch/{name}.crt"), "provider": "selfsigned",
                 "privatekey_path": format!("/scratch/{name}.key"), "privatekey_passphrase": "word"});
-            bench.apply(&crate::openssl::certificate::MODULE, certificate);
+            harness.apply(&crate::openssl::certificate::MODULE, certificate);
         }
         let base = json!({"path": "/scratch/own.p12", "friendly_name": "mü", "certificate_path": "/scratch/own.crt", "passphrase": "secret"});
         let key = json!({"privatekey_path": "/scratch/own.key", "privatekey_passphrase": "word"});
@@ -448,28 +448,28 @@ mod tests {
             json!({"other_certificates": ["/scratch/ca.crt"], "passphrase": null}),
             json!({"encryption_level": "compatibility2022", "iter_size": 1000}),
         ] {
-            assert_eq!(bench.assert_converges(&MODULE, file(more.clone())).1.len(), 1, "{more}");
+            assert_eq!(harness.assert_converges(&MODULE, file(more.clone())).1.len(), 1, "{more}");
         }
-        assert!(bench.tree().iter().any(|line| line.starts_with("own.p12 400 ")));
+        assert!(harness.tree().iter().any(|line| line.starts_with("own.p12 400 ")));
         let parse = json!({"path": "/scratch/all.pem", "action": "parse", "src": "/scratch/own.p12", "passphrase": "secret"});
-        let changes = bench.assert_converges(&MODULE, parse.clone()).1;
+        let changes = harness.assert_converges(&MODULE, parse.clone()).1;
         assert!(
             changes.len() == 1 && !format!("{changes:?}").contains("PRIVATE KEY"),
             "a key is shown nowhere"
         );
-        let text = bench.read("all.pem").unwrap();
+        let text = harness.read("all.pem").unwrap();
         assert!(
             text.starts_with("-----BEGIN EC PRIVATE KEY")
-                && text.ends_with(&bench.read("own.crt").unwrap()),
+                && text.ends_with(&harness.read("own.crt").unwrap()),
             "{text}"
         );
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, merge_arguments(parse, &json!({"passphrase": "wrong"})))
                 .contains("Invalid password")
         );
         // Without a key, the archive is a certificate bundle.
-        bench.assert_converges(
+        harness.assert_converges(
             &MODULE,
             merge_arguments(
                 base.clone(),
@@ -477,13 +477,13 @@ mod tests {
             ),
         );
         let wrong = file(json!({"certificate_path": "/scratch/ca.crt"}));
-        assert!(bench.expect_failure(&MODULE, wrong).contains("No cert"));
+        assert!(harness.expect_failure(&MODULE, wrong).contains("No cert"));
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"path": "/scratch/x", "friendly_name": "x"}))
                 .contains("nothing to export")
         );
-        let (outcome, _) = bench.assert_converges(
+        let (outcome, _) = harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/own.p12", "state": "absent", "return_content": true}),
         );

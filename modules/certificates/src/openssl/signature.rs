@@ -123,9 +123,9 @@ mod tests {
 
     #[test]
     fn certificate_verifies_signatures_of_its_key() {
-        let mut bench = ModuleHarness::new();
-        bench.write("file", "content");
-        bench.write("other", "else");
+        let mut harness = ModuleHarness::new();
+        harness.write("file", "content");
+        harness.write("other", "else");
         for (kind, more) in [
             ("RSA", json!({"size": 2048})),
             ("ECC", json!({"curve": "secp521r1"})),
@@ -135,7 +135,7 @@ mod tests {
                 json!({"path": "/scratch/key", "type": kind, "passphrase": "word"}),
                 &more,
             );
-            bench.apply(&crate::openssl::key::MODULE, key);
+            harness.apply(&crate::openssl::key::MODULE, key);
             let with_key = |more: serde_json::Value| {
                 merge_arguments(
                     json!({"privatekey_path": "/scratch/key", "privatekey_passphrase": "word"}),
@@ -144,22 +144,22 @@ mod tests {
             };
             let own =
                 with_key(json!({"path": "/scratch/crt", "provider": "selfsigned", "force": true}));
-            bench.apply(&crate::openssl::certificate::MODULE, own);
+            harness.apply(&crate::openssl::certificate::MODULE, own);
             let signature = return_value_text(
-                &bench.apply(&MODULE, with_key(json!({"path": "/scratch/file"}))).0,
+                &harness.apply(&MODULE, with_key(json!({"path": "/scratch/file"}))).0,
                 "signature",
             );
             for (file, valid) in [("file", "True"), ("other", "False")] {
                 let args = json!({"path": format!("/scratch/{file}"), "certificate_path": "/scratch/crt", "signature": signature});
                 assert_eq!(
-                    return_value_text(&bench.assert_converges(&info::MODULE, args).0, "valid"),
+                    return_value_text(&harness.assert_converges(&info::MODULE, args).0, "valid"),
                     valid,
                     "{kind} {file}"
                 );
             }
         }
         assert!(
-            bench
+            harness
                 .expect_failure(
                     &MODULE,
                     json!({"path": "/scratch/none", "privatekey_path": "/scratch/key"})
@@ -167,7 +167,7 @@ mod tests {
                 .contains("does not exist")
         );
         assert!(
-            bench
+            harness
                 .expect_failure(
                     &MODULE,
                     json!({"path": "/scratch/file", "privatekey_path": "/scratch/key"})

@@ -85,15 +85,15 @@ mod tests {
 
     #[test]
     fn conversion_round_trips() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let text = include_str!("samples/ec.crt");
-        bench.write("a.crt", text);
+        harness.write("a.crt", text);
         let convert = |source: &str, dest: &str, format: &str| json!({"src_path": format!("/scratch/{source}"), "dest_path": format!("/scratch/{dest}"), "format": format});
-        bench.assert_converges(&MODULE, convert("a.crt", "a.der", "der"));
-        bench.assert_converges(&MODULE, convert("a.der", "b.crt", "pem"));
-        assert!(text.contains(bench.read("b.crt").unwrap().trim()));
+        harness.assert_converges(&MODULE, convert("a.crt", "a.der", "der"));
+        harness.assert_converges(&MODULE, convert("a.der", "b.crt", "pem"));
+        assert!(text.contains(harness.read("b.crt").unwrap().trim()));
         assert_eq!(
-            bench
+            harness
                 .assert_converges(
                     &MODULE,
                     merge_arguments(
@@ -105,15 +105,15 @@ mod tests {
                 .len(),
             1
         );
-        bench.write("two.crt", format!("{text}{text}"));
+        harness.write("two.crt", format!("{text}{text}"));
         let two = merge_arguments(convert("two.crt", "c.crt", "pem"), &json!({"strict": true}));
-        assert!(bench.expect_failure(&MODULE, two).contains("2 PEM objects"));
+        assert!(harness.expect_failure(&MODULE, two).contains("2 PEM objects"));
         let given = |text: &str| json!({"src_content": text, "src_content_base64": true, "dest_path": "/scratch/d", "format": "der"});
-        bench.assert_converges(
+        harness.assert_converges(
             &MODULE,
-            given(&STANDARD.encode(std::fs::read(bench.path("a.der")).unwrap())),
+            given(&STANDARD.encode(std::fs::read(harness.path("a.der")).unwrap())),
         );
-        assert!(bench.expect_failure(&MODULE, given("aGVsbG8=")).contains("not a certificate"));
-        assert!(bench.expect_failure(&MODULE, given("?")).contains("not Base64"));
+        assert!(harness.expect_failure(&MODULE, given("aGVsbG8=")).contains("not a certificate"));
+        assert!(harness.expect_failure(&MODULE, given("?")).contains("not Base64"));
     }
 }

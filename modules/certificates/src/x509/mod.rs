@@ -15,6 +15,9 @@ use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::path::Path;
 
+#[doc(hidden)]
+pub use crate::compat::x509::*;
+
 /// The fields of a parsed object, under the names of the module's return values.
 pub type ParsedFields = Vec<(&'static str, Value)>;
 
@@ -96,6 +99,3 @@ fn signature_algorithm(algorithm: &Element<'_>) -> String {
 
 #[cfg(test)]
 mod tests;
-
-#[doc(hidden)]
-pub use crate::compat::x509::*;

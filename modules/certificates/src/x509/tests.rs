@@ -62,8 +62,8 @@ fn malformed_input_is_refused_safely() {
 
 #[test]
 fn validity_and_private_keys() {
-    let mut bench = ModuleHarness::new();
-    let mut converge = |module, args: Json| bench.assert_converges(module, args).0;
+    let mut harness = ModuleHarness::new();
+    let mut converge = |module, args: Json| harness.assert_converges(module, args).0;
     let text = include_str!("samples/ec.crt");
     let when = json!({"then": "20270101000000Z", "before": "20200101000000Z", "later": "+5200w1d"});
     let outcome = converge(&certificate::MODULE, json!({"content": text, "valid_at": when}));
@@ -95,12 +95,12 @@ fn validity_and_private_keys() {
     );
     assert_eq!(public.returns.get("public_data"), outcome.returns.get("public_data"));
     assert!(
-        bench
+        harness
             .expect_failure(&private_key::MODULE, json!({"path": "/scratch/a.key"}))
             .contains("passphrase")
     );
     assert!(
-        bench
+        harness
             .expect_failure(
                 &certificate::MODULE,
                 json!({"content": text, "valid_at": {"a": "soon"}})

@@ -290,26 +290,26 @@ mod tests {
 
     #[test]
     fn engine_is_selected_by_context_name() {
-        let mut bench = contract::test_support::ModuleHarness::new();
+        let mut harness = contract::test_support::ModuleHarness::new();
         let id = host::formats::digest::hex("sha256", b"far").unwrap();
-        bench.write(
+        harness.write(
             &format!("contexts/meta/{id}/meta.json"),
             r#"{"Name": "far", "Endpoints": {"docker": {"Host": "tcp://far:2376"}}}"#,
         );
-        bench.write(&format!("contexts/tls/{id}/docker/ca.pem"), "");
-        let config = bench.path("").display().to_string();
+        harness.write(&format!("contexts/tls/{id}/docker/ca.pem"), "");
+        let config = harness.path("").display().to_string();
         let mut engine = |context: &str, address: &str| {
             let environment = [
                 ("DOCKER_CONFIG", config.as_str()),
                 ("DOCKER_CONTEXT", context),
                 ("DOCKER_HOST", address),
             ];
-            bench.host.begin_module_run(
+            harness.host.begin_module_run(
                 true,
                 environment.map(|(name, value)| (name.to_string(), value.to_string())).to_vec(),
             );
             Connection::default()
-                .engine(&bench.host)
+                .engine(&harness.host)
                 .map(|engine| (engine.address, engine.validate_certs))
         };
         assert_eq!(engine("far", "").unwrap(), ("tcp://far:2376".to_string(), true));

@@ -265,9 +265,9 @@ mod tests {
                 r#"[{"Id": "i1", "RepoTags": ["box:1"]}, {"Id": "i2", "RepoTags": ["box:2"]}]"#,
             ),
         ]);
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let args = json!({"containers": true, "volumes": true, "images": true, "images_filters": {"dangling": false}, "docker_host": server.url});
-        let plan = bench.run(false, &MODULE, args);
+        let plan = harness.run(false, &MODULE, args);
         let reported: Vec<String> = plan
             .changes
             .iter()

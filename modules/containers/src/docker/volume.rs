@@ -211,8 +211,8 @@ mod tests {
             ("/volumes/keep", "200 OK", r#"{"Name": "keep", "Driver": "local"}"#),
             ("/volumes/create", "404 Not Found", r#"{"message": "plugin \"far\" not found"}"#),
         ]);
-        let mut bench = contract::test_support::ModuleHarness::new();
-        let output = bench.expect_failure(&MODULE, json!({"name": "keep", "driver": "far", "recreate": "always", "docker_host": server.url}));
+        let mut harness = contract::test_support::ModuleHarness::new();
+        let output = harness.expect_failure(&MODULE, json!({"name": "keep", "driver": "far", "recreate": "always", "docker_host": server.url}));
         assert!(output.contains("keep is unchanged") && output.contains("not found"), "{output}");
         assert!(server.requests().iter().all(|request| !request.starts_with("DELETE ")));
     }

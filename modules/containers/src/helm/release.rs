@@ -434,31 +434,31 @@ esac
 
     #[test]
     fn installs_upgrades_and_removes() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("helm", HELM);
+        let mut harness = ModuleHarness::new();
+        harness.install_program("helm", HELM);
         let args = |replicas: u8| json!({"name": "web", "namespace": "shop", "chart_ref": "stable/nginx", "values": {"replicas": replicas}, "binary_path": "/scratch/helm"});
-        let (outcome, changes) = bench.assert_converges(&MODULE, args(1));
+        let (outcome, changes) = harness.assert_converges(&MODULE, args(1));
         assert_eq!(
-            (changes.len(), bench.read("release").as_deref()),
+            (changes.len(), harness.read("release").as_deref()),
             (1, Some(r#"{"replicas":1}"#))
         );
         assert_eq!(
             outcome.returns.get("status").and_then(|s| s.get("appversion")),
             Some(&Value::str("9"))
         );
-        let (_, changes) = bench.assert_converges(&MODULE, args(2));
+        let (_, changes) = harness.assert_converges(&MODULE, args(2));
         assert_eq!(
             changes[0].fields.iter().map(|field| field.name.as_str()).collect::<Vec<_>>(),
             ["values"]
         );
-        bench.assert_converges(&MODULE, json!({"name": "web", "namespace": "shop", "state": "absent", "binary_path": "/scratch/helm"}));
-        assert_eq!(bench.read("release"), None);
+        harness.assert_converges(&MODULE, json!({"name": "web", "namespace": "shop", "state": "absent", "binary_path": "/scratch/helm"}));
+        assert_eq!(harness.read("release"), None);
     }
 
     #[test]
     fn installs_and_upgrades_use_the_task_options() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("helm", HELM);
+        let mut harness = ModuleHarness::new();
+        harness.install_program("helm", HELM);
         let mut line = |more: serde_json::Value, before: &Value| {
             let given = test_support::merge_arguments(
                 json!({"name": "web", "namespace": "shop", "chart_ref": "nginx"}),
@@ -467,7 +467,7 @@ esac
             let args = Args::parse("helm", Value::from_json(&given).as_map().unwrap()).unwrap();
             install_command(
                 &args,
-                &Helm::new(&mut bench.host, Some(&"helm".into())).unwrap(),
+                &Helm::new(&mut harness.host, Some(&"helm".into())).unwrap(),
                 before,
             )
             .argv
@@ -510,28 +510,28 @@ esac
 
     #[test]
     fn helm_receives_the_cluster_options() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         // Log the mutating commands, with the settings passed in the environment.
         let notes = "case \"$*\" in *--dry-run*|list*|get*) ;; *) echo \"$HELM_KUBETOKEN $HELM_KUBEINSECURE_SKIP_TLS_VERIFY $*\" >>\"$0.said\" ;; esac\n";
-        bench.install_program("helm", HELM.replacen("case", &format!("{notes}case"), 1));
+        harness.install_program("helm", HELM.replacen("case", &format!("{notes}case"), 1));
         let mut output = |more: serde_json::Value| {
             let given = test_support::merge_arguments(
                 json!({"name": "web", "namespace": "shop", "binary_path": "/scratch/helm"}),
                 &more,
             );
-            bench.write("helm.said", "");
-            bench.apply(&MODULE, given);
-            bench.read("helm.said").unwrap()
+            harness.write("helm.said", "");
+            harness.apply(&MODULE, given);
+            harness.read("helm.said").unwrap()
         };
         let cluster = json!({
             "chart_ref": "nginx", "values": {"a": 1}, "host": "https://api", "ca_cert": "/ca", "context": "far",
             "kubeconfig": "/config", "validate_certs": false, "dependency_update": true, "update_repo_cache": true,
         });
-        let place = "--namespace shop --kube-context far --kube-apiserver https://api --kube-ca-file /ca --kubeconfig /config";
+        let location = "--namespace shop --kube-context far --kube-apiserver https://api --kube-ca-file /ca --kubeconfig /config";
         assert_eq!(
             output(cluster),
             format!(
-                " true repo update {place}\n true dependency update nginx {place}\n true install web nginx --values - {place}\n"
+                " true repo update {location}\n true dependency update nginx {location}\n true install web nginx --values - {location}\n"
             )
         );
         let gone =
@@ -544,22 +544,22 @@ esac
 
     #[test]
     fn a_token_is_the_only_login() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let notes = "case \"$*\" in *--dry-run*|list*|get*) ;; *) for last; do :; done; cat \"$last\" >\"$0.config\" ;; esac\n";
-        bench.install_program("helm", HELM.replacen("case", &format!("{notes}case"), 1));
-        bench.write(
+        harness.install_program("helm", HELM.replacen("case", &format!("{notes}case"), 1));
+        harness.write(
             "config",
             "{contexts: [{name: far, context: {cluster: c, user: admin}}], clusters: [{name: c, cluster: {server: 'https://c', \
              certificate-authority: ca.crt}}], users: [{name: admin, user: {client-certificate: a.crt, client-key: a.key}}]}",
         );
-        bench.environment.push(("K8S_AUTH_CONTEXT".into(), "far".into()));
+        harness.environment.push(("K8S_AUTH_CONTEXT".into(), "far".into()));
         let args = json!({"name": "web", "namespace": "shop", "chart_ref": "nginx", "values": {"a": 1}, "binary_path": "/scratch/helm",
             "kubeconfig": "/scratch/config", "api_key": "own"});
-        bench.apply(&MODULE, args);
+        harness.apply(&MODULE, args);
         let config: serde_json::Value =
-            serde_json::from_str(&bench.read("helm.config").unwrap()).unwrap();
+            serde_json::from_str(&harness.read("helm.config").unwrap()).unwrap();
         assert_eq!(config["users"][0]["user"], json!({"token": "own"}));
-        let authority = bench.path("ca.crt").display().to_string();
+        let authority = harness.path("ca.crt").display().to_string();
         assert_eq!(
             config["clusters"][0]["cluster"],
             json!({"server": "https://c", "certificate-authority": authority})

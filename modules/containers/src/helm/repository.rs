@@ -145,27 +145,27 @@ esac
 
     #[test]
     fn another_url_needs_force() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("helm", HELM);
+        let mut harness = ModuleHarness::new();
+        harness.install_program("helm", HELM);
         let args = |url: &str, force: bool| json!({"name": "a", "url": url, "force": force, "binary_path": "/scratch/helm"});
-        bench.assert_converges(&MODULE, args("https://a", false));
+        harness.assert_converges(&MODULE, args("https://a", false));
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, args("https://b", false))
                 .contains("already have a repository named a")
         );
-        bench.assert_converges(&MODULE, args("https://b", true));
-        bench.assert_converges(
+        harness.assert_converges(&MODULE, args("https://b", true));
+        harness.assert_converges(
             &MODULE,
             json!({"name": "a", "state": "absent", "binary_path": "/scratch/helm"}),
         );
-        assert_eq!(bench.read("url"), None);
+        assert_eq!(harness.read("url"), None);
     }
 
     #[test]
     fn repository_with_authentication() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program(
+        let mut harness = ModuleHarness::new();
+        harness.install_program(
             "helm",
             "#!/bin/sh\n[ \"$2\" = add ] && { echo \"$*\"; cat; } >\"$0.said\"\necho '[]'\n",
         );
@@ -175,8 +175,8 @@ esac
             // These are ignored, since no cluster is contacted.
             "kubeconfig": "/none", "context": "far", "host": "https://api", "api_key": "token", "ca_cert": "/ca", "validate_certs": false,
         });
-        bench.apply(&MODULE, args);
+        harness.apply(&MODULE, args);
         let output = "repo add a https://a --username me --password-stdin --pass-credentials --insecure-skip-tls-verify\nhidden";
-        assert_eq!(bench.read("helm.said").as_deref(), Some(output));
+        assert_eq!(harness.read("helm.said").as_deref(), Some(output));
     }
 }

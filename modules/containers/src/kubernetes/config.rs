@@ -428,12 +428,12 @@ mod tests {
     }
 
     fn given(text: &str, context: Option<&str>) -> Result<Cluster, String> {
-        let mut bench = ModuleHarness::new();
-        bench.write("config", text);
-        let path = Value::str(bench.path("config").display().to_string());
-        bench.host.begin_module_run(true, Vec::new());
+        let mut harness = ModuleHarness::new();
+        harness.write("config", text);
+        let path = Value::str(harness.path("config").display().to_string());
+        harness.host.begin_module_run(true, Vec::new());
         ConnectionArgs { kubeconfig: Some(&path), context, ..ConnectionArgs::default() }
-            .cluster(&mut bench.host)
+            .cluster(&mut harness.host)
             .map_err(said)
     }
 
@@ -503,21 +503,21 @@ mod tests {
     /// Returns the URL, credentials and impersonated identity that a task resolves to with these
     /// environment variables.
     fn reached(variables: &[(&str, &str)], task: ConnectionArgs<'static>) -> String {
-        let mut bench = ModuleHarness::new();
-        let home = bench.path("").display().to_string();
-        bench.write("one", CONFIG);
+        let mut harness = ModuleHarness::new();
+        let home = harness.path("").display().to_string();
+        harness.write("one", CONFIG);
         let other = CONFIG
             .replace("https://c:", "https://other:")
             .replace("t0k", "t1k")
             .replace("name: b,", "name: second,");
-        bench.write(
+        harness.write(
             "folder/two",
             other
                 .replace("name: c,", "name: c2,")
                 .replace("cluster: c,", "cluster: c2,")
                 .replace("user: x", "user: u"),
         );
-        bench.write(
+        harness.write(
             ".kube/config",
             CONFIG
                 .replace("{token: t0k}", "{client-certificate: admin.crt}")
@@ -530,8 +530,8 @@ mod tests {
                 .iter()
                 .map(|(name, value)| ((*name).to_string(), value.replace("/scratch/", &home))),
         );
-        bench.host.begin_module_run(true, environment);
-        let cluster = match task.cluster(&mut bench.host) {
+        harness.host.begin_module_run(true, environment);
+        let cluster = match task.cluster(&mut harness.host) {
             Ok(cluster) => cluster,
             Err(error) => return said(error).replace(&home, "/scratch/"),
         };

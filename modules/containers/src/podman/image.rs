@@ -459,8 +459,8 @@ esac
 
     #[test]
     fn images_are_added_and_removed() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("podman", PODMAN);
+        let mut harness = ModuleHarness::new();
+        harness.install_program("podman", PODMAN);
         let with = |more: serde_json::Value| {
             merge_arguments(
                 json!({"name": "r.example:5000/nginx", "executable": "/scratch/podman", "username": "me", "password": "hidden"}),
@@ -470,7 +470,7 @@ esac
         // `assert_converges` cannot be used: it compares file trees, and the command log is in the
         // tree.
         let mut changes = |args: serde_json::Value| {
-            [true, true].map(|live| bench.run(live, &MODULE, args.clone()).changes.len())
+            [true, true].map(|live| harness.run(live, &MODULE, args.clone()).changes.len())
         };
         assert_eq!(changes(with(json!({}))), [1, 0]);
         assert_eq!(changes(with(json!({"state": "absent"}))), [1, 0]);
@@ -478,7 +478,7 @@ esac
             changes(with(json!({"state": "build", "build": {"container_file": "FROM scratch"}}))),
             [1, 0]
         );
-        let (output, login) = (bench.read("said").unwrap(), bench.read("login").unwrap());
+        let (output, login) = (harness.read("said").unwrap(), harness.read("login").unwrap());
         assert!(
             output.contains("r.example:5000/nginx:latest") && !output.contains("hidden"),
             "{output}"
@@ -488,18 +488,18 @@ esac
 
     #[test]
     fn podman_receives_the_task_options() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("podman", PODMAN);
-        bench.write("site/Containerfile", "FROM scratch");
-        let directory = bench.path("site").display().to_string();
+        let mut harness = ModuleHarness::new();
+        harness.install_program("podman", PODMAN);
+        harness.write("site/Containerfile", "FROM scratch");
+        let directory = harness.path("site").display().to_string();
         let mut output = |more: serde_json::Value| {
             let args = merge_arguments(
                 json!({"name": "r.example/web", "executable": "/scratch/podman"}),
                 &more,
             );
-            bench.write("said", "");
-            bench.apply(&MODULE, args);
-            let output = bench.read("said").unwrap();
+            harness.write("said", "");
+            harness.apply(&MODULE, args);
+            let output = harness.read("said").unwrap();
             output.lines().filter(|line| !line.starts_with("image ")).collect::<Vec<_>>().join("; ")
         };
         let registry = json!({
@@ -528,9 +528,9 @@ esac
             "{built}"
         );
         let missing = json!({"name": "other", "executable": "/scratch/podman", "pull": false, "state": "present"});
-        std::fs::remove_file(bench.path("image")).unwrap();
+        std::fs::remove_file(harness.path("image")).unwrap();
         assert_eq!(
-            bench.expect_failure(&MODULE, missing),
+            harness.expect_failure(&MODULE, missing),
             "the image other:latest does not exist locally, and `pull` is false"
         );
     }

@@ -410,12 +410,12 @@ esac
 
     #[test]
     fn pods_are_created_started_changed_and_removed() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("podman", PODMAN);
+        let mut harness = ModuleHarness::new();
+        harness.install_program("podman", PODMAN);
         let mut fields = |mut args: serde_json::Value| {
             args["name"] = json!("shop");
             args["executable"] = json!("/scratch/podman");
-            let (_, changes) = bench.assert_converges(&MODULE, args);
+            let (_, changes) = harness.assert_converges(&MODULE, args);
             changes
                 .iter()
                 .flat_map(|change| &change.fields)
@@ -432,11 +432,11 @@ esac
 
     #[test]
     fn newer_options_use_podman_syntax() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("podman", PODMAN);
+        let mut harness = ModuleHarness::new();
+        harness.install_program("podman", PODMAN);
         let args = json!({"name": "shop", "gpus": "all", "ip6": "fd00::5", "shm_size_systemd": "1m", "subgidname": "groups", "subuidname": "users", "debug": true});
         let output = contract::test_support::return_value_text(
-            &bench.apply(&MODULE, args).0,
+            &harness.apply(&MODULE, args).0,
             "podman_actions",
         );
         let options =

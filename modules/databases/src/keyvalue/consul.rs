@@ -273,8 +273,8 @@ mod tests {
             ("/v1/kv/web/port", "200 OK", ONE),
             ("/v1/kv/web/port?dc=b", "403 Forbidden", "ACL not found"),
         ]);
-        let mut bench = ModuleHarness::new();
-        let (outcome, changes) = bench.assert_converges(
+        let mut harness = ModuleHarness::new();
+        let (outcome, changes) = harness.assert_converges(
             &MODULE,
             json!({"key": "web/port", "value": "80", "host": "127.0.0.1", "port": port(&server)}),
         );
@@ -284,7 +284,7 @@ mod tests {
             "{}",
             return_value_text(&outcome, "data")
         );
-        let output = bench.expect_failure(&MODULE, json!({"key": "web/port", "datacenter": "b", "host": "127.0.0.1", "port": port(&server)}));
+        let output = harness.expect_failure(&MODULE, json!({"key": "web/port", "datacenter": "b", "host": "127.0.0.1", "port": port(&server)}));
         assert_eq!(output, "Consul cannot read web/port: 403 ACL not found");
     }
 
@@ -295,13 +295,13 @@ mod tests {
             ("/v1/kv/web/port?cas=9", "200 OK", "true\n"),
         ]);
         let args = |cas: &str| json!({"key": "web/port", "value": "81", "cas": cas, "token": "t", "host": "127.0.0.1", "port": port(&server)});
-        let mut bench = ModuleHarness::new();
-        let planned = bench.run(false, &MODULE, args("9"));
+        let mut harness = ModuleHarness::new();
+        let planned = harness.run(false, &MODULE, args("9"));
         assert!(
             server.requests().iter().all(|request| request.starts_with("GET ")),
             "a plan wrote"
         );
-        let (_, changes) = bench.apply(&MODULE, args("9"));
+        let (_, changes) = harness.apply(&MODULE, args("9"));
         assert_eq!(planned.changes, changes);
         assert_eq!(
             (changes[0].action, changes[0].fields[0].before.to_string().as_str()),
@@ -314,12 +314,12 @@ mod tests {
             "{put}"
         );
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, args("3"))
                 .starts_with("Consul cannot write web/port: 404")
         );
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"key": "a", "state": "acquire"}))
                 .contains("missing: session")
         );
@@ -328,8 +328,8 @@ mod tests {
     #[test]
     fn removing_a_missing_key_changes_nothing() {
         let server = Server::start(&[]);
-        let mut bench = ModuleHarness::new();
-        let (_, changes) = bench.assert_converges(
+        let mut harness = ModuleHarness::new();
+        let (_, changes) = harness.assert_converges(
             &MODULE,
             json!({"key": "gone", "state": "absent", "host": "127.0.0.1", "port": port(&server)}),
         );
@@ -352,14 +352,14 @@ mod tests {
                 &more,
             )
         };
-        let mut bench = ModuleHarness::new();
-        let (outcome, changes) = bench.assert_converges(
+        let mut harness = ModuleHarness::new();
+        let (outcome, changes) = harness.assert_converges(
             &MODULE,
             args(json!({"state": "acquire", "session": "s1", "flags": "7"})),
         );
         assert_eq!((changes.len(), return_value_text(&outcome, "data").as_str()), (0, "(none)"));
         let release = json!({"state": "release", "session": "s1", "value": null});
-        let (_, changes) = bench.apply(&MODULE, args(release));
+        let (_, changes) = harness.apply(&MODULE, args(release));
         assert_eq!(changes[0].fields[0].name, "session");
         let put =
             server.requests().into_iter().find(|request| request.starts_with("PUT ")).unwrap();
@@ -368,7 +368,7 @@ mod tests {
             "flags and value stay: {put}"
         );
         let output =
-            bench.expect_failure(&MODULE, args(json!({"state": "acquire", "session": "s2"})));
+            harness.expect_failure(&MODULE, args(json!({"state": "acquire", "session": "s2"})));
         assert_eq!(output, "Consul did not write web/port: another client changed or locked it");
         let given =
             Value::from_json(&json!({"key": "a b", "scheme": "https", "ca_path": "/ca.pem"}));

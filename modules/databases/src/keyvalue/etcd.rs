@@ -191,14 +191,14 @@ mod tests {
             ("/v3/kv/put", "200 OK", "{}"),
             ("/v3/kv/deleterange", "200 OK", "{}"),
         ]);
-        let mut bench = ModuleHarness::new();
-        assert_eq!(bench.assert_converges(&MODULE, args(&server, "1", "present")).1, []);
+        let mut harness = ModuleHarness::new();
+        assert_eq!(harness.assert_converges(&MODULE, args(&server, "1", "present")).1, []);
         for (value, state, action) in
             [("2", "present", Action::Update), ("", "absent", Action::Delete)]
         {
-            let planned = bench.run(false, &MODULE, args(&server, value, state)).changes;
+            let planned = harness.run(false, &MODULE, args(&server, value, state)).changes;
             let wrote = server.requests().len();
-            let (outcome, changes) = bench.apply(&MODULE, args(&server, value, state));
+            let (outcome, changes) = harness.apply(&MODULE, args(&server, value, state));
             assert_eq!((&planned, planned[0].action), (&changes, action));
             assert_eq!(outcome.returns["old_value"], Value::str("1"));
             assert!(server.requests().len() > wrote + 1, "apply wrote nothing");
@@ -216,14 +216,14 @@ mod tests {
             "400 Bad Request",
             r#"{"error":"etcdserver: user name is empty","code":3}"#,
         )]);
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         assert_eq!(
-            bench.expect_failure(&MODULE, args(&server, "1", "present")),
+            harness.expect_failure(&MODULE, args(&server, "1", "present")),
             "etcd cannot read a: 400 etcdserver: user name is empty"
         );
         let mut half = args(&server, "1", "present");
         half["user"] = json!("root");
-        assert!(bench.expect_failure(&MODULE, half).contains("required together"));
+        assert!(harness.expect_failure(&MODULE, half).contains("required together"));
     }
 
     #[test]

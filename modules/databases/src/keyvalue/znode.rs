@@ -236,7 +236,7 @@ mod tests {
 
     #[test]
     fn invalid_input() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         for (args, output) in [
             (json!({"hosts": "a:1", "name": "/a"}), "one of the following is required"),
             (
@@ -253,10 +253,10 @@ mod tests {
                 "no ZooKeeper server accepted a session: 127.0.0.1:1",
             ),
         ] {
-            let failure = bench.expect_failure(&MODULE, args);
+            let failure = harness.expect_failure(&MODULE, args);
             assert!(failure.contains(output), "{failure}");
         }
-        let plan = bench
+        let plan = harness
             .run(false, &MODULE, json!({"hosts": "127.0.0.1:1", "name": "/a", "state": "present"}))
             .result;
         assert!(

@@ -322,8 +322,8 @@ mod tests {
             version: version.into(),
             is_pending: false,
         };
-        let mut bench = contract::test_support::ModuleHarness::new();
-        compute_update(&args, "'u'@'h'", existing, &client, &mut bench.host).unwrap().sql
+        let mut harness = contract::test_support::ModuleHarness::new();
+        compute_update(&args, "'u'@'h'", existing, &client, &mut harness.host).unwrap().sql
     }
 
     #[test]

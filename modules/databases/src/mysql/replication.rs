@@ -565,8 +565,8 @@ mod tests {
     #[test]
     fn replica_settings() {
         let given = json!({"primary_host": "a", "primary_user": "u", "primary_password": "p", "primary_log_file": "l.2", "primary_log_pos": 4});
-        let status = |is_running: &str, host: &str, user: &str, place: i64| {
-            let status = json!({"Slave_IO_Running": is_running, "Master_Host": host, "Master_User": user, "Master_Log_File": "l.2", "Read_Master_Log_Pos": place});
+        let status = |is_running: &str, host: &str, user: &str, location: i64| {
+            let status = json!({"Slave_IO_Running": is_running, "Master_Host": host, "Master_User": user, "Master_Log_File": "l.2", "Read_Master_Log_Pos": location});
             Value::from_json(&status).as_map().cloned().unwrap()
         };
         let sent_with = |given: &serde_json::Value, status: Map, password: Option<&str>| {

@@ -146,17 +146,17 @@ mod tests {
     #[test]
     fn persist_compares_the_running_and_the_persisted_value() {
         for (running, persisted, changes) in [(200, 200, 0), (200, 100, 1), (100, 200, 1)] {
-            let mut bench = contract::test_support::ModuleHarness::new();
+            let mut harness = contract::test_support::ModuleHarness::new();
             let script = format!(
                 "#!/bin/sh\n\
                  case $(cat) in *persisted_variables*) v={persisted};; *) v={running};; esac\n\
                  echo \"<resultset><row><field>$v</field><field>$v</field></row></resultset>\"\n"
             );
-            bench.install_program("bin/mariadb", script);
+            harness.install_program("bin/mariadb", script);
             let args = serde_json::json!({"variable": "max_connections", "value": "200", "mode": "persist"});
-            assert_eq!(bench.plan(&MODULE, args.clone()).changes.len(), changes);
-            assert!(bench.plan(&MODULE, args.clone()).changes.is_empty(), "already planned");
-            assert_eq!(bench.apply(&MODULE, args).1.len(), changes);
+            assert_eq!(harness.plan(&MODULE, args.clone()).changes.len(), changes);
+            assert!(harness.plan(&MODULE, args.clone()).changes.is_empty(), "already planned");
+            assert_eq!(harness.apply(&MODULE, args).1.len(), changes);
         }
     }
 }

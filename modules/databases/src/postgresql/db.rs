@@ -91,7 +91,7 @@ fn read_database(
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    args.refuse_suspicious(&[
+    args.reject_sql_injection(&[
         &args.name,
         &args.owner,
         &args.template,

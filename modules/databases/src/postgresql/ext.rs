@@ -41,7 +41,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    args.refuse_suspicious(&[&args.name])?;
+    args.reject_sql_injection(&[&args.name])?;
     let client = args.login().connect(&args.login_db, host)?;
     let key = format!("{} {}", args.login_db, args.name);
     let existing = match host.planned_state("database extension", &key) {

@@ -37,7 +37,7 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let all: Vec<&str> = args.groups.iter().chain(&args.target_roles).map(String::as_str).collect();
-    args.refuse_suspicious(&all)?;
+    args.reject_sql_injection(&all)?;
     let client = args.login().connect(&args.login_db, host)?;
     let sql_list = |names: &[String]| {
         names.iter().map(|name| quote_literal(name)).collect::<Vec<_>>().join(", ")

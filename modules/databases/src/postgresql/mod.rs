@@ -427,11 +427,11 @@ mod tests {
         let goes_to = |host: &str| {
             let environment =
                 Login { host: host.into(), ..login.clone() }.client("app").environment;
-            environment.into_iter().find(|(name, _)| name == "PGHOST").map(|(_, place)| place)
+            environment.into_iter().find(|(name, _)| name == "PGHOST").map(|(_, location)| location)
         };
         assert_eq!(
             ["localhost", "db"].map(goes_to),
-            ["/run/pg", "db"].map(|place| Some(place.to_owned()))
+            ["/run/pg", "db"].map(|location| Some(location.to_owned()))
         );
         let command = login.client("app").command("SELECT 1");
         assert!(!command.command_line().contains("secret"));

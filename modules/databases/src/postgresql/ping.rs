@@ -22,7 +22,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    args.refuse_suspicious(&[args.session_role.as_deref().unwrap_or_default()])?;
+    args.reject_sql_injection(&[args.session_role.as_deref().unwrap_or_default()])?;
     match args.login().connect(&args.login_db, host) {
         Ok(client) => {
             let (major, minor) = (client.version / 10000, client.version % 10000);

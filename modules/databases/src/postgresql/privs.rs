@@ -80,7 +80,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             args.kind.word()
         )));
     }
-    args.refuse_suspicious(&[
+    args.reject_sql_injection(&[
         &args.roles,
         args.objs.as_deref().unwrap_or_default(),
         args.schema.as_deref().unwrap_or_default(),

@@ -44,7 +44,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    args.refuse_suspicious(&[&args.login_db])?;
+    args.reject_sql_injection(&[&args.login_db])?;
     if args.positional_args.is_some() && args.named_args.is_some() {
         return Err(ModuleError::failed(
             "parameters are mutually exclusive: positional_args|named_args",

@@ -37,7 +37,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    args.refuse_suspicious(&[
+    args.reject_sql_injection(&[
         &args.name,
         &args.owner,
         args.comment.as_deref().unwrap_or_default(),

@@ -77,7 +77,7 @@ const ROLE_FLAGS: &[(&str, &str)] = &[
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let flags = parse_flags(&args.role_attr_flags)?;
-    args.refuse_suspicious(&[
+    args.reject_sql_injection(&[
         &args.name,
         args.password.as_deref().unwrap_or_default(),
         args.expires.as_deref().unwrap_or_default(),

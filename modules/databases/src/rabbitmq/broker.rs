@@ -469,9 +469,9 @@ mod tests {
                 &more,
             )
         };
-        let mut bench = ModuleHarness::new();
-        assert_eq!(bench.assert_converges(&super::super::user::MODULE, args(json!({}))).1, []);
-        let planned = bench
+        let mut harness = ModuleHarness::new();
+        assert_eq!(harness.assert_converges(&super::super::user::MODULE, args(json!({}))).1, []);
+        let planned = harness
             .run(false, &super::super::user::MODULE, args(json!({"password": "other"})))
             .changes;
         assert_eq!(planned[0].fields[0].name, "password");
@@ -479,7 +479,7 @@ mod tests {
             server.requests().iter().all(|request| request.starts_with("GET ")),
             "a plan wrote"
         );
-        bench.run(true, &super::super::user::MODULE, args(json!({"tags": "monitoring"})));
+        harness.run(true, &super::super::user::MODULE, args(json!({"tags": "monitoring"})));
         let put = server
             .requests()
             .into_iter()
@@ -514,8 +514,8 @@ mod tests {
         let port = server.url.rsplit(':').next().unwrap();
         let args = json!({"user": "joe", "login_host": "127.0.0.1", "login_port": port, "login_user": "joe", "login_password": "old",
             "update_password": "always", "password": "new", "tags": "administrator"});
-        let mut bench = ModuleHarness::new();
-        bench.run(true, &super::super::user::MODULE, args.clone()).result.expect("it works");
+        let mut harness = ModuleHarness::new();
+        harness.run(true, &super::super::user::MODULE, args.clone()).result.expect("it works");
         let seen = server.requests();
         let put =
             seen.iter().position(|request| request.starts_with("PUT ")).expect("another password");
@@ -526,7 +526,7 @@ mod tests {
         );
         assert!(seen.len() > put + 1, "it is looked at afterwards");
         // A login cannot remove its own administrator tag.
-        let output = bench.expect_failure(
+        let output = harness.expect_failure(
             &super::super::user::MODULE,
             merge_arguments(args, &json!({"tags": []})),
         );

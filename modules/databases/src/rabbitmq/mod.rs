@@ -98,10 +98,11 @@ done"#;
 
     #[test]
     fn brokers_are_reached_by_tls_with_certificates() {
-        let mut bench = ModuleHarness::new();
-        bench.write("api/vhosts", "HTTP/1.0 200 OK\r\n\r\n[{\"name\": \"/\", \"tracing\": false}]");
-        bench.write("api/policies/%2F", "HTTP/1.0 200 OK\r\n\r\n[]");
-        let directory = bench.path("");
+        let mut harness = ModuleHarness::new();
+        harness
+            .write("api/vhosts", "HTTP/1.0 200 OK\r\n\r\n[{\"name\": \"/\", \"tracing\": false}]");
+        harness.write("api/policies/%2F", "HTTP/1.0 200 OK\r\n\r\n[]");
+        let directory = harness.path("");
         let made = Command::new("sh")
             .args(["-ec", CERTIFICATES])
             .current_dir(&directory)
@@ -133,11 +134,14 @@ done"#;
             args
         };
         let vhost = json!({"name": "/"});
-        let well = bench.run(true, &vhost::MODULE, with(vhost.clone(), ""));
-        let policy =
-            bench.run(true, &policy::MODULE, with(json!({"name": "none", "state": "absent"}), ""));
+        let well = harness.run(true, &vhost::MODULE, with(vhost.clone(), ""));
+        let policy = harness.run(
+            true,
+            &policy::MODULE,
+            with(json!({"name": "none", "state": "absent"}), ""),
+        );
         let (unknown, nobody) = ["ca_cert", "client_cert"]
-            .map(|but| bench.run(true, &vhost::MODULE, with(vhost.clone(), but)).result.is_err())
+            .map(|but| harness.run(true, &vhost::MODULE, with(vhost.clone(), but)).result.is_err())
             .into();
         server.kill().expect("it runs");
         server.wait().expect("it ends");

@@ -130,14 +130,14 @@ done
 
     #[test]
     fn plugins_are_added_or_replace_others() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("sbin/rabbitmq-plugins", PLUGINS);
-        bench.write("sbin/enabled", "old\n");
+        let mut harness = ModuleHarness::new();
+        harness.install_program("sbin/rabbitmq-plugins", PLUGINS);
+        harness.write("sbin/enabled", "old\n");
         let args = |more: serde_json::Value| {
             merge_arguments(json!({"names": "new", "prefix": "/scratch"}), &more)
         };
         assert_eq!(
-            bench
+            harness
                 .assert_converges(
                     &MODULE,
                     args(json!({"new_only": true, "broker_state": "offline"}))
@@ -146,11 +146,11 @@ done
                 .len(),
             1
         );
-        assert_eq!(bench.read("sbin/enabled").as_deref(), Some("old\nnew\n"));
-        bench.assert_converges(&MODULE, args(json!({})));
-        assert_eq!(bench.read("sbin/enabled").as_deref(), Some("new\n"));
+        assert_eq!(harness.read("sbin/enabled").as_deref(), Some("old\nnew\n"));
+        harness.assert_converges(&MODULE, args(json!({})));
+        assert_eq!(harness.read("sbin/enabled").as_deref(), Some("new\n"));
         assert_eq!(
-            bench.read("sbin/said").as_deref(),
+            harness.read("sbin/said").as_deref(),
             Some("enable --offline new\ndisable --online old\n")
         );
     }

@@ -143,8 +143,8 @@ mod tests {
 
     #[test]
     fn passphrase_is_given_when_prompted() {
-        let mut bench = TestHost::new();
-        let file = bench.path("key");
+        let mut harness = TestHost::new();
+        let file = harness.path("key");
         let (uid, gid) = (rustix::process::getuid().as_raw(), rustix::process::getgid().as_raw());
         let user = User {
             entry: super::super::PasswdEntry { uid, gid, ..Default::default() },
@@ -159,10 +159,10 @@ mod tests {
             passphrase,
             force: false,
         };
-        bench.host.begin_module_run(true, Vec::new());
-        bench.host.accounts().converge_key(&user, &key).expect("a key");
+        harness.host.begin_module_run(true, Vec::new());
+        harness.host.accounts().converge_key(&user, &key).expect("a key");
         let opens = |with: &str| {
-            bench.host.query(&Command::new([
+            harness.host.query(&Command::new([
                 "ssh-keygen",
                 "-y",
                 "-P",

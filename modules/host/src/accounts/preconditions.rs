@@ -130,8 +130,8 @@ mod tests {
 
     #[test]
     fn a_plan_refuses_what_the_programs_would() {
-        let mut bench = crate::test_support::TestHost::new();
-        let mut accounts = bench.host.accounts();
+        let mut harness = crate::test_support::TestHost::new();
+        let mut accounts = harness.host.accounts();
         let user =
             |uid, non_unique| DesiredUser { uid: Some(uid), non_unique, ..DesiredUser::default() };
         let group = |gid, non_unique| DesiredGroup {

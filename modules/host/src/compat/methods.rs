@@ -593,7 +593,7 @@ impl Host {
         self.plan_recursive_change(path, what)
     }
 
-    /// Alias for `is_guessing`.
+    /// Alias for `allows_assumptions`.
     pub fn supposes(&self) -> bool {
         self.allows_assumptions()
     }
@@ -648,7 +648,7 @@ impl Host {
         self.announce_listing(listing, left);
     }
 
-    /// Alias for `is_job_intact`.
+    /// Alias for `is_job_running_or_finished`.
     pub fn job_goes_on(&self, began: &Map) -> bool {
         self.is_job_running_or_finished(began)
     }
@@ -726,7 +726,7 @@ impl Host {
         self.enable_lockout_protection(run);
     }
 
-    /// Alias for `plan_signatures`.
+    /// Alias for `set_planned_signatures`.
     pub fn foresee_signatures(&mut self, device: &str, signatures: &[&str]) {
         self.set_planned_signatures(device, signatures);
     }

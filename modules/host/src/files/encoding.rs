@@ -156,8 +156,8 @@ mod tests {
 
     #[test]
     fn reads_and_writes() {
-        let mut bench = crate::test_support::TestHost::new();
-        let host = &mut bench.host;
+        let mut harness = crate::test_support::TestHost::new();
+        let host = &mut harness.host;
         for (name, text, bytes) in [
             ("utf-8", "\u{e9}", &b"\xc3\xa9"[..]),
             ("latin-1", "\u{e9}\u{80}", b"\xe9\x80"),

@@ -238,8 +238,8 @@ impl Files<'_> {
         if found.is_some() || self.host.live {
             return Ok(found);
         }
-        if let Some(guesses) = &mut self.host.assumptions {
-            guesses.missing_lookups.insert(resolved.to_path_buf());
+        if let Some(assumptions) = &mut self.host.assumptions {
+            assumptions.missing_lookups.insert(resolved.to_path_buf());
         }
         let overlay = &self.host.overlay;
         if let Some(why) = overlay.unknown_content.get(resolved).cloned() {
@@ -259,7 +259,7 @@ impl Files<'_> {
             .host
             .assumptions
             .as_ref()
-            .is_some_and(|guesses| guesses.assumption == Assumption::Missing);
+            .is_some_and(|assumptions| assumptions.assumption == Assumption::Missing);
         if assumes_missing
             && plausible_creator.is_none()
             && resolved

@@ -31,7 +31,9 @@ impl<'a> ClaimIndex<'a> {
             task_identities: HashSet::new(),
         };
         for task in deployment.declared_tasks() {
-            claims.task_identities.extend(task.args.is_some().then_some(task.identity.as_str()));
+            claims
+                .task_identities
+                .extend(task.args.is_some().then_some(task.invocation_digest.as_str()));
             for claim in &task.claims {
                 if !claim.incidental || claim.id.is_named() && claim.id.container().is_none() {
                     *claims.declared_aspects.entry(&claim.id).or_default() |=
@@ -88,7 +90,7 @@ fn conflicting_tasks<'a>(
     let other_deployments =
         ledger.deployments.iter().filter(|other| other.project != our_claims.deployment.project);
     let is_conflicting = |task: &&TaskRecord| {
-        !our_claims.task_identities.contains(&*task.identity)
+        !our_claims.task_identities.contains(&*task.invocation_digest)
             && task.claims.iter().any(|claim| our_claims.may_conflict(task, &claim.id))
     };
     other_deployments

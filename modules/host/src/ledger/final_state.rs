@@ -267,7 +267,8 @@ impl<'r> RunActivity<'r> {
             .iter_mut()
             .filter(|task| task.status == TaskStatus::Declared && task.check == DriftCheck::Replay)
         {
-            let position = positions.get(&(task.identity.clone(), task.place.clone())).copied();
+            let position =
+                positions.get(&(task.invocation_digest.clone(), task.place.clone())).copied();
             let is_needed = match position {
                 Some(position) => self.may_have_altered(task, position),
                 None => task.claims.iter().any(|claim| edited.contains(&claim.id)),
@@ -352,6 +353,6 @@ pub(super) fn positions_by_task(
     deployment: &Deployment,
     positions: &TaskPositions,
 ) -> HashMap<(String, String), usize> {
-    let key = |task: &TaskRecord| (task.identity.clone(), task.place.clone());
+    let key = |task: &TaskRecord| (task.invocation_digest.clone(), task.place.clone());
     positions.iter().map(|&(index, position)| (key(&deployment.tasks[index]), position)).collect()
 }

@@ -72,11 +72,11 @@ impl Ledger {
         let target_tasks: HashSet<(&str, &str)> = target
             .tasks
             .iter()
-            .map(|task| (task.module.as_str(), task.identity.as_str()))
+            .map(|task| (task.module.as_str(), task.invocation_digest.as_str()))
             .collect();
         for task in &mut source.tasks {
             task.clone_id.clone_from(&clone_id);
-            if target_tasks.contains(&(task.module.as_str(), task.identity.as_str())) {
+            if target_tasks.contains(&(task.module.as_str(), task.invocation_digest.as_str())) {
                 task.status = TaskStatus::Dropped(task.last_changing_run.clone());
             }
         }
@@ -103,9 +103,11 @@ impl Ledger {
             let theirs: Vec<&TaskRecord> =
                 other.declared_tasks().filter(|task| !task.claims.is_empty()).collect();
             let their_tasks: HashSet<&str> =
-                theirs.iter().map(|task| task.identity.as_str()).collect();
-            let our_tasks: HashSet<&str> =
-                ours.iter().map(|declaration| declaration.task.identity.as_str()).collect();
+                theirs.iter().map(|task| task.invocation_digest.as_str()).collect();
+            let our_tasks: HashSet<&str> = ours
+                .iter()
+                .map(|declaration| declaration.task.invocation_digest.as_str())
+                .collect();
             let our_ids: HashSet<&ResourceId> = ours
                 .iter()
                 .flat_map(|declaration| &declaration.findings)
@@ -113,11 +115,11 @@ impl Ledger {
                 .collect();
             let their_ids = other.declared_ids();
             let is_ours = |task: &&&TaskRecord| {
-                our_tasks.contains(&*task.identity)
+                our_tasks.contains(&*task.invocation_digest)
                     || task.claims.iter().any(|c| our_ids.contains(&c.id))
             };
             let is_theirs = |declaration: &&&Declaration| {
-                their_tasks.contains(&*declaration.task.identity)
+                their_tasks.contains(&*declaration.task.invocation_digest)
                     || declaration
                         .findings
                         .iter()
@@ -173,7 +175,7 @@ impl Deployment {
                 );
             }
             let key = (
-                &*declaration.task.identity,
+                &*declaration.task.invocation_digest,
                 &*declaration.task.place,
                 if declaration.has_secrets { position } else { 0 },
             );
@@ -194,7 +196,7 @@ impl Deployment {
                 .collect();
             let recorded = RecordedTask {
                 name: &task.name,
-                place: &task.place,
+                location: &task.place,
                 module: Some(&task.module),
                 resource_names,
             };
@@ -206,7 +208,7 @@ impl Deployment {
                 TaskStatus::Declared => run.id.clone(),
                 TaskStatus::Skipped(since) | TaskStatus::Dropped(since) => since.clone(),
             };
-            let is_rerun = replaced.identities.contains(&(&*task.module, &*task.identity))
+            let is_rerun = replaced.identities.contains(&(&*task.module, &*task.invocation_digest))
                 && task.args.is_some();
             if is_rerun
                 || is_complete
@@ -356,7 +358,8 @@ fn build_task_record(
     // A task that reports nothing, such as `unarchive` with `creates`, still declares what it
     // created earlier.
     let has_no_claims = task.primary_claims().next().is_none();
-    let is_same = predecessor.identity == task.identity && !declaration.has_secrets;
+    let is_same =
+        predecessor.invocation_digest == task.invocation_digest && !declaration.has_secrets;
     let reported: HashSet<&ResourceId> =
         declaration.findings.iter().map(|finding| &finding.claim.id).collect();
     let is_placeholder = |claim: &Claim| {
@@ -388,12 +391,12 @@ struct Predecessors<'t> {
 /// Returns what a task shares with its earlier version: its path if it has one, otherwise its name
 /// or its line.
 fn similarity_keys(task: &TaskRecord) -> Vec<String> {
-    let TaskRecord { module, name, place, .. } = task;
+    let TaskRecord { module, name, place: location, .. } = task;
     match &task.path_digest {
         Some(location) => vec![format!("{module} at {location}")],
         None => vec![
-            format!("{module} named {name} in {}", file_of(place)),
-            format!("{module} on {place}"),
+            format!("{module} named {name} in {}", file_of(location)),
+            format!("{module} on {location}"),
         ],
     }
 }
@@ -402,7 +405,7 @@ impl<'t> Predecessors<'t> {
     fn new(tasks: &'t [TaskRecord], declarations: &[(usize, &Declaration)]) -> Predecessors<'t> {
         let rerun: HashSet<&str> = declarations
             .iter()
-            .map(|(_, declaration)| declaration.task.identity.as_str())
+            .map(|(_, declaration)| declaration.task.invocation_digest.as_str())
             .collect();
         let mut index = Predecessors {
             by_identity: HashMap::new(),
@@ -414,11 +417,15 @@ impl<'t> Predecessors<'t> {
         let (dropped, current): (Vec<_>, Vec<_>) =
             tasks.iter().rev().partition(|task| matches!(task.status, TaskStatus::Dropped(_)));
         for task in dropped.into_iter().chain(current) {
-            index.by_identity.entry((&task.module, &task.identity)).or_default().push(task);
+            index
+                .by_identity
+                .entry((&task.module, &task.invocation_digest))
+                .or_default()
+                .push(task);
             index.by_claim.extend(
                 task.primary_claims().map(|claim| ((task.module.as_str(), &claim.id), task)),
             );
-            if !rerun.contains(task.identity.as_str())
+            if !rerun.contains(task.invocation_digest.as_str())
                 && !matches!(task.status, TaskStatus::Dropped(_))
             {
                 similarity_keys(task)
@@ -444,7 +451,7 @@ impl<'t> Predecessors<'t> {
             return by_claim;
         }
         let same_identity =
-            self.by_identity.get_mut(&(task.module.as_str(), task.identity.as_str()));
+            self.by_identity.get_mut(&(task.module.as_str(), task.invocation_digest.as_str()));
         let same_identity = same_identity.and_then(|records| {
             if records.len() > 1 { records.pop() } else { records.first().copied() }
         });
@@ -475,7 +482,7 @@ impl<'t> Replacements<'t> {
         };
         Replacements {
             identities: tasks()
-                .map(|task| (task.module.as_str(), task.identity.as_str()))
+                .map(|task| (task.module.as_str(), task.invocation_digest.as_str()))
                 .collect(),
             places: tasks().map(|task| (task.name.as_str(), task.place.as_str())).collect(),
             claims: tasks().flat_map(claims).collect(),

@@ -186,7 +186,8 @@ pub(super) struct TaskRecord {
     pub(super) place: String,
     pub(super) module: String,
     /// The digest of the module and its arguments, without secrets.
-    pub(super) identity: String,
+    #[serde(rename = "identity")]
+    pub(super) invocation_digest: String,
     /// `None` if they are secret or too large.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) args: Option<serde_json::Value>,
@@ -295,7 +296,8 @@ pub struct TaskSummary {
     /// The module's short name.
     pub module: String,
     /// The digest of the module and its arguments.
-    pub identity: String,
+    #[serde(rename = "identity")]
+    pub invocation_digest: String,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -477,7 +479,7 @@ impl TaskRecord {
             name: self.name.clone(),
             place: self.place.clone(),
             module: self.module.clone(),
-            identity: self.identity.clone(),
+            invocation_digest: self.invocation_digest.clone(),
         }
     }
 

@@ -128,7 +128,7 @@ pub(super) struct RequiredResources<'a> {
     paths_by_name: HashMap<OsString, Vec<PathBuf>>,
     parts: HashMap<&'a ResourceId, Vec<&'a ResourceId>>,
     /// The line numbers that the required parts of each file or crontab occupy, computed on demand.
-    occupied: HashMap<&'a ResourceId, HashSet<usize>>,
+    occupied_lines: HashMap<&'a ResourceId, HashSet<usize>>,
 }
 
 impl<'a> RequiredResources<'a> {
@@ -136,40 +136,40 @@ impl<'a> RequiredResources<'a> {
         deployment: &'a Deployment,
         tasks: impl Iterator<Item = &'a TaskRecord>,
     ) -> RequiredResources<'a> {
-        let mut needs = RequiredResources {
+        let mut required = RequiredResources {
             deployment,
             ids: HashSet::new(),
             whole_files: HashSet::new(),
             parent_directories: HashSet::new(),
             paths_by_name: HashMap::new(),
             parts: HashMap::new(),
-            occupied: HashMap::new(),
+            occupied_lines: HashMap::new(),
         };
         let is_present =
             |claim: &&Claim| deployment.resources.get(&claim.id).is_some_and(|entry| !entry.absent);
         for claim in tasks.flat_map(|task| &task.claims).filter(is_present) {
-            needs.whole_files.extend(claim.managed_properties.content.then_some(&claim.id));
-            if !needs.ids.insert(&claim.id) {
+            required.whole_files.extend(claim.managed_properties.content.then_some(&claim.id));
+            if !required.ids.insert(&claim.id) {
                 continue;
             }
             if let Some(container) = claim.id.container() {
-                needs.parts.entry(container).or_default().push(&claim.id);
+                required.parts.entry(container).or_default().push(&claim.id);
             } else if let Some(path) = claim.id.path() {
                 let new_parents = path
                     .ancestors()
                     .skip(1)
-                    .take_while(|parent| !needs.parent_directories.contains(*parent));
-                needs
+                    .take_while(|parent| !required.parent_directories.contains(*parent));
+                required
                     .parent_directories
                     .extend(new_parents.map(Path::to_path_buf).collect::<Vec<_>>());
-                needs
+                required
                     .paths_by_name
                     .entry(path.file_name().unwrap_or_default().to_owned())
                     .or_default()
                     .push(path);
             }
         }
-        needs
+        required
     }
 
     /// Returns what the current and the skipped tasks of a deployment need.
@@ -224,7 +224,7 @@ impl<'a> RequiredResources<'a> {
                 .map(|found| found.ranges)
                 .unwrap_or_default()
         };
-        let occupied = self.occupied.entry(container).or_insert_with(|| {
+        let occupied = self.occupied_lines.entry(container).or_insert_with(|| {
             parts.iter().flat_map(|part| lines(self.deployment, part)).flatten().collect()
         });
         lines(owner, id).into_iter().flatten().any(|line| occupied.contains(&line))
@@ -414,12 +414,12 @@ impl OrphanSearch<'_> {
             let reason = "another repository in a directory of the same name may declare it; name this project with `--project`";
             return Some(Retention::temporary(reason));
         }
-        for needs in &mut self.other_deployments {
+        for required in &mut self.other_deployments {
             // A directory that contains another project's files is kept because it is not empty.
-            if (entry.kind != "directory" || needs.ids.contains(id))
-                && needs.requires(host, &mut self.containers, deployment, id)
+            if (entry.kind != "directory" || required.ids.contains(id))
+                && required.requires(host, &mut self.containers, deployment, id)
             {
-                let Deployment { project, host: name, .. } = needs.deployment;
+                let Deployment { project, host: name, .. } = required.deployment;
                 let other = if *project == deployment.project {
                     format!("the host {name}")
                 } else {

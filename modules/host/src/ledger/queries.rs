@@ -214,7 +214,7 @@ impl Query {
         decode(response.returns.get(ANSWER_KEY)).ok()
     }
 
-    pub(super) fn of(request: &Request) -> Result<Query, String> {
+    pub(super) fn from_request(request: &Request) -> Result<Query, String> {
         decode(request.args.get(QUERY_ARGUMENT))
     }
 }

@@ -201,14 +201,15 @@ fn prepare_packages(
     orphans: &[Orphan],
     steps: &mut [RemovalStep],
 ) {
-    let all: Vec<usize> = (0..orphans.len())
+    let all_packages: Vec<usize> = (0..orphans.len())
         .filter(|at| matches!(steps[*at], RemovalStep::RemovedByOtherStep))
         .collect();
-    let primary: Vec<usize> = all.iter().copied().filter(|at| !orphans[*at].is_companion).collect();
-    for at in &all {
+    let primary: Vec<usize> =
+        all_packages.iter().copied().filter(|at| !orphans[*at].is_companion).collect();
+    for at in &all_packages {
         steps[*at] = RemovalStep::Keep(Retention::temporary("another package depends on it"));
     }
-    for selection in [all, primary] {
+    for selection in [all_packages, primary] {
         let Some(&first) = selection.first() else { continue };
         let names: Vec<&str> =
             selection.iter().map(|at| orphans[*at].change_name.as_str()).collect();

@@ -49,12 +49,12 @@ impl RunLog {
         &mut self,
         journals: &mut RunJournals,
         run: &Run,
-        has_siblings: bool,
+        may_have_other_agents: bool,
     ) {
         let mut declarations = if self.is_closed {
             Vec::new()
         } else {
-            journals.shared_declarations(run, has_siblings)
+            journals.shared_declarations(run, may_have_other_agents)
         };
         if !declarations.is_empty() {
             let journalled: HashSet<Option<u64>> =
@@ -93,7 +93,7 @@ impl RunLog {
         if let Some(undo) = &request.undo {
             return self.undo_version1_task(host, modules, request, undo);
         }
-        let answer = Query::of(request).and_then(|query| match query {
+        let answer = Query::from_request(request).and_then(|query| match query {
             Query::Summary(name) => Ok(with_answer(response, &storage::read()?.summary(&name))),
             Query::Drift(name, project) => Ok(with_answer(
                 response,
@@ -160,9 +160,9 @@ impl RunLog {
             ..Inspection::default()
         };
         let Some(host_run) = run.hosts.first() else { return Ok(inspection) };
-        let name = TaskOwner { project: run.project.clone(), host: host_run.host.clone() };
+        let owner = TaskOwner { project: run.project.clone(), host: host_run.host.clone() };
         let belongs_to_run = |other: &&Deployment| {
-            [&name]
+            [&owner]
                 .into_iter()
                 .chain(&host_run.formerly)
                 .any(|n| n.project == other.project && n.host == other.host)
@@ -182,11 +182,11 @@ impl RunLog {
                 inspection.other_names.push(TaskOwner { project, host });
             }
         }
-        inspection.similar_deployments = ledger.similar_deployments(&name, &self.declarations);
+        inspection.similar_deployments = ledger.similar_deployments(&owner, &self.declarations);
         inspection.last_commit =
-            ledger.last_run(&name).and_then(|recorded| recorded.commit.clone());
+            ledger.last_run(&owner).and_then(|recorded| recorded.commit.clone());
         ledger.merge(report, &self.declarations);
-        let index = ledger.find_or_add_deployment(&name.project, &name.host);
+        let index = ledger.find_or_add_deployment(&owner.project, &owner.host);
         let deployment = &ledger.deployments[index];
         inspection.users = deployment.users.union(&deployment.former_users).cloned().collect();
         inspection.conflicts = conflicts::run_conflict_warnings(host, modules, &ledger, deployment);
@@ -238,11 +238,11 @@ impl RunLog {
         );
         let mut ledger = storage::read()?;
         ledger.merge(report, &self.declarations);
-        let mut needs: Vec<RequiredResources<'_>> =
+        let mut required: Vec<RequiredResources<'_>> =
             ledger.deployments.iter().map(RequiredResources::of_remaining_tasks).collect();
         let (mut containers, unknown_owner) = (PartIndexCache::default(), Deployment::default());
         let mut is_needed = |orphan: &Orphan| {
-            needs
+            required
                 .iter_mut()
                 .any(|needs| needs.requires(host, &mut containers, &unknown_owner, &orphan.id))
         };
@@ -506,10 +506,10 @@ impl Ledger {
         }
     }
 
-    fn last_run(&self, name: &TaskOwner) -> Option<&RecordedRun> {
+    fn last_run(&self, owner: &TaskOwner) -> Option<&RecordedRun> {
         self.runs.iter().rev().find(|recorded| {
-            recorded.run.project == name.project
-                && recorded.run.hosts.iter().any(|host_run| host_run.host == name.host)
+            recorded.run.project == owner.project
+                && recorded.run.hosts.iter().any(|host_run| host_run.host == owner.host)
         })
     }
 
@@ -533,7 +533,7 @@ impl Ledger {
                     deployment
                         .declared_tasks()
                         .filter(|task| !task.claims.is_empty())
-                        .map(|task| (deployment.host.clone(), task.identity.clone()))
+                        .map(|task| (deployment.host.clone(), task.invocation_digest.clone()))
                 })
                 .collect()
         };

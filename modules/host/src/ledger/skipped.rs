@@ -40,7 +40,7 @@ pub struct SkippedTask {
 /// The ledger's record of a task.
 pub(super) struct RecordedTask<'a> {
     pub(super) name: &'a str,
-    pub(super) place: &'a str,
+    pub(super) location: &'a str,
     pub(super) module: Option<&'a str>,
     pub(super) resource_names: Vec<&'a str>,
 }
@@ -54,7 +54,7 @@ impl SkippedTask {
     /// Returns true if this may be the recorded task, judging by its name, location or target.
     fn may_match(&self, recorded: &RecordedTask<'_>) -> bool {
         let without_role = recorded.name.rsplit(" : ").next().unwrap_or(recorded.name);
-        let is_same_file = file_of(&self.place) == file_of(recorded.place);
+        let is_same_file = file_of(&self.place) == file_of(recorded.location);
         let is_same_module = self
             .module
             .as_deref()
@@ -71,7 +71,7 @@ impl SkippedTask {
         };
         let has_path = self.target.as_ref().is_some_and(|target| target.contains('/'));
         is_same_name
-            || is_same_module && (self.place == recorded.place || fits_template())
+            || is_same_module && (self.place == recorded.location || fits_template())
             || (is_same_module || has_path) && has_target()
     }
 }
@@ -106,12 +106,12 @@ impl SkippedTasks {
 
     /// Returns true if the task that was recorded with this name and `file:line` may be among the
     /// skipped ones.
-    pub fn may_contain_task(&self, name: &str, place: &str) -> bool {
-        self.may_contain(&RecordedTask { name, place, module: None, resource_names: Vec::new() })
+    pub fn may_contain_task(&self, name: &str, location: &str) -> bool {
+        self.may_contain(&RecordedTask { name, location, module: None, resource_names: Vec::new() })
     }
 
     pub(super) fn may_contain(&self, recorded: &RecordedTask<'_>) -> bool {
-        let file = file_of(recorded.place);
+        let file = file_of(recorded.location);
         // An include may be skipped although another include has run the same file or role.
         let matches_target = |target: &String| {
             let is_role = recorded.name.split_once(" : ").is_some_and(|(role, _)| {
@@ -144,8 +144,8 @@ pub(super) struct SkippedItems<'a>(Vec<(&'a SkippedTask, String)>);
 
 impl SkippedItems<'_> {
     /// Returns the digest of the items that the loop at this `file:line` has skipped.
-    pub(super) fn digest_at(&self, place: &str) -> Option<String> {
-        self.0.iter().find(|(task, _)| task.place == place).map(|(_, items)| items.clone())
+    pub(super) fn digest_at(&self, location: &str) -> Option<String> {
+        self.0.iter().find(|(task, _)| task.place == location).map(|(_, items)| items.clone())
     }
 
     /// Returns true if a recorded item may be skipped now. It cannot be if its loop skips the same

@@ -144,7 +144,7 @@ impl TrackedTask {
             declaration.task = TaskRecord {
                 name: record.name.clone(),
                 place: record.place.clone(),
-                identity: record.identity.clone(),
+                invocation_digest: record.identity.clone(),
                 environment: if record.secret { Vec::new() } else { request.environment.clone() },
                 directory: request.folder.clone(),
                 task_id: request.declarer.clone(),
@@ -307,7 +307,7 @@ impl Declaration {
     /// Adds an entry for each file that the task has edited without declaring which line or block
     /// it manages, so that prune can report the edit.
     fn add_unlocated_edits(&mut self, args: &Map) {
-        if policy::state(args) == Some("absent")
+        if policy::state_argument(args) == Some("absent")
             || self.findings.iter().any(|finding| !finding.claim.incidental)
         {
             return;
@@ -346,7 +346,7 @@ impl Declaration {
 
 /// Returns the ID of a task's edit to `file`, for an edit whose position in the file is unknown.
 pub(super) fn edit_id(task: &TaskRecord, file: &str) -> ResourceId {
-    ResourceId::named(EDIT_KIND, &format!("{} {file}", task.identity))
+    ResourceId::named(EDIT_KIND, &format!("{} {file}", task.invocation_digest))
 }
 
 /// Returns the arguments to store in the ledger; `None` if they are secret, too large, or of no use

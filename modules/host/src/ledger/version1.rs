@@ -124,7 +124,7 @@ impl Ledger {
             let index = self.find_or_add_deployment(&task.project, &task.host);
             let v1::Task {
                 name,
-                place,
+                place: location,
                 module,
                 identity,
                 args,
@@ -136,7 +136,7 @@ impl Ledger {
                 resources,
                 ..
             } = task;
-            let (status, location) = (
+            let (status, path_digest) = (
                 dropped.map_or(TaskStatus::Declared, TaskStatus::Dropped),
                 path_argument_digest(args.as_ref()),
             );
@@ -147,12 +147,12 @@ impl Ledger {
             };
             let mut record = TaskRecord {
                 name,
-                place,
+                place: location,
                 module,
-                identity,
+                invocation_digest: identity,
                 args,
                 environment,
-                path_digest: location,
+                path_digest,
                 first_run: since,
                 last_changing_run: set,
                 status,
@@ -230,9 +230,9 @@ fn to_version1_task(deployment: &Deployment, task: &TaskRecord) -> v1::Task {
     };
     let TaskRecord {
         name,
-        place,
+        place: location,
         module,
-        identity,
+        invocation_digest: identity,
         args,
         environment,
         first_run: since,
@@ -253,7 +253,7 @@ fn to_version1_task(deployment: &Deployment, task: &TaskRecord) -> v1::Task {
         project,
         host,
         name,
-        place,
+        place: location,
         module,
         identity,
         args,
@@ -267,31 +267,31 @@ fn to_version1_task(deployment: &Deployment, task: &TaskRecord) -> v1::Task {
 }
 
 /// Converts a task from the journal of an earlier release.
-pub(crate) fn declaration_from_version1(seen: ExecutedTask) -> Declaration {
+pub(crate) fn declaration_from_version1(executed: ExecutedTask) -> Declaration {
     let ExecutedTask {
-        record: TaskMetadata { project, host, name, place, identity, secret },
+        record: TaskMetadata { project, host, name, place: location, identity, secret },
         module,
         args,
         environment,
         changed,
         resources,
-    } = seen.without_unrecorded_data();
-    let location = path_argument_digest(args.as_ref());
+    } = executed.without_unrecorded_data();
+    let path_digest = path_argument_digest(args.as_ref());
     let task = TaskRecord {
         name,
-        place,
+        place: location,
         module,
-        identity,
+        invocation_digest: identity,
         args,
         environment,
-        path_digest: location,
+        path_digest,
         check: DriftCheck::Replay,
         ..TaskRecord::default()
     };
     let edited: HashSet<ResourceId> =
         resources.iter().filter(|_| modules::edits_part_of_file(&task.module)).map(id_of).collect();
     let finding = |(claim, entry): (Claim, ResourceRecord)| {
-        let mark = claim.id.path().and_then(|path| size_and_mtime(&path));
+        let file_stamp = claim.id.path().and_then(|path| size_and_mtime(&path));
         let finding = Finding::new(
             claim.id.clone(),
             &entry.kind,
@@ -304,7 +304,7 @@ pub(crate) fn declaration_from_version1(seen: ExecutedTask) -> Declaration {
             changed,
             secret: entry.secret,
             removal: entry.removal,
-            file_stamps: (None, mark),
+            file_stamps: (None, file_stamp),
             ..finding
         }
     };
@@ -345,7 +345,7 @@ pub(crate) fn declaration_to_version1(declaration: &Declaration) -> Option<Execu
             host,
             name: task.name,
             place: task.place,
-            identity: task.identity,
+            identity: task.invocation_digest,
             secret: declaration.has_secrets,
         },
         module: task.module,
@@ -358,13 +358,13 @@ pub(crate) fn declaration_to_version1(declaration: &Declaration) -> Option<Execu
 
 /// Returns the resources that pruning a format 1 task has removed, each with its project and host.
 pub(super) fn removed_resources(undone: &UndoneTask) -> Vec<(TaskOwner, ResourceId)> {
-    let name = TaskOwner { project: undone.task.project.clone(), host: undone.task.host.clone() };
+    let owner = TaskOwner { project: undone.task.project.clone(), host: undone.task.host.clone() };
     let removed = undone
         .task
         .resources
         .iter()
         .filter(|resource| !undone.left.iter().any(|left| left.is_same_resource(resource)));
-    removed.map(|resource| (name.clone(), id_of(resource))).collect()
+    removed.map(|resource| (owner.clone(), id_of(resource))).collect()
 }
 
 /// Returns a ledger whose first deployment holds the task to undo, and whose other deployments hold

@@ -90,7 +90,7 @@ impl Overlay {
             .find(|creator| creator.plausibly_creates(path, &query))?;
         // An action with known effects is the better explanation.
         let best = self.creator_since(first_index, HostObject::Path(path));
-        best.filter(|best| !self.arbitrary_commands().any(|program| program == *best))
+        best.filter(|best| !self.arbitrary_commands().any(|command| command == *best))
             .or(Some(&first.description))
     }
 
@@ -104,7 +104,7 @@ impl Overlay {
             PossibleEffects::Within(path) => is_inside(path),
             _ => false,
         };
-        let may_appear = self
+        let uncertain_entry = self
             .unknown_content
             .iter()
             .find(|(path, _)| is_inside(path) && !self.nodes.contains_key(*path) && !path.exists());
@@ -121,8 +121,8 @@ impl Overlay {
             } else {
                 self.first_relevant_creator_index(&entry)
             };
-        may_appear
-            .map(|(_, what)| what.as_str())
+        uncertain_entry
+            .map(|(_, description)| description.as_str())
             .or_else(explicit_creator)
             .or_else(|| self.plausible_creator_since(first_index, &entry))
     }

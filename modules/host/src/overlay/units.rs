@@ -59,6 +59,6 @@ impl Overlay {
     pub(crate) fn task_that_may_change_unit(&self, name: &str) -> Option<String> {
         self.states_of(UNCERTAIN_UNITS)
             .find(|(pattern, _)| unit_matches(pattern, name))
-            .map(|(_, what)| what.to_string())
+            .map(|(_, description)| description.to_string())
     }
 }

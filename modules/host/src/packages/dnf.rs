@@ -214,7 +214,7 @@ impl Packages<'_> {
             return Ok(Vec::new());
         }
         let Some(mut rows) = self.preview_transaction(manager, verb, &names, options)? else {
-            self.record_steps(
+            self.record_package_changes(
                 &names
                     .iter()
                     .map(|name| PackageStep {
@@ -238,15 +238,15 @@ impl Packages<'_> {
                 self.preview_transaction(manager, verb, &names, options)?.unwrap_or_default()
             };
         }
-        let planned: Vec<TransactionRow> =
+        let pending_rows: Vec<TransactionRow> =
             rows.into_iter().filter(|row| !self.is_row_planned(row)).collect();
-        if planned.is_empty() {
+        if pending_rows.is_empty() {
             return Ok(Vec::new());
         }
         if let Some(directory) = &options.download {
-            return self.download_rpms(manager, verb, &names, &planned, directory, options);
+            return self.download_rpms(manager, verb, &names, &pending_rows, directory, options);
         }
-        let before = self.installed_rpm_versions(&planned, options)?;
+        let before = self.installed_rpm_versions(&pending_rows, options)?;
         let step = |row: &TransactionRow| PackageStep {
             name: row.resource_name(),
             before: before.get(&row.resource_name()).cloned(),
@@ -254,14 +254,14 @@ impl Packages<'_> {
             unknown: false,
             ..PackageStep::default()
         };
-        let steps: Vec<PackageStep> = planned.iter().map(step).collect();
+        let steps: Vec<PackageStep> = pending_rows.iter().map(step).collect();
         self.require_reviewed(&steps)?;
-        self.record_steps_with_pins(&steps, &names);
+        self.record_package_changes_with_pins(&steps, &names);
         if let Some(output) = self
             .host
             .run_mutating(&dnf_command(manager, verb, &names, options, &["-y"]).uninterruptible())?
         {
-            let after = self.installed_rpm_versions(&planned, options)?;
+            let after = self.installed_rpm_versions(&pending_rows, options)?;
             if !output.success() {
                 // Nothing changed: dnf checks signatures and files before it starts.
                 if after == before {
@@ -269,7 +269,7 @@ impl Packages<'_> {
                 }
                 return Err(dnf_error(manager, &output, &names));
             }
-            let unconverged = planned.iter().filter(|row| {
+            let unconverged = pending_rows.iter().filter(|row| {
                 after.contains_key(&row.resource_name()) == (row.action == Action::Delete)
             });
             let unconverged: Vec<String> = unconverged.map(TransactionRow::resource_name).collect();
@@ -280,7 +280,7 @@ impl Packages<'_> {
                 ));
             }
         }
-        Ok(result_lines(&planned, &before))
+        Ok(result_lines(&pending_rows, &before))
     }
 
     /// Dry-runs a dnf transaction and returns the packages that it would touch; `None` in a plan
@@ -548,7 +548,7 @@ fn parse_transaction_table(text: &str) -> Vec<TransactionRow> {
 /// was not found.
 fn dnf_error(manager: PackageManager, output: &Output, names: &[String]) -> ModuleError {
     let dnf_output = output.stdout_text() + &output.stderr_text();
-    let missing = |name: &&String| {
+    let is_missing = |name: &&String| {
         ["No match for argument: ", "Unable to find a match: ", "No package "].iter().any(|start| {
             dnf_output.lines().any(|line| {
                 line.trim_start_matches("Error: ")
@@ -559,10 +559,10 @@ fn dnf_error(manager: PackageManager, output: &Output, names: &[String]) -> Modu
     };
     let absent: Vec<Value> = names
         .iter()
-        .filter(missing)
+        .filter(is_missing)
         .map(|name| Value::from(format!("No package {name} available.")))
         .collect();
-    let failure = match names.iter().find(missing) {
+    let failure = match names.iter().find(is_missing) {
         Some(name) => no_such_package(name),
         None => {
             let lines = dnf_output

@@ -79,13 +79,13 @@ impl Packages<'_> {
                 conf,
             ];
             // A plan does not wait long for a mirror.
-            let timeout_option =
+            let timeout_options =
                 ["Acquire::Retries=0", "Acquire::http::Timeout=5", "Acquire::https::Timeout=5"];
-            let timeout_option = timeout_option
+            let timeout_options = timeout_options
                 .into_iter()
                 .flat_map(|option| ["-o".to_string(), option.to_string()]);
             let argv =
-                update_argv.into_iter().chain(apt_list_options(directory)).chain(timeout_option);
+                update_argv.into_iter().chain(apt_list_options(directory)).chain(timeout_options);
             let output =
                 host.query(&Command { environment: untranslated_locale(), ..Command::new(argv) })?;
             Ok(output.success()

@@ -169,7 +169,7 @@ impl Packages<'_> {
     /// Rejects installations and removals that are not in the reviewed plan, before anything
     /// changes.
     fn require_reviewed(&mut self, steps: &[PackageStep]) -> Result<(), ModuleError> {
-        if self.host.is_restricted() {
+        if self.host.is_restricted_to_review() {
             return self
                 .host
                 .check_changes(&steps.iter().map(|step| step.to_change(None)).collect::<Vec<_>>());
@@ -200,14 +200,14 @@ impl Packages<'_> {
 
     /// Records each installation or removal as a change and, in a plan, in the overlay. The files,
     /// users and units of a new package are not predicted.
-    fn record_steps(&mut self, steps: &[PackageStep]) {
-        self.record_steps_with_pins(steps, &[]);
+    fn record_package_changes(&mut self, steps: &[PackageStep]) {
+        self.record_package_changes_with_pins(steps, &[]);
     }
 
     /// Records each installation or removal as a change and, in a plan, in the overlay. `requested`
     /// are the names as written in the task: a version pinned there stays known even if the package
     /// lists or apt's preferences change first.
-    fn record_steps_with_pins(&mut self, steps: &[PackageStep], requested: &[String]) {
+    fn record_package_changes_with_pins(&mut self, steps: &[PackageStep], requested: &[String]) {
         if let Some(step) = steps.first() {
             self.host.record_root_required(|| format!("change the package {}", step.name));
         }
@@ -373,17 +373,17 @@ mod tests {
 
     #[test]
     fn only_reviewed_packages_are_installed_or_removed() {
-        let mut bench = crate::test_support::TestHost::new();
+        let mut harness = crate::test_support::TestHost::new();
         let step = |name: &str, after: Option<&str>| PackageStep {
             name: name.into(),
             after: after.map(Into::into),
             ..PackageStep::default()
         };
         let mut refused = |open: bool, step: PackageStep| {
-            bench.host.begin_module_run(true, Vec::new());
+            harness.host.begin_module_run(true, Vec::new());
             let come = vec![("tool".to_string(), Some("1".to_string())), ("any".to_string(), None)];
-            bench.host.reviewed = Some(ReviewedPackages { come, go: vec!["old".into()], open });
-            match bench.host.packages().require_reviewed(&[step]) {
+            harness.host.reviewed = Some(ReviewedPackages { come, go: vec!["old".into()], open });
+            match harness.host.packages().require_reviewed(&[step]) {
                 Ok(()) => None,
                 Err(ModuleError::Failed(failure)) => Some(failure.message),
                 Err(ModuleError::Unknown(why)) => panic!("{why}"),
@@ -405,7 +405,7 @@ mod tests {
 
     #[test]
     fn versions_are_unknown_if_apply_updates_lists_first() {
-        let mut bench = crate::test_support::TestHost::new();
+        let mut harness = crate::test_support::TestHost::new();
         let steps = |name: &str| {
             [PackageStep {
                 name: name.into(),
@@ -421,11 +421,11 @@ mod tests {
                 .map(|change| change.fields[0].after.clone())
                 .collect::<Vec<_>>()
         };
-        let host = &mut bench.host;
-        host.packages().record_steps(&steps("a"));
+        let host = &mut harness.host;
+        host.packages().record_package_changes(&steps("a"));
         assert_eq!(versions(host), [Value::str("1.0")]);
         host.packages().record_list_update();
-        host.packages().record_steps(&steps("b"));
+        host.packages().record_package_changes(&steps("b"));
         assert_eq!(versions(host), [Value::str("1.0 or newer")]);
         assert!(
             host.packages().is_planned_at_version("b", Some("1.1"))
@@ -435,11 +435,11 @@ mod tests {
             !host.packages().is_planned_at_version("a", Some("1.1")),
             "that one is of the old lists"
         );
-        host.packages().record_steps_with_pins(&steps("d"), &["d=1.0".into()]);
+        host.packages().record_package_changes_with_pins(&steps("d"), &["d=1.0".into()]);
         assert_eq!(versions(host), [Value::str("1.0")], "the task says it");
         host.clear_overlay();
         host.overlay().add_possible_creator("`sh -c apt-get update`", PossibleEffects::Anything);
-        host.packages().record_steps(&steps("c"));
+        host.packages().record_package_changes(&steps("c"));
         assert_eq!(versions(host), [Value::str("1.0 or newer")]);
     }
 
@@ -453,12 +453,14 @@ mod tests {
             ..PackageStep::default()
         };
         let missing = Path::new("/etc/no-such/conf.d");
-        let mut bench = crate::test_support::TestHost::new();
-        let host = &mut bench.host;
-        host.packages()
-            .record_steps(&[step("old", Some("1"), Some("2")), step("gone", Some("1"), None)]);
+        let mut harness = crate::test_support::TestHost::new();
+        let host = &mut harness.host;
+        host.packages().record_package_changes(&[
+            step("old", Some("1"), Some("2")),
+            step("gone", Some("1"), None),
+        ]);
         assert_eq!(host.files().stat(missing).expect("known"), None);
-        host.packages().record_steps(&[
+        host.packages().record_package_changes(&[
             step("libsuch", None, Some("1")),
             step("no-such", None, Some("1")),
             step("x", None, Some("1")),

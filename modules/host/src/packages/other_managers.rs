@@ -79,7 +79,7 @@ impl Packages<'_> {
         }
         let (pending, steps): (Vec<String>, Vec<PackageStep>) = steps.into_iter().unzip();
         self.require_reviewed(&steps)?;
-        self.record_steps(&steps);
+        self.record_package_changes(&steps);
         let Some(output) = self.host.run_mutating(
             &program.command(program.subcommand_args(wanted, &pending)).uninterruptible(),
         )?
@@ -119,7 +119,7 @@ impl Packages<'_> {
             PackageManager::Pacman => "-Su",
             _ => "update",
         };
-        self.run_steps(program, verb, &steps)
+        self.run_transaction(program, verb, &steps)
     }
 
     /// Runs `zypper dist-upgrade`, which may also downgrade packages and change their vendor.
@@ -137,12 +137,12 @@ impl Packages<'_> {
         if !output.success() {
             return Err(self.host.defer_failure(program.manager_error(&output, &[])));
         }
-        self.run_steps(program, verb, &parse_zypper_summary(&output.stdout_text()))
+        self.run_transaction(program, verb, &parse_zypper_summary(&output.stdout_text()))
     }
 
     /// Records `steps` as changes and runs the manager's command `verb`. Returns `None` in a plan
     /// or if there are no steps.
-    fn run_steps(
+    fn run_transaction(
         &mut self,
         program: &PackageManagerCli,
         verb: &str,
@@ -152,7 +152,7 @@ impl Packages<'_> {
             return Ok(None);
         }
         self.require_reviewed(steps)?;
-        self.record_steps(steps);
+        self.record_package_changes(steps);
         let args = std::iter::once(verb.to_string()).chain(program.of_command.iter().cloned());
         match self.host.run_mutating(&program.command(args.collect()).uninterruptible())? {
             Some(output) if !program.succeeded(&output) => {
@@ -467,17 +467,21 @@ fn parse_upgradable(manager: PackageManager, text: &str) -> HashMap<String, Opti
 
 /// Compares two versions of Debian packages (deb-version(7)).
 pub(super) fn compare_debian_versions(a: &str, b: &str) -> Ordering {
-    let epoch = |v: &str| -> (u64, String) {
+    let split_epoch = |v: &str| -> (u64, String) {
         v.split_once(':')
             .map_or((0, v.to_string()), |(e, rest)| (e.parse().unwrap_or(0), rest.to_string()))
     };
-    let ((ea, a), (eb, b)) = (epoch(a), epoch(b));
-    let revision = |v: &str| {
+    let ((epoch_a, a), (epoch_b, b)) = (split_epoch(a), split_epoch(b));
+    let split_revision = |v: &str| {
         v.rsplit_once('-')
             .map_or((v.to_string(), "0".to_string()), |(u, r)| (u.to_string(), r.to_string()))
     };
-    let ((ua, ra), (ub, rb)) = (revision(&a), revision(&b));
-    ea.cmp(&eb).then_with(|| compare_part(&ua, &ub)).then_with(|| compare_part(&ra, &rb))
+    let ((upstream_a, revision_a), (upstream_b, revision_b)) =
+        (split_revision(&a), split_revision(&b));
+    epoch_a
+        .cmp(&epoch_b)
+        .then_with(|| compare_part(&upstream_a, &upstream_b))
+        .then_with(|| compare_part(&revision_a, &revision_b))
 }
 
 /// Compares two upstream versions or Debian revisions, by alternating runs of non-digits and
@@ -502,8 +506,8 @@ fn compare_part(a: &str, b: &str) -> Ordering {
             }
             (a, b) = (a.get(1..).unwrap_or_default(), b.get(1..).unwrap_or_default());
         }
-        let number = |v: &[u8]| v.iter().take_while(|c| c.is_ascii_digit()).count();
-        let (na, nb) = (number(a), number(b));
+        let digit_count = |v: &[u8]| v.iter().take_while(|c| c.is_ascii_digit()).count();
+        let (na, nb) = (digit_count(a), digit_count(b));
         let digits = |v: &[u8], n: usize| {
             String::from_utf8_lossy(&v[..n]).trim_start_matches('0').to_string()
         };

@@ -118,19 +118,19 @@ mod tests {
 
     #[test]
     fn truncated_dumps_are_detected() {
-        let mut bench = TestHost::new();
+        let mut harness = TestHost::new();
         let rows = "INSERT INTO t VALUES (1);\n".repeat(1000);
         let dump = |end: &str| format!("--\n-- PostgreSQL database dump\n--\n{rows}{end}");
         let whole = dump("--\n-- PostgreSQL database dump complete\n--\n\n\\unrestrict x\n");
-        bench.write("whole.sql", &whole);
-        bench.write("half.sql", dump(""));
-        bench.write("own.sql", &rows);
+        harness.write("whole.sql", &whole);
+        harness.write("half.sql", dump(""));
+        harness.write("own.sql", &rows);
         let pack =
             "cd \"$0\" && gzip -k whole.sql half.sql && head -c 100 whole.sql.gz >cut.sql.gz";
         assert!(
             std::process::Command::new("sh")
                 .args(["-c", pack])
-                .arg(bench.path(""))
+                .arg(harness.path(""))
                 .status()
                 .unwrap()
                 .success()
@@ -143,11 +143,11 @@ mod tests {
             ("half.sql.gz", Some("is incomplete")),
             ("cut.sql.gz", Some("cannot be decompressed")),
         ] {
-            let file = bench.path(name);
-            let output = bench
+            let file = harness.path(name);
+            let output = harness
                 .host
                 .require_complete_dump(&file, name.ends_with(".gz").then_some("gzip -dc"));
-            let output = output.err().map(|halt| format!("{halt:?}"));
+            let output = output.err().map(|error| format!("{error:?}"));
             assert_eq!(output.is_some(), expected.is_some(), "{name}: {output:?}");
             assert!(output.unwrap_or_default().contains(expected.unwrap_or_default()), "{name}");
         }

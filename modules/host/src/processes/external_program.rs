@@ -128,8 +128,8 @@ impl Host {
         self.python.libraries.store(hash, &content)
     }
 
-    /// Runs the Python module in `directory` in a fork of a warm interpreter. Returns `None`, without
-    /// having run it, if there is no such interpreter.
+    /// Runs the Python module in `directory` in a fork of a warm interpreter. Returns `None`,
+    /// without having run it, if there is no such interpreter.
     fn run_forked(
         &mut self,
         program: &ExternalModule<'_>,

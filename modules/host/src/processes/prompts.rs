@@ -67,7 +67,7 @@ impl Host {
     pub fn run_interactive(
         &mut self,
         command: &Command,
-        dialogue: &InteractiveSettings,
+        settings: &InteractiveSettings,
     ) -> Result<Option<InteractiveResult>, ModuleError> {
         self.record_change(Change::new(Action::Run, "command", command.command_line()));
         if !self.is_live() {
@@ -79,7 +79,7 @@ impl Host {
         }
         self.require_approval()?;
         let context = self.programs.command_context();
-        let session = run_on_terminal(command, dialogue, &context).map(Some);
+        let session = run_on_terminal(command, settings, &context).map(Some);
         self.drop_change_if_not_started(&session);
         session
     }
@@ -88,14 +88,14 @@ impl Host {
 /// Starts a command on a new pseudo-terminal and answers its prompts until it exits or times out.
 fn run_on_terminal(
     command: &Command,
-    dialogue: &InteractiveSettings,
+    settings: &InteractiveSettings,
     context: &CommandContext<'_>,
 ) -> Result<InteractiveResult, ModuleError> {
-    let (master, slave) = open_terminal(dialogue.echo)
+    let (master, slave) = open_terminal(settings.echo)
         .map_err(|e| ModuleError::failed(format!("cannot open a terminal: {e}")))?;
     let mut child = spawn(command, context, Some(&slave))?;
     drop(slave);
-    let session = answer_prompts(&mut child, dialogue, context, File::from(master));
+    let session = answer_prompts(&mut child, settings, context, File::from(master));
     if session.is_err() {
         context.children.signal(rustix::process::Signal::KILL);
         // Only reap the child; the error is already in `session`.
@@ -131,7 +131,7 @@ fn open_terminal(echo: bool) -> rustix::io::Result<(OwnedFd, OwnedFd)> {
 /// `late` in the result. Fails if a prompt has no response left.
 fn answer_prompts(
     child: &mut Child,
-    dialogue: &InteractiveSettings,
+    settings: &InteractiveSettings,
     context: &CommandContext<'_>,
     mut master: File,
 ) -> Result<InteractiveResult, ModuleError> {
@@ -142,26 +142,26 @@ fn answer_prompts(
         ))
     };
     let output_chunks = spawn_reader(master.try_clone().map_err(io_failure)?);
-    let mut prompt_counts = vec![0; dialogue.questions.len()];
+    let mut prompt_counts = vec![0; settings.questions.len()];
     let (mut transcript, mut pending) = (Vec::new(), Vec::new());
     let next_deadline =
-        || dialogue.patience.and_then(|timeout| Instant::now().checked_add(timeout));
+        || settings.patience.and_then(|timeout| Instant::now().checked_add(timeout));
     let (mut prompt_deadline, mut timed_out, mut exit_status) = (next_deadline(), false, None);
     loop {
-        if let Some((index, remaining_output)) = find_prompt(dialogue, &pending) {
+        if let Some((index, remaining_output)) = find_prompt(settings, &pending) {
             pending = remaining_output;
-            let question = &dialogue.questions[index];
-            let response = if question.always {
-                question.answers.first()
+            let prompt = &settings.questions[index];
+            let response = if prompt.always {
+                prompt.answers.first()
             } else {
-                question.answers.get(prompt_counts[index])
+                prompt.answers.get(prompt_counts[index])
             };
             prompt_counts[index] += 1;
             let Some(response) = response else {
                 let output = String::from_utf8_lossy(&transcript).into_owned();
                 return Err(ModuleError::failed(format!(
                     "No remaining responses for '{}', output was '{output}'",
-                    question.shown
+                    prompt.shown
                 )));
             };
             master
@@ -232,15 +232,15 @@ fn wait_for_exit(
 
 /// Finds the earliest prompt in the pending output. Returns its index in `settings.questions` and
 /// the output that follows it.
-fn find_prompt(dialogue: &InteractiveSettings, pending: &[u8]) -> Option<(usize, Vec<u8>)> {
+fn find_prompt(settings: &InteractiveSettings, pending: &[u8]) -> Option<(usize, Vec<u8>)> {
     let text =
         encoding::decode_lossless(&pending[pending.len().saturating_sub(SEARCH_WINDOW_BYTES)..]);
-    let found = dialogue.questions.iter().enumerate().filter_map(|(number, question)| {
-        let found = question.pattern.search(&text)?.get(0)?;
-        Some((found.start(), number, found.end()))
+    let found = settings.questions.iter().enumerate().filter_map(|(index, prompt)| {
+        let found = prompt.pattern.search(&text)?.get(0)?;
+        Some((found.start(), index, found.end()))
     });
-    let (_, number, end) = found.min()?;
-    Some((number, encoding::to_raw_bytes(&text[end..])))
+    let (_, index, end) = found.min()?;
+    Some((index, encoding::to_raw_bytes(&text[end..])))
 }
 
 /// Starts a thread that sends the terminal's output to the returned channel until the last program

@@ -235,12 +235,12 @@ mod tests {
 
     #[test]
     fn plan_queries_once_and_apply_each_time() {
-        let mut bench = crate::test_support::TestHost::new();
-        let counter = bench.path("counter").display().to_string();
+        let mut harness = crate::test_support::TestHost::new();
+        let counter = harness.path("counter").display().to_string();
         let command = Command::new(["sh", "-c", "echo x >>\"$0\"; grep -c x \"$0\"", &counter]);
         let mut asked = |live: bool| {
-            bench.host.begin_module_run(live, Vec::new());
-            bench.host.query_cached(&command).unwrap().stdout_text().trim().to_owned()
+            harness.host.begin_module_run(live, Vec::new());
+            harness.host.query_cached(&command).unwrap().stdout_text().trim().to_owned()
         };
         assert_eq!([asked(false), asked(false)], ["1", "1"]);
         assert_eq!([asked(true), asked(true)], ["2", "3"]);
@@ -253,24 +253,24 @@ mod tests {
 
     #[test]
     fn only_a_plan_reuses_the_answer_to_a_query() {
-        let mut bench = crate::test_support::TestHost::new();
-        let counter = bench.path("counter").display().to_string();
+        let mut harness = crate::test_support::TestHost::new();
+        let counter = harness.path("counter").display().to_string();
         let command = Command::new(["sh", "-c", "echo x >>\"$0\"; grep -c x \"$0\"", &counter]);
         let ask = |is_live: bool| {
-            bench.host.begin_module_run(is_live, Vec::new());
-            bench.host.query_cached(&command).unwrap().stdout_text().trim().to_owned()
+            harness.host.begin_module_run(is_live, Vec::new());
+            harness.host.query_cached(&command).unwrap().stdout_text().trim().to_owned()
         };
         assert_eq!([true, true, false, false, true].map(ask), ["1", "2", "3", "3", "4"]);
     }
 
     #[test]
     fn a_plan_refuses_what_cannot_even_start() {
-        let mut bench = crate::test_support::TestHost::new();
-        let directory = bench.dir.path().to_path_buf();
+        let mut harness = crate::test_support::TestHost::new();
+        let directory = harness.dir.path().to_path_buf();
         let in_directory =
             |name: &str| Command { cwd: Some(directory.join(name)), ..Command::new(["true"]) };
         let tool = |name: &str| Command::new([directory.join(name).to_string_lossy().into_owned()]);
-        let host = &mut bench.host;
+        let host = &mut harness.host;
         let refused = |host: &mut Host, command: &Command| {
             let refused = host.require_startable(command).is_err();
             assert_eq!(refused, host.run_and_record(command).is_err());

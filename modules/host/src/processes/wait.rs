@@ -32,7 +32,7 @@ impl Host {
     /// is not met yet.
     pub fn wait_until<T>(
         &mut self,
-        timeouts: PollSettings,
+        settings: PollSettings,
         condition: &str,
         mut check: impl FnMut(&mut Host) -> Result<Option<T>, ModuleError>,
     ) -> Result<Option<T>, ModuleError> {
@@ -41,8 +41,8 @@ impl Host {
                 .map(Some)
                 .ok_or_else(|| ModuleError::Unknown(condition.to_string()));
         }
-        let deadline = Instant::now() + timeouts.timeout;
-        self.sleep(timeouts.delay)?;
+        let deadline = Instant::now() + settings.timeout;
+        self.sleep(settings.delay)?;
         loop {
             if let Some(found) = check(self)? {
                 return Ok(Some(found));
@@ -51,7 +51,7 @@ impl Host {
             if left.is_zero() {
                 return Ok(None);
             }
-            self.sleep(timeouts.interval.min(left))?;
+            self.sleep(settings.interval.min(left))?;
         }
     }
 

@@ -93,22 +93,22 @@ impl Host {
                 .module_run
                 .get_mut::<LockoutTracker>()
                 .into_iter()
-                .for_each(|access| access.changed |= enabled_firewall(change).is_some());
+                .for_each(|tracker| tracker.changed |= enabled_firewall(change).is_some());
             return;
         }
         if self.memory.module_run.get::<LockoutTracker>().is_none() || !may_lock_out(change) {
             return;
         }
         // Take the state out, so that the backup's own commands are not tracked.
-        let Some(mut access) = self.memory.module_run.take::<LockoutTracker>() else { return };
-        access.changed = true;
-        if let Err(ModuleError::Failed(failure)) = self.back_up_for_run(&access.run_id, change) {
+        let Some(mut tracker) = self.memory.module_run.take::<LockoutTracker>() else { return };
+        tracker.changed = true;
+        if let Err(ModuleError::Failed(failure)) = self.back_up_for_run(&tracker.run_id, change) {
             self.warn(format!(
                 "if this change causes a lockout, it cannot be rolled back: {}",
                 failure.message
             ));
         }
-        self.memory.module_run.set(access);
+        self.memory.module_run.set(tracker);
     }
 
     /// Snapshots the login configuration before the first command of a module run, for
@@ -118,7 +118,7 @@ impl Host {
             .memory
             .module_run
             .get::<LockoutTracker>()
-            .is_none_or(|access| access.before.is_some())
+            .is_none_or(|tracker| tracker.before.is_some())
         {
             return;
         }
@@ -128,7 +128,7 @@ impl Host {
             .module_run
             .get_mut::<LockoutTracker>()
             .into_iter()
-            .for_each(|access| access.before = Some(before.clone()));
+            .for_each(|tracker| tracker.before = Some(before.clone()));
     }
 
     /// Takes a snapshot of the login configuration, reusing the unchanged parts of the previous
@@ -154,18 +154,18 @@ impl Host {
     /// has changed. Compares snapshots to find what commands changed, and saves the steps to roll
     /// that back.
     pub fn finish_lockout_tracking(&mut self) -> bool {
-        let Some(access) = self.memory.module_run.take::<LockoutTracker>() else { return false };
-        if access.changed {
+        let Some(tracker) = self.memory.module_run.take::<LockoutTracker>() else { return false };
+        if tracker.changed {
             LAST_CHANGE.store(monotonic_secs(), Ordering::Relaxed);
         }
-        let (Some(login), Some(before)) = (controller_login(), access.before) else {
-            return access.changed;
+        let (Some(login), Some(before)) = (controller_login(), tracker.before) else {
+            return tracker.changed;
         };
         let now = self.login_state(login);
         if !before.differs(&now) {
-            return access.changed;
+            return tracker.changed;
         }
-        let saved = self.add_rollback_steps(&access.run_id, |_, directory, steps| {
+        let saved = self.add_rollback_steps(&tracker.run_id, |_, directory, steps| {
             before.add_restore_steps(&now, directory, steps)
         });
         if let Err(ModuleError::Failed(failure)) = saved {
@@ -200,13 +200,13 @@ impl Host {
         }
         // Each kind of lockout gets a partial rollback, with only the changes that can cause it.
         for lockout in Lockout::ALL {
-            let causes: Vec<RollbackStep> =
+            let relevant_steps: Vec<RollbackStep> =
                 steps.iter().filter(|step| lockout.may_be_caused_by(step)).cloned().collect();
-            if let Some(partial) =
-                super::timer_directory(&lockout.rollback_id(id)).filter(|_| !causes.is_empty())
+            if let Some(partial_directory) = super::timer_directory(&lockout.rollback_id(id))
+                .filter(|_| !relevant_steps.is_empty())
             {
-                mark_changed(&partial)
-                    .and_then(|()| write_rollback(&partial, &causes, &directory))
+                mark_changed(&partial_directory)
+                    .and_then(|()| write_rollback(&partial_directory, &relevant_steps, &directory))
                     .map_err(io_failure)?;
             }
         }
@@ -231,7 +231,7 @@ impl Host {
         directory: &Path,
         steps: &mut Vec<RollbackStep>,
     ) -> Result<(), ModuleError> {
-        let what = format!("{} {}", change.kind, change.name);
+        let resource_label = format!("{} {}", change.kind, change.name);
         match change.kind.as_str() {
             // The command's other effects are unknown, and running it again would not undo them.
             "command" => {
@@ -241,19 +241,23 @@ impl Host {
                     steps.push(RollbackStep {
                         phase: RollbackPhase::Firewall,
                         command: line,
-                        resource_label: what,
+                        resource_label,
                     });
                 }
             }
             "user" => steps.extend(self.account_restore_command(&change.name)?.map(|line| {
-                RollbackStep { phase: RollbackPhase::System, command: line, resource_label: what }
+                RollbackStep { phase: RollbackPhase::System, command: line, resource_label }
             })),
             _ => self.back_up_resource(change, directory, steps)?,
         }
         if let Some(backend) = enabled_firewall(change) {
-            let mark = directory.join("turned-on");
-            fs::write(&mark, backend.name()).map_err(|e| {
-                ModuleError::failed(format!("{}: {}", mark.display(), super::io_error_message(&e)))
+            let marker_file = directory.join("turned-on");
+            fs::write(&marker_file, backend.name()).map_err(|e| {
+                ModuleError::failed(format!(
+                    "{}: {}",
+                    marker_file.display(),
+                    super::io_error_message(&e)
+                ))
             })?;
         }
         Ok(())
@@ -348,13 +352,13 @@ fn uptime_ticks() -> Option<u64> {
 /// that case an abandoned rollback runs immediately, or one in progress is awaited, so that none
 /// happens during this run.
 pub fn resolve_pending_rollbacks() {
-    let (login_ticks, Some(guards_directory)) =
+    let (login_ticks, Some(timers_directory)) =
         (login_start_ticks(), store::state_file_path(TIMERS_DIRECTORY))
     else {
         return;
     };
     for directory in
-        fs::read_dir(&guards_directory).into_iter().flatten().flatten().map(|entry| entry.path())
+        fs::read_dir(&timers_directory).into_iter().flatten().flatten().map(|entry| entry.path())
     {
         let changed_at = fs::read_to_string(directory.join(LOCKOUT_BACKUP_MARKER))
             .ok()

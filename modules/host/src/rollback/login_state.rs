@@ -195,7 +195,7 @@ impl LoginState {
                 None => format!("rm -f -- {}", quoted(&name)),
                 Some(before) => before.restore_command(&name, directory, steps.len())?,
             };
-            let what = format!(
+            let resource_label = format!(
                 "{} {name}",
                 if before.or(after).is_some_and(|entry| entry.is_directory) {
                     "directory"
@@ -204,14 +204,13 @@ impl LoginState {
                 }
             );
             // The first backup holds the original state.
-            if !steps
-                .iter()
-                .any(|step| step.phase == RollbackPhase::Path && step.resource_label == what)
-            {
+            if !steps.iter().any(|step| {
+                step.phase == RollbackPhase::Path && step.resource_label == resource_label
+            }) {
                 steps.push(RollbackStep {
                     phase: RollbackPhase::Path,
                     command: line,
-                    resource_label: what,
+                    resource_label,
                 });
             }
         }

@@ -82,7 +82,7 @@ pub(super) fn rollback_script(steps: &[RollbackStep], directory: &Path) -> Strin
     format!("{}\n", lines.join("\n"))
 }
 
-/// Replaces each `{folder}` in a shell command with `directory`, except inside quotes, which
+/// Replaces each `{directory}` in a shell command with `directory`, except inside quotes, which
 /// contain users' file names.
 fn substitute_directory(line: &str, directory: &str) -> String {
     let (mut filled, mut quote, mut is_escaped) = (String::new(), None, false);
@@ -111,14 +111,14 @@ impl Host {
         directory: &Path,
         steps: &mut Vec<RollbackStep>,
     ) -> Result<(), ModuleError> {
-        let what = format!("{} {}", change.kind, change.name);
+        let resource_label = format!("{} {}", change.kind, change.name);
         if let Some(backend) = self.firewall_affected_by(change)?
             && let Some(line) = self.back_up_firewall(backend, directory, steps)?
         {
             steps.push(RollbackStep {
                 phase: RollbackPhase::Firewall,
                 command: line,
-                resource_label: what.clone(),
+                resource_label: resource_label.clone(),
             });
         }
         let number = steps.len();
@@ -153,7 +153,7 @@ impl Host {
             _ => return Ok(()),
         };
         if let Some(line) = line.filter(|line| !steps.iter().any(|step| step.command == *line)) {
-            steps.push(RollbackStep { phase, command: line, resource_label: what });
+            steps.push(RollbackStep { phase, command: line, resource_label });
         }
         Ok(())
     }

@@ -57,8 +57,9 @@ fn has_process_ended(name: &str, entry: &Path) -> bool {
     let origin_boot = origin.split('.').next().unwrap_or_default();
     // Names without a namespace come from older versions.
     if !boot.is_empty() && (origin == scope || origin == boot) {
-        let now = id.and_then(|id| run_lock::process_start_time(id.parse().ok()?));
-        return now.is_none() || now != start_time.and_then(|start_time| start_time.parse().ok());
+        let actual_start_time = id.and_then(|id| run_lock::process_start_time(id.parse().ok()?));
+        return actual_start_time.is_none()
+            || actual_start_time != start_time.and_then(|start_time| start_time.parse().ok());
     }
     !boot.is_empty() && !origin_boot.is_empty() && origin_boot != boot || is_over_a_day_old(entry)
 }

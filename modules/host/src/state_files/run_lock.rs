@@ -107,8 +107,8 @@ pub fn acquire(identity: &RunIdentity) -> LockResponse {
     match lock_file_path()
         .map_or(Ok(None), |file| acquire_in(&file, identity, ProcFs(Path::new(PROC_PATH))))
     {
-        Ok(Some(LockHolder { identity: claim, running_program: doing, .. })) => {
-            LockResponse { holder: Some(claim), doing, ..LockResponse::default() }
+        Ok(Some(LockHolder { identity: holder_identity, running_program: doing, .. })) => {
+            LockResponse { holder: Some(holder_identity), doing, ..LockResponse::default() }
         }
         Ok(None) => LockResponse::default(),
         Err(why) => LockResponse { trouble: Some(why), ..LockResponse::default() },

@@ -186,14 +186,14 @@ impl Host {
         }
         let is_present = |state: &Value| !matches!(state, Value::Null);
         let overlay = self.overlay();
-        let volume = |name: &str| {
+        let matches_volume = |name: &str| {
             let (group, volume) = name.strip_suffix(" size")?.split_once('/')?;
             // LVM doubles the hyphens in a name.
             let mapper_path =
                 format!("/dev/mapper/{}-{}", group.replace('-', "--"), volume.replace('-', "--"));
             Some(path == format!("/dev/{group}/{volume}") || path == mapper_path)
         };
-        let partition = |name: &str| {
+        let matches_partition = |name: &str| {
             let (disk, number) = name.strip_suffix(" state")?.rsplit_once(' ')?;
             let separator =
                 if disk.ends_with(|last: char| last.is_ascii_digit()) { "p" } else { "" };
@@ -212,10 +212,10 @@ impl Host {
             .any(|(name, state)| is_present(state) && is_in_volume_group(name) == Some(true))
             || overlay
                 .states_of("logical volume")
-                .any(|(name, state)| is_present(state) && volume(name) == Some(true))
+                .any(|(name, state)| is_present(state) && matches_volume(name) == Some(true))
             || overlay
                 .states_of("partition")
-                .any(|(name, state)| is_present(state) && partition(name) == Some(true))
+                .any(|(name, state)| is_present(state) && matches_partition(name) == Some(true))
     }
 
     /// Returns libblkid's names for all signatures on a device, or those that this plan would have
@@ -491,26 +491,27 @@ mod tests {
 
     #[test]
     fn a_file_is_one_device_by_all_its_names() {
-        let mut bench = TestHost::new();
-        bench.write("disk", [0; 4096]);
-        bench.write("other", [0; 4096]);
-        std::os::unix::fs::symlink("disk", bench.path("link")).expect("made");
-        let name = |name: &str| bench.path(name).display().to_string();
+        let mut harness = TestHost::new();
+        harness.write("disk", [0; 4096]);
+        harness.write("other", [0; 4096]);
+        std::os::unix::fs::symlink("disk", harness.path("link")).expect("made");
+        let name = |name: &str| harness.path(name).display().to_string();
         let (disk, link, other) = (name("disk"), name("link"), name("other"));
         assert!(
-            bench.host.is_same_device(&disk, &link) && !bench.host.is_same_device(&disk, &other)
+            harness.host.is_same_device(&disk, &link)
+                && !harness.host.is_same_device(&disk, &other)
         );
-        assert!(!bench.host.is_same_device("/nowhere/a", "/nowhere/b"));
+        assert!(!harness.host.is_same_device("/nowhere/a", "/nowhere/b"));
     }
 
     #[test]
     fn planned_devices() {
-        let mut bench = TestHost::new();
-        bench.host.begin_module_run(false, Vec::new());
-        bench.host.set_planned_state("logical volume", "data/my-home size", Value::from(1_i64));
-        bench.host.set_planned_state("partition", "/dev/nvme0n1 2 state", Value::str("present"));
-        bench.host.set_planned_state("partition", "/dev/sdb 1 state", Value::Null);
-        bench.host.set_planned_state(
+        let mut harness = TestHost::new();
+        harness.host.begin_module_run(false, Vec::new());
+        harness.host.set_planned_state("logical volume", "data/my-home size", Value::from(1_i64));
+        harness.host.set_planned_state("partition", "/dev/nvme0n1 2 state", Value::str("present"));
+        harness.host.set_planned_state("partition", "/dev/sdb 1 state", Value::Null);
+        harness.host.set_planned_state(
             "volume group",
             "fresh devices",
             Value::list([Value::str("/dev/sdc")]),
@@ -523,7 +524,7 @@ mod tests {
             ("/dev/data/other", false),
             ("/dev/fresh/any", true),
         ] {
-            assert_eq!(bench.host.is_planned_device(path), planned, "{path}");
+            assert_eq!(harness.host.is_planned_device(path), planned, "{path}");
         }
     }
 }

@@ -111,9 +111,9 @@ impl Host {
 /// Returns true if two paths refer to the same file or directory, as both sides of a bind mount do.
 pub fn is_same_file(first: &Path, second: &Path) -> bool {
     use std::os::unix::fs::MetadataExt;
-    let number =
+    let file_id =
         |path: &Path| std::fs::metadata(path).map(|metadata| (metadata.dev(), metadata.ino())).ok();
-    number(first).is_some_and(|found| Some(found) == number(second))
+    file_id(first).is_some_and(|found| Some(found) == file_id(second))
 }
 
 /// Returns true if a mount comes from the block device `number`: by its device number or, for file

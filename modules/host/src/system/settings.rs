@@ -156,11 +156,11 @@ impl Host {
     pub fn converge_batch(
         &mut self,
         kind_and_field: (&str, &str),
-        steps: &[(String, Value, Value)],
+        changes: &[(String, Value, Value)],
         command: &Command,
         error_context: &str,
     ) -> Result<Option<Output>, ModuleError> {
-        self.record_batch(kind_and_field, steps);
+        self.record_batch(kind_and_field, changes);
         self.run_mutating(&command.clone().uninterruptible())?
             .map(|output| output.require_success(error_context))
             .transpose()
@@ -168,8 +168,12 @@ impl Host {
 
     /// Records changes to several resources of one kind. Each of `changes` is a name with the
     /// field's value before and after.
-    pub fn record_batch(&mut self, (kind, field): (&str, &str), steps: &[(String, Value, Value)]) {
-        for (name, before, after) in steps {
+    pub fn record_batch(
+        &mut self,
+        (kind, field): (&str, &str),
+        changes: &[(String, Value, Value)],
+    ) {
+        for (name, before, after) in changes {
             let action = match (before, after) {
                 (Value::Null, _) => Action::Create,
                 (_, Value::Null) => Action::Delete,
@@ -238,28 +242,28 @@ mod tests {
 
     #[test]
     fn plans_remember_settings_and_failures_to_converge_are_reported() {
-        let mut bench = TestHost::new();
+        let mut harness = TestHost::new();
         let setting = Setting { kind: "thing", name: "x", field: "state" };
         let observe = |_: &mut Host| Ok(Value::str("off"));
         let none = |_: &Value| Vec::new();
-        bench.host.begin_module_run(false, Vec::new());
+        harness.host.begin_module_run(false, Vec::new());
         assert!(
-            bench
+            harness
                 .host
                 .converge_setting(setting, &Value::str("on"), observe, none)
                 .expect("planned")
                 .differed
         );
         assert!(
-            !bench
+            !harness
                 .host
                 .converge_setting(setting, &Value::str("on"), observe, none)
                 .expect("planned")
                 .differed
         );
-        bench.host.begin_module_run(true, Vec::new());
+        harness.host.begin_module_run(true, Vec::new());
         let Err(ModuleError::Failed(failure)) =
-            bench.host.converge_setting(setting, &Value::str("on"), observe, none)
+            harness.host.converge_setting(setting, &Value::str("on"), observe, none)
         else {
             panic!("converged")
         };

@@ -32,7 +32,7 @@ fn find_unknown_option(
         Value::List(items) => {
             return items.iter().find_map(|item| find_unknown_option(module, path, item, options));
         }
-        Value::Map(given) => given,
+        Value::Map(dictionary) => dictionary,
         // A string may be a template. Its type is checked when it is parsed.
         _ => return None,
     };
@@ -109,7 +109,7 @@ fn coerce_single(argument: &Argument, value: &Value) -> Result<Value, String> {
         "dictionary" => Map::from_value(value)?.into(),
         // Some arguments accept either a name or a dictionary.
         _ => match value.as_map().filter(|_| !kind.options.is_empty()) {
-            Some(given) => coerce_dictionary(kind.options, given)?,
+            Some(dictionary) => coerce_dictionary(kind.options, dictionary)?,
             None => value.clone(),
         },
     })

@@ -43,13 +43,13 @@ fn last_value(pairs: &[(String, String)], name: &str) -> Option<String> {
 /// Returns the value of a variable.
 pub(super) fn variable(name: &str) -> Option<String> {
     NAMES
-        .with_borrow(|names| last_value(&names.variables, name))
+        .with_borrow(|context| last_value(&context.variables, name))
         .or_else(|| std::env::var(name).ok())
 }
 
 /// Returns a user's home directory.
 pub(super) fn home(user: &str) -> Option<String> {
-    NAMES.with_borrow(|names| last_value(&names.homes, user)).or_else(|| home_of(user))
+    NAMES.with_borrow(|context| last_value(&context.homes, user)).or_else(|| home_of(user))
 }
 
 #[cfg(test)]

@@ -103,7 +103,7 @@ impl Ledger {
         self.may_belong_to_other_project(run, task)
     }
 
-    /// Alias for `other_names`.
+    /// Alias for `overlapping_owners`.
     pub fn known_as(&self, run: &Run, seen: &[ExecutedTask]) -> Vec<OwnerOverlap> {
         self.overlapping_owners(run, seen)
     }

@@ -35,9 +35,12 @@ pub fn encode<T: Serialize>(message: &T) -> io::Result<Vec<u8>> {
 
 /// Like [`encode`], but preallocates room for `content_bytes` bytes. A growing buffer would be
 /// copied, and could end up twice as large.
-pub fn encode_with_capacity<T: Serialize>(message: &T, content: usize) -> io::Result<Vec<u8>> {
+pub fn encode_with_capacity<T: Serialize>(
+    message: &T,
+    content_bytes: usize,
+) -> io::Result<Vec<u8>> {
     // Most messages fit.
-    let mut bytes = Vec::with_capacity(512 + content);
+    let mut bytes = Vec::with_capacity(512 + content_bytes);
     bytes.extend([0; 4]);
     rmp_serde::encode::write_named(&mut bytes, message).map_err(io::Error::other)?;
     let length = bytes.len() - 4;
@@ -59,8 +62,8 @@ pub fn compress_frame(frame: Vec<u8>) -> Vec<u8> {
         return frame;
     }
     match zstd::bulk::compress(message, 1) {
-        Ok(small) if small.len() < message.len() / 16 * 15 => {
-            [&(small.len() as u32 | COMPRESSED_FLAG).to_le_bytes()[..], &small].concat()
+        Ok(compressed) if compressed.len() < message.len() / 16 * 15 => {
+            [&(compressed.len() as u32 | COMPRESSED_FLAG).to_le_bytes()[..], &compressed].concat()
         }
         _ => frame,
     }

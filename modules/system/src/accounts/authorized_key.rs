@@ -280,17 +280,17 @@ mod tests {
 
     #[test]
     fn file_with_the_keys_is_unchanged() {
-        let mut bench = contract::test_support::ModuleHarness::new();
-        bench.write("k", "ssh-rsa AAA me\n");
-        bench.write("other.pub", "ssh-rsa CCC they\n");
-        let address = format!("file://{}", bench.path("other.pub").display());
+        let mut harness = contract::test_support::ModuleHarness::new();
+        harness.write("k", "ssh-rsa AAA me\n");
+        harness.write("other.pub", "ssh-rsa CCC they\n");
+        let address = format!("file://{}", harness.path("other.pub").display());
         let mut changed = |key: &str| {
-            let given = serde_json::json!({"user": "root", "path": bench.path("k"), "key": key, "manage_dir": false});
-            bench.apply(&MODULE, given).1.len()
+            let given = serde_json::json!({"user": "root", "path": harness.path("k"), "key": key, "manage_dir": false});
+            harness.apply(&MODULE, given).1.len()
         };
         assert_eq!((changed("ssh-rsa AAA me"), changed("ssh-rsa BBB you")), (0, 1));
         assert_eq!((changed(&address), changed(&address)), (1, 0), "a file of the host");
-        let reason = bench.expect_failure(
+        let reason = harness.expect_failure(
             &MODULE,
             serde_json::json!({"user": "root", "key": "http://127.0.0.1:9/keys"}),
         );
@@ -324,33 +324,33 @@ mod tests {
 
     #[test]
     fn empty_key_list_cannot_lock_out_users() {
-        let mut bench = contract::test_support::ModuleHarness::new();
-        bench.write("k", "ssh-rsa AAA me\n");
-        bench.write("none.pub", "# nobody\n\n");
-        let file = format!("file://{}", bench.path("none.pub").display());
+        let mut harness = contract::test_support::ModuleHarness::new();
+        harness.write("k", "ssh-rsa AAA me\n");
+        harness.write("none.pub", "# nobody\n\n");
+        let file = format!("file://{}", harness.path("none.pub").display());
         for key in ["", "\n", "# nobody", "[]", &file] {
             for exclusive in [true, false] {
                 let given = serde_json::json!({"user": "root", "path": "/scratch/k", "key": key, "exclusive": exclusive, "manage_dir": false});
                 match exclusive || !matches!(key, "" | "\n" | "# nobody") {
-                    true => _ = bench.expect_failure(&MODULE, given),
+                    true => _ = harness.expect_failure(&MODULE, given),
                     false => assert_eq!(
-                        bench.apply(&MODULE, given).1.len(),
+                        harness.apply(&MODULE, given).1.len(),
                         0,
                         "who adds none changes nothing"
                     ),
                 }
-                assert_eq!(bench.read("k").as_deref(), Some("ssh-rsa AAA me\n"), "{key:?}");
+                assert_eq!(harness.read("k").as_deref(), Some("ssh-rsa AAA me\n"), "{key:?}");
             }
         }
         // A new file cannot lock anyone out.
         let new = serde_json::json!({"user": "root", "path": "/scratch/new", "key": "", "exclusive": true, "manage_dir": false});
-        bench.assert_converges(&MODULE, new);
-        assert_eq!(bench.read("new").as_deref(), Some(""));
+        harness.assert_converges(&MODULE, new);
+        assert_eq!(harness.read("new").as_deref(), Some(""));
     }
 
     #[test]
     fn options_and_comments_add_no_key() {
-        let mut bench = contract::test_support::ModuleHarness::new();
+        let mut harness = contract::test_support::ModuleHarness::new();
         for (argument, value) in [
             ("key_options", "no-pty\nssh-rsa BBB you"),
             ("key_options", "no-pty ssh-rsa BBB you"),
@@ -359,40 +359,40 @@ mod tests {
         ] {
             let mut given = serde_json::json!({"user": "root", "path": "/scratch/k", "key": "ssh-rsa AAA me", "manage_dir": false});
             given[argument] = value.into();
-            let reason = bench.expect_failure(&MODULE, given);
+            let reason = harness.expect_failure(&MODULE, given);
             assert!(
                 reason.starts_with(&format!("argument `{argument}` of `authorized_key` ")),
                 "{reason}"
             );
-            assert_eq!(bench.read("k"), None);
+            assert_eq!(harness.read("k"), None);
         }
     }
 
     #[test]
     fn links_are_followed_or_replaced() {
         for follow in [true, false] {
-            let mut bench = contract::test_support::ModuleHarness::new();
-            bench.write("real", "ssh-rsa AAA me\n");
-            std::os::unix::fs::symlink(bench.path("real"), bench.path("link")).unwrap();
+            let mut harness = contract::test_support::ModuleHarness::new();
+            harness.write("real", "ssh-rsa AAA me\n");
+            std::os::unix::fs::symlink(harness.path("real"), harness.path("link")).unwrap();
             let given = serde_json::json!({
                 "user": "root", "path": "/scratch/link", "key": "ssh-rsa BBB you", "manage_dir": false, "follow": follow
             });
-            bench.assert_converges(&MODULE, given);
-            assert_eq!(bench.path("link").is_symlink(), follow);
-            assert_eq!(bench.read("real").unwrap().contains("BBB"), follow);
+            harness.assert_converges(&MODULE, given);
+            assert_eq!(harness.path("link").is_symlink(), follow);
+            assert_eq!(harness.read("real").unwrap().contains("BBB"), follow);
         }
     }
 
     #[test]
     fn returns_the_key_as_given() {
-        let mut bench = contract::test_support::ModuleHarness::new();
-        bench.write("me.pub", "ssh-rsa AAA me\n");
-        let url = format!("file://{}\n", bench.path("me.pub").display());
+        let mut harness = contract::test_support::ModuleHarness::new();
+        harness.write("me.pub", "ssh-rsa AAA me\n");
+        let url = format!("file://{}\n", harness.path("me.pub").display());
         for key in ["ssh-rsa AAA me\n", url.as_str()] {
             let given = serde_json::json!({"user": "root\n", "path": "/scratch/k", "key": key, "manage_dir": false});
-            let (outcome, _) = bench.apply(&MODULE, given);
+            let (outcome, _) = harness.apply(&MODULE, given);
             assert_eq!(contract::test_support::return_value_text(&outcome, "key"), key);
-            assert_eq!(bench.read("k").as_deref(), Some("ssh-rsa AAA me\n"));
+            assert_eq!(harness.read("k").as_deref(), Some("ssh-rsa AAA me\n"));
         }
     }
 }

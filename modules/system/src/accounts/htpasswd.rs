@@ -212,48 +212,51 @@ mod tests {
 
     #[test]
     fn users_and_passwords() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let given = |user: &str, password: &str, scheme: &str| json!({"path": "/scratch/p", "name": user, "password": password, "hash_scheme": scheme});
         for (n, scheme) in
             ["apr_md5_crypt", "sha256_crypt", "ldap_sha1", "plaintext"].iter().enumerate()
         {
             let (_, changes) =
-                bench.assert_converges(&MODULE, given(&format!("u{n}"), "it's", scheme));
+                harness.assert_converges(&MODULE, given(&format!("u{n}"), "it's", scheme));
             assert_eq!(changes.len(), 1, "{scheme}");
             assert!(!format!("{changes:?}").contains("it's"), "no plan shows what is in the file");
             assert!(
-                bench.apply(&MODULE, given(&format!("u{n}"), "it's", "apr_md5_crypt")).1.is_empty(),
+                harness
+                    .apply(&MODULE, given(&format!("u{n}"), "it's", "apr_md5_crypt"))
+                    .1
+                    .is_empty(),
                 "any hash that fits stays"
             );
         }
-        let text = bench.read("p").unwrap();
+        let text = harness.read("p").unwrap();
         assert!(
             text.starts_with("u0:$apr1$")
                 && text.contains("\nu2:{SHA}")
                 && text.ends_with("u3:it's\n"),
             "{text}"
         );
-        bench.assert_converges(&MODULE, given("u0", "other", "apr_md5_crypt"));
-        assert_eq!(bench.read("p").unwrap().lines().count(), 4);
-        bench.assert_converges(
+        harness.assert_converges(&MODULE, given("u0", "other", "apr_md5_crypt"));
+        assert_eq!(harness.read("p").unwrap().lines().count(), 4);
+        harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/p", "name": "u1", "state": "absent"}),
         );
-        assert!(!bench.read("p").unwrap().contains("u1:"));
+        assert!(!harness.read("p").unwrap().contains("u1:"));
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"path": "/scratch/p", "name": "new"}))
                 .contains("password is required")
         );
         assert!(
-            bench
+            harness
                 .expect_failure(
                     &MODULE,
                     json!({"path": "/scratch/none", "name": "a", "password": "b", "create": false})
                 )
                 .contains("does not exist")
         );
-        bench
+        harness
             .expect_failure(&MODULE, json!({"path": "/scratch/p", "name": "a:b", "password": "b"}));
     }
 }

@@ -353,19 +353,19 @@ mod tests {
             ),
             (json!({"module_path": "none.so", "new_control": "required"}), "", "", "0"),
         ] {
-            let mut bench = ModuleHarness::new();
-            bench.write("f", FILE);
+            let mut harness = ModuleHarness::new();
+            harness.write("f", FILE);
             let given = merge_arguments(
                 json!({"path": "/scratch", "name": "f", "type": "auth", "control": "sufficient", "module_path": "pam_unix.so"}),
                 &args,
             );
             let (outcome, _) = match args.get("new_control").or(args.get("new_type")) {
                 // The changed rule no longer matches the task, so a second run finds nothing.
-                Some(_) => bench.apply(&MODULE, given),
-                None => bench.assert_converges(&MODULE, given),
+                Some(_) => harness.apply(&MODULE, given),
+                None => harness.assert_converges(&MODULE, given),
             };
             assert_eq!(
-                (bench.read("f").unwrap(), return_value_text(&outcome, "change_count")),
+                (harness.read("f").unwrap(), return_value_text(&outcome, "change_count")),
                 (FILE.replacen(old, new, 1), count.into()),
                 "{args}"
             );
@@ -374,23 +374,23 @@ mod tests {
 
     #[test]
     fn rules_are_inserted_next_to_others() {
-        let mut bench = ModuleHarness::new();
-        bench.write("f", FILE);
+        let mut harness = ModuleHarness::new();
+        harness.write("f", FILE);
         let of = |state: &str, module: &str| {
             json!({"path": "/scratch", "name": "f", "type": "auth", "control": "sufficient", "module_path": "pam_unix.so", "state": state,
                    "new_type": "auth", "new_control": "required", "new_module_path": module, "module_arguments": "x y", "backup": true})
         };
-        let (outcome, _) = bench.assert_converges(&MODULE, of("before", "pam_a.so"));
+        let (outcome, _) = harness.assert_converges(&MODULE, of("before", "pam_a.so"));
         assert!(return_value_text(&outcome, "backupdest").contains("/f."));
-        bench.assert_converges(&MODULE, of("after", "pam_b.so"));
-        let text = bench.read("f").unwrap();
+        harness.assert_converges(&MODULE, of("after", "pam_b.so"));
+        let text = harness.read("f").unwrap();
         assert!(
             text.contains("auth       required pam_a.so x y\nauth\tsufficient pam_unix.so nullok"),
             "{text}"
         );
         assert!(text.contains("# why\nauth       required pam_b.so x y\npassword"), "{text}");
-        assert_eq!(bench.apply(&MODULE, of("before", "pam_a.so")).1, []);
-        let missing = bench.expect_failure(
+        assert_eq!(harness.apply(&MODULE, of("before", "pam_a.so")).1, []);
+        let missing = harness.expect_failure(
             &MODULE,
             json!({"path": "/scratch", "name": "f", "type": "auth", "control": "a", "module_path": "b", "state": "after"}),
         );
@@ -398,7 +398,7 @@ mod tests {
             missing,
             "state is after but all of the following are missing: new_control, new_module_path, new_type"
         );
-        let none = bench.expect_failure(&MODULE, json!({"path": "/scratch", "name": "none", "type": "auth", "control": "a", "module_path": "b"}));
+        let none = harness.expect_failure(&MODULE, json!({"path": "/scratch", "name": "none", "type": "auth", "control": "a", "module_path": "b"}));
         assert!(none.starts_with("Unable to open/read PAM module file"), "{none}");
     }
 }

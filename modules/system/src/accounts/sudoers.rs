@@ -164,9 +164,11 @@ fn format_rule(args: &Args, defaults: &[String]) -> Result<String, ModuleError> 
 /// reserved words"). Characters that are already escaped are left alone.
 fn escape_command(text: &str) -> String {
     // Tags and digests precede the program and contain colons that must not be escaped.
-    let program = text.find(['/', '^']).or_else(|| text.find("sudoedit")).unwrap_or(text.len());
-    let (prefix, arguments) = text
-        .split_at(text[program..].find(char::is_whitespace).map_or(text.len(), |at| program + at));
+    let program_start =
+        text.find(['/', '^']).or_else(|| text.find("sudoedit")).unwrap_or(text.len());
+    let (prefix, arguments) = text.split_at(
+        text[program_start..].find(char::is_whitespace).map_or(text.len(), |at| program_start + at),
+    );
     let mut out = prefix.to_string();
     for (at, character) in arguments.char_indices() {
         let starts_command = |rest: &str| {
@@ -192,7 +194,7 @@ mod tests {
 
     #[test]
     fn rules_are_written_as_sudo_reads_them() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         for (args, rule) in [
             (json!({"user": "bob", "commands": "/usr/bin/ls"}), "bob ALL=NOPASSWD: /usr/bin/ls\n"),
             (
@@ -208,8 +210,8 @@ mod tests {
             let mut args = args;
             args["name"] = "rule".into();
             args["sudoers_path"] = "/scratch".into();
-            bench.assert_converges(&MODULE, args);
-            assert_eq!(bench.read("rule").as_deref(), Some(rule));
+            harness.assert_converges(&MODULE, args);
+            assert_eq!(harness.read("rule").as_deref(), Some(rule));
         }
         for (argument, value) in [
             ("user", "bob ALL=(ALL) ALL #"),
@@ -219,14 +221,14 @@ mod tests {
         ] {
             let mut args = json!({"name": "rule", "user": "bob", "commands": "ls", "sudoers_path": "/scratch"});
             args[argument] = value.into();
-            let reason = bench.expect_failure(&MODULE, args);
+            let reason = harness.expect_failure(&MODULE, args);
             assert!(
                 reason.starts_with(&format!("argument `{argument}` of `sudoers` ")),
                 "{reason}"
             );
         }
         assert!(
-            bench
+            harness
                 .expect_failure(
                     &MODULE,
                     json!({"name": "r", "user": "bob", "commands": [], "sudoers_path": "/scratch"})
@@ -234,7 +236,7 @@ mod tests {
                 .contains("commands")
         );
         let nobody = json!({"name": "rule", "commands": "ALL", "sudoers_path": "/scratch"});
-        assert_eq!(bench.expect_failure(&MODULE, nobody), "the rule has no user or group");
+        assert_eq!(harness.expect_failure(&MODULE, nobody), "the rule has no user or group");
     }
 
     #[test]
@@ -253,15 +255,15 @@ mod tests {
 
     #[test]
     fn visudo_validates_unless_disabled() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("visudo", "#!/bin/sh\nexit 1\n");
+        let mut harness = ModuleHarness::new();
+        harness.install_program("visudo", "#!/bin/sh\nexit 1\n");
         let args = |validation: &str| json!({"name": "rule", "user": "bob", "commands": "ls", "sudoers_path": "/scratch", "validation": validation});
         for validation in ["detect", "required"] {
-            let message = bench.expect_failure(&MODULE, args(validation));
+            let message = harness.expect_failure(&MODULE, args(validation));
             assert!(message.starts_with("`visudo -c -f %s` rejected"), "{message}");
-            assert_eq!(bench.read("rule"), None);
+            assert_eq!(harness.read("rule"), None);
         }
-        bench.apply(&MODULE, args("absent"));
-        assert!(bench.read("rule").is_some());
+        harness.apply(&MODULE, args("absent"));
+        assert!(harness.read("rule").is_some());
     }
 }

@@ -327,9 +327,9 @@ mod tests {
 
     #[test]
     fn local_tools_support_no_ranges_or_umask() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         for argument in ["umask", "uid_min", "uid_max"] {
-            let message = bench.expect_failure(
+            let message = harness.expect_failure(
                 &MODULE,
                 json!({"name": "no-such-user", "local": true, argument: 70}),
             );
@@ -339,13 +339,13 @@ mod tests {
 
     #[test]
     fn planned_user_is_remembered() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let args = json!({"name": "engine-no-such-user", "password_expire_max": 9, "password_lock": true, "expires": 0, "append": true});
-        let ran = bench.run(false, &MODULE, args.clone());
+        let ran = harness.run(false, &MODULE, args.clone());
         assert_eq!(ran.changes.len(), 1, "{:?}", ran.changes);
         assert_eq!(ran.result.expect("planned").warnings.len(), 1);
-        assert_eq!(bench.run(false, &MODULE, args).changes, Vec::new());
-        let ran = bench.run(
+        assert_eq!(harness.run(false, &MODULE, args).changes, Vec::new());
+        let ran = harness.run(
             false,
             &MODULE,
             json!({"name": "engine-no-such-user", "password_expire_max": 10, "expires": -1}),
@@ -356,7 +356,7 @@ mod tests {
 
     #[test]
     fn fields_cannot_inject_other_fields() {
-        let mut bench = contract::test_support::ModuleHarness::new();
+        let mut harness = contract::test_support::ModuleHarness::new();
         for (argument, value) in [
             ("password", "$6$a$b\nroot:$6$a$b"),
             ("password", "a:b"),
@@ -366,7 +366,7 @@ mod tests {
         ] {
             let mut args = serde_json::json!({"name": "engine-no-such-user"});
             args[argument] = value.into();
-            let Err(ModuleError::Failed(failure)) = bench.run(false, &MODULE, args).result else {
+            let Err(ModuleError::Failed(failure)) = harness.run(false, &MODULE, args).result else {
                 panic!("{argument}")
             };
             assert!(

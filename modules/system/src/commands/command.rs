@@ -46,7 +46,7 @@ module! {
     name: "command", collection: "ansible.builtin", aliases: [], effects: World, foresight: Declares,
     traits: [
         declares_nothing,
-        only_runs,
+        only_runs_program,
         runs_command,
         starts_process,
         takes_command_line,
@@ -405,10 +405,10 @@ mod tests {
 
     #[test]
     fn removed_arguments_are_reported() {
-        let mut bench = contract::test_support::ModuleHarness::new();
+        let mut harness = contract::test_support::ModuleHarness::new();
         for module in [&MODULE, &crate::commands::shell::MODULE] {
-            bench.apply(module, serde_json::json!({"cmd": "true", "warn": false}));
-            assert_eq!(bench.host.take_warnings(), [WARN_REMOVED_MESSAGE], "{}", module.name);
+            harness.apply(module, serde_json::json!({"cmd": "true", "warn": false}));
+            assert_eq!(harness.host.take_warnings(), [WARN_REMOVED_MESSAGE], "{}", module.name);
         }
     }
 

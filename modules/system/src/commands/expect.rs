@@ -34,7 +34,7 @@ arguments! {
 
 module! {
     name: "expect", collection: "ansible.builtin", aliases: [], effects: World,
-    traits: [declares_nothing, only_runs, takes_command_line],
+    traits: [declares_nothing, only_runs_program, takes_command_line],
     doc: "Runs a program in a pseudo-terminal and answers its prompts. A plan cannot predict the \
           command's effects. With `creates` or `removes`, both plan and apply skip the command if \
           it is not needed.",
@@ -121,7 +121,7 @@ mod tests {
 
     #[test]
     fn prompts_are_answered() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let line = |script: &str, more: serde_json::Value| {
             merge_arguments(
                 json!({"command": format!("/bin/sh -c '{script}'"), "responses": {"(?i)name:": "bob"}}),
@@ -129,7 +129,7 @@ mod tests {
             )
         };
         let hello = r#"printf "Name: "; read n; echo "hi $n""#;
-        let (outcome, changes) = bench.apply(&MODULE, line(hello, json!({})));
+        let (outcome, changes) = harness.apply(&MODULE, line(hello, json!({})));
         assert_eq!(return_value_text(&outcome, "stdout"), "Name: hi bob");
         assert_eq!(
             (
@@ -139,29 +139,29 @@ mod tests {
             ),
             ("0".into(), "(none)".into(), 1)
         );
-        let (outcome, _) = bench.apply(&MODULE, line(hello, json!({"echo": true})));
+        let (outcome, _) = harness.apply(&MODULE, line(hello, json!({"echo": true})));
         assert_eq!(return_value_text(&outcome, "stdout"), "Name: bob\r\nhi bob");
         let thrice = r#"for i in 1 2 3; do printf "Q: "; read n; echo "<$n>"; done"#;
         let message =
-            bench.expect_failure(&MODULE, line(thrice, json!({"responses": {"Q:": ["a", "b"]}})));
+            harness.expect_failure(&MODULE, line(thrice, json!({"responses": {"Q:": ["a", "b"]}})));
         assert!(
             message.starts_with("No remaining responses for 'Q:', output was 'Q: <a>"),
             "{message}"
         );
-        let (outcome, _) = bench.apply(
+        let (outcome, _) = harness.apply(
             &MODULE,
             line(thrice, json!({"responses": {"Q:": ["a", "b", "c"], "never": "x"}})),
         );
         assert!(return_value_text(&outcome, "stdout").ends_with("Q: <c>"));
-        let (outcome, _) = bench.apply(&MODULE, line("test -t 0 && tty", json!({})));
+        let (outcome, _) = harness.apply(&MODULE, line("test -t 0 && tty", json!({})));
         assert!(return_value_text(&outcome, "stdout").starts_with("/dev/pts/"));
-        let (outcome, _) = bench.apply(&MODULE, line("sleep 60 & echo done", json!({})));
+        let (outcome, _) = harness.apply(&MODULE, line("sleep 60 & echo done", json!({})));
         assert_eq!(return_value_text(&outcome, "stdout"), "done");
     }
 
     #[test]
     fn exits_and_failures() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         for (args, message) in [
             (json!({"command": "sh -c 'exit 3'", "responses": {}}), "non-zero return code"),
             (
@@ -175,16 +175,16 @@ mod tests {
             (json!({"command": " ", "responses": {}}), "no command given"),
             (json!({"command": "ls", "responses": {"(": "x"}}), "is not a regular expression"),
         ] {
-            let error_message = bench.expect_failure(&MODULE, args.clone());
+            let error_message = harness.expect_failure(&MODULE, args.clone());
             assert!(error_message.contains(message), "{args}: {error_message}");
         }
-        let (outcome, changes) = bench.assert_converges(
+        let (outcome, changes) = harness.assert_converges(
             &MODULE,
             json!({"command": "ls", "responses": {}, "creates": "/etc/passwd"}),
         );
         assert!(outcome.skipped && changes.is_empty());
         let planned =
-            bench.run(false, &MODULE, json!({"command": "touch /scratch/x", "responses": {}}));
-        assert_eq!((planned.changes.len(), bench.read("x")), (1, None));
+            harness.run(false, &MODULE, json!({"command": "touch /scratch/x", "responses": {}}));
+        assert_eq!((planned.changes.len(), harness.read("x")), (1, None));
     }
 }

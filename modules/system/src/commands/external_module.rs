@@ -140,7 +140,7 @@ fn dry_run(
     // <https://docs.ansible.com/ansible/latest/playbook_guide/playbooks_checkmode.html>
     let is_prediction =
         args._plans || args.arguments.get("_ansible_check_mode") == Some(&Value::Bool(false));
-    let is_safe = match args._kind {
+    let can_dry_run = match args._kind {
         // A module with `key=value` arguments never receives the check mode flag.
         Kind::Pairs => false,
         Kind::Packed if is_prediction => {
@@ -148,7 +148,7 @@ fn dry_run(
         }
         Kind::Packed | Kind::Json | Kind::Inserted => true,
     };
-    if !args._aware || !is_safe {
+    if !args._aware || !can_dry_run {
         return Ok(None);
     }
     let influence = if args._plans {
@@ -258,7 +258,7 @@ fn parse_result(
         .map(|(k, v)| (k.clone(), v.clone()))
         .collect();
     if let Some(deprecations) = result.get("deprecations").and_then(Value::as_list) {
-        let plain = deprecations.iter().map(plain_deprecation);
+        let plain = deprecations.iter().map(flatten_deprecation);
         returns.insert(Value::str("deprecations"), Value::list(plain));
     }
     if let Some(diff) = result.get("diff") {
@@ -284,7 +284,7 @@ fn event_message(notice: &Value) -> Option<&Value> {
 }
 
 /// Converts a structured deprecation to the form that Ansible registers.
-fn plain_deprecation(notice: &Value) -> Value {
+fn flatten_deprecation(notice: &Value) -> Value {
     let Some(message) = event_message(notice) else { return notice.clone() };
     let deprecator = |key: &str| {
         notice.get("deprecator").and_then(|plugin| plugin.get(key)).cloned().unwrap_or(Value::Null)
@@ -327,22 +327,23 @@ mod tests {
 
     #[test]
     fn runs_modules_of_every_kind() {
-        let mut bench = ModuleHarness::new();
-        let pairs = bench.add_blob(b"#!/bin/sh\n. \"$1\"\necho noise\necho \"{\\\"msg\\\": \\\"Hi, $name!\\\", \\\"changed\\\": true}\"\n");
+        let mut harness = ModuleHarness::new();
+        let pairs = harness.add_blob(b"#!/bin/sh\n. \"$1\"\necho noise\necho \"{\\\"msg\\\": \\\"Hi, $name!\\\", \\\"changed\\\": true}\"\n");
         let args = json!({"module": "greet", "arguments": {"name": "it's me"}, "_blob": pairs, "_kind": "pairs"});
-        let (outcome, changes) = bench.apply(&MODULE, args.clone());
+        let (outcome, changes) = harness.apply(&MODULE, args.clone());
         assert_eq!((return_value_text(&outcome, "msg"), changes.len()), ("Hi, it's me!".into(), 1));
-        let planned = bench.run(false, &MODULE, args);
+        let planned = harness.run(false, &MODULE, args);
         assert!(planned.result.is_ok_and(|outcome| {
             outcome.returns.get("msg").is_some_and(|msg| msg.first_unknown().is_some())
         }));
         let json_args =
-            bench.add_blob(b"#!/bin/sh\n# WANT_JSON\necho '{\"got\": '; cat \"$1\"; echo '}'\n");
-        let (outcome, changes) = bench
+            harness.add_blob(b"#!/bin/sh\n# WANT_JSON\necho '{\"got\": '; cat \"$1\"; echo '}'\n");
+        let (outcome, changes) = harness
             .apply(&MODULE, json!({"module": "echo", "arguments": {"a": [1]}, "_blob": json_args}));
         assert_eq!((return_value_text(&outcome, "got"), changes.len()), ("{'a': [1]}".into(), 0));
-        let inserted = bench.add_blob(b"#!/bin/sh\necho '<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>'\n");
-        let (outcome, _) = bench.apply(
+        let inserted =
+            harness.add_blob(b"#!/bin/sh\necho '<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>'\n");
+        let (outcome, _) = harness.apply(
             &MODULE,
             json!({"module": "e", "arguments": {"b": "c"}, "_blob": inserted, "_kind": "inserted"}),
         );
@@ -351,19 +352,19 @@ mod tests {
 
     #[test]
     fn output_after_the_result_is_reported() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let noisy_module =
-            bench.add_blob(b"#!/bin/sh\necho first; echo '{\"changed\": false}'; echo last\n");
-        bench.apply(&MODULE, json!({"module": "t", "_blob": noisy_module}));
+            harness.add_blob(b"#!/bin/sh\necho first; echo '{\"changed\": false}'; echo last\n");
+        harness.apply(&MODULE, json!({"module": "t", "_blob": noisy_module}));
         assert_eq!(
-            bench.host.take_warnings(),
+            harness.host.take_warnings(),
             ["Module invocation had junk after the JSON data: last"]
         );
     }
 
     #[test]
     fn structured_warnings_and_deprecations_become_text() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let result = json!({
             "warnings": [
                 {"event": {"msg": "nearly full", "__ansible_type": "Event"}, "__ansible_type": "WarningSummary"},
@@ -376,9 +377,9 @@ mod tests {
                 "__ansible_type": "DeprecationSummary",
             }],
         });
-        let blob = bench.add_blob(format!("#!/bin/sh\necho '{result}'\n").as_bytes());
-        let (outcome, _) = bench.apply(&MODULE, json!({"module": "disk", "_blob": blob}));
-        assert_eq!(bench.host.take_warnings(), ["nearly full", "plain"]);
+        let blob = harness.add_blob(format!("#!/bin/sh\necho '{result}'\n").as_bytes());
+        let (outcome, _) = harness.apply(&MODULE, json!({"module": "disk", "_blob": blob}));
+        assert_eq!(harness.host.take_warnings(), ["nearly full", "plain"]);
         assert_eq!(
             return_value_text(&outcome, "deprecations"),
             "[{'msg': 'old', 'collection_name': 'a.b', 'version': '9.0', \
@@ -388,12 +389,12 @@ mod tests {
 
     #[test]
     fn reports_failures() {
-        let mut bench = ModuleHarness::new();
-        let fails = bench.add_blob(
+        let mut harness = ModuleHarness::new();
+        let fails = harness.add_blob(
             b"#!/bin/sh\necho '{\"failed\": true, \"msg\": \"no\", \"rc\": 3}'; exit 1\n",
         );
         let Err(ModuleError::Failed(failure)) =
-            bench.run(true, &MODULE, json!({"module": "f", "_blob": fails})).result
+            harness.run(true, &MODULE, json!({"module": "f", "_blob": fails})).result
         else {
             panic!("it fails")
         };
@@ -401,9 +402,9 @@ mod tests {
             (failure.message.as_str(), failure.returns.get("rc").map(ToString::to_string)),
             ("no", Some("3".into()))
         );
-        let failing_module = bench.add_blob(b"#!/bin/sh\necho broken >&2; exit 4\n");
+        let failing_module = harness.add_blob(b"#!/bin/sh\necho broken >&2; exit 4\n");
         let message =
-            bench.expect_failure(&MODULE, json!({"module": "f", "_blob": failing_module}));
+            harness.expect_failure(&MODULE, json!({"module": "f", "_blob": failing_module}));
         assert_eq!(message, "the module `f` ended without a result (exit code 4): broken");
     }
 
@@ -411,9 +412,9 @@ mod tests {
     fn modules_without_check_mode_are_planned_to_run() {
         // Use a fresh host each time: once a command would run, later state is uncertain.
         let run = |plans: bool| {
-            let mut bench = ModuleHarness::new();
-            let blob = bench.add_blob(b"#!/bin/sh\n# WANT_JSON\necho '{\"skipped\": true, \"msg\": \"does not support check mode\"}'\n");
-            bench.run(
+            let mut harness = ModuleHarness::new();
+            let blob = harness.add_blob(b"#!/bin/sh\n# WANT_JSON\necho '{\"skipped\": true, \"msg\": \"does not support check mode\"}'\n");
+            harness.run(
                 false,
                 &MODULE,
                 json!({"module": "f", "_blob": blob, "_aware": true, "_plans": plans}),
@@ -433,13 +434,13 @@ mod tests {
 
     #[test]
     fn plan_runs_modules_that_support_check_mode() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let blob =
-            bench.add_blob(b"#!/bin/sh\n# WANT_JSON check_mode\necho '{\"changed\": true, \"diff\": {\"before\": \"a\", \"after\": \"b\"}}'\n");
+            harness.add_blob(b"#!/bin/sh\n# WANT_JSON check_mode\necho '{\"changed\": true, \"diff\": {\"before\": \"a\", \"after\": \"b\"}}'\n");
         let args =
             json!({"module": "f", "arguments": {"name": "x"}, "_blob": blob, "_aware": true});
-        let planned = bench.run(false, &MODULE, args.clone());
-        let (_, changes) = bench.apply(&MODULE, args);
+        let planned = harness.run(false, &MODULE, args.clone());
+        let (_, changes) = harness.apply(&MODULE, args);
         assert_eq!((planned.changes.len(), &planned.changes), (1, &changes));
     }
 }

@@ -112,17 +112,17 @@ mod tests {
 
     #[test]
     fn builds_outdated_targets() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         // A fake `make`, which test machines may lack: the target `made` is up to date once it
         // exists.
-        bench.install_program(
+        harness.install_program(
             "make",
             "#!/bin/sh\ncase \"$1\" in --question) test -e made ;; *) touch made ;; esac\n",
         );
-        let (_, changes) = bench.assert_converges(
+        let (_, changes) = harness.assert_converges(
             &MODULE,
             json!({"chdir": "/scratch", "make": "/scratch/make", "target": "made"}),
         );
-        assert_eq!((changes.len(), bench.read("made").as_deref()), (1, Some("")));
+        assert_eq!((changes.len(), harness.read("made").as_deref()), (1, Some("")));
     }
 }

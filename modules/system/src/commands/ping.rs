@@ -34,15 +34,15 @@ mod tests {
 
     #[test]
     fn returns_pong() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         assert_eq!(
-            return_value_text(&bench.assert_converges(&MODULE, json!({})).0, "ping"),
+            return_value_text(&harness.assert_converges(&MODULE, json!({})).0, "ping"),
             "pong"
         );
         assert_eq!(
-            return_value_text(&bench.assert_converges(&MODULE, json!({"data": 5})).0, "ping"),
+            return_value_text(&harness.assert_converges(&MODULE, json!({"data": 5})).0, "ping"),
             "5"
         );
-        assert!(bench.expect_failure(&MODULE, json!({"data": "crash"})).ends_with("boom"));
+        assert!(harness.expect_failure(&MODULE, json!({"data": "crash"})).ends_with("boom"));
     }
 }

@@ -36,7 +36,7 @@ module! {
         completed_on_controller,
         declares_nothing,
         no_async,
-        only_runs,
+        only_runs_program,
         reads_controller_files,
         reports_skipped,
         starts_process,

@@ -41,7 +41,7 @@ module! {
     name: "shell", collection: "ansible.builtin", aliases: [], effects: World, foresight: Declares,
     traits: [
         declares_nothing,
-        only_runs,
+        only_runs_program,
         runs_command,
         starts_process,
         takes_command_line,

@@ -55,7 +55,7 @@ contract::arguments! {
 contract::module! {
     name: "wait_for", collection: "ansible.builtin", aliases: [], effects: World,
     foresight: Reads,
-    traits: [declares_nothing, is_health_check, not_journalled, only_runs],
+    traits: [declares_nothing, is_health_check, not_journalled, only_runs_program],
     doc: "Waits for a port to open, close or drain, for a file to appear, contain a string or \
           disappear, or for a fixed time. A plan checks once; if the condition is not met yet, \
           the result is known after apply.",
@@ -322,9 +322,9 @@ mod tests {
 
     #[test]
     fn waits_for_files() {
-        let mut bench = ModuleHarness::new();
-        bench.write("f", "port = 80\n");
-        let (outcome, _) = bench.assert_converges(
+        let mut harness = ModuleHarness::new();
+        harness.write("f", "port = 80\n");
+        let (outcome, _) = harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/f", "search_regex": r"^port = (?P<n>\d+)$"}),
         );
@@ -335,14 +335,14 @@ mod tests {
             ),
             ("['80']".into(), "{'n': '80'}".into())
         );
-        bench.assert_converges(&MODULE, json!({"path": "/scratch/no", "state": "absent"}));
+        harness.assert_converges(&MODULE, json!({"path": "/scratch/no", "state": "absent"}));
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"path": "/scratch/no", "timeout": 0}))
                 .starts_with("Timeout when waiting for file ")
         );
         assert!(matches!(
-            bench.run(false, &MODULE, json!({"path": "/scratch/no"})).result,
+            harness.run(false, &MODULE, json!({"path": "/scratch/no"})).result,
             Err(ModuleError::Unknown(_))
         ));
     }
@@ -357,10 +357,11 @@ mod tests {
     fn waits_for_ports() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
-        let mut bench = ModuleHarness::new();
-        bench.assert_converges(&MODULE, json!({"port": port}));
+        let mut harness = ModuleHarness::new();
+        harness.assert_converges(&MODULE, json!({"port": port}));
         assert_eq!(
-            bench.expect_failure(&MODULE, json!({"port": port, "state": "stopped", "timeout": 0})),
+            harness
+                .expect_failure(&MODULE, json!({"port": port, "state": "stopped", "timeout": 0})),
             format!("Timeout when waiting for 127.0.0.1:{port} to stop.")
         );
         let greeter = std::thread::spawn(move || {
@@ -369,8 +370,8 @@ mod tests {
                 let _ = stream.write_all(b"SSH-2.0-x\r\n");
             }
         });
-        let (outcome, _) =
-            bench.apply(&MODULE, json!({"port": port, "search_regex": "SSH-(.*)-", "timeout": 20}));
+        let (outcome, _) = harness
+            .apply(&MODULE, json!({"port": port, "search_regex": "SSH-(.*)-", "timeout": 20}));
         assert_eq!(return_value_text(&outcome, "match_groups"), "['2.0']");
         drop(greeter);
     }
@@ -396,13 +397,13 @@ mod tests {
         let address = listener.local_addr().unwrap();
         let _both_ends =
             (std::net::TcpStream::connect(address).unwrap(), listener.accept().unwrap());
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let drained = |excluded: &str| json!({"port": address.port(), "state": "drained", "timeout": 1, "exclude_hosts": [excluded]});
-        bench.apply(&MODULE, drained("localhost"));
-        assert!(bench.expect_failure(&MODULE, drained("::1")).contains("to drain"));
+        harness.apply(&MODULE, drained("localhost"));
+        assert!(harness.expect_failure(&MODULE, drained("::1")).contains("to drain"));
         // This name is rejected without a DNS query.
         assert!(
-            bench.expect_failure(&MODULE, drained("no\0name")).contains("to drain"),
+            harness.expect_failure(&MODULE, drained("no\0name")).contains("to drain"),
             "the wait goes on without it"
         );
     }

@@ -44,15 +44,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Collects metadata as facts.
 struct Collector<'a> {
-    root: &'a str,
+    base_url: &'a str,
     token: String,
     facts: Map,
 }
 
 /// Gets an IMDSv2 token from the metadata service at `base_url` and returns metadata, user data and
 /// tags as `ansible_ec2_…` facts.
-fn gather(root: &str, ttl: u64, host: &mut Host) -> Result<Map, ModuleError> {
-    let mut request = metadata_request(&format!("{root}/api/token"));
+fn gather(base_url: &str, ttl: u64, host: &mut Host) -> Result<Map, ModuleError> {
+    let mut request = metadata_request(&format!("{base_url}/api/token"));
     request.method = "PUT".into();
     request.headers.push(("X-aws-ec2-metadata-token-ttl-seconds".into(), ttl.to_string()));
     let response = host.send_read_only(&request)?;
@@ -67,7 +67,7 @@ fn gather(root: &str, ttl: u64, host: &mut Host) -> Result<Map, ModuleError> {
             .into());
     }
     let mut collector = Collector {
-        root,
+        base_url,
         token: String::from_utf8_lossy(&response.body).into_owned(),
         facts: Map::default(),
     };
@@ -103,19 +103,19 @@ fn metadata_request(url: &str) -> Request {
 impl Collector<'_> {
     /// Fetches one metadata path; `None` unless the status is 200.
     fn fetch_path(&self, path: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
-        let mut request = metadata_request(&format!("{}/{path}", self.root));
+        let mut request = metadata_request(&format!("{}/{path}", self.base_url));
         request.headers.push(("X-aws-ec2-metadata-token".into(), self.token.clone()));
         let response = host.send_read_only(&request)?;
         Ok((response.status == Some(200))
             .then(|| String::from_utf8_lossy(&response.body).into_owned()))
     }
 
-    /// Stores every entry of a metadata directory as a fact prefixed with `fact_prefix`, recursing up to
-    /// `depth` levels.
+    /// Stores every entry of a metadata directory as a fact prefixed with `fact_prefix`, recursing
+    /// up to `depth` levels.
     fn collect_directory(
         &mut self,
         path: &str,
-        name: &str,
+        fact_prefix: &str,
         depth: usize,
         host: &mut Host,
     ) -> Result<(), ModuleError> {
@@ -126,7 +126,7 @@ impl Collector<'_> {
         for entry in listing.lines().filter(|entry| !entry.is_empty() && !entry.contains('=')) {
             let (child_path, fact) = (
                 format!("{path}{}", url_encode(entry.trim_end_matches('/'))),
-                format!("{name}{}", entry.trim_end_matches('/')),
+                format!("{fact_prefix}{}", entry.trim_end_matches('/')),
             );
             if entry.ends_with('/') {
                 self.collect_directory(
@@ -147,12 +147,13 @@ impl Collector<'_> {
     /// Marks credentials as secret.
     fn store_fact(&mut self, name: &str, text: String) {
         let name = format!("ansible_ec2_{}", name.replace(['-', ':'], "_"));
-        let parts = serde_json::from_str::<Json>(&text).ok();
-        let parts = parts.as_ref().and_then(Json::as_object);
-        let has_credentials = parts.is_some_and(|parts| parts.contains_key("SecretAccessKey"));
+        let json = serde_json::from_str::<Json>(&text).ok();
+        let json_fields = json.as_ref().and_then(Json::as_object);
+        let has_credentials =
+            json_fields.is_some_and(|parts| parts.contains_key("SecretAccessKey"));
         let mark_secret =
             |value: Value, secret: bool| if secret { value.into_secret() } else { value };
-        for (part, value) in parts.into_iter().flatten() {
+        for (part, value) in json_fields.into_iter().flatten() {
             let secret = has_credentials && matches!(part.as_str(), "SecretAccessKey" | "Token");
             self.facts.insert(
                 Value::from(format!("{name}_{}", part.to_lowercase())),

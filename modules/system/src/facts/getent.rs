@@ -107,7 +107,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 fn apply_planned_changes(
     args: &Args,
     host: &mut Host,
-    found: &mut Map,
+    entries: &mut Map,
 ) -> Result<bool, ModuleError> {
     let file = Path::new("/etc").join(if args.database.starts_with("ahosts") {
         "hosts"
@@ -122,8 +122,9 @@ fn apply_planned_changes(
         "group" | "gshadow" => "group",
         _ => return Ok(true),
     };
-    let is_requested =
-        |name: &str| args.key.as_deref().is_none_or(|key| key == name) || found.contains_key(name);
+    let is_requested = |name: &str| {
+        args.key.as_deref().is_none_or(|key| key == name) || entries.contains_key(name)
+    };
     let planned: Vec<String> = host
         .planned_resources(kind)
         .into_iter()
@@ -132,15 +133,15 @@ fn apply_planned_changes(
         .collect();
     for name in &planned {
         match planned_fields(&args.database, name, host)? {
-            Some(fields) => found.insert(Value::str(name), fields),
-            None => found.shift_remove(name.as_str()),
+            Some(fields) => entries.insert(Value::str(name), fields),
+            None => entries.shift_remove(name.as_str()),
         };
     }
     if kind == "group" && !host.planned_resources("user").is_empty() {
-        found.values_mut().for_each(|fields| *fields = with_unknown_members(fields));
+        entries.values_mut().for_each(|fields| *fields = with_unknown_members(fields));
     }
     Ok(match args.key.as_deref() {
-        Some(key) if found.is_empty() && planned.is_empty() => {
+        Some(key) if entries.is_empty() && planned.is_empty() => {
             let account =
                 if kind == "user" { HostObject::User(key) } else { HostObject::Group(key) };
             let id_may_be_assigned =
@@ -241,15 +242,16 @@ mod tests {
 
     #[test]
     fn supports_a_getent_without_options() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("bin/getent", "#!/bin/sh\n[ \"$1\" = group ] && echo wheel:x:10:\n");
-        let (outcome, _) = bench.apply(&MODULE, json!({"database": "group"}));
+        let mut harness = ModuleHarness::new();
+        harness
+            .install_program("bin/getent", "#!/bin/sh\n[ \"$1\" = group ] && echo wheel:x:10:\n");
+        let (outcome, _) = harness.apply(&MODULE, json!({"database": "group"}));
         assert_eq!(
             contract::test_support::return_value_text(&outcome, "ansible_facts"),
             "{'getent_group': {'wheel': ['x', '10', '']}}"
         );
         let message =
-            bench.expect_failure(&MODULE, json!({"database": "group", "service": "files"}));
+            harness.expect_failure(&MODULE, json!({"database": "group", "service": "files"}));
         assert!(message.contains("`files` not supported"), "{message}");
     }
 }

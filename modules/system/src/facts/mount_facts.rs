@@ -12,7 +12,10 @@ use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-choices! { pub enum Late { Error = "error", Warn = "warn", Ignore = "ignore" } }
+#[doc(hidden)]
+pub use crate::compat::facts_mount_facts::*;
+
+choices! { pub enum OnTimeout { Error = "error", Warn = "warn", Ignore = "ignore" } }
 
 arguments! {
     pub struct Args {
@@ -29,7 +32,7 @@ arguments! {
         /// How many seconds to wait for each mount to respond.
         timeout: Option<f64>,
         /// What to do if a mount times out.
-        on_timeout: Late = Late::Error,
+        on_timeout: OnTimeout = OnTimeout::Error,
         /// If true, list all mounts in `aggregate_mounts`, including those that share a mount
         /// point.
         include_aggregate_mounts: Option<bool>,
@@ -239,11 +242,11 @@ fn mount_details(
     fields.insert(Value::str("uuid"), uuid.unwrap_or(Value::Null));
     match (size_facts_with_timeout(&mount_point, timeout(args)?), args.on_timeout) {
         (Some(sizes), _) => fields.extend(sizes),
-        (None, Late::Ignore) => {}
-        (None, Late::Warn) => {
+        (None, OnTimeout::Ignore) => {}
+        (None, OnTimeout::Warn) => {
             host.warn(format!("the mount {mount_point} listed in {source} did not respond in time"))
         }
-        (None, Late::Error) => {
+        (None, OnTimeout::Error) => {
             let failure = Failure::new(format!(
                 "the mount {mount_point} listed in {source} did not respond within {} s",
                 args.timeout.unwrap_or_default()
@@ -262,18 +265,18 @@ mod tests {
 
     const TABLE: &str = "# comment\nUUID=ab-12 / ext4 errors=remount-ro 0 1 # root\n/dev/x /mnt/a\\040b ext4 defaults\nhost:/srv / nfs ro 0 0\n";
 
-    fn facts(bench: &mut ModuleHarness, args: serde_json::Value) -> (Value, Vec<String>) {
-        let (outcome, changes) = bench.apply(&MODULE, args);
+    fn facts(harness: &mut ModuleHarness, args: serde_json::Value) -> (Value, Vec<String>) {
+        let (outcome, changes) = harness.apply(&MODULE, args);
         assert!(changes.is_empty());
         (outcome.returns.get("ansible_facts").cloned().expect("facts"), outcome.warnings)
     }
 
     #[test]
     fn first_mount_at_a_path_wins() {
-        let mut bench = ModuleHarness::new();
-        bench.write("fstab", TABLE);
+        let mut harness = ModuleHarness::new();
+        harness.write("fstab", TABLE);
         let (all, warnings) = facts(
-            &mut bench,
+            &mut harness,
             json!({"sources": ["/scratch/fstab", "/scratch/none", "/scratch/fstab"]}),
         );
         let points = all.get("mount_points").and_then(Value::as_map).expect("a map");
@@ -290,7 +293,7 @@ mod tests {
             (1, Some("[]".into()))
         );
         let (all, warnings) = facts(
-            &mut bench,
+            &mut harness,
             json!({"sources": "/scratch/fstab", "include_aggregate_mounts": true, "devices": "[!/]*"}),
         );
         assert_eq!(
@@ -317,11 +320,11 @@ mod tests {
 
     #[test]
     fn out_of_range_timeouts_do_not_panic() {
-        let mut bench = ModuleHarness::new();
-        bench.write("fstab", TABLE);
+        let mut harness = ModuleHarness::new();
+        harness.write("fstab", TABLE);
         let args = |seconds: f64| json!({"sources": "/scratch/fstab", "timeout": seconds});
-        let (all, _) = facts(&mut bench, args(1e30));
+        let (all, _) = facts(&mut harness, args(1e30));
         assert!(all.get("mount_points").is_some());
-        assert_eq!(bench.expect_failure(&MODULE, args(-1.0)), "`timeout` cannot be -1 seconds");
+        assert_eq!(harness.expect_failure(&MODULE, args(-1.0)), "`timeout` cannot be -1 seconds");
     }
 }

@@ -154,33 +154,33 @@ mod tests {
 
     #[test]
     fn joins_in_order() {
-        let mut bench = ModuleHarness::new();
-        bench.write("parts/b", "2\n");
-        bench.write("parts/a", "1");
-        bench.write("parts/.c", "3\n");
-        let (outcome, _) = bench.assert_converges(
+        let mut harness = ModuleHarness::new();
+        harness.write("parts/b", "2\n");
+        harness.write("parts/a", "1");
+        harness.write("parts/.c", "3\n");
+        let (outcome, _) = harness.assert_converges(
             &MODULE,
             json!({"src": "/scratch/parts", "dest": "/scratch/out", "mode": "0600"}),
         );
         assert_eq!(
-            (bench.read("out").as_deref(), return_value_text(&outcome, "mode")),
+            (harness.read("out").as_deref(), return_value_text(&outcome, "mode")),
             (Some("3\n1\n2\n"), "0600".into())
         );
-        bench.assert_converges(&MODULE, json!({"src": "/scratch/parts", "dest": "/scratch/out", "ignore_hidden": true, "delimiter": "# --"}));
-        assert_eq!(bench.read("out").as_deref(), Some("1\n# --\n2\n"));
-        bench.assert_converges(
+        harness.assert_converges(&MODULE, json!({"src": "/scratch/parts", "dest": "/scratch/out", "ignore_hidden": true, "delimiter": "# --"}));
+        assert_eq!(harness.read("out").as_deref(), Some("1\n# --\n2\n"));
+        harness.assert_converges(
             &MODULE,
             json!({"src": "/scratch/parts", "dest": "/scratch/out", "regexp": "^a$"}),
         );
-        assert_eq!(bench.read("out").as_deref(), Some("1"));
-        let tree = json!([{"path": "a", "blob": bench.add_blob(b"x")}, {"path": "b", "blob": bench.add_blob(b"y")}]);
-        bench.assert_converges(
+        assert_eq!(harness.read("out").as_deref(), Some("1"));
+        let tree = json!([{"path": "a", "blob": harness.add_blob(b"x")}, {"path": "b", "blob": harness.add_blob(b"y")}]);
+        harness.assert_converges(
             &MODULE,
             json!({"src": "parts", "dest": "/scratch/out", "remote_src": false, "_tree": tree}),
         );
-        assert_eq!(bench.read("out").as_deref(), Some("x\ny"));
+        assert_eq!(harness.read("out").as_deref(), Some("x\ny"));
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"src": "/scratch/no", "dest": "/scratch/out"}))
                 .ends_with("does not exist")
         );

@@ -140,8 +140,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 fn peek_is_binary(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = host.files().resolve_symlinks(&args.path)?;
     let is_file = host.files().stat(&path)?.is_some_and(|stat| stat.kind == FileKind::File);
-    let start = if is_file { host.files().read(&path)?.unwrap_or_default() } else { Vec::new() };
-    let binary = start.iter().take(8 << 10).any(|byte| *byte == 0);
+    let content = if is_file { host.files().read(&path)?.unwrap_or_default() } else { Vec::new() };
+    let binary = content.iter().take(8 << 10).any(|byte| *byte == 0);
     host.with_path_info(
         &path,
         Outcome::new().with("path", lossless_path(&args.path)).with("appears_binary", binary),
@@ -213,7 +213,7 @@ fn path_error(args: &Args, message: String) -> ModuleError {
 }
 
 /// Returns the `state` value that describes an existing path.
-fn kind_name(stat: &Stat) -> &'static str {
+fn state_name(stat: &Stat) -> &'static str {
     match stat.kind {
         FileKind::Directory => "directory",
         FileKind::Link => "link",
@@ -289,7 +289,7 @@ fn ensure_directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError
     {
         return Err(path_error(
             args,
-            format!("{} already exists as a {}", display_path(&args.path), kind_name(&stat)),
+            format!("{} already exists as a {}", display_path(&args.path), state_name(&stat)),
         ));
     }
     let attributes = desired_attributes(args, false)?;
@@ -382,7 +382,7 @@ fn ensure_file(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 format!(
                     "file ({}) is {}, cannot continue",
                     display_path(&args.path),
-                    kind_name(&stat)
+                    state_name(&stat)
                 ),
             ));
         }
@@ -416,7 +416,7 @@ fn require_replaceable(
     if !args.force {
         let message = format!(
             "refusing to convert from {} to symlink for {}",
-            kind_name(stat),
+            state_name(stat),
             display_path(&args.path)
         );
         return Err(path_error(args, message));
@@ -533,7 +533,7 @@ fn ensure_hard_link(
             args,
             format!(
                 "Cannot link, {} exists at destination {}",
-                kind_name(stat),
+                state_name(stat),
                 display_path(&args.path)
             ),
         ));
@@ -565,13 +565,13 @@ mod tests {
 
     #[test]
     fn creates_directories_with_parents() {
-        let mut bench = ModuleHarness::new();
-        let (outcome, changes) = bench.assert_converges(
+        let mut harness = ModuleHarness::new();
+        let (outcome, changes) = harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/a/b", "state": "directory", "mode": "0750"}),
         );
         assert_eq!(changes.len(), 2);
-        assert_eq!(bench.tree(), ["a/ 750", "a/b/ 750"]);
+        assert_eq!(harness.tree(), ["a/ 750", "a/b/ 750"]);
         assert_eq!(
             (return_value_text(&outcome, "mode"), return_value_text(&outcome, "state")),
             ("0750".into(), "directory".into())
@@ -580,9 +580,9 @@ mod tests {
 
     #[test]
     fn links_and_refuses() {
-        let mut bench = ModuleHarness::new();
-        bench.write("target", "x");
-        let (outcome, _) = bench.assert_converges(
+        let mut harness = ModuleHarness::new();
+        harness.write("target", "x");
+        let (outcome, _) = harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/l", "src": "target", "state": "link"}),
         );
@@ -591,7 +591,7 @@ mod tests {
             ("target".into(), "link".into())
         );
         assert!(
-            bench
+            harness
                 .expect_failure(
                     &MODULE,
                     json!({"path": "/scratch/m", "src": "no", "state": "link"})
@@ -599,18 +599,18 @@ mod tests {
                 .starts_with("src file does not exist")
         );
         assert!(
-            bench
+            harness
                 .expect_failure(
                     &MODULE,
                     json!({"path": "/scratch/target", "src": "l", "state": "link"})
                 )
                 .starts_with("refusing to convert")
         );
-        bench.assert_converges(
+        harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/m", "src": "no", "state": "link", "force": true}),
         );
-        let (_, changes) = bench.assert_converges(
+        let (_, changes) = harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/l", "src": "m", "state": "link", "force": true}),
         );
@@ -619,26 +619,26 @@ mod tests {
 
     #[test]
     fn only_touch_creates_files() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"path": "/scratch/no"}))
                 .contains("is absent, cannot continue")
         );
         let keep = json!({"path": "/scratch/f", "state": "touch", "modification_time": "preserve", "access_time": "preserve"});
-        bench.assert_converges(&MODULE, keep);
+        harness.assert_converges(&MODULE, keep);
         assert!(
-            !bench.apply(&MODULE, json!({"path": "/scratch/f", "state": "touch"})).1.is_empty()
+            !harness.apply(&MODULE, json!({"path": "/scratch/f", "state": "touch"})).1.is_empty()
         );
-        let (_, changes) = bench.assert_converges(
+        let (_, changes) = harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/f", "modification_time": "202001020304.05"}),
         );
         assert_eq!((changes[0].fields[0].name.as_str(), changes[0].fields.len()), ("modified", 1));
-        bench.assert_converges(&MODULE, json!({"path": "/scratch/f", "mode": "0600"}));
-        assert_eq!(bench.tree(), ["f 600 "]);
+        harness.assert_converges(&MODULE, json!({"path": "/scratch/f", "mode": "0600"}));
+        assert_eq!(harness.tree(), ["f 600 "]);
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"path": "/scratch/f", "state": "directory"}))
                 .ends_with("already exists as a file")
         );
@@ -646,24 +646,24 @@ mod tests {
 
     #[test]
     fn sets_attributes_of_lsattr() {
-        let mut bench = ModuleHarness::new();
-        bench.write("f", "x");
-        let (_, changes) = bench.assert_converges(
+        let mut harness = ModuleHarness::new();
+        harness.write("f", "x");
+        let (_, changes) = harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/f", "attributes": "+Ad", "mode": "0600"}),
         );
         let names: Vec<&str> = changes[0].fields.iter().map(|field| field.name.as_str()).collect();
         assert_eq!(names, ["mode", "attributes"]);
         let (_, changes) =
-            bench.assert_converges(&MODULE, json!({"path": "/scratch/f", "attributes": "d"}));
+            harness.assert_converges(&MODULE, json!({"path": "/scratch/f", "attributes": "d"}));
         let after = changes[0].fields[0].after.to_string();
         assert!(after.contains('d') && !after.contains('A'), "{after}");
-        bench.assert_converges(
+        harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/new", "state": "directory", "attributes": "+d"}),
         );
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"path": "/dev/null", "attributes": "+d"}))
                 .ends_with("its file system does not support them")
         );
@@ -671,21 +671,21 @@ mod tests {
 
     #[test]
     fn recurses_and_removes() {
-        let mut bench = ModuleHarness::new();
-        bench.write("d/e/f", "x");
-        bench.assert_converges(&MODULE, json!({"path": "/scratch/d", "state": "directory", "recurse": true, "mode": "u=rwX,go="}));
-        assert_eq!(bench.tree(), ["d/ 700", "d/e/ 700", "d/e/f 600 x"]);
-        bench.write("f", "y");
-        std::os::unix::fs::symlink("../f", bench.path("d/l")).unwrap();
-        bench.assert_converges(&MODULE, json!({"path": "/scratch/d", "state": "directory", "recurse": true, "mode": "u=rwX,g=r,o="}));
-        assert_eq!(bench.tree(), ["d/ 740", "d/e/ 740", "d/e/f 640 x", "d/l -> ../f", "f 640 y"]);
-        std::os::unix::fs::symlink("own", bench.path("d/own")).unwrap();
-        bench.assert_converges(&MODULE, json!({"path": "/scratch/d", "state": "directory", "recurse": true, "follow": false, "mode": "u=rwX,go="}));
+        let mut harness = ModuleHarness::new();
+        harness.write("d/e/f", "x");
+        harness.assert_converges(&MODULE, json!({"path": "/scratch/d", "state": "directory", "recurse": true, "mode": "u=rwX,go="}));
+        assert_eq!(harness.tree(), ["d/ 700", "d/e/ 700", "d/e/f 600 x"]);
+        harness.write("f", "y");
+        std::os::unix::fs::symlink("../f", harness.path("d/l")).unwrap();
+        harness.assert_converges(&MODULE, json!({"path": "/scratch/d", "state": "directory", "recurse": true, "mode": "u=rwX,g=r,o="}));
+        assert_eq!(harness.tree(), ["d/ 740", "d/e/ 740", "d/e/f 640 x", "d/l -> ../f", "f 640 y"]);
+        std::os::unix::fs::symlink("own", harness.path("d/own")).unwrap();
+        harness.assert_converges(&MODULE, json!({"path": "/scratch/d", "state": "directory", "recurse": true, "follow": false, "mode": "u=rwX,go="}));
         assert_eq!(
-            bench.tree(),
+            harness.tree(),
             ["d/ 700", "d/e/ 700", "d/e/f 600 x", "d/l -> ../f", "d/own -> own", "f 640 y"]
         );
-        bench.assert_converges(&MODULE, json!({"path": "/scratch/d", "state": "absent"}));
-        assert_eq!(bench.tree(), ["f 640 y"]);
+        harness.assert_converges(&MODULE, json!({"path": "/scratch/d", "state": "absent"}));
+        assert_eq!(harness.tree(), ["f 640 y"]);
     }
 }

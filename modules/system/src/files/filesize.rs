@@ -43,11 +43,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "parameters values are mutually exclusive: force=true|sparse=true",
         ));
     }
-    let given = args.blocksize.as_ref().map(|given| {
+    let parsed_block_size = args.blocksize.as_ref().map(|given| {
         parse_size_argument(given, 1)
             .and_then(|size| if size > 0 { Ok(size) } else { Err(NOT_A_SIZE_MESSAGE) })
     });
-    let requested_block_size = given.transpose().map_err(|reason| match reason {
+    let requested_block_size = parsed_block_size.transpose().map_err(|reason| match reason {
         FRACTIONAL_BYTES_MESSAGE => invalid_size(
             "blocksize",
             args.blocksize.as_ref(),
@@ -278,16 +278,16 @@ mod tests {
 
     #[test]
     fn files_are_resized_in_place() {
-        let mut bench = ModuleHarness::new();
-        let length = |bench: &ModuleHarness| {
-            std::fs::metadata(bench.path("f")).map(|file| file.len()).unwrap_or(0)
+        let mut harness = ModuleHarness::new();
+        let length = |harness: &ModuleHarness| {
+            std::fs::metadata(harness.path("f")).map(|file| file.len()).unwrap_or(0)
         };
-        bench.write("f", "begins so");
+        harness.write("f", "begins so");
         for (size, wanted) in [("3K", 3072), ("4B", 4), ("10B", 10)] {
-            bench.assert_converges(&MODULE, json!({"path": "/scratch/f", "size": size}));
-            assert_eq!(length(&bench), wanted);
+            harness.assert_converges(&MODULE, json!({"path": "/scratch/f", "size": size}));
+            assert_eq!(length(&harness), wanted);
         }
-        assert_eq!(bench.read("f").as_deref(), Some("begi\0\0\0\0\0\0"));
+        assert_eq!(harness.read("f").as_deref(), Some("begi\0\0\0\0\0\0"));
         for (more, reason) in [
             (json!({"size": "1M", "source": "/dev/null"}), "file is 0 bytes long"),
             (json!({"size": "1M", "source": "/dev/missing"}), "No such file"),
@@ -295,13 +295,13 @@ mod tests {
             (json!({"size": 1, "blocksize": "1.5"}), "bytes require an integer value"),
         ] {
             let given = merge_arguments(json!({"path": "/scratch/wrong"}), &more);
-            let message = bench.expect_failure(&MODULE, given);
+            let message = harness.expect_failure(&MODULE, given);
             assert!(message.contains(reason), "{message}");
         }
-        bench.assert_converges(
+        harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/new", "size": "1M", "sparse": true, "mode": "0600"}),
         );
-        assert!(bench.tree().iter().any(|line| line.starts_with("new 600")));
+        assert!(harness.tree().iter().any(|line| line.starts_with("new 600")));
     }
 }

@@ -11,12 +11,15 @@ use protocol::wildcard;
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
+#[doc(hidden)]
+pub use crate::compat::files_find::*;
+
 protocol::choices! {
     pub enum FileType { File = "file", Directory = "directory", Link = "link", Any = "any" }
 }
 
 protocol::choices! {
-    pub enum Stamp { Atime = "atime", Ctime = "ctime", Mtime = "mtime" }
+    pub enum AgeStamp { Atime = "atime", Ctime = "ctime", Mtime = "mtime" }
 }
 
 contract::arguments! {
@@ -38,7 +41,7 @@ contract::arguments! {
         /// `d` or `w`.
         age: Option<String>,
         /// The timestamp that `age` is compared with.
-        age_stamp: Stamp = Stamp::Mtime,
+        age_stamp: AgeStamp = AgeStamp::Mtime,
         /// The minimum size, or the maximum if negative. In bytes, or with a unit: `b`, `k`, `m`,
         /// `g` or `t`.
         size: Option<String>,
@@ -89,7 +92,7 @@ struct Search<'a> {
     now: f64,
     found: Vec<Value>,
     examined: usize,
-    skipped: Map,
+    skipped_paths: Map,
 }
 
 enum NamePattern {
@@ -145,7 +148,7 @@ fn search(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         now: SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64(),
         found: Vec::new(),
         examined: 0,
-        skipped: Map::default(),
+        skipped_paths: Map::default(),
     };
     for path in &args.paths {
         match host.files().stat_followed(path)? {
@@ -161,7 +164,7 @@ fn search(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             }
         }
     }
-    let message = if search.skipped.is_empty() {
+    let message = if search.skipped_paths.is_empty() {
         "All paths examined"
     } else {
         "Not all paths examined, check warnings for details"
@@ -171,7 +174,7 @@ fn search(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("files", Value::list(search.found))
         .with("matched", matched)
         .with("examined", search.examined)
-        .with("skipped_paths", search.skipped)
+        .with("skipped_paths", search.skipped_paths)
         .with("msg", message))
 }
 
@@ -206,7 +209,7 @@ impl Search<'_> {
     /// Records a skipped path and warns with the reason.
     fn skip(&mut self, host: &mut Host, path: &Path, reason: String) {
         host.warn(format!("Skipped '{}' path due to this access issue: {reason}", path.display()));
-        self.skipped.insert(Value::str(path.display().to_string()), reason.into());
+        self.skipped_paths.insert(Value::str(path.display().to_string()), reason.into());
     }
 
     /// Searches a directory. The inner error says why the search of this whole path was abandoned.
@@ -275,9 +278,9 @@ impl Search<'_> {
             FileType::Link => stat.kind == FileKind::Link,
         };
         let time = match self.args.age_stamp {
-            Stamp::Atime => stat.times.0,
-            Stamp::Mtime => stat.times.1,
-            Stamp::Ctime => stat.times.2,
+            AgeStamp::Atime => stat.times.0,
+            AgeStamp::Mtime => stat.times.1,
+            AgeStamp::Ctime => stat.times.2,
         };
         let is_within_bound = |value: f64, bound: Option<(i64, bool)>| match bound {
             Some((bound, true)) => value <= bound as f64,
@@ -363,26 +366,27 @@ mod tests {
     use contract::test_support::{ModuleHarness, merge_arguments};
     use serde_json::json;
 
-    fn found(bench: &mut ModuleHarness, args: serde_json::Value) -> Vec<String> {
-        let (outcome, _) = bench.assert_converges(&MODULE, args);
+    fn found(harness: &mut ModuleHarness, args: serde_json::Value) -> Vec<String> {
+        let (outcome, _) = harness.assert_converges(&MODULE, args);
         let files = outcome.returns.get("files").and_then(Value::as_list).unwrap().to_vec();
-        let base = bench.path("").display().to_string();
+        let base = harness.path("").display().to_string();
         files.iter().map(|file| file.get("path").unwrap().to_string().replace(&base, "")).collect()
     }
 
     #[test]
     fn non_utf8_names_round_trip() {
         use std::os::unix::ffi::OsStrExt;
-        let mut bench = ModuleHarness::new();
-        let name = bench.path("").join(std::ffi::OsStr::from_bytes(b"caf\xe9"));
+        let mut harness = ModuleHarness::new();
+        let name = harness.path("").join(std::ffi::OsStr::from_bytes(b"caf\xe9"));
         std::fs::write(&name, "x").unwrap();
-        let (outcome, _) = bench.assert_converges(&MODULE, json!({"paths": "/scratch"}));
+        let (outcome, _) = harness.assert_converges(&MODULE, json!({"paths": "/scratch"}));
         let path = outcome.returns.get("files").and_then(Value::as_list).unwrap()[0]
             .get("path")
             .unwrap()
             .to_string();
-        bench.assert_converges(&crate::files::file::MODULE, json!({"path": path, "mode": "0600"}));
-        bench.assert_converges(
+        harness
+            .assert_converges(&crate::files::file::MODULE, json!({"path": path, "mode": "0600"}));
+        harness.assert_converges(
             &crate::commands::command::MODULE,
             json!({"argv": ["rm", path], "removes": path}),
         );
@@ -391,23 +395,23 @@ mod tests {
 
     #[test]
     fn a_plan_searches_once_until_a_task_would_change_something() {
-        let mut bench = ModuleHarness::new();
-        let matched = |bench: &mut ModuleHarness, live: bool, patterns: &str| {
-            let outcome = bench
+        let mut harness = ModuleHarness::new();
+        let matched = |harness: &mut ModuleHarness, live: bool, patterns: &str| {
+            let outcome = harness
                 .run(live, &MODULE, json!({"paths": "/scratch", "patterns": patterns}))
                 .result
                 .unwrap();
             outcome.returns.get("matched").and_then(Value::as_int).unwrap()
         };
-        bench.write("a", "");
-        assert_eq!(matched(&mut bench, false, "*"), 1);
-        bench.write("b", "");
+        harness.write("a", "");
+        assert_eq!(matched(&mut harness, false, "*"), 1);
+        harness.write("b", "");
         assert_eq!(
-            [matched(&mut bench, false, "*"), matched(&mut bench, false, "?")],
+            [matched(&mut harness, false, "*"), matched(&mut harness, false, "?")],
             [1, 2],
             "only the same search is spared"
         );
-        bench
+        harness
             .run(
                 false,
                 &crate::files::file::MODULE,
@@ -415,8 +419,8 @@ mod tests {
             )
             .result
             .unwrap();
-        assert_eq!(matched(&mut bench, false, "*"), 3);
-        bench
+        assert_eq!(matched(&mut harness, false, "*"), 3);
+        harness
             .run(
                 false,
                 &crate::files::file::MODULE,
@@ -424,11 +428,11 @@ mod tests {
             )
             .result
             .unwrap();
-        assert_eq!(matched(&mut bench, false, "*"), 2);
-        assert_eq!(matched(&mut bench, true, "*"), 2);
-        bench.write("d", "");
+        assert_eq!(matched(&mut harness, false, "*"), 2);
+        assert_eq!(matched(&mut harness, true, "*"), 2);
+        harness.write("d", "");
         assert_eq!(
-            [matched(&mut bench, true, "*"), matched(&mut bench, false, "*")],
+            [matched(&mut harness, true, "*"), matched(&mut harness, false, "*")],
             [3, 3],
             "an apply looks each time"
         );
@@ -436,11 +440,11 @@ mod tests {
 
     #[test]
     fn finds_by_conditions() {
-        let mut bench = ModuleHarness::new();
-        bench.write("a.txt", "one\ntwo\n");
-        bench.write("b.log", "x".repeat(2000));
-        bench.write(".hidden", "");
-        bench.write("d/c.txt", "");
+        let mut harness = ModuleHarness::new();
+        harness.write("a.txt", "one\ntwo\n");
+        harness.write("b.log", "x".repeat(2000));
+        harness.write(".hidden", "");
+        harness.write("d/c.txt", "");
         let all = |extra: serde_json::Value| merge_arguments(json!({"paths": "/scratch"}), &extra);
         for (args, expected) in [
             (json!({}), vec!["a.txt", "b.log"]),
@@ -455,9 +459,9 @@ mod tests {
             (json!({"age": "1d"}), vec![]),
             (json!({"age": "-1d", "limit": 1}), vec!["a.txt"]),
         ] {
-            assert_eq!(found(&mut bench, all(args.clone())), expected, "{args}");
+            assert_eq!(found(&mut harness, all(args.clone())), expected, "{args}");
         }
-        let (outcome, _) = bench.assert_converges(&MODULE, all(json!({"patterns": "b.log"})));
+        let (outcome, _) = harness.assert_converges(&MODULE, all(json!({"patterns": "b.log"})));
         let file = &outcome.returns.get("files").and_then(Value::as_list).unwrap()[0];
         let number = |name: &str| file.get(name).and_then(Value::as_int).unwrap();
         assert_eq!(number("disk_usage_bytes"), number("blocks") * 512);

@@ -122,56 +122,58 @@ mod tests {
 
     #[test]
     fn reads_files_only() {
-        let mut bench = ModuleHarness::new();
-        bench.write("f", [0, 255]);
+        let mut harness = ModuleHarness::new();
+        harness.write("f", [0, 255]);
         assert_eq!(
             return_value_text(
-                &bench.assert_converges(&MODULE, json!({"src": "/scratch/f"})).0,
+                &harness.assert_converges(&MODULE, json!({"src": "/scratch/f"})).0,
                 "content"
             ),
             "AP8="
         );
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"src": "/scratch/f", "armor": false}))
                 .ends_with("is not valid UTF-8")
         );
-        bench.write("text", "a\n");
+        harness.write("text", "a\n");
         assert_eq!(
             return_value_text(
-                &bench.assert_converges(&MODULE, json!({"src": "/scratch/text", "armor": false})).0,
+                &harness
+                    .assert_converges(&MODULE, json!({"src": "/scratch/text", "armor": false}))
+                    .0,
                 "content"
             ),
             "a\n"
         );
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"src": "/scratch/no"}))
                 .starts_with("File not found: ")
         );
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"src": "/scratch"}))
                 .starts_with("Source is a directory")
         );
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"src": "/scratch/f/x"}))
                 .starts_with("Unable to slurp file")
         );
     }
     #[test]
     fn only_compressible_content_is_compressed() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let noise: Vec<u8> = (0..1000_u64)
             .flat_map(|n| n.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_pow(3).to_le_bytes())
             .collect();
-        bench.write("text", "a line\n".repeat(1000));
-        bench.write("noise", &noise);
-        bench.write("empty", "");
+        harness.write("text", "a line\n".repeat(1000));
+        harness.write("noise", &noise);
+        harness.write("empty", "");
         let mut asked = |name: &str, packs: bool| {
             let args = json!({"src": format!("/scratch/{name}"), "_from": 0, "_most": 1 << 20, "_packs": packs});
-            let outcome = bench.apply(&MODULE, args).0;
+            let outcome = harness.apply(&MODULE, args).0;
             let is_packed = outcome.returns.contains_key("packed");
             (is_packed, return_value_text(&outcome, "content").len())
         };

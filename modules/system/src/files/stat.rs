@@ -231,17 +231,17 @@ mod tests {
 
     #[test]
     fn shows_files_and_links() {
-        let mut bench = ModuleHarness::new();
-        bench.write("f", "x");
-        bench.write("suid", "x");
+        let mut harness = ModuleHarness::new();
+        harness.write("f", "x");
+        harness.write("suid", "x");
         std::fs::set_permissions(
-            bench.path("suid"),
+            harness.path("suid"),
             std::os::unix::fs::PermissionsExt::from_mode(0o4755),
         )
         .unwrap();
-        std::os::unix::fs::symlink("f", bench.path("l")).unwrap();
+        std::os::unix::fs::symlink("f", harness.path("l")).unwrap();
         let mut stat =
-            |args| bench.assert_converges(&MODULE, args).0.returns.get("stat").cloned().unwrap();
+            |args| harness.assert_converges(&MODULE, args).0.returns.get("stat").cloned().unwrap();
         let file = stat(json!({"path": "/scratch/f", "checksum_algorithm": "md5"}));
         assert_eq!(file.get("checksum"), Some(&Value::str("9dd4e461268c8034f5c8564e155c67a6")));
         assert_eq!(file.get("md5"), None);
@@ -270,9 +270,9 @@ mod tests {
             stat(json!({"path": "/scratch/l", "follow": true})).get("isreg"),
             Some(&Value::Bool(true))
         );
-        std::os::unix::fs::symlink("own", bench.path("own")).unwrap();
+        std::os::unix::fs::symlink("own", harness.path("own")).unwrap();
         let mut stat =
-            |args| bench.assert_converges(&MODULE, args).0.returns.get("stat").cloned().unwrap();
+            |args| harness.assert_converges(&MODULE, args).0.returns.get("stat").cloned().unwrap();
         assert!(
             stat(json!({"path": "/scratch/own"}))
                 .get("lnk_source")

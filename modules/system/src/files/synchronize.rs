@@ -403,32 +403,35 @@ mod tests {
 
     #[test]
     fn directories_are_synchronised() {
-        let mut bench = contract::test_support::ModuleHarness::new();
-        if !bench.host.has_program("rsync") {
+        let mut harness = contract::test_support::ModuleHarness::new();
+        if !harness.host.has_program("rsync") {
             return;
         }
-        bench.write("from/a", "1");
-        bench.write("from/sub/b", "2");
-        bench.write("to/old", "3");
+        harness.write("from/a", "1");
+        harness.write("from/sub/b", "2");
+        harness.write("to/old", "3");
         let given = json!({"src": "/scratch/from/", "dest": "/scratch/to", "delete": true});
         // rsync produces some of its output only in a real run.
-        let (_, changes) = bench.assert_converges_ignoring_result(&MODULE, given);
+        let (_, changes) = harness.assert_converges_ignoring_result(&MODULE, given);
         assert!(
             changes.iter().any(|c| c.action == Action::Delete && c.name.ends_with("/to/old")),
             "{changes:?}"
         );
-        assert_eq!((bench.read("to/sub/b").as_deref(), bench.read("to/old")), (Some("2"), None));
-        let linked = json!({"src": "/scratch/from/", "dest": "/scratch/today", "link_dest": [bench.path("to")]});
-        bench.assert_converges_ignoring_result(&MODULE, linked);
+        assert_eq!(
+            (harness.read("to/sub/b").as_deref(), harness.read("to/old")),
+            (Some("2"), None)
+        );
+        let linked = json!({"src": "/scratch/from/", "dest": "/scratch/today", "link_dest": [harness.path("to")]});
+        harness.assert_converges_ignoring_result(&MODULE, linked);
         let inode = |name: &str| {
-            std::os::unix::fs::MetadataExt::ino(&std::fs::metadata(bench.path(name)).unwrap())
+            std::os::unix::fs::MetadataExt::ino(&std::fs::metadata(harness.path(name)).unwrap())
         };
         assert_eq!(inode("today/a"), inode("to/a"));
         let within =
             json!({"src": "/scratch/from/", "dest": "/scratch/to/x", "link_dest": ["/scratch/to"]});
-        assert!(bench.expect_failure(&MODULE, within).contains("into itself"));
+        assert!(harness.expect_failure(&MODULE, within).contains("into itself"));
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"src": "/scratch/nothing", "dest": "/scratch/to"}))
                 .contains("No such file")
         );

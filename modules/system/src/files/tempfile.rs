@@ -57,28 +57,28 @@ mod tests {
 
     #[test]
     fn creates_private_unique_paths() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let args = json!({"path": "/scratch", "suffix": ".x"});
-        let planned = bench.run(false, &MODULE, args.clone());
+        let planned = harness.run(false, &MODULE, args.clone());
         assert!(planned.result.unwrap().returns.get("path").unwrap().first_unknown().is_some());
-        assert!(bench.tree().is_empty());
-        let (first, changes) = bench.apply(&MODULE, args.clone());
-        let (second, _) = bench.apply(&MODULE, args);
+        assert!(harness.tree().is_empty());
+        let (first, changes) = harness.apply(&MODULE, args.clone());
+        let (second, _) = harness.apply(&MODULE, args);
         assert_eq!(planned.changes, changes);
         assert_ne!(return_value_text(&first, "path"), return_value_text(&second, "path"));
         assert!(
             return_value_text(&first, "path").ends_with(".x")
                 && return_value_text(&first, "mode") == "0600"
         );
-        let (dir, _) = bench.apply(&MODULE, json!({"path": "/scratch", "state": "directory"}));
+        let (dir, _) = harness.apply(&MODULE, json!({"path": "/scratch", "state": "directory"}));
         assert_eq!(
             (return_value_text(&dir, "mode"), return_value_text(&dir, "state")),
             ("0700".into(), "directory".into())
         );
-        assert!(bench.expect_failure(&MODULE, json!({"path": "/scratch/no"})).contains("/no"));
+        assert!(harness.expect_failure(&MODULE, json!({"path": "/scratch/no"})).contains("/no"));
         let outside = json!({"path": "/scratch", "prefix": "../x"});
         assert_eq!(
-            bench.expect_failure(&MODULE, outside),
+            harness.expect_failure(&MODULE, outside),
             "prefix must be a valid file name component"
         );
     }

@@ -189,7 +189,7 @@ fn converge_record(args: &Args, base_url: &str, host: &mut Host) -> Result<Outco
         &format!("{records_path}?per_page=100&name={}{query}", url_encode(&name)),
         host,
     )?;
-    let title = |record: &Json| {
+    let record_label = |record: &Json| {
         format!(
             "{} {name} {}",
             record["type"].as_str().unwrap_or_default(),
@@ -197,11 +197,11 @@ fn converge_record(args: &Args, base_url: &str, host: &mut Host) -> Result<Outco
         )
     };
     let remove = |record: &Json, host: &mut Host| {
-        let title = title(record);
-        if host.planned_state(KIND, &title) == Some(Value::Null) {
+        let label = record_label(record);
+        if host.planned_state(KIND, &label) == Some(Value::Null) {
             return Ok(());
         }
-        let change = Change::new(Action::Delete, KIND, title).field(
+        let change = Change::new(Action::Delete, KIND, label).field(
             "content",
             Value::from_json(&record["content"]),
             Value::Null,
@@ -404,9 +404,9 @@ mod tests {
         );
         let args = Args::parse("cloudflare_dns", Value::from_json(&given).as_map().unwrap())
             .expect("valid");
-        let mut bench = ModuleHarness::new();
-        bench.host.begin_module_run(live, Vec::new());
-        (converge_record(&args, &server.url, &mut bench.host), bench.host.finish_module_run())
+        let mut harness = ModuleHarness::new();
+        harness.host.begin_module_run(live, Vec::new());
+        (converge_record(&args, &server.url, &mut harness.host), harness.host.finish_module_run())
     }
 
     fn server(records: &str) -> Server {

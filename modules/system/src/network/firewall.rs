@@ -7,12 +7,15 @@ use host::firewall::{Backend, OpenPorts};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 
+#[doc(hidden)]
+pub use crate::compat::network_firewall::*;
+
 choices! {
     pub enum State { Present = "present" | "open" | "opened" | "enabled", Absent = "absent" | "closed" | "disabled" }
 }
 
 choices! {
-    pub enum Use { Auto = "auto", Firewalld = "firewalld", Ufw = "ufw", Nftables = "nftables" | "nft", Iptables = "iptables" }
+    pub enum BackendChoice { Auto = "auto", Firewalld = "firewalld", Ufw = "ufw", Nftables = "nftables" | "nft", Iptables = "iptables" }
 }
 
 arguments! {
@@ -29,7 +32,7 @@ arguments! {
         /// firewalld zone. Defaults to firewalld's default zone.
         zone: Option<String>,
         /// Firewall to configure. Defaults to the active one.
-        backend: Use = Use::Auto,
+        backend: BackendChoice = BackendChoice::Auto,
     }
 }
 
@@ -50,15 +53,15 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let openings = requested_ports(args)?;
+    let port_rules = requested_ports(args)?;
     let backend = match args.backend {
-        Use::Auto => host.firewall().detect()?,
-        Use::Firewalld => Some(Backend::Firewalld),
-        Use::Ufw => Some(Backend::Ufw),
-        Use::Nftables => Some(Backend::Nftables),
-        Use::Iptables => Some(Backend::Iptables),
+        BackendChoice::Auto => host.firewall().detect()?,
+        BackendChoice::Firewalld => Some(Backend::Firewalld),
+        BackendChoice::Ufw => Some(Backend::Ufw),
+        BackendChoice::Nftables => Some(Backend::Nftables),
+        BackendChoice::Iptables => Some(Backend::Iptables),
     };
-    let ports: Vec<String> = openings.iter().map(OpenPorts::to_string).collect();
+    let ports: Vec<String> = port_rules.iter().map(OpenPorts::to_string).collect();
     let outcome = Outcome::new()
         .with("ports", ports)
         .with("state", args.state.word())
@@ -68,7 +71,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome.with("msg", message).warn(message));
     };
     // Packets to published ports never reach the rules that this module writes.
-    let outcome = match host.first_published_port(&openings)? {
+    let outcome = match host.first_published_port(&port_rules)? {
         Some(port) if args.state == State::Absent && !host.filters_container_traffic()? => {
             let failure = Failure::new(format!(
                 "{port} cannot be closed in {}: a container publishes it, which bypasses the firewall",
@@ -84,7 +87,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     host.firewall().converge(
         backend,
-        &openings,
+        &port_rules,
         args.state == State::Present,
         args.permanent,
         args.zone.as_deref(),
@@ -98,17 +101,17 @@ fn requested_ports(args: &Args) -> Result<Vec<OpenPorts>, ModuleError> {
         None | Some([]) => vec![None],
         Some(sources) => sources.iter().map(|s| Some(s.as_str())).collect(),
     };
-    let mut openings: Vec<OpenPorts> = Vec::new();
+    let mut port_rules: Vec<OpenPorts> = Vec::new();
     for port in &args.ports {
         for source in &sources {
-            let opening = OpenPorts::parse(port, *source).map_err(|reason| {
+            let port_rule = OpenPorts::parse(port, *source).map_err(|reason| {
                 Failure::new(format!("argument `ports` of `firewall`: {reason}"))
                     .hint("write `22/tcp` or `46656-46658/tcp`")
             })?;
-            if !openings.contains(&opening) {
-                openings.push(opening);
+            if !port_rules.contains(&port_rule) {
+                port_rules.push(port_rule);
             }
         }
     }
-    Ok(openings)
+    Ok(port_rules)
 }

@@ -91,7 +91,7 @@ struct ZoneSetting {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let items = requested_settings(args)?;
+    let settings = requested_settings(args)?;
     let running = host.has_program("firewall-cmd")
         && host.query(&Command::new(["firewall-cmd", "--state"]))?.success();
     if !running && !args.offline {
@@ -122,11 +122,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             use_permanent: is_permanent && running,
             zone: args.zone.as_deref(),
         };
-        for item in &items {
+        for item in &settings {
             converge_zone_setting(args, &cli, item, host)?;
         }
         if is_permanent {
-            converge_zone(args, &cli, &items, host)?;
+            converge_zone(args, &cli, &settings, host)?;
         }
     }
     Ok(outcome)
@@ -161,26 +161,27 @@ impl FirewallCli<'_> {
     }
 }
 
-/// Adds the setting to the zone or removes it, according to `state`, unless a query shows that nothing
-/// needs to change.
+/// Adds the setting to the zone or removes it, according to `state`, unless a query shows that
+/// nothing needs to change.
 fn converge_zone_setting(
     args: &Args,
     cli: &FirewallCli<'_>,
-    item: &ZoneSetting,
+    zone_setting: &ZoneSetting,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let present_value = Value::str("enabled");
-    let should_enable = matches!(args.state, State::Enabled | State::Present) != item.inverted;
+    let should_enable =
+        matches!(args.state, State::Enabled | State::Present) != zone_setting.inverted;
     let wanted = if should_enable { present_value.clone() } else { Value::Null };
-    let option_for = |verb: &str| match &item.value {
-        Some(value) => format!("--{verb}-{}={value}", item.kind),
-        None => format!("--{verb}-{}", item.kind),
+    let option_for = |verb: &str| match &zone_setting.value {
+        Some(value) => format!("--{verb}-{}={value}", zone_setting.kind),
+        None => format!("--{verb}-{}", zone_setting.kind),
     };
     let zone = cli.zone.unwrap_or("default zone");
     let name = format!(
         "{zone} {}{}",
-        item.kind,
-        item.value.as_ref().map(|v| format!(" {v}")).unwrap_or_default()
+        zone_setting.kind,
+        zone_setting.value.as_ref().map(|v| format!(" {v}")).unwrap_or_default()
     );
     let setting = Setting { kind: "firewalld", name: &name, field: cli.config_name() };
     let query_command = cli.command(&[option_for("query")]);
@@ -212,7 +213,7 @@ fn converge_zone_setting(
 fn converge_zone(
     args: &Args,
     cli: &FirewallCli<'_>,
-    items: &[ZoneSetting],
+    settings: &[ZoneSetting],
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let Some(zone) = cli
@@ -223,7 +224,7 @@ fn converge_zone(
     };
     let global_cli =
         FirewallCli { zone: None, program: cli.program, use_permanent: cli.use_permanent };
-    if items.is_empty() && args.target.is_none() {
+    if settings.is_empty() && args.target.is_none() {
         let present_value = Value::str("present");
         let wanted = if args.state == State::Present { present_value.clone() } else { Value::Null };
         let list = global_cli.command(&["--get-zones".into()]);
@@ -268,7 +269,7 @@ fn converge_zone(
 /// Returns the zone setting that the task names (service, port, rich rule …), one at most. Fails on
 /// invalid combinations of options.
 fn requested_settings(args: &Args) -> Result<Vec<ZoneSetting>, ModuleError> {
-    let mut items = Vec::new();
+    let mut settings = Vec::new();
     for (kind, value) in [
         ("service", &args.service),
         ("port", &args.port),
@@ -278,7 +279,7 @@ fn requested_settings(args: &Args) -> Result<Vec<ZoneSetting>, ModuleError> {
         ("interface", &args.interface),
         ("icmp-block", &args.icmp_block),
     ] {
-        items.extend(value.iter().map(|v| ZoneSetting {
+        settings.extend(value.iter().map(|v| ZoneSetting {
             kind,
             value: Some(v.clone()),
             inverted: false,
@@ -289,7 +290,7 @@ fn requested_settings(args: &Args) -> Result<Vec<ZoneSetting>, ModuleError> {
         ("icmp-block-inversion", args.icmp_block_inversion),
         ("forward", args.forward),
     ] {
-        items.extend(enabled.map(|on| ZoneSetting { kind, value: None, inverted: !on }));
+        settings.extend(enabled.map(|on| ZoneSetting { kind, value: None, inverted: !on }));
     }
     for forward in args.port_forward.iter().flatten() {
         let get_field =
@@ -300,13 +301,13 @@ fn requested_settings(args: &Args) -> Result<Vec<ZoneSetting>, ModuleError> {
             return Err(ModuleError::failed("port_forward needs `port`, `proto` and `toport`"));
         };
         let toaddr_suffix = get_field("toaddr").map(|a| format!(":toaddr={a}")).unwrap_or_default();
-        items.push(ZoneSetting {
+        settings.push(ZoneSetting {
             kind: "forward-port",
             value: Some(format!("port={port}:proto={proto}:toport={toport}{toaddr_suffix}")),
             inverted: false,
         });
     }
-    if items.len() > 1 {
+    if settings.len() > 1 {
         return Err(Failure::new("can only operate on port, service, rich_rule, masquerade, icmp_block, icmp_block_inversion, interface, source or forward at once").into());
     }
     if let Some(port) = args.port.as_ref().filter(|p| !p.contains('/')) {
@@ -314,10 +315,12 @@ fn requested_settings(args: &Args) -> Result<Vec<ZoneSetting>, ModuleError> {
             .hint(format!("write `{port}/tcp`"))
             .into());
     }
-    if items.is_empty() && args.zone.is_none() {
-        return Err(ModuleError::failed("`firewalld` needs `zone` or a setting such as `service` or `port`"));
+    if settings.is_empty() && args.zone.is_none() {
+        return Err(ModuleError::failed(
+            "`firewalld` needs `zone` or a setting such as `service` or `port`",
+        ));
     }
-    if matches!(args.state, State::Present | State::Absent) && !items.is_empty() {
+    if matches!(args.state, State::Present | State::Absent) && !settings.is_empty() {
         return Err(ModuleError::failed(
             "absent and present state can only be used in zone level operations",
         ));
@@ -330,14 +333,14 @@ fn requested_settings(args: &Args) -> Result<Vec<ZoneSetting>, ModuleError> {
         .into());
     }
     if matches!(args.state, State::Enabled | State::Disabled)
-        && items.is_empty()
+        && settings.is_empty()
         && args.target.is_none()
     {
         return Err(ModuleError::failed(
             "zone operations need `state: present` or `state: absent`",
         ));
     }
-    Ok(items)
+    Ok(settings)
 }
 
 #[cfg(test)]
@@ -408,27 +411,27 @@ esac
 
     #[test]
     fn ports_are_opened_temporarily_or_offline() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("firewall-cmd", FIREWALL);
-        bench.install_program("firewall-offline-cmd", FIREWALL);
-        bench.write("runs", "");
-        bench.apply(&MODULE, json!({"port": "80/tcp", "state": "enabled", "timeout": 60}));
+        let mut harness = ModuleHarness::new();
+        harness.install_program("firewall-cmd", FIREWALL);
+        harness.install_program("firewall-offline-cmd", FIREWALL);
+        harness.write("runs", "");
+        harness.apply(&MODULE, json!({"port": "80/tcp", "state": "enabled", "timeout": 60}));
         for file in ["runs", "open"] {
-            std::fs::remove_file(bench.path(file)).unwrap();
+            std::fs::remove_file(harness.path(file)).unwrap();
         }
         let mut args = json!({"port": "80/tcp", "state": "enabled", "permanent": true});
         assert_eq!(
-            bench.expect_failure(&MODULE, args.clone()),
+            harness.expect_failure(&MODULE, args.clone()),
             "firewalld is not running on this host"
         );
         args["offline"] = json!(true);
-        bench.apply(&MODULE, args);
-        bench.apply(
+        harness.apply(&MODULE, args);
+        harness.apply(
             &MODULE,
             json!({"masquerade": false, "state": "enabled", "permanent": true, "offline": true}),
         );
         let expected = "firewall-cmd --add-port=80/tcp --timeout=60\nfirewall-offline-cmd --add-port=80/tcp\nfirewall-offline-cmd --remove-masquerade\n";
-        assert_eq!(bench.read("said").as_deref(), Some(expected));
+        assert_eq!(harness.read("said").as_deref(), Some(expected));
     }
 
     /// A fake `firewall-cmd` that has the zone `office` only after a reload, and a runtime-only
@@ -448,13 +451,13 @@ esac
 
     #[test]
     fn zones_are_activated() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("firewall-cmd", RELOADS);
-        bench.apply(&MODULE, json!({"zone": "office", "service": "http", "state": "enabled"}));
-        let call_log = bench.read("said").unwrap();
+        let mut harness = ModuleHarness::new();
+        harness.install_program("firewall-cmd", RELOADS);
+        harness.apply(&MODULE, json!({"zone": "office", "service": "http", "state": "enabled"}));
+        let call_log = harness.read("said").unwrap();
         let again = call_log.lines().skip_while(|line| *line != "--reload").nth(1);
         assert_eq!(again, Some("--zone=public --add-port=1/tcp"), "{call_log}");
         let nowhere = json!({"zone": "nowhere", "service": "http", "state": "enabled"});
-        assert_eq!(bench.expect_failure(&MODULE, nowhere), "firewalld has no zone `nowhere`");
+        assert_eq!(harness.expect_failure(&MODULE, nowhere), "firewalld has no zone `nowhere`");
     }
 }

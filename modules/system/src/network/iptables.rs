@@ -7,9 +7,12 @@ use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 
+#[doc(hidden)]
+pub use crate::compat::network_iptables::*;
+
 choices! { pub enum State { Present = "present", Absent = "absent" } }
 choices! { pub enum Family { V4 = "ipv4", V6 = "ipv6", Both = "both" } }
-choices! { pub enum Where { Append = "append", Insert = "insert" } }
+choices! { pub enum RulePosition { Append = "append", Insert = "insert" } }
 choices! { pub enum Policy { Accept = "ACCEPT", Drop = "DROP", Queue = "QUEUE", Return = "RETURN" } }
 choices! { pub enum Table { Filter = "filter", Nat = "nat", Mangle = "mangle", Raw = "raw", Security = "security" } }
 choices! { pub enum Syn { Ignore = "ignore", Match = "match", Negate = "negate" } }
@@ -24,7 +27,7 @@ arguments! {
         /// Whether the rule should exist.
         state: State = State::Present,
         /// Whether a new rule is appended to the chain or inserted.
-        action: Where = Where::Append,
+        action: RulePosition = RulePosition::Append,
         /// Position of an inserted rule, starting at 1.
         rule_num: Option<String>,
         /// IP version that the rule applies to.
@@ -254,8 +257,8 @@ fn converge_rule(
             return vec![Command::new(repeat_until_failure.into_iter().chain(delete.argv))];
         }
         let operation: Vec<&str> = match args.action {
-            Where::Append => vec!["-A", chain],
-            Where::Insert => {
+            RulePosition::Append => vec!["-A", chain],
+            RulePosition::Insert => {
                 std::iter::once("-I").chain([chain]).chain(args.rule_num.as_deref()).collect()
             }
         };
@@ -645,9 +648,9 @@ mod tests {
 
     #[test]
     fn refuses_invalid_rules() {
-        let mut bench = contract::test_support::ModuleHarness::new();
+        let mut harness = contract::test_support::ModuleHarness::new();
         assert_eq!(
-            bench.expect_failure(&MODULE, json!({"jump": "DROP"})),
+            harness.expect_failure(&MODULE, json!({"jump": "DROP"})),
             "Either chain or flush parameter must be specified."
         );
         for flags in [
@@ -655,7 +658,7 @@ mod tests {
             json!({"flags_set": "SYN"}),
             json!({"flags": [], "flags_set": "SYN"}),
         ] {
-            let message = bench.expect_failure(
+            let message = harness.expect_failure(
                 &MODULE,
                 json!({"chain": "INPUT", "tcp_flags": flags, "jump": "DROP"}),
             );
@@ -665,9 +668,10 @@ mod tests {
 
     #[test]
     fn flush_fails_if_the_rules_cannot_be_listed() {
-        let mut bench = contract::test_support::ModuleHarness::new();
-        bench.install_program("bin/iptables", "#!/bin/sh\necho 'Permission denied' >&2\nexit 4\n");
-        let message = bench.expect_failure(&MODULE, json!({"chain": "SHOP", "flush": true}));
+        let mut harness = contract::test_support::ModuleHarness::new();
+        harness
+            .install_program("bin/iptables", "#!/bin/sh\necho 'Permission denied' >&2\nexit 4\n");
+        let message = harness.expect_failure(&MODULE, json!({"chain": "SHOP", "flush": true}));
         assert!(message.contains("cannot list the rules to flush"), "{message}");
     }
 }

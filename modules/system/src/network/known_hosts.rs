@@ -317,64 +317,69 @@ mod tests {
                 "@cert-authority b ssh-rsa CCCC x\nb,c ssh-rsa AAAA b,a\r\n",
             ),
         ] {
-            let mut bench = ModuleHarness::new();
-            bench.write("kh", shared);
-            bench.assert_converges(
+            let mut harness = ModuleHarness::new();
+            harness.write("kh", shared);
+            harness.assert_converges(
                 &MODULE,
                 contract::test_support::merge_arguments(
                     json!({"path": "/scratch/kh", "name": "a"}),
                     &args,
                 ),
             );
-            assert_eq!(bench.read("kh").as_deref(), Some(after), "{args}");
+            assert_eq!(harness.read("kh").as_deref(), Some(after), "{args}");
         }
     }
 
     #[test]
     fn accepts_all_ssh_keyscan_output() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let key = "# a:22 SSH-2.0\na ssh-rsa AAAA\na ssh-ed25519 BBBB\n";
-        bench.assert_converges(&MODULE, json!({"path": "/scratch/kh", "name": "a", "key": key}));
-        assert_eq!(bench.read("kh").as_deref(), Some("a ssh-rsa AAAA\na ssh-ed25519 BBBB\n"));
+        harness.assert_converges(&MODULE, json!({"path": "/scratch/kh", "name": "a", "key": key}));
+        assert_eq!(harness.read("kh").as_deref(), Some("a ssh-rsa AAAA\na ssh-ed25519 BBBB\n"));
         let other =
             json!({"path": "/scratch/kh", "name": "a", "key": "a ssh-rsa AAAA\nb ssh-rsa CCCC"});
-        assert!(bench.expect_failure(&MODULE, other).starts_with("Host parameter does not match"));
+        assert!(
+            harness.expect_failure(&MODULE, other).starts_with("Host parameter does not match")
+        );
     }
 
     #[test]
     fn adds_hashes_and_removes() {
-        let mut bench = ModuleHarness::new();
-        bench.write("kh", "other ssh-rsa AAAA\n# host ssh-rsa XXXX");
+        let mut harness = ModuleHarness::new();
+        harness.write("kh", "other ssh-rsa AAAA\n# host ssh-rsa XXXX");
         let args = |key: &str, hash: bool, state: &str| json!({"path": "/scratch/kh", "name": "Host", "key": key, "hash_host": hash, "state": state});
-        bench.assert_converges(&MODULE, args("host ssh-rsa BBBB me\n", false, "present"));
+        harness.assert_converges(&MODULE, args("host ssh-rsa BBBB me\n", false, "present"));
         assert_eq!(
-            bench.read("kh").as_deref(),
+            harness.read("kh").as_deref(),
             Some("other ssh-rsa AAAA\n# host ssh-rsa XXXX\nhost ssh-rsa BBBB me\n")
         );
-        bench.assert_converges(&MODULE, args("host ssh-ed25519 CCCC", false, "absent"));
-        bench.assert_converges(&MODULE, args("host ssh-rsa BBBB", true, "present"));
-        let text = bench.read("kh").unwrap_or_default();
+        harness.assert_converges(&MODULE, args("host ssh-ed25519 CCCC", false, "absent"));
+        harness.assert_converges(&MODULE, args("host ssh-rsa BBBB", true, "present"));
+        let text = harness.read("kh").unwrap_or_default();
         assert!(
             text.lines()
                 .nth(2)
                 .is_some_and(|line| line.starts_with("|1|") && line.ends_with(" ssh-rsa BBBB")),
             "{text}"
         );
-        bench.assert_converges(&MODULE, args("host ssh-rsa DDDD", false, "present"));
+        harness.assert_converges(&MODULE, args("host ssh-rsa DDDD", false, "present"));
         assert_eq!(
-            bench.read("kh").as_deref(),
+            harness.read("kh").as_deref(),
             Some("other ssh-rsa AAAA\n# host ssh-rsa XXXX\nhost ssh-rsa DDDD\n")
         );
-        bench.assert_converges(
+        harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/kh", "name": "host", "state": "absent"}),
         );
-        assert_eq!(bench.read("kh").as_deref(), Some("other ssh-rsa AAAA\n# host ssh-rsa XXXX\n"));
+        assert_eq!(
+            harness.read("kh").as_deref(),
+            Some("other ssh-rsa AAAA\n# host ssh-rsa XXXX\n")
+        );
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, args("you ssh-rsa BBBB", false, "present"))
                 .starts_with("Host parameter does not match")
         );
-        assert!(bench.expect_failure(&MODULE, json!({"name": "host"})).starts_with("No key"));
+        assert!(harness.expect_failure(&MODULE, json!({"name": "host"})).starts_with("No key"));
     }
 }

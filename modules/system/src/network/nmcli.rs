@@ -15,6 +15,9 @@ use protocol::value::{Map, Value};
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+#[doc(hidden)]
+pub use crate::compat::network_nmcli::*;
+
 const KIND: &str = "connection";
 
 choices! { pub enum State { Present = "present", Absent = "absent", Up = "up", Down = "down" } }
@@ -30,7 +33,7 @@ choices! {
 
 arguments! {
     /// The arguments that are not in the table of connection options.
-    pub struct Own {
+    pub struct GeneralArgs {
         /// Name of the connection.
         conn_name: String,
         /// Whether the connection should exist. `up` and `down` activate or deactivate it without
@@ -75,7 +78,7 @@ arguments! {
 /// property.
 #[derive(Debug, Clone)]
 pub struct Args {
-    general: Own,
+    general: GeneralArgs,
     options: Vec<(&'static str, String)>,
 }
 
@@ -84,7 +87,7 @@ impl Arguments for Args {
 
     fn declared() -> &'static [Argument] {
         static ALL: LazyLock<Vec<Argument>> = LazyLock::new(|| {
-            Own::declared()
+            GeneralArgs::declared()
                 .iter()
                 .copied()
                 .chain(OPTIONS.iter().map(OptionSpec::argument))
@@ -121,7 +124,7 @@ impl Arguments for Args {
             options
                 .extend(text.or_else(|| default.map(str::to_string)).map(|text| (*property, text)));
         }
-        Ok(Args { general: Own::parse(module, &general)?, options })
+        Ok(Args { general: GeneralArgs::parse(module, &general)?, options })
     }
 }
 
@@ -208,7 +211,7 @@ fn read_properties(name: &str, host: &mut Host) -> Result<Option<Properties>, Mo
 /// Activates or deactivates the connection according to `state`, if needed. `existing` holds its
 /// current properties.
 fn set_up_or_down(
-    general: &Own,
+    general: &GeneralArgs,
     mut existing: Properties,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
@@ -500,7 +503,7 @@ fn format_route(route: &Map) -> String {
 /// Normalises a property's value into a list of items, so that nmcli's spelling and the task's
 /// compare equal.
 fn normalize_value(property: &str, text: &str) -> Vec<String> {
-    let word = |word: &str| {
+    let normalize_word = |word: &str| {
         let word = word.to_lowercase();
         let (address, length) = word.split_once('/').unwrap_or((&word, ""));
         if let Ok(address) = address.parse::<std::net::IpAddr>() {
@@ -531,7 +534,7 @@ fn normalize_value(property: &str, text: &str) -> Vec<String> {
     if property.ends_with(".routes") {
         // NetworkManager reorders a route's attributes.
         let sorted = |route: &str| {
-            let mut words: Vec<String> = route.split_whitespace().map(word).collect();
+            let mut words: Vec<String> = route.split_whitespace().map(normalize_word).collect();
             words.sort();
             words.join(" ")
         };
@@ -539,12 +542,14 @@ fn normalize_value(property: &str, text: &str) -> Vec<String> {
     }
     if property == "vpn.data" || property == "bond.options" {
         // In `vpn.data`, nmcli prints spaces around `=`.
-        let mut pairs: Vec<String> =
-            text.split(',').map(|pair| pair.split_whitespace().map(word).collect()).collect();
+        let mut pairs: Vec<String> = text
+            .split(',')
+            .map(|pair| pair.split_whitespace().map(normalize_word).collect())
+            .collect();
         pairs.sort();
         return pairs;
     }
-    text.split([',', ' ']).filter(|word| !word.is_empty()).map(word).collect()
+    text.split([',', ' ']).filter(|word| !word.is_empty()).map(normalize_word).collect()
 }
 
 #[cfg(test)]

@@ -63,30 +63,30 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     options
         .extend((args.repository.is_some()).then(|| "--repositories-file=/dev/null".to_string()));
     options.extend(args.no_cache.then(|| "--no-cache".to_string()));
-    let mut program = PackageManagerCli::new(PackageManager::Apk, options);
+    let mut cli = PackageManagerCli::new(PackageManager::Apk, options);
     let mut packages = host.packages();
     if args.update_cache {
-        packages.update_package_lists(&program)?;
+        packages.update_package_lists(&cli)?;
     }
     let output = match &args.name {
         Some(names) => {
             if args.state != State::Absent {
-                let missing = packages.missing_packages(&program, names)?;
+                let missing = packages.missing_packages(&cli, names)?;
                 let existing: Vec<String> =
                     names.iter().filter(|name| !missing.contains(name)).cloned().collect();
                 packages.set_install_reason(
-                    &program,
+                    &cli,
                     &existing,
                     "explicit",
                     |host| explicit_packages(&args.world, host),
                     &["add"],
                 )?;
             }
-            packages.converge_with_manager(&program, names, args.state.to_desired())?
+            packages.converge_with_manager(&cli, names, args.state.to_desired())?
         }
         None if args.upgrade => {
-            program.of_command.extend(args.available.then(|| "--available".to_string()));
-            packages.upgrade_with_manager(&program)?
+            cli.of_command.extend(args.available.then(|| "--available".to_string()));
+            packages.upgrade_with_manager(&cli)?
         }
         None => None,
     };
@@ -155,23 +155,23 @@ esac
             ),
         ];
         for (module, name, program, version) in managers {
-            let mut bench = contract::test_support::ModuleHarness::new();
-            bench.install_program(name, &program);
+            let mut harness = contract::test_support::ModuleHarness::new();
+            harness.install_program(name, &program);
             let mut args = json!({"name": "tool", "state": "latest", "update_cache": true});
             for _ in 0..2 {
-                let ran = bench.run(false, module, args.clone());
+                let ran = harness.run(false, module, args.clone());
                 ran.result.expect("planned");
                 assert_eq!(versions(&ran.changes), [format!("{version} or newer")], "{name}");
-                bench.host.clear_overlay();
+                harness.host.clear_overlay();
             }
             assert_eq!(
-                bench.read("said").as_deref(),
+                harness.read("said").as_deref(),
                 Some("aside\n"),
                 "{name}: once, and not into the host's own"
             );
             args["update_cache"] = json!(false);
             assert!(
-                versions(&bench.run(false, module, args).changes).is_empty(),
+                versions(&harness.run(false, module, args).changes).is_empty(),
                 "{name}: without new lists there is none"
             );
         }
@@ -179,7 +179,7 @@ esac
 
     #[test]
     fn packages_are_marked_explicit() {
-        let mut bench = contract::test_support::ModuleHarness::new();
+        let mut harness = contract::test_support::ModuleHarness::new();
         // `dep` is installed as a dependency. Added packages are appended to the world file.
         let apk = r#"#!/bin/sh
 here=$(dirname "$0")
@@ -193,8 +193,8 @@ dep-1.0-r0 < 1.1-r0
   *) echo "$@" >>"$here/said" ;;
 esac
 "#;
-        bench.install_program("apk", apk);
-        bench.write("world", "other\n");
+        harness.install_program("apk", apk);
+        harness.write("world", "other\n");
         let summarize = |changes: Vec<protocol::change::Change>| {
             let line = |change: protocol::change::Change| {
                 format!("{} {} {}", change.name, change.fields[0].name, change.fields[0].after)
@@ -202,23 +202,23 @@ esac
             changes.into_iter().map(line).collect::<Vec<_>>().join(", ")
         };
         let args = json!({"name": ["dep", "new"], "world": "/scratch/world", "repository": ["/a", "/b"], "no_cache": true});
-        let (_, changes) = bench.assert_converges(&MODULE, args);
+        let (_, changes) = harness.assert_converges(&MODULE, args);
         assert!(summarize(changes).starts_with("dep reason explicit, new version "));
-        let call_log = bench.read("said").unwrap();
+        let call_log = harness.read("said").unwrap();
         assert!(
             call_log.contains("--no-interactive --repository /a --repository /b --repositories-file=/dev/null --no-cache add new\n"),
             "{call_log}"
         );
-        let (_, changes) = bench.apply(&MODULE, json!({"upgrade": true, "available": true}));
+        let (_, changes) = harness.apply(&MODULE, json!({"upgrade": true, "available": true}));
         assert_eq!(summarize(changes), "dep version 1.1-r0");
-        assert!(bench.read("said").unwrap().ends_with("--no-interactive upgrade --available\n"));
+        assert!(harness.read("said").unwrap().ends_with("--no-interactive upgrade --available\n"));
     }
 
     #[test]
     fn refuses_conflicting_arguments() {
-        let mut bench = contract::test_support::ModuleHarness::new();
+        let mut harness = contract::test_support::ModuleHarness::new();
         assert_eq!(
-            bench.expect_failure(&MODULE, json!({"name": "x", "upgrade": true})),
+            harness.expect_failure(&MODULE, json!({"name": "x", "upgrade": true})),
             "parameters are mutually exclusive: name|upgrade"
         );
     }

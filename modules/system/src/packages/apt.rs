@@ -7,6 +7,9 @@ use protocol::choices;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::Value;
 
+#[doc(hidden)]
+pub use crate::compat::packages_apt::*;
+
 choices! {
     pub enum State {
         Present = "present" | "installed", Latest = "latest", Absent = "absent" | "removed", BuildDep = "build-dep", Fixed = "fixed",
@@ -14,7 +17,7 @@ choices! {
 }
 
 choices! {
-    pub enum UpgradeOf { No = "no" | "false" | "False", Yes = "yes" | "true" | "True" | "safe", Full = "full", Dist = "dist" }
+    pub enum UpgradeKind { No = "no" | "false" | "False", Yes = "yes" | "true" | "True" | "safe", Full = "full", Dist = "dist" }
 }
 
 arguments! {
@@ -51,7 +54,7 @@ arguments! {
         /// If true, allow changes to held packages.
         allow_change_held_packages: bool = false,
         /// Upgrade all installed packages: a safe upgrade (`yes`) or a full one (`full`, `dist`).
-        upgrade: UpgradeOf = UpgradeOf::No,
+        upgrade: UpgradeKind = UpgradeKind::No,
         /// A comma-separated list of dpkg options.
         dpkg_options: String = "force-confdef,force-confold".to_string(),
         /// The path on the host or the URL of a `.deb` file to install.
@@ -103,20 +106,22 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
             "unable to install additional packages when upgrading all installed packages",
         ));
     }
-    let upgrade = if upgrades_all { UpgradeOf::Yes } else { args.upgrade };
+    let upgrade = if upgrades_all { UpgradeKind::Yes } else { args.upgrade };
     let update = args.update_cache.unwrap_or(args.cache_valid_time > 0);
     let retries = RetryPolicy {
         times: args.update_cache_retries,
         longest: args.update_cache_retry_max_delay,
     };
-    let has_no_targets = names.is_empty() && args.deb.is_none() && upgrade == UpgradeOf::No;
+    let has_no_targets = names.is_empty() && args.deb.is_none() && upgrade == UpgradeKind::No;
     let mut packages = host.packages();
     let updated = update
         && packages.update_apt_cache(args.cache_valid_time, retries, &options, has_no_targets)?;
     let mut output = match upgrade {
-        UpgradeOf::No => None,
-        UpgradeOf::Yes => packages.upgrade_apt(UpgradeMode::Safe, &options)?,
-        UpgradeOf::Full | UpgradeOf::Dist => packages.upgrade_apt(UpgradeMode::Full, &options)?,
+        UpgradeKind::No => None,
+        UpgradeKind::Yes => packages.upgrade_apt(UpgradeMode::Safe, &options)?,
+        UpgradeKind::Full | UpgradeKind::Dist => {
+            packages.upgrade_apt(UpgradeMode::Full, &options)?
+        }
     };
     if let Some(deb) = &args.deb {
         output = host.packages().converge_deb_from(deb, &options)?.or(output);
@@ -153,10 +158,9 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     let cache_update_time = packages.lists_fetched_at();
     let mut outcome =
         Outcome::new().with("cache_updated", updated).with("cache_update_time", cache_update_time);
-    if let Some(prepared) =
-        output.as_ref().and_then(|output| extract_summary(&output.stdout_text()))
+    if let Some(summary) = output.as_ref().and_then(|output| extract_summary(&output.stdout_text()))
     {
-        outcome = outcome.with("_diff", Value::map([("prepared", Value::from(prepared))]));
+        outcome = outcome.with("_diff", Value::map([("prepared", Value::from(summary))]));
     }
     Ok(with_output(host, outcome, output))
 }
@@ -180,9 +184,9 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
     let targets = [
         ("deb", args.deb.is_some()),
         ("package", args.name.is_some()),
-        ("upgrade", args.upgrade != UpgradeOf::No),
+        ("upgrade", args.upgrade != UpgradeKind::No),
     ];
-    if targets.iter().filter(|(_, given)| *given).count() > 1 {
+    if targets.iter().filter(|(_, is_set)| *is_set).count() > 1 {
         return Err(ModuleError::failed("parameters are mutually exclusive: deb|package|upgrade"));
     }
     Ok(())

@@ -294,42 +294,42 @@ mod tests {
 
     #[test]
     fn installs_out_of_archives() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let tar = tarball(&[
             ("x-1.0/", "", 0o755),
             ("x-1.0/x", "program", 0o644),
             ("x-1.0/doc/y", "text", 0o644),
         ]);
-        let blob = bench.add_blob(&tar);
-        let (outcome, _) = bench.assert_converges(
+        let blob = harness.add_blob(&tar);
+        let (outcome, _) = harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/bin/x", "_blob": blob, "src": "x.tar"}),
         );
         assert_eq!(
-            (bench.read("bin/x").as_deref(), return_value_text(&outcome, "mode")),
+            (harness.read("bin/x").as_deref(), return_value_text(&outcome, "mode")),
             (Some("program"), "0755".into())
         );
-        bench.assert_converges(
+        harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/bin/z", "_blob": blob, "member": "*/doc/*", "mode": "0700"}),
         );
-        assert_eq!(bench.read("bin/z").as_deref(), Some("text"));
-        std::os::unix::fs::symlink("bin/z", bench.path("tool")).expect("made");
-        bench.assert_converges(
+        assert_eq!(harness.read("bin/z").as_deref(), Some("text"));
+        std::os::unix::fs::symlink("bin/z", harness.path("tool")).expect("made");
+        harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/tool", "_blob": blob, "member": "*/x"}),
         );
         assert_eq!(
-            (bench.read("bin/z").as_deref(), bench.path("tool").is_symlink()),
+            (harness.read("bin/z").as_deref(), harness.path("tool").is_symlink()),
             (Some("program"), true)
         );
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"path": "/scratch/q", "_blob": blob}))
                 .ends_with("contains no file matching q")
         );
         assert!(
-            bench
+            harness
                 .expect_failure(
                     &MODULE,
                     json!({"path": "/scratch/q", "_blob": blob, "member": "*"})
@@ -337,12 +337,12 @@ mod tests {
                 .contains("contains 2 files")
         );
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"path": "/scratch/q", "_blob": blob, "checksum": format!("sha256:{}", "0".repeat(64))}))
                 .contains("did not match")
         );
         assert!(
-            bench.expect_failure(&MODULE, json!({"src": "x"})).contains("needs `name` or `path`")
+            harness.expect_failure(&MODULE, json!({"src": "x"})).contains("needs `name` or `path`")
         );
     }
 
@@ -352,13 +352,13 @@ mod tests {
             |version: &str| format!("#!/bin/sh\necho tool version v{version} built today\n");
         let new = script("1.10.0");
         let server = Server::start(&[("/tool", "200 OK", &new)]);
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let args = json!({"path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "1.10.0"});
-        bench.assert_converges(&MODULE, args.clone());
+        harness.assert_converges(&MODULE, args.clone());
         // The plan and the first apply download, the second apply does not.
         assert_eq!(server.requests().len(), 2);
-        bench.write("tool", script("1.1"));
-        let (outcome, _) = bench.apply(&MODULE, args);
+        harness.write("tool", script("1.1"));
+        let (outcome, _) = harness.apply(&MODULE, args);
         assert_eq!(
             (
                 return_value_text(&outcome, "previous_version"),
@@ -366,10 +366,10 @@ mod tests {
             ),
             ("1.1".into(), "1.10.0".into())
         );
-        assert_eq!(bench.read("tool"), Some(new.clone()));
+        assert_eq!(harness.read("tool"), Some(new.clone()));
         let odd =
             json!({"path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "3"});
-        let (outcome, changes) = bench.apply(&MODULE, odd);
+        let (outcome, changes) = harness.apply(&MODULE, odd);
         assert!(
             changes.is_empty() && outcome.warnings[0].contains("reports 1.10.0, not 3"),
             "{:?}",
@@ -384,15 +384,15 @@ mod tests {
         };
         let new = script("7");
         let server = Server::start(&[("/tool", "200 OK", &new)]);
-        let mut bench = ModuleHarness::new();
-        bench.install_program("tool", script("6"));
+        let mut harness = ModuleHarness::new();
+        harness.install_program("tool", script("6"));
         let args = json!({
             "path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "7", "version_command": ["about"],
             "version_regex": r"release (\d+)", "backup": true, "timeout": 30,
         });
-        let (outcome, _) = bench.assert_converges(&MODULE, args);
+        let (outcome, _) = harness.assert_converges(&MODULE, args);
         assert_eq!(return_value_text(&outcome, "previous_version"), "6");
         let kept = return_value_text(&outcome, "backup_file");
-        assert_eq!(bench.read(kept.rsplit('/').next().unwrap_or_default()), Some(script("6")));
+        assert_eq!(harness.read(kept.rsplit('/').next().unwrap_or_default()), Some(script("6")));
     }
 }

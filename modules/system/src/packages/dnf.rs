@@ -214,8 +214,8 @@ mod tests {
 
     #[test]
     fn one_backend_is_enough() {
-        let mut bench = contract::test_support::ModuleHarness::new();
-        let message = bench.expect_failure(
+        let mut harness = contract::test_support::ModuleHarness::new();
+        let message = harness.expect_failure(
             &MODULE,
             serde_json::json!({"name": "at", "use": "dnf", "use_backend": "dnf"}),
         );

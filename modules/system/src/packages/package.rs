@@ -12,6 +12,9 @@ use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::sync::LazyLock;
 
+#[doc(hidden)]
+pub use crate::compat::packages_package::*;
+
 choices! {
     pub enum State { Present = "present" | "installed", Latest = "latest", Absent = "absent" | "removed" }
 }
@@ -28,7 +31,7 @@ impl State {
 
 arguments! {
     /// The arguments that every package manager supports.
-    pub struct Common {
+    pub struct CommonArgs {
         /// The package names, as used by the host's distribution.
         name ["pkg", "package"]: Vec<String>,
         /// The desired state of the packages.
@@ -78,7 +81,7 @@ fn merge_declarations() -> Vec<Argument> {
             "The package manager module to use. Detected from the host by default.",
         ),
     }];
-    for argument in Common::declared()
+    for argument in CommonArgs::declared()
         .iter()
         .chain(crate::packages::apt::Args::declared())
         .chain(crate::packages::dnf::Args::declared())
@@ -116,7 +119,7 @@ fn check(arguments: &Map) -> Result<(), ArgumentError> {
     if has_action {
         Ok(())
     } else {
-        args::require_mandatory("package", arguments, Common::declared())
+        args::require_mandatory("package", arguments, CommonArgs::declared())
     }
 }
 
@@ -169,8 +172,8 @@ mod tests {
 
     #[test]
     fn an_unknown_manager_is_named() {
-        let mut bench = ModuleHarness::new();
-        let message = bench.expect_failure(&MODULE, json!({"name": "x", "use": "lola"}));
+        let mut harness = ModuleHarness::new();
+        let message = harness.expect_failure(&MODULE, json!({"name": "x", "use": "lola"}));
         assert_eq!(message, "Could not find a matching action for the \"lola\" package manager.");
     }
 
@@ -188,8 +191,8 @@ mod tests {
 
     #[test]
     fn backend_module_refuses_unknown_arguments() {
-        let mut bench = ModuleHarness::new();
-        let message = bench.expect_failure(
+        let mut harness = ModuleHarness::new();
+        let message = harness.expect_failure(
             &MODULE,
             json!({"name": "x", "use": "ansible.builtin.apt", "enablerepo": "y"}),
         );

@@ -65,7 +65,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     }
     let split_options =
         |text: &str| text.split_whitespace().map(str::to_string).collect::<Vec<_>>();
-    let program = PackageManagerCli {
+    let cli = PackageManagerCli {
         executable: Some(executable),
         ..PackageManagerCli::new(PackageManager::Pacman, Vec::new())
     };
@@ -76,7 +76,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
             .into_iter()
             .chain(force_refresh_flag)
             .collect();
-        packages.update_package_lists(&PackageManagerCli { options, ..program.clone() })?;
+        packages.update_package_lists(&PackageManagerCli { options, ..cli.clone() })?;
     }
     let output = match &args.name {
         Some(names) => {
@@ -89,27 +89,30 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
                     (args.remove_nosave, "--nosave"),
                 ];
                 subcommand_options.extend(
-                    flags.into_iter().filter(|(given, _)| *given).map(|(_, flag)| flag.to_string()),
+                    flags
+                        .into_iter()
+                        .filter(|(enabled, _)| *enabled)
+                        .map(|(_, flag)| flag.to_string()),
                 );
             }
             let reason = args.reason.filter(|_| args.state != State::Absent);
             let reason_targets = match (reason, args.reason_for) {
                 (None, _) => Vec::new(),
                 (_, ReasonFor::All) => names.clone(),
-                (_, ReasonFor::New) => packages.missing_packages(&program, names)?,
+                (_, ReasonFor::New) => packages.missing_packages(&cli, names)?,
             };
             let output = packages.converge_with_manager(
-                &PackageManagerCli { of_command: subcommand_options, ..program.clone() },
+                &PackageManagerCli { of_command: subcommand_options, ..cli.clone() },
                 names,
                 args.state.to_desired(),
             )?;
             if let Some(reason) = reason {
                 let flag = if reason == Reason::Explicit { "--asexplicit" } else { "--asdeps" };
                 packages.set_install_reason(
-                    &program,
+                    &cli,
                     &reason_targets,
                     reason.word(),
-                    |host| explicit_packages(&program, host),
+                    |host| explicit_packages(&cli, host),
                     &["-D", flag],
                 )?;
             }
@@ -117,7 +120,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
         }
         None if args.upgrade => packages.upgrade_with_manager(&PackageManagerCli {
             of_command: split_options(&args.upgrade_extra_args),
-            ..program
+            ..cli
         })?,
         None => None,
     };
@@ -125,12 +128,9 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
 }
 
 /// Returns the explicitly installed packages (`pacman -Qqe`).
-fn explicit_packages(
-    program: &PackageManagerCli,
-    host: &mut Host,
-) -> Result<Vec<String>, ModuleError> {
+fn explicit_packages(cli: &PackageManagerCli, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let output =
-        host.query(&Command::new([program.executable.as_deref().unwrap_or("pacman"), "-Qqe"]))?;
+        host.query(&Command::new([cli.executable.as_deref().unwrap_or("pacman"), "-Qqe"]))?;
     Ok(output.stdout_text().lines().map(String::from).collect())
 }
 
@@ -161,18 +161,18 @@ esac
 
     #[test]
     fn packages_are_installed_with_a_reason_and_removed() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("other/pacman", PACMAN);
-        bench.write("other/there", "old explicit\n");
-        bench.write("other/said", "");
+        let mut harness = ModuleHarness::new();
+        harness.install_program("other/pacman", PACMAN);
+        harness.write("other/there", "old explicit\n");
+        harness.write("other/said", "");
         let mut run_task = |args: serde_json::Value| {
             let mut args = args;
             args["executable"] = json!("/scratch/other/pacman");
-            bench.write("other/said", "");
+            harness.write("other/said", "");
             let changes = [false, true, true].map(|live| {
-                let ran = bench.run(live, &MODULE, args.clone());
+                let ran = harness.run(live, &MODULE, args.clone());
                 ran.result.expect("it works");
-                bench.host.clear_overlay();
+                harness.host.clear_overlay();
                 let line = |change: &protocol::change::Change| {
                     format!("{} {}", change.name, change.fields[0].name)
                 };
@@ -183,7 +183,7 @@ esac
                 (&changes[1], ""),
                 "the plan is what happens, once: {args}"
             );
-            let call_log = bench.read("other/said").unwrap();
+            let call_log = harness.read("other/said").unwrap();
             let done: Vec<&str> = call_log.lines().filter(|line| !line.contains("-Q")).collect();
             (changes[0].clone(), done.join("; "))
         };

@@ -105,12 +105,12 @@ fn snap_name(name_or_path: &str) -> &str {
 fn parse_snap_list(listed: &str, name: &str) -> Value {
     // The columns are name, version, revision, channel, publisher and notes.
     let rows = listed.lines().skip(1).map(|line| line.split_whitespace().collect::<Vec<_>>());
-    let Some(words) = rows.into_iter().find(|words| words.first() == Some(&name)) else {
+    let Some(columns) = rows.into_iter().find(|words| words.first() == Some(&name)) else {
         return Value::Null;
     };
     let disabled =
-        words.last().is_some_and(|notes| notes.split(',').any(|note| note == "disabled"));
-    state_value(words.get(3).copied().unwrap_or_default(), !disabled)
+        columns.last().is_some_and(|notes| notes.split(',').any(|note| note == "disabled"));
+    state_value(columns.get(3).copied().unwrap_or_default(), !disabled)
 }
 
 /// Builds the map of an installed snap's `channel` and `state`, `enabled` or `disabled`.

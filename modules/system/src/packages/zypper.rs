@@ -101,27 +101,23 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     // failed.
     let success_codes =
         [102, 103].into_iter().chain(args.skip_post_errors.then_some(107)).collect();
-    let program = PackageManagerCli {
+    let cli = PackageManagerCli {
         of_command: subcommand_options(args),
         done: success_codes,
         ..PackageManagerCli::new(PackageManager::Zypper, options)
     };
     let mut packages = host.packages();
     if args.update_cache {
-        packages.update_package_lists(&program)?;
+        packages.update_package_lists(&cli)?;
     }
     let output = match args.state {
-        State::DistUpgrade => packages.zypper_dist_upgrade(&program)?,
-        State::Latest if args.targets_all_packages() => packages.upgrade_with_manager(&program)?,
-        State::Latest => {
-            packages.converge_with_manager(&program, &args.name, PackageState::Latest)?
-        }
+        State::DistUpgrade => packages.zypper_dist_upgrade(&cli)?,
+        State::Latest if args.targets_all_packages() => packages.upgrade_with_manager(&cli)?,
+        State::Latest => packages.converge_with_manager(&cli, &args.name, PackageState::Latest)?,
         State::Present => {
-            packages.converge_with_manager(&program, &args.name, PackageState::Present)?
+            packages.converge_with_manager(&cli, &args.name, PackageState::Present)?
         }
-        State::Absent => {
-            packages.converge_with_manager(&program, &args.name, PackageState::Absent)?
-        }
+        State::Absent => packages.converge_with_manager(&cli, &args.name, PackageState::Absent)?,
     };
     Ok(with_output(host, Outcome::new(), output))
 }
@@ -208,38 +204,38 @@ esac
 
     #[test]
     fn non_fatal_exit_codes_and_repository_refresh() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program(
+        let mut harness = ModuleHarness::new();
+        harness.install_program(
             "rpm",
             "#!/bin/sh\nfor name; do :; done\n[ -e \"$(dirname \"$0\")/$name\" ] && echo 1-1\n",
         );
-        bench.install_program("zypper", ZYPPER);
-        let message = bench
+        harness.install_program("zypper", ZYPPER);
+        let message = harness
             .expect_failure(&MODULE, json!({"name": "x", "simple_errors": true, "quiet": false}));
         assert!(message.ends_with("a script failed"), "{message}");
         let args = json!({"name": "y", "skip_post_errors": true, "auto_import_keys": true, "extra_args_precommand": "--asked"});
-        bench.apply(&MODULE, args);
+        harness.apply(&MODULE, args);
         let line = "--quiet --non-interactive --gpg-auto-import-keys --asked install --auto-agree-with-licenses --no-recommends y\n";
-        assert!(bench.read("said").unwrap().ends_with(line));
-        bench.apply(
+        assert!(harness.read("said").unwrap().ends_with(line));
+        harness.apply(
             &MODULE,
             json!({"name": "z", "skip_post_errors": true, "disable_gpg_check": true}),
         );
         let line = "--quiet --non-interactive --no-gpg-checks install --auto-agree-with-licenses --no-recommends z\n";
-        assert!(bench.read("said").unwrap().ends_with(line));
-        let (_, changes) = bench.assert_converges(
+        assert!(harness.read("said").unwrap().ends_with(line));
+        let (_, changes) = harness.assert_converges(
             &MODULE,
             json!({"name": "*", "state": "dist-upgrade", "allow_vendor_change": true}),
         );
         assert_eq!((changes.len(), changes[0].name.as_str()), (1, "old"));
         let line = "--non-interactive dist-upgrade --auto-agree-with-licenses --no-recommends --allow-vendor-change\n";
-        assert!(bench.read("said").unwrap().contains(line));
+        assert!(harness.read("said").unwrap().contains(line));
     }
 
     #[test]
     fn patterns_are_not_taken_for_packages() {
-        let mut bench = ModuleHarness::new();
-        let message = bench.expect_failure(&MODULE, json!({"name": "x", "type": "pattern"}));
+        let mut harness = ModuleHarness::new();
+        let message = harness.expect_failure(&MODULE, json!({"name": "x", "type": "pattern"}));
         assert!(message.contains("`type: pattern` is not supported"), "{message}");
     }
 }

@@ -139,24 +139,24 @@ mod tests {
 
     #[test]
     fn current_and_persistent_mode() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("getenforce", "#!/bin/sh\ncat $(dirname $0)/mode\n");
-        bench.install_program("setenforce", "#!/bin/sh\n[ $1 = 1 ] && echo Enforcing >$(dirname $0)/mode || echo Permissive >$(dirname $0)/mode\n");
-        bench.write("mode", "Permissive\n");
-        bench.write("real", "SELINUX=permissive\nSELINUXTYPE=targeted\n");
-        std::os::unix::fs::symlink("real", bench.path("config")).expect("made");
+        let mut harness = ModuleHarness::new();
+        harness.install_program("getenforce", "#!/bin/sh\ncat $(dirname $0)/mode\n");
+        harness.install_program("setenforce", "#!/bin/sh\n[ $1 = 1 ] && echo Enforcing >$(dirname $0)/mode || echo Permissive >$(dirname $0)/mode\n");
+        harness.write("mode", "Permissive\n");
+        harness.write("real", "SELINUX=permissive\nSELINUXTYPE=targeted\n");
+        std::os::unix::fs::symlink("real", harness.path("config")).expect("made");
         let args = |state: &str, policy: &str| json!({"state": state, "policy": policy, "configfile": "/scratch/config", "update_kernel_param": true});
-        let (outcome, changes) = bench.assert_converges(&MODULE, args("enforcing", "mls"));
+        let (outcome, changes) = harness.assert_converges(&MODULE, args("enforcing", "mls"));
         assert_eq!(
             (return_value_text(&outcome, "reboot_required"), changes.len()),
             ("False".to_string(), 2)
         );
-        assert_eq!(bench.read("real").as_deref(), Some("SELINUX=enforcing\nSELINUXTYPE=mls\n"));
-        let (outcome, changes) = bench.assert_converges(&MODULE, args("disabled", "mls"));
+        assert_eq!(harness.read("real").as_deref(), Some("SELINUX=enforcing\nSELINUXTYPE=mls\n"));
+        let (outcome, changes) = harness.assert_converges(&MODULE, args("disabled", "mls"));
         assert_eq!(
             (return_value_text(&outcome, "reboot_required"), changes.len()),
             ("True".to_string(), 1)
         );
-        assert_eq!(bench.read("mode").as_deref(), Some("Enforcing\n"), "only a boot ends it");
+        assert_eq!(harness.read("mode").as_deref(), Some("Enforcing\n"), "only a boot ends it");
     }
 }

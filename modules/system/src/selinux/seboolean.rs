@@ -59,15 +59,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         );
     }
     let on_or_off = |on: bool| if on { "on" } else { "off" };
-    let persistent_value = |host: &mut Host| {
-        Ok::<_, ModuleError>(persistent_value(
+    let query_persistent = |host: &mut Host| {
+        Ok::<_, ModuleError>(parse_persistent_value(
             &host.query(&Command::new(["semanage", "boolean", "-l", "-n"]))?.stdout_text(),
             &args.name,
         ))
     };
     let observe = |host: &mut Host| {
         if persistent_only {
-            return Ok(persistent_value(host)?.map_or(Value::Null, |on| on_or_off(on).into()));
+            return Ok(query_persistent(host)?.map_or(Value::Null, |on| on_or_off(on).into()));
         }
         // `NAME --> on`
         let runtime_value = query_runtime(host)?.stdout_text().contains("--> on");
@@ -75,7 +75,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let reverts_at_boot = runtime_value == args.state
             && args.persistent
             && has_semanage
-            && persistent_value(host)?.is_some_and(|on| on != runtime_value);
+            && query_persistent(host)?.is_some_and(|on| on != runtime_value);
         Ok(Value::from(if reverts_at_boot {
             format!("{} until the next boot", on_or_off(runtime_value))
         } else {
@@ -111,7 +111,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Returns a boolean's persistent value from `semanage boolean -l`, whose lines are
 /// `NAME   (off  ,   on)  What it allows`; `None` if it is not listed.
-fn persistent_value(list: &str, name: &str) -> Option<bool> {
+fn parse_persistent_value(list: &str, name: &str) -> Option<bool> {
     let line = list.lines().find(|line| line.split_whitespace().next() == Some(name))?;
     let (_, persistent) = line.split_once('(')?.1.split_once(')')?.0.split_once(',')?;
     Some(persistent.trim() == "on")
@@ -145,30 +145,33 @@ esac
 
     #[test]
     fn current_and_persistent_booleans() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         for (name, script) in
             [("getsebool", GETSEBOOL), ("setsebool", SETSEBOOL), ("semanage", SEMANAGE)]
         {
-            bench.install_program(name, script);
+            harness.install_program(name, script);
         }
-        bench.write("then", "off");
+        harness.write("then", "off");
         assert_eq!(
-            bench.expect_failure(&MODULE, json!({"name": "web", "state": true})),
+            harness.expect_failure(&MODULE, json!({"name": "web", "state": true})),
             "SELinux is disabled on this host."
         );
         let later =
             json!({"name": "web", "state": true, "persistent": true, "ignore_selinux_state": true});
-        assert_eq!(bench.assert_converges(&MODULE, later).1[0].fields[0].before, Value::str("off"));
-        assert_eq!((bench.read("now"), bench.read("then").as_deref()), (None, Some("on")));
-        bench.write("now", "on");
-        bench.write("then", "off");
-        assert_eq!(bench.assert_converges(&MODULE, json!({"name": "web", "state": true})).1, []);
-        let (_, changes) = bench
+        assert_eq!(
+            harness.assert_converges(&MODULE, later).1[0].fields[0].before,
+            Value::str("off")
+        );
+        assert_eq!((harness.read("now"), harness.read("then").as_deref()), (None, Some("on")));
+        harness.write("now", "on");
+        harness.write("then", "off");
+        assert_eq!(harness.assert_converges(&MODULE, json!({"name": "web", "state": true})).1, []);
+        let (_, changes) = harness
             .assert_converges(&MODULE, json!({"name": "web", "state": true, "persistent": true}));
         assert_eq!(changes[0].fields[0].before, Value::str("on until the next boot"));
-        assert_eq!(bench.read("then").as_deref(), Some("on"));
+        assert_eq!(harness.read("then").as_deref(), Some("on"));
         assert_eq!(
-            bench.expect_failure(&MODULE, json!({"name": "none", "state": true})),
+            harness.expect_failure(&MODULE, json!({"name": "none", "state": true})),
             "SELinux boolean none does not exist."
         );
     }

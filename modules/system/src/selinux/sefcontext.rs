@@ -238,10 +238,10 @@ esac
 
     #[test]
     fn rules_for_one_kind_of_files() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("semanage", SEMANAGE);
-        bench.install_program("selinuxenabled", "#!/bin/sh\nexit 1\n");
-        bench.write("rules", "");
+        let mut harness = ModuleHarness::new();
+        harness.install_program("semanage", SEMANAGE);
+        harness.install_program("selinuxenabled", "#!/bin/sh\nexit 1\n");
+        harness.write("rules", "");
         let args = |more: serde_json::Value| {
             merge_arguments(
                 json!({"target": "/srv(/.*)?", "setype": "var_t", "ftype": "d", "ignore_selinux_state": true}),
@@ -249,12 +249,12 @@ esac
             )
         };
         assert_eq!(
-            bench.expect_failure(&MODULE, args(json!({"ignore_selinux_state": false}))),
+            harness.expect_failure(&MODULE, args(json!({"ignore_selinux_state": false}))),
             "SELinux is disabled on this host."
         );
         let mut rule = |more: serde_json::Value| {
-            assert_eq!(bench.assert_converges(&MODULE, args(more)).1.len(), 1);
-            bench.read("rules").unwrap()
+            assert_eq!(harness.assert_converges(&MODULE, args(more)).1.len(), 1);
+            harness.read("rules").unwrap()
         };
         assert_eq!(rule(json!({})), "/srv(/.*)?   directory   system_u:object_r:var_t:s0\n");
         assert_eq!(

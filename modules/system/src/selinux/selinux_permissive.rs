@@ -87,18 +87,18 @@ esac
 
     #[test]
     fn domains_are_added_and_removed() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("semanage", SEMANAGE);
-        bench.write("domains", "ftpd_t\n");
+        let mut harness = ModuleHarness::new();
+        harness.install_program("semanage", SEMANAGE);
+        harness.write("domains", "ftpd_t\n");
         let args = |on: bool, quiet: bool| json!({"name": "httpd_t", "permissive": on, "store": "mine", "no_reload": quiet});
-        assert_eq!(bench.assert_converges(&MODULE, args(true, true)).1.len(), 1);
+        assert_eq!(harness.assert_converges(&MODULE, args(true, true)).1.len(), 1);
         assert_eq!(
-            (bench.read("domains").as_deref(), bench.read("loaded")),
+            (harness.read("domains").as_deref(), harness.read("loaded")),
             (Some("ftpd_t\nhttpd_t\n"), None)
         );
-        assert_eq!(bench.assert_converges(&MODULE, args(false, false)).1.len(), 1);
+        assert_eq!(harness.assert_converges(&MODULE, args(false, false)).1.len(), 1);
         assert_eq!(
-            (bench.read("domains").as_deref(), bench.read("loaded").is_some()),
+            (harness.read("domains").as_deref(), harness.read("loaded").is_some()),
             (Some("ftpd_t\n"), true)
         );
     }

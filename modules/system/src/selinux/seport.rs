@@ -114,12 +114,12 @@ fn parse_range(port: &str) -> Option<(u16, u16)> {
 /// Returns the type of exactly this port or range from `semanage port -l`, whose lines look like
 /// `http_port_t  tcp  80, 81, 8000-8010`.
 fn find_port_type(list: &str, proto: &str, port: &str) -> Option<String> {
-    let line = |line: &&str| {
+    let lists_port = |line: &&str| {
         let mut columns = line.split_whitespace().skip(1);
         columns.next() == Some(proto)
             && columns.any(|word| parse_range(word.trim_end_matches(',')) == parse_range(port))
     };
-    list.lines().find(line)?.split_whitespace().next().map(str::to_string)
+    list.lines().find(lists_port)?.split_whitespace().next().map(str::to_string)
 }
 
 #[cfg(test)]
@@ -148,9 +148,9 @@ mod tests {
 
     #[test]
     fn invalid_ports_are_refused() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         for wrong in ["http", "0", "70000", "20-10", "10-l"] {
-            let message = bench.expect_failure(
+            let message = harness.expect_failure(
                 &MODULE,
                 json!({"ports": [wrong], "proto": "tcp", "setype": "http_port_t"}),
             );
@@ -188,17 +188,17 @@ esac
 
     #[test]
     fn policy_ports_count_only_without_local() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("semanage", SEMANAGE);
-        bench.install_program("selinuxenabled", "#!/bin/sh\nexit 1\n");
-        bench.write("own", "");
+        let mut harness = ModuleHarness::new();
+        harness.install_program("semanage", SEMANAGE);
+        harness.install_program("selinuxenabled", "#!/bin/sh\nexit 1\n");
+        harness.write("own", "");
         let args = |port: &str, local: bool, ignore: bool| json!({"ports": port, "proto": "tcp", "setype": "http_port_t", "local": local, "ignore_selinux_state": ignore});
         assert_eq!(
-            bench.expect_failure(&MODULE, args("80", false, false)),
+            harness.expect_failure(&MODULE, args("80", false, false)),
             "SELinux is disabled on this host."
         );
-        assert_eq!(bench.assert_converges(&MODULE, args("80", false, true)).1, []);
-        assert_eq!(bench.assert_converges(&MODULE, args("80", true, true)).1.len(), 1);
-        assert_eq!(bench.read("own").as_deref(), Some("http_port_t  tcp  80\n"));
+        assert_eq!(harness.assert_converges(&MODULE, args("80", false, true)).1, []);
+        assert_eq!(harness.assert_converges(&MODULE, args("80", true, true)).1.len(), 1);
+        assert_eq!(harness.read("own").as_deref(), Some("http_port_t  tcp  80\n"));
     }
 }

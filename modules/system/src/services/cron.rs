@@ -275,9 +275,9 @@ mod tests {
 
     #[test]
     fn jobs_are_appended_and_changed_in_place() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let file = "/scratch/x";
-        let (outcome, _) = bench.assert_converges(
+        let (outcome, _) = harness.assert_converges(
             &MODULE,
             json!({"name": "a", "job": "run a", "minute": 5, "user": "root", "cron_file": file}),
         );
@@ -285,32 +285,34 @@ mod tests {
             (return_value_text(&outcome, "jobs"), return_value_text(&outcome, "envs")),
             ("['a']".into(), "[]".into())
         );
-        bench.assert_converges(&MODULE, json!({"name": "b", "job": "run b", "special_time": "daily", "user": "me", "cron_file": file}));
-        bench.assert_converges(&MODULE, json!({"name": "a", "job": "run a", "disabled": true, "user": "root", "cron_file": file}));
+        harness.assert_converges(&MODULE, json!({"name": "b", "job": "run b", "special_time": "daily", "user": "me", "cron_file": file}));
+        harness.assert_converges(&MODULE, json!({"name": "a", "job": "run a", "disabled": true, "user": "root", "cron_file": file}));
         assert_eq!(
-            bench.read("x").unwrap(),
+            harness.read("x").unwrap(),
             "#Ansible: a\n#* * * * * root run a\n#Ansible: b\n@daily me run b\n"
         );
-        bench.assert_converges(&MODULE, json!({"name": "a", "state": "absent", "cron_file": file}));
-        assert_eq!(bench.read("x").unwrap(), "#Ansible: b\n@daily me run b\n");
-        bench.write("x", "#Ansible: b\n@daily me run b\n\n  \n\t\n");
-        bench.assert_converges(&MODULE, json!({"name": "b", "state": "absent", "cron_file": file}));
-        assert_eq!(bench.read("x"), None, "a file without entries goes");
-        let (_, changes) = bench
+        harness
+            .assert_converges(&MODULE, json!({"name": "a", "state": "absent", "cron_file": file}));
+        assert_eq!(harness.read("x").unwrap(), "#Ansible: b\n@daily me run b\n");
+        harness.write("x", "#Ansible: b\n@daily me run b\n\n  \n\t\n");
+        harness
+            .assert_converges(&MODULE, json!({"name": "b", "state": "absent", "cron_file": file}));
+        assert_eq!(harness.read("x"), None, "a file without entries goes");
+        let (_, changes) = harness
             .assert_converges(&MODULE, json!({"name": "b", "state": "absent", "cron_file": file}));
         assert!(changes.is_empty());
     }
 
     #[test]
     fn variables_are_prepended_or_inserted() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let file = "/scratch/x";
-        bench.write("x", "#Ansible: j\n* * * * * root l\n");
-        let variable = |name: &str, place: &str, anchor: &str| {
+        harness.write("x", "#Ansible: j\n* * * * * root l\n");
+        let variable = |name: &str, location: &str, anchor: &str| {
             let mut args =
                 json!({"name": name, "env": true, "job": "v w", "user": "root", "cron_file": file});
-            if !place.is_empty() {
-                args[place] = anchor.into();
+            if !location.is_empty() {
+                args[location] = anchor.into();
             }
             args
         };
@@ -320,17 +322,17 @@ mod tests {
             variable("C", "insertbefore", "A"),
             variable("A", "", ""),
         ] {
-            bench.assert_converges(&MODULE, args);
+            harness.assert_converges(&MODULE, args);
         }
         assert_eq!(
-            bench.read("x").unwrap(),
+            harness.read("x").unwrap(),
             "C=\"v w\"\nA=\"v w\"\nB=\"v w\"\n#Ansible: j\n* * * * * root l\n"
         );
         assert_eq!(
-            bench.expect_failure(&MODULE, variable("D", "insertafter", "NO")),
+            harness.expect_failure(&MODULE, variable("D", "insertafter", "NO")),
             "Variable named 'NO' not found."
         );
-        let (outcome, _) = bench.assert_converges(
+        let (outcome, _) = harness.assert_converges(
             &MODULE,
             json!({"name": "A", "env": true, "state": "absent", "cron_file": file}),
         );
@@ -342,9 +344,9 @@ mod tests {
 
     #[test]
     fn invalid_entries_leave_the_file_unchanged() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let existing = "* * * * * root /usr/bin/backup\n";
-        bench.write("x", existing);
+        harness.write("x", existing);
         for more in [
             json!({"hour": "24"}),
             json!({"minute": "*/0"}),
@@ -355,12 +357,13 @@ mod tests {
         ] {
             let args =
                 json!({"name": "x", "job": "true", "user": "root", "cron_file": "/scratch/x"});
-            bench.expect_failure(&MODULE, contract::test_support::merge_arguments(args, &more));
-            assert_eq!(bench.read("x").as_deref(), Some(existing), "{more}");
+            harness.expect_failure(&MODULE, contract::test_support::merge_arguments(args, &more));
+            assert_eq!(harness.read("x").as_deref(), Some(existing), "{more}");
         }
         let args = json!({"name": "x", "job": "date +%F", "user": "root", "cron_file": "/scratch/x", "weekday": "fri-mon"});
-        let ran = bench.run(true, &MODULE, args);
-        let warnings = [bench.host.take_warnings(), ran.result.expect("written").warnings].concat();
+        let ran = harness.run(true, &MODULE, args);
+        let warnings =
+            [harness.host.take_warnings(), ran.result.expect("written").warnings].concat();
         assert!(
             warnings.len() == 2 && warnings[0].contains("fri-mon") && warnings[1].contains('%'),
             "{warnings:?}"
@@ -369,7 +372,7 @@ mod tests {
 
     #[test]
     fn refuses_as_documented() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         for (args, message) in [
             (
                 json!({"name": "x", "job": "y", "cron_file": "z"}),
@@ -385,7 +388,7 @@ mod tests {
                 "You cannot combine special_time with any of the time or day/date parameters.",
             ),
         ] {
-            assert_eq!(bench.expect_failure(&MODULE, args), message);
+            assert_eq!(harness.expect_failure(&MODULE, args), message);
         }
     }
 }

@@ -227,12 +227,12 @@ fn name_matches(wanted: &str, name: &str) -> bool {
 fn parse_status(text: &str) -> Vec<(String, String)> {
     const STATES: [&str; 8] =
         ["STOPPED", "STARTING", "RUNNING", "BACKOFF", "STOPPING", "EXITED", "FATAL", "UNKNOWN"];
-    let line = |line: &str| {
+    let parse_line = |line: &str| {
         let mut words = line.split_whitespace();
         let (name, state) = (words.next()?, words.next()?);
         STATES.contains(&state).then(|| (name.to_string(), state.to_string()))
     };
-    text.lines().filter_map(line).collect()
+    text.lines().filter_map(parse_line).collect()
 }
 
 #[cfg(test)]
@@ -242,45 +242,45 @@ mod tests {
 
     #[test]
     fn password_is_not_passed_as_an_argument() {
-        let mut bench = ModuleHarness::new();
-        let call_log = bench.path("said").display().to_string();
+        let mut harness = ModuleHarness::new();
+        let call_log = harness.path("said").display().to_string();
         let ask = "cat >> SAID; echo \"$@ $SUPERVISOR_PASSWORD\" >> SAID; echo 'x RUNNING pid 1'"
             .replace("SAID", &call_log);
-        bench.install_program("ctl", format!("#!/bin/sh\n{ask}\n"));
-        bench.write("s.conf", "[supervisorctl]\nserverurl = http://h:9001 ; where\n");
+        harness.install_program("ctl", format!("#!/bin/sh\n{ask}\n"));
+        harness.write("s.conf", "[supervisorctl]\nserverurl = http://h:9001 ; where\n");
         let args = serde_json::json!({
             "name": "x", "state": "started", "username": "u", "password": "pa%s", "config": "/scratch/s.conf", "supervisorctl_path": "/scratch/ctl",
         });
-        bench.apply(&MODULE, args);
-        let call_log = bench.read("said").unwrap();
+        harness.apply(&MODULE, args);
+        let call_log = harness.read("said").unwrap();
         assert!(call_log.contains("password=%(ENV_SUPERVISOR_PASSWORD)s\nusername=%(ENV_SUPERVISOR_USERNAME)s\nserverurl=http://h:9001\n"));
         assert!(call_log.contains("-c /dev/stdin status pa%s\n"), "{call_log}");
     }
 
     #[test]
     fn programs_are_signalled_and_stopped_before_removal() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let ctl = r#"#!/bin/sh
 [ "$3" = status ] || echo "$@" >>"$0.said"
 [ "$3" = remove ] && touch "$0.gone"
 [ -e "$0.gone" ] || echo 'x RUNNING pid 1'
 "#;
-        bench.install_program("ctl", ctl);
+        harness.install_program("ctl", ctl);
         let args = |more: serde_json::Value| {
             merge_arguments(
                 serde_json::json!({"name": "x", "server_url": "http://h:9001", "supervisorctl_path": "/scratch/ctl"}),
                 &more,
             )
         };
-        bench.apply(&MODULE, args(serde_json::json!({"state": "signalled", "signal": "HUP"})));
-        bench.apply(
+        harness.apply(&MODULE, args(serde_json::json!({"state": "signalled", "signal": "HUP"})));
+        harness.apply(
             &MODULE,
             args(serde_json::json!({"state": "absent", "stop_before_removing": true})),
         );
         let expected = ["signal HUP x", "reread", "stop x", "remove x"]
             .map(|words| format!("-s http://h:9001 {words}\n"))
             .concat();
-        assert_eq!(bench.read("ctl.said"), Some(expected));
+        assert_eq!(harness.read("ctl.said"), Some(expected));
     }
 
     #[test]

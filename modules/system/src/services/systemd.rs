@@ -3,17 +3,20 @@
 use contract::{arguments, module};
 use host::Host;
 use host::files::{DesiredPath, Entry, FileKind};
-use host::services::systemd::{DesiredUnit, RunState, Scope, full_name};
+use host::services::systemd::{DesiredUnit, RunState, Scope, full_unit_name};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::Path;
+
+#[doc(hidden)]
+pub use crate::compat::services_systemd::*;
 
 choices! {
     pub enum State { Started = "started", Stopped = "stopped", Restarted = "restarted", Reloaded = "reloaded" }
 }
 
 choices! {
-    pub enum ManagerOf { System = "system", User = "user", Global = "global" }
+    pub enum ManagerScope { System = "system", User = "user", Global = "global" }
 }
 
 impl State {
@@ -28,12 +31,12 @@ impl State {
     }
 }
 
-impl ManagerOf {
+impl ManagerScope {
     pub(crate) fn to_scope(self) -> Scope {
         match self {
-            ManagerOf::System => Scope::System,
-            ManagerOf::User => Scope::User,
-            ManagerOf::Global => Scope::Global,
+            ManagerScope::System => Scope::System,
+            ManagerScope::User => Scope::User,
+            ManagerScope::Global => Scope::Global,
         }
     }
 }
@@ -57,7 +60,7 @@ arguments! {
         daemon_reexec ["daemon-reexec"]: bool = false,
         /// The service manager to use: the system's, the current user's, or the global
         /// configuration for all users.
-        scope: ManagerOf = ManagerOf::System,
+        scope: ManagerScope = ManagerScope::System,
         /// If true, do not wait for the operation to finish.
         no_block: bool = false,
     }
@@ -91,7 +94,9 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     };
     if args.daemon_reload && scope != Scope::Global {
         match &args.name {
-            Some(name) => host.units(scope).daemon_reload_for_unit(&full_name(name), &desired)?,
+            Some(name) => {
+                host.units(scope).daemon_reload_for_unit(&full_unit_name(name), &desired)?
+            }
             None => host.units(scope).daemon_reload_if_needed()?,
         }
     }
@@ -121,7 +126,7 @@ fn resolve_unit_name(name: &str, args: &Args, host: &mut Host) -> Result<String,
         file.is_absolute() && args.enabled == Some(true) && args.scope.to_scope() == Scope::System;
     let is_file = named_by_path
         && host.files().stat_followed(file)?.is_some_and(|stat| stat.kind == FileKind::File);
-    let Some(unit) = file.file_name().filter(|_| is_file) else { return Ok(full_name(name)) };
+    let Some(unit) = file.file_name().filter(|_| is_file) else { return Ok(full_unit_name(name)) };
     let unit_path = Path::new("/etc/systemd/system").join(unit);
     if host.files().stat_followed(&unit_path)?.is_none() {
         host.files().converge(
@@ -129,7 +134,7 @@ fn resolve_unit_name(name: &str, args: &Args, host: &mut Host) -> Result<String,
             &DesiredPath { entry: Some(Entry::Link(file.to_path_buf())), ..DesiredPath::default() },
         )?;
     }
-    Ok(full_name(&unit.to_string_lossy()))
+    Ok(full_unit_name(&unit.to_string_lossy()))
 }
 
 /// Builds the result of the `systemd` and `service` modules.

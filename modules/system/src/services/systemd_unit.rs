@@ -1,11 +1,11 @@
 //! The `systemd_unit` module: manages a unit file together with the running unit.
 
-use crate::services::systemd::ManagerOf;
+use crate::services::systemd::ManagerScope;
 use contract::{arguments, module};
 use host::Host;
 use host::files::edit::lines::{require_single_field, require_single_line};
 use host::files::{Content, DesiredPath, Entry, Mode};
-use host::services::systemd::{DesiredUnit, RunState, Scope, Unit, full_name};
+use host::services::systemd::{DesiredUnit, RunState, Scope, Unit, full_unit_name};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
@@ -49,7 +49,7 @@ arguments! {
         path: Option<String>,
         /// The service manager to use: the system's, the current user's, or the global
         /// configuration for all users.
-        scope: ManagerOf = ManagerOf::System,
+        scope: ManagerScope = ManagerScope::System,
         /// The permissions of the unit file.
         mode: Option<Mode>,
     }
@@ -70,7 +70,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let (scope, name) = (args.scope.to_scope(), full_name(&args.name));
+    let (scope, name) = (args.scope.to_scope(), full_unit_name(&args.name));
     let file = unit_directory(args, host).join(&name);
     if args.state == State::Absent {
         return remove_unit(&name, scope, file, host);
@@ -119,9 +119,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Returns the directory for the unit file: `path`, or the default of the scope.
 fn unit_directory(args: &Args, host: &Host) -> PathBuf {
     let default = match args.scope {
-        ManagerOf::System => "/etc/systemd/system",
-        ManagerOf::User => "~/.config/systemd/user",
-        ManagerOf::Global => "/etc/systemd/user",
+        ManagerScope::System => "/etc/systemd/system",
+        ManagerScope::User => "~/.config/systemd/user",
+        ManagerScope::Global => "/etc/systemd/user",
     };
     host.expand_home(args.path.as_deref().unwrap_or(default))
 }

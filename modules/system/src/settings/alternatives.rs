@@ -68,7 +68,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Setting { kind: "alternative", name: &format!("{} {path}", args.name), field: "state" };
     let observe = |host: &mut Host| {
         let group = LinkGroup::read(program, &args.name, host)?;
-        Ok(if group.paths.iter().any(|(p, _)| p == path) {
+        Ok(if group.alternatives.iter().any(|(p, _)| p == path) {
             Value::str("present")
         } else {
             Value::Null
@@ -77,7 +77,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let wanted = if args.state == State::Absent { Value::Null } else { Value::str("present") };
     let group = LinkGroup::read(program, &args.name, host)?;
     let link = args.link.clone().or(group.link.clone());
-    let is_new = args.state != State::Absent && !group.paths.iter().any(|(p, _)| p == path);
+    let is_new = args.state != State::Absent && !group.alternatives.iter().any(|(p, _)| p == path);
     if is_new && !host.is_live() && host.overlay().installs_packages() {
         return Err(ModuleError::Unknown(format!(
             "a new package may register {path} as an alternative for {}",
@@ -99,7 +99,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         || group.slave_links(path),
         |items| items.iter().map(SlaveLink::from_map).collect(),
     );
-    let priority = group.paths.iter().find(|(p, _)| p == path).map(|(_, priority)| *priority);
+    let priority =
+        group.alternatives.iter().find(|(p, _)| p == path).map(|(_, priority)| *priority);
     let install = install_command(
         args,
         program,
@@ -145,7 +146,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     {
         let observe = |host: &mut Host| {
             let group = LinkGroup::read(program, &args.name, host)?;
-            Ok(group.paths.iter().find(|(p, _)| p == path).map(|(_, n)| *n).into())
+            Ok(group.alternatives.iter().find(|(p, _)| p == path).map(|(_, n)| *n).into())
         };
         let setting = Setting { field: "priority", ..state_setting };
         if host
@@ -161,8 +162,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             // selected explicitly.
             let use_initial_value = Cell::new(is_new);
             let observe = |host: &mut Host| match use_initial_value.replace(false) {
-                true => Ok(group.value.clone().into()),
-                false => Ok(LinkGroup::read(program, &args.name, host)?.value.into()),
+                true => Ok(group.selected_path.clone().into()),
+                false => Ok(LinkGroup::read(program, &args.name, host)?.selected_path.into()),
             };
             let build_commands =
                 |_: &Value| vec![Command::new([program, "--set", &args.name, path])];
@@ -236,20 +237,20 @@ struct LinkGroup {
     link: Option<String>,
     status: Option<String>,
     /// The path of the selected alternative.
-    value: Option<String>,
+    selected_path: Option<String>,
     /// The path and priority of each alternative.
-    paths: Vec<(String, i64)>,
+    alternatives: Vec<(String, i64)>,
     /// The name and link path of each slave link.
     links: Vec<(String, String)>,
-    /// The slave targets of each alternative: its index in `alternatives`, the slave's name, and the
-    /// target.
+    /// The slave targets of each alternative: its index in `alternatives`, the slave's name, and
+    /// the target.
     slave_targets: Vec<(usize, String, String)>,
 }
 
 impl LinkGroup {
     /// Returns the slave links of the alternative `path`.
     fn slave_links(&self, path: &str) -> Vec<SlaveLink> {
-        let at = self.paths.iter().position(|(alternative, _)| alternative == path);
+        let at = self.alternatives.iter().position(|(alternative, _)| alternative == path);
         let link = |name: &str| {
             self.links
                 .iter()
@@ -300,11 +301,11 @@ impl LinkGroup {
                 Some(("Link", link)) => group.link = Some(link.to_string()),
                 Some(("Status", status)) => group.status = Some(status.to_string()),
                 Some(("Value", value)) => {
-                    group.value = Some(value.to_string()).filter(|v| v != "none")
+                    group.selected_path = Some(value.to_string()).filter(|v| v != "none")
                 }
-                Some(("Alternative", path)) => group.paths.push((path.to_string(), 0)),
+                Some(("Alternative", path)) => group.alternatives.push((path.to_string(), 0)),
                 Some(("Priority", priority)) => {
-                    if let Some((_, last_priority)) = group.paths.last_mut() {
+                    if let Some((_, last_priority)) = group.alternatives.last_mut() {
                         *last_priority = priority.parse().unwrap_or(0);
                     }
                 }
@@ -316,7 +317,7 @@ impl LinkGroup {
                     else {
                         continue;
                     };
-                    match group.paths.len().checked_sub(1) {
+                    match group.alternatives.len().checked_sub(1) {
                         None => group.links.push((name.into(), path.into())),
                         Some(index) => group.slave_targets.push((index, name.into(), path.into())),
                     }
@@ -334,19 +335,19 @@ impl LinkGroup {
             if let Some((_, status)) = line.split_once(" - status is ") {
                 group.status = Some(status.trim_end_matches('.').to_string());
             } else if let Some(path) = line.strip_prefix(" link currently points to ") {
-                group.value = Some(path.to_string());
+                group.selected_path = Some(path.to_string());
             } else if let Some((path, rest)) =
                 line.split_once(" - ").filter(|(path, _)| path.starts_with('/'))
             {
                 let priority = rest
                     .rsplit_once("priority ")
                     .and_then(|(_, priority)| priority.trim().parse().ok());
-                group.paths.push((path.to_string(), priority.unwrap_or(0)));
+                group.alternatives.push((path.to_string(), priority.unwrap_or(0)));
             } else if let Some((name, path)) =
                 line.strip_prefix(" slave ").and_then(|rest| rest.split_once(": "))
             {
                 group.slave_targets.push((
-                    group.paths.len().saturating_sub(1),
+                    group.alternatives.len().saturating_sub(1),
                     name.into(),
                     path.into(),
                 ));
@@ -376,11 +377,11 @@ mod tests {
             "manual\n/usr/bin/java\njre\n/usr/lib/jvm/jre\n\n/jvm/11/java\n1110\n",
         );
         assert_eq!(
-            (group.link.as_deref(), group.status.as_deref(), group.value.as_deref()),
+            (group.link.as_deref(), group.status.as_deref(), group.selected_path.as_deref()),
             (Some("/usr/bin/java"), Some("manual"), Some("/jvm/17/java"))
         );
         assert_eq!(
-            group.paths,
+            group.alternatives,
             [("/jvm/11/java".to_string(), 1110), ("/jvm/17/java".to_string(), 1)]
         );
         assert_eq!(
@@ -420,10 +421,13 @@ mod tests {
         let text = "Name: editor\nLink: /usr/bin/editor\nSlaves:\n editor.1.gz /usr/share/man/man1/editor.1.gz\nStatus: auto\nBest: /bin/nano\nValue: /bin/nano\n\nAlternative: /bin/nano\nPriority: 40\nSlaves:\n editor.1.gz /x\n\nAlternative: /usr/bin/vim\nPriority: 30\n";
         let group = LinkGroup::parse(text);
         assert_eq!(
-            (group.link.as_deref(), group.status.as_deref(), group.value.as_deref()),
+            (group.link.as_deref(), group.status.as_deref(), group.selected_path.as_deref()),
             (Some("/usr/bin/editor"), Some("auto"), Some("/bin/nano"))
         );
-        assert_eq!(group.paths, [("/bin/nano".to_string(), 40), ("/usr/bin/vim".to_string(), 30)]);
+        assert_eq!(
+            group.alternatives,
+            [("/bin/nano".to_string(), 40), ("/usr/bin/vim".to_string(), 30)]
+        );
         let manual = SlaveLink {
             name: "editor.1.gz".into(),
             path: "/x".into(),

@@ -138,18 +138,18 @@ mod tests {
 
     #[test]
     fn removing_one_capability_keeps_others() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("getcap", "#!/bin/sh\necho \"$1 $(cat \"${0%/*}/all\")\"\n");
-        bench.install_program(
+        let mut harness = ModuleHarness::new();
+        harness.install_program("getcap", "#!/bin/sh\necho \"$1 $(cat \"${0%/*}/all\")\"\n");
+        harness.install_program(
             "setcap",
             "#!/bin/sh\n[ \"$1\" = -r ] && set ''\necho \"$1\" >\"${0%/*}/all\"\n",
         );
-        bench.write("web", "");
-        bench.write("all", "cap_chown,cap_net_raw=ep");
+        harness.write("web", "");
+        harness.write("all", "cap_chown,cap_net_raw=ep");
         let args = |name: &str, state: &str| json!({"path": "/scratch/web", "capability": name, "state": state});
-        bench.assert_converges(&MODULE, args("cap_net_raw+ep", "absent"));
-        assert_eq!(bench.read("all").as_deref(), Some("cap_chown=ep\n"));
-        bench.assert_converges(&MODULE, args("cap_chown", "absent"));
-        assert_eq!(bench.read("all").as_deref(), Some("\n"));
+        harness.assert_converges(&MODULE, args("cap_net_raw+ep", "absent"));
+        assert_eq!(harness.read("all").as_deref(), Some("cap_chown=ep\n"));
+        harness.assert_converges(&MODULE, args("cap_chown", "absent"));
+        assert_eq!(harness.read("all").as_deref(), Some("\n"));
     }
 }

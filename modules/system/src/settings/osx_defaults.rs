@@ -263,8 +263,8 @@ esac
 
     #[test]
     fn settings_have_their_type() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("defaults", DEFAULTS);
+        let mut harness = ModuleHarness::new();
+        harness.install_program("defaults", DEFAULTS);
         let with = |mut args: serde_json::Value| {
             args["path"] = json!("/scratch");
             args["domain"] = json!("dock");
@@ -277,30 +277,30 @@ esac
             json!({"key": "apps", "type": "array", "value": ["Mail", "a \"b\""]}),
             json!({"key": "name", "state": "absent"}),
         ] {
-            bench.assert_converges(&MODULE, with(args));
+            harness.assert_converges(&MODULE, with(args));
         }
         let more =
             json!({"key": "apps", "type": "array", "array_add": true, "value": ["Mail", "Notes"]});
-        bench.assert_converges(&MODULE, with(more));
+        harness.assert_converges(&MODULE, with(more));
         assert!(
-            bench.read("dock.apps").unwrap().matches("Mail").count() == 1
-                && bench.read("dock.apps").unwrap().contains("Notes")
+            harness.read("dock.apps").unwrap().matches("Mail").count() == 1
+                && harness.read("dock.apps").unwrap().contains("Notes")
         );
-        assert_eq!(bench.read("dock.autohide").as_deref(), Some("boolean\n1\n"));
+        assert_eq!(harness.read("dock.autohide").as_deref(), Some("boolean\n1\n"));
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, with(json!({"key": "size", "value": "x"})))
                 .contains("is of type integer")
         );
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, with(json!({"key": "size", "type": "int", "value": "x"})))
                 .contains("not of type integer")
         );
-        bench.assert_converges(
+        harness.assert_converges(
             &MODULE,
             with(json!({"key": "size", "value": "wide", "check_type": false})),
         );
-        assert_eq!(bench.read("dock.size").as_deref(), Some("string\nwide\n"));
+        assert_eq!(harness.read("dock.size").as_deref(), Some("string\nwide\n"));
     }
 }

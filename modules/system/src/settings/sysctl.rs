@@ -259,19 +259,22 @@ mod tests {
 
     #[test]
     fn default_file_is_read_at_boot() {
-        let mut bench = contract::test_support::ModuleHarness::new();
-        bench.write("sysctl.conf", "a.b=1\n");
-        bench.write("sysctl.d/10-other.conf", "");
-        let links = |bench: &mut contract::test_support::ModuleHarness, reader: &str| {
-            bench.host.begin_module_run(true, Vec::new());
+        let mut harness = contract::test_support::ModuleHarness::new();
+        harness.write("sysctl.conf", "a.b=1\n");
+        harness.write("sysctl.d/10-other.conf", "");
+        let links = |harness: &mut contract::test_support::ModuleHarness, reader: &str| {
+            harness.host.begin_module_run(true, Vec::new());
             let [file, dir, reader] =
-                ["sysctl.conf", "sysctl.d", reader].map(|name| bench.path(name));
-            ensure_read_at_boot(&mut bench.host, &file, &dir, &reader).unwrap();
-            bench.host.finish_module_run().len()
+                ["sysctl.conf", "sysctl.d", reader].map(|name| harness.path(name));
+            ensure_read_at_boot(&mut harness.host, &file, &dir, &reader).unwrap();
+            harness.host.finish_module_run().len()
         };
-        assert_eq!(links(&mut bench, "no-reader"), 0, "without systemd the file itself is read");
-        assert_eq!((links(&mut bench, "sysctl.conf"), links(&mut bench, "sysctl.conf")), (1, 0));
-        assert_eq!(bench.read("sysctl.d/99-sysctl.conf").as_deref(), Some("a.b=1\n"));
+        assert_eq!(links(&mut harness, "no-reader"), 0, "without systemd the file itself is read");
+        assert_eq!(
+            (links(&mut harness, "sysctl.conf"), links(&mut harness, "sysctl.conf")),
+            (1, 0)
+        );
+        assert_eq!(harness.read("sysctl.d/99-sysctl.conf").as_deref(), Some("a.b=1\n"));
     }
 
     #[test]

@@ -133,13 +133,13 @@ mod tests {
 
     #[test]
     fn names_are_validated_first() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         assert_eq!(
-            bench.expect_failure(&MODULE, json!({"name": "../../etc/shadow"})),
+            harness.expect_failure(&MODULE, json!({"name": "../../etc/shadow"})),
             "`../../etc/shadow` cannot be the name of a time zone"
         );
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"name": "Nowhere/At_All"}))
                 .starts_with("there is no time zone Nowhere/At_All")
         );

@@ -222,18 +222,18 @@ mod tests {
 
     #[test]
     fn release_becomes_current_and_old_ones_are_removed() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let (outcome, _) =
-            bench.assert_converges(&MODULE, json!({"path": "/scratch/shop", "release": "4"}));
+            harness.assert_converges(&MODULE, json!({"path": "/scratch/shop", "release": "4"}));
         assert!(return_value_text(&outcome, "ansible_facts").contains("shop/releases/4'"));
         for (release, file) in
             [("1", "f"), ("2", "DEPLOY_UNFINISHED"), ("3", "f"), ("4", "DEPLOY_UNFINISHED")]
         {
-            bench.write(&format!("shop/releases/{release}/{file}"), "");
+            harness.write(&format!("shop/releases/{release}/{file}"), "");
             std::thread::sleep(std::time::Duration::from_millis(20));
         }
-        bench.assert_converges(&MODULE, json!({"path": "/scratch/shop", "release": "4", "state": "finalize", "keep_releases": 1}));
-        let left: Vec<String> = bench
+        harness.assert_converges(&MODULE, json!({"path": "/scratch/shop", "release": "4", "state": "finalize", "keep_releases": 1}));
+        let left: Vec<String> = harness
             .tree()
             .iter()
             .filter_map(|line| line.strip_prefix("shop/releases/"))
@@ -243,9 +243,9 @@ mod tests {
             left.iter().map(|line| line.split(' ').next().unwrap()).collect::<Vec<_>>(),
             ["", "3/", "3/f", "4/"]
         );
-        assert!(std::fs::read_link(bench.path("shop/current")).unwrap().ends_with("releases/4"));
+        assert!(std::fs::read_link(harness.path("shop/current")).unwrap().ends_with("releases/4"));
         let missing = json!({"path": "/scratch/shop", "release": "5", "state": "finalize"});
-        assert!(bench.expect_failure(&MODULE, missing).starts_with("there is no release"));
-        bench.assert_converges(&MODULE, json!({"path": "/scratch/shop", "state": "absent"}));
+        assert!(harness.expect_failure(&MODULE, missing).starts_with("there is no release"));
+        harness.assert_converges(&MODULE, json!({"path": "/scratch/shop", "state": "absent"}));
     }
 }

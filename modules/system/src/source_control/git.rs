@@ -266,7 +266,7 @@ impl Git<'_> {
         }
         self.verify_signature(host, true)?;
         self.update_submodules(host)?;
-        if self.repo_url.has_login() {
+        if self.repo_url.has_credentials() {
             host.run_unrecorded(&self.set_remote_commands("set-url"))?;
         }
         self.write_archive(host, &after, true)?;
@@ -438,7 +438,7 @@ impl Git<'_> {
         let remote_command = |url: &str| {
             self.git_command(true, ["remote", subcommand, self.args.remote.as_str(), url])
         };
-        if !self.repo_url.has_login() {
+        if !self.repo_url.has_credentials() {
             return vec![remote_command(&self.args.repo)];
         }
         credentials::write_secret_commands(
@@ -458,7 +458,7 @@ impl Git<'_> {
     ) -> Vec<Command> {
         let args = self.args;
         let depth = args.depth.map(|depth| format!("--depth={depth}"));
-        let from = if self.repo_url.has_login() {
+        let from = if self.repo_url.has_credentials() {
             self.repo_url.url.as_str()
         } else {
             args.remote.as_str()
@@ -494,7 +494,7 @@ impl Git<'_> {
     /// Returns the commands that sync the submodules' URLs. Relative ones are resolved against the
     /// remote's URL without its credentials.
     fn submodule_sync_commands(&self) -> Vec<Command> {
-        if !self.repo_url.has_login() {
+        if !self.repo_url.has_credentials() {
             return vec![self.git_command(true, ["submodule", "sync", "--recursive"])];
         }
         let url_config = format!("remote.{}.url={}", self.args.remote, self.repo_url.url);

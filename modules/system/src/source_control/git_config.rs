@@ -176,34 +176,34 @@ mod tests {
 
     #[test]
     fn settings_of_a_file() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let of = |more: serde_json::Value| {
             merge_arguments(
                 json!({"name": "user.name", "scope": "file", "file": "/scratch/config"}),
                 &more,
             )
         };
-        let (outcome, _) = bench.assert_converges(&MODULE, of(json!({"value": "a b"})));
+        let (outcome, _) = harness.assert_converges(&MODULE, of(json!({"value": "a b"})));
         assert_eq!(return_value_text(&outcome, "msg"), "setting changed");
-        assert_eq!(bench.read("config").unwrap(), "[user]\n\tname = a b\n");
-        bench.assert_converges(&MODULE, of(json!({"value": "c", "add_mode": "add"})));
-        assert_eq!(bench.read("config").unwrap(), "[user]\n\tname = a b\n\tname = c\n");
-        bench.assert_converges(&MODULE, of(json!({"value": "-d"})));
-        assert_eq!(bench.read("config").unwrap(), "[user]\n\tname = -d\n");
-        bench.assert_converges(&MODULE, of(json!({"state": "absent", "value": "x"})));
-        let (outcome, changes) = bench.apply(&MODULE, of(json!({"state": "absent"})));
+        assert_eq!(harness.read("config").unwrap(), "[user]\n\tname = a b\n");
+        harness.assert_converges(&MODULE, of(json!({"value": "c", "add_mode": "add"})));
+        assert_eq!(harness.read("config").unwrap(), "[user]\n\tname = a b\n\tname = c\n");
+        harness.assert_converges(&MODULE, of(json!({"value": "-d"})));
+        assert_eq!(harness.read("config").unwrap(), "[user]\n\tname = -d\n");
+        harness.assert_converges(&MODULE, of(json!({"state": "absent", "value": "x"})));
+        let (outcome, changes) = harness.apply(&MODULE, of(json!({"state": "absent"})));
         assert_eq!(
             (return_value_text(&outcome, "msg").as_str(), changes.len()),
             ("no setting to unset", 0)
         );
-        assert!(bench.expect_failure(&MODULE, of(json!({}))).contains("missing: value"));
+        assert!(harness.expect_failure(&MODULE, of(json!({}))).contains("missing: value"));
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"name": "a.b", "scope": "local", "value": "x"}))
                 .contains("missing: repo")
         );
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, of(json!({"name": "nosection", "value": "x"})))
                 .contains("does not contain a section")
         );

@@ -291,28 +291,28 @@ esac
 
     #[test]
     fn checks_out_updates_and_keeps_local_changes() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("svn", SVN);
+        let mut harness = ModuleHarness::new();
+        harness.install_program("svn", SVN);
         let args = |revision: u8, force: bool| json!({"repo": "file:///r", "dest": "/scratch/here", "revision": revision, "executable": "/scratch/svn", "force": force});
-        let (outcome, _) = bench.assert_converges(&MODULE, args(1, false));
+        let (outcome, _) = harness.assert_converges(&MODULE, args(1, false));
         assert_eq!(
-            (return_value_text(&outcome, "before").as_str(), bench.read("here/at").as_deref()),
+            (return_value_text(&outcome, "before").as_str(), harness.read("here/at").as_deref()),
             ("None", Some("1\n"))
         );
-        let (outcome, _) = bench.assert_converges(&MODULE, args(2, false));
+        let (outcome, _) = harness.assert_converges(&MODULE, args(2, false));
         assert_eq!(return_value_text(&outcome, "before"), "['Revision: 1', 'URL: file:///r']");
         assert_eq!(return_value_text(&outcome, "after"), "['Revision: 2', 'URL: file:///r']");
-        bench.write("here/modified", "M f\n");
+        harness.write("here/modified", "M f\n");
         assert_eq!(
-            bench.expect_failure(&MODULE, args(2, false)),
+            harness.expect_failure(&MODULE, args(2, false)),
             "ERROR: modified files exist in the repository."
         );
-        bench.assert_converges(&MODULE, args(2, true));
-        assert_eq!(bench.read("here/modified"), None);
-        bench.write("other/f", "");
+        harness.assert_converges(&MODULE, args(2, true));
+        assert_eq!(harness.read("here/modified"), None);
+        harness.write("other/f", "");
         let other =
             json!({"repo": "file:///r", "dest": "/scratch/other", "executable": "/scratch/svn"});
-        assert!(bench.expect_failure(&MODULE, other).contains("not a subversion repository"));
+        assert!(harness.expect_failure(&MODULE, other).contains("not a subversion repository"));
     }
 
     #[test]

@@ -234,19 +234,19 @@ mod tests {
             (json!({"name": "home", "state": "absent"}), "removed line", "# head\nswap"),
             (json!({"name": "none", "state": "absent"}), "?", "# head\n"),
         ] {
-            let mut bench = ModuleHarness::new();
-            bench.write(
+            let mut harness = ModuleHarness::new();
+            harness.write(
                 "crypttab",
                 "# head\nhome UUID=1 none luks,discard\nswap /dev/b /dev/urandom swap,cipher=aes\n",
             );
             let mut args = given.clone();
             args["path"] = json!("/scratch/crypttab");
-            let (outcome, _) = bench.assert_converges(&MODULE, args);
+            let (outcome, _) = harness.assert_converges(&MODULE, args);
             assert_eq!(return_value_text(&outcome, "msg"), message, "{given}");
             assert!(
-                bench.read("crypttab").unwrap().contains(line),
+                harness.read("crypttab").unwrap().contains(line),
                 "{given}: {:?}",
-                bench.read("crypttab")
+                harness.read("crypttab")
             );
         }
         let failure = ModuleHarness::new().expect_failure(

@@ -135,8 +135,8 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
 }
 
 /// Returns the argument `uuid`, unless `opts` sets a UUID too, which takes precedence.
-fn effective_uuid<'a>(args: &'a Args, kind: &str) -> Option<&'a str> {
-    let flag = if kind == "LVM2_member" { "-u" } else { "-U" };
+fn effective_uuid<'a>(args: &'a Args, fstype: &str) -> Option<&'a str> {
+    let flag = if fstype == "LVM2_member" { "-u" } else { "-U" };
     let mut options = args.opts.iter().flat_map(|options| options.split_whitespace());
     let is_overridden = options.any(|option| {
         option.starts_with(flag) || option.starts_with("--uuid") || option.contains("uuid=")
@@ -197,9 +197,9 @@ fn probe_device(device: &str, host: &mut Host) -> Result<Value, ModuleError> {
 
 /// Builds the `mkfs`, `mkswap` or `pvcreate` command for `fstype`; `replace` adds its force
 /// flag.
-fn mkfs_command(args: &Args, kind: &str, replace: bool) -> Result<Command, ModuleError> {
-    let (program, force_flag, uuid_flag): (&[&str], &str, &str) = match kind {
-        "ext2" | "ext3" | "ext4" | "ext4dev" => (&["mkfs", "-t", kind], "-F", "-U"),
+fn mkfs_command(args: &Args, fstype: &str, replace: bool) -> Result<Command, ModuleError> {
+    let (program, force_flag, uuid_flag): (&[&str], &str, &str) = match fstype {
+        "ext2" | "ext3" | "ext4" | "ext4dev" => (&["mkfs", "-t", fstype], "-F", "-U"),
         "xfs" => (&["mkfs.xfs"], "-f", "-m uuid="),
         "btrfs" => (&["mkfs.btrfs"], "-f", "-U"),
         "f2fs" => (&["mkfs.f2fs"], "-f", ""),
@@ -212,25 +212,25 @@ fn mkfs_command(args: &Args, kind: &str, replace: bool) -> Result<Command, Modul
         "bcachefs" => (&["mkfs.bcachefs"], "--force", "--uuid"),
         _ => {
             return Err(Failure::new(format!(
-                "module does not support this filesystem ({kind}) yet"
+                "module does not support this filesystem ({fstype}) yet"
             ))
             .into());
         }
     };
     let mut argv: Vec<String> = program.iter().map(|w| w.to_string()).collect();
     argv.extend(
-        (replace || kind.starts_with("ext") || kind == "gfs2").then(|| force_flag.to_string()),
+        (replace || fstype.starts_with("ext") || fstype == "gfs2").then(|| force_flag.to_string()),
     );
     // A new file system gets a random UUID anyway, and only mke2fs accepts keywords such as
     // `random`.
-    if let Some(id) = effective_uuid(args, kind)
-        .filter(|id| kind.starts_with("ext") || !uuid::requests_new_uuid(id))
+    if let Some(id) = effective_uuid(args, fstype)
+        .filter(|id| fstype.starts_with("ext") || !uuid::requests_new_uuid(id))
     {
-        argv.extend((kind == "LVM2_member").then(|| "--norestorefile".to_string()));
+        argv.extend((fstype == "LVM2_member").then(|| "--norestorefile".to_string()));
         match uuid_flag {
             "" => {
                 return Err(ModuleError::failed(format!(
-                    "a file system of type {kind} takes no uuid"
+                    "a file system of type {fstype} takes no uuid"
                 )));
             }
             flag if flag.ends_with('=') => {
@@ -317,17 +317,19 @@ mod tests {
 
     #[test]
     fn an_image_is_as_large_as_its_file() {
-        let mut bench = contract::test_support::ModuleHarness::new();
-        bench.write("image", [0; 2048]);
-        let path = bench.path("image").display().to_string();
-        assert_eq!(device_size_bytes(&path, &mut bench.host).unwrap(), 2048);
-        assert!(device_size_bytes("/dev/null", &mut bench.host).is_err());
+        let mut harness = contract::test_support::ModuleHarness::new();
+        harness.write("image", [0; 2048]);
+        let path = harness.path("image").display().to_string();
+        assert_eq!(device_size_bytes(&path, &mut harness.host).unwrap(), 2048);
+        assert!(device_size_bytes("/dev/null", &mut harness.host).is_err());
     }
 
     #[test]
     fn image_is_overwritten_only_with_force() {
-        let mut bench = contract::test_support::ModuleHarness::new();
-        if !["mkfs.ext4", "wipefs", "mkswap"].iter().all(|program| bench.host.has_program(program))
+        let mut harness = contract::test_support::ModuleHarness::new();
+        if !["mkfs.ext4", "wipefs", "mkswap"]
+            .iter()
+            .all(|program| harness.host.has_program(program))
         {
             return;
         }
@@ -335,43 +337,43 @@ mod tests {
         let mut disk = vec![0; 8 << 20];
         disk[446..462].copy_from_slice(&[0, 0, 0, 0, 0x83, 0, 0, 0, 0, 8, 0, 0, 0, 16, 0, 0]);
         disk[510..512].copy_from_slice(&[0x55, 0xaa]);
-        bench.write("disk", &disk);
+        harness.write("disk", &disk);
         let given = |fstype: &str, force: bool| json!({"dev": "/scratch/disk", "fstype": fstype, "force": force});
-        let planned = bench.run(false, &MODULE, given("ext4", false)).result;
-        let message = bench.expect_failure(&MODULE, given("ext4", false));
+        let planned = harness.run(false, &MODULE, given("ext4", false)).result;
+        let message = harness.expect_failure(&MODULE, given("ext4", false));
         assert!(planned.is_err() && message.contains("a table of partitions (dos)"), "{message}");
         assert!(
-            bench
+            harness
                 .run(true, &MODULE, json!({"dev": "/scratch/disk", "state": "absent"}))
                 .changes
                 .is_empty()
         );
-        assert!(std::fs::read(bench.path("disk")).unwrap() == disk);
-        let (_, changes) = bench.apply(&MODULE, given("swap", true));
+        assert!(std::fs::read(harness.path("disk")).unwrap() == disk);
+        let (_, changes) = harness.apply(&MODULE, given("swap", true));
         assert_eq!(changes[0].fields[0].before.to_string(), "a table of partitions (dos)");
-        bench.assert_converges(&MODULE, given("swap", false));
-        let message = bench.expect_failure(&MODULE, given("ext4", false));
+        harness.assert_converges(&MODULE, given("swap", false));
+        let message = harness.expect_failure(&MODULE, given("ext4", false));
         assert!(
             message.ends_with("is already used as swap, use force=true to overwrite"),
             "{message}"
         );
-        bench.assert_converges(&MODULE, json!({"dev": "/scratch/disk", "state": "absent"}));
-        let (_, changes) = bench.assert_converges(&MODULE, given("ext4", false));
+        harness.assert_converges(&MODULE, json!({"dev": "/scratch/disk", "state": "absent"}));
+        let (_, changes) = harness.assert_converges(&MODULE, given("ext4", false));
         assert_eq!(changes.len(), 1);
     }
 
     #[test]
     fn the_label_of_gfs2_is_its_lock_table() {
         for (opts, expected) in [("-j 2", "-O -j 2 -t web:data /"), ("-t a:b", "-O -t a:b /")] {
-            let mut bench = contract::test_support::ModuleHarness::new();
-            if !bench.host.has_program("wipefs") {
+            let mut harness = contract::test_support::ModuleHarness::new();
+            if !harness.host.has_program("wipefs") {
                 return;
             }
-            bench.write("disk", vec![0; 1 << 20]);
-            bench.install_program("mkfs.gfs2", "#!/bin/sh\necho \"$@\" >\"$0.said\"\n");
+            harness.write("disk", vec![0; 1 << 20]);
+            harness.install_program("mkfs.gfs2", "#!/bin/sh\necho \"$@\" >\"$0.said\"\n");
             let args = json!({"dev": "/scratch/disk", "fstype": "gfs2", "label": "web:data", "opts": opts});
-            bench.run(true, &MODULE, args);
-            let output = bench.read("mkfs.gfs2.said").unwrap();
+            harness.run(true, &MODULE, args);
+            let output = harness.read("mkfs.gfs2.said").unwrap();
             assert!(output.starts_with(expected), "{output}");
         }
     }
@@ -399,20 +401,20 @@ mod tests {
 
     #[test]
     fn an_existing_file_system_gets_the_uuid() {
-        let mut bench = contract::test_support::ModuleHarness::new();
+        let mut harness = contract::test_support::ModuleHarness::new();
         if !["mkfs.ext4", "tune2fs", "blkid", "wipefs", "mkswap", "swaplabel"]
             .iter()
-            .all(|program| bench.host.has_program(program))
+            .all(|program| harness.host.has_program(program))
         {
             return;
         }
         let (old, new) =
             ("11111111-1111-4111-8111-111111111111", "AAAAAAAA-2222-4222-8222-222222222222");
         for fstype in ["ext4", "swap"] {
-            bench.write(fstype, vec![0; 8 << 20]);
+            harness.write(fstype, vec![0; 8 << 20]);
             let args = |uuid: &str| json!({"dev": format!("/scratch/{fstype}"), "fstype": fstype, "uuid": uuid});
-            bench.assert_converges(&MODULE, args(old));
-            let (_, changes) = bench.assert_converges(&MODULE, args(new));
+            harness.assert_converges(&MODULE, args(old));
+            let (_, changes) = harness.assert_converges(&MODULE, args(new));
             let field = &changes[0].fields[0];
             assert_eq!(
                 (field.before.to_string(), field.after.to_string()),
@@ -420,9 +422,9 @@ mod tests {
             );
         }
         let random = json!({"dev": "/scratch/ext4", "fstype": "ext4", "uuid": "random"});
-        bench.apply(&MODULE, random.clone());
+        harness.apply(&MODULE, random.clone());
         assert_ne!(
-            bench.apply(&MODULE, random).1[0].fields[0].before.to_string(),
+            harness.apply(&MODULE, random).1[0].fields[0].before.to_string(),
             new.to_lowercase()
         );
     }

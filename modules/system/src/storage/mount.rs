@@ -77,20 +77,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         // partially planned.
         host.files().stat_followed(Path::new(&args.path))?;
     }
-    let line = fstab_entry(args);
+    let entry = fstab_entry(args);
     let fstab = PathBuf::from(args.fstab.as_deref().unwrap_or("/etc/fstab"));
-    let swap = line.fstype == "swap";
+    let swap = entry.fstype == "swap";
     let mut backup = None;
     match args.state {
         State::Present => {
-            backup = host.mounts().converge_fstab(&fstab, &line, true, args.backup)?.1
+            backup = host.mounts().converge_fstab(&fstab, &entry, true, args.backup)?.1
         }
         State::Mounted => {
             let before = host.files().read(&fstab)?;
             let (changed, backup_path) =
-                host.mounts().converge_fstab(&fstab, &line, true, args.backup)?;
+                host.mounts().converge_fstab(&fstab, &entry, true, args.backup)?;
             backup = backup_path;
-            if !swap && let Err(reason) = host.mounts().mount(&line, Some(&fstab), changed) {
+            if !swap && let Err(reason) = host.mounts().mount(&entry, Some(&fstab), changed) {
                 // Restore fstab: an entry that cannot be mounted would prevent the host from
                 // booting.
                 if changed {
@@ -99,17 +99,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 return Err(reason);
             }
         }
-        State::Ephemeral => host.mounts().mount_without_fstab(&line)?,
-        State::Remounted => host.mounts().remount(&line)?,
-        State::Unmounted => host.mounts().unmount(&line)?,
+        State::Ephemeral => host.mounts().mount_without_fstab(&entry)?,
+        State::Remounted => host.mounts().remount(&entry)?,
+        State::Unmounted => host.mounts().unmount(&entry)?,
         State::AbsentFromFstab => {
-            backup = host.mounts().converge_fstab(&fstab, &line, false, args.backup)?.1
+            backup = host.mounts().converge_fstab(&fstab, &entry, false, args.backup)?.1
         }
         State::Absent => {
             // Unmount first, so that a busy file system keeps its fstab entry.
-            host.mounts().unmount(&line)?;
-            backup = host.mounts().converge_fstab(&fstab, &line, false, args.backup)?.1;
-            let dir = PathBuf::from(&line.path);
+            host.mounts().unmount(&entry)?;
+            backup = host.mounts().converge_fstab(&fstab, &entry, false, args.backup)?.1;
+            let dir = PathBuf::from(&entry.path);
             // Keep any files that the mount was hiding.
             if host.files().list(&dir).ok().flatten().is_some_and(|names| names.is_empty()) {
                 host.files().converge(
@@ -119,7 +119,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             }
         }
     }
-    Ok(outcome(args, &line, backup, host))
+    Ok(outcome(args, &entry, backup, host))
 }
 
 /// Builds the fstab entry from the task's arguments, adding `noauto` if `boot` is false.
@@ -143,7 +143,7 @@ fn fstab_entry(args: &Args) -> FstabEntry {
     }
 }
 
-fn outcome(args: &Args, line: &FstabEntry, backup: Option<PathBuf>, host: &Host) -> Outcome {
+fn outcome(args: &Args, entry: &FstabEntry, backup: Option<PathBuf>, host: &Host) -> Outcome {
     let outcome = args
         .fstype
         .iter()
@@ -153,7 +153,7 @@ fn outcome(args: &Args, line: &FstabEntry, backup: Option<PathBuf>, host: &Host)
         .with("src", args.src.clone())
         .with(
             "opts",
-            if args.opts_no_log { "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER" } else { &line.options },
+            if args.opts_no_log { "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER" } else { &entry.options },
         )
         .with("dump", args.dump.as_str())
         .with("passno", args.passno.as_str())

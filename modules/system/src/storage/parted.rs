@@ -415,8 +415,8 @@ fn parted_command(args: &Args, operation: &[String]) -> Command {
         argv.extend(["-a", args.align.word()]);
     }
     argv.extend([args.device.as_str(), "--", "unit", args.unit.word()]);
-    let words = argv.into_iter().map(str::to_string).chain(operation.iter().cloned());
-    Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(words) }
+    let full_argv = argv.into_iter().map(str::to_string).chain(operation.iter().cloned());
+    Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(full_argv) }
 }
 
 /// Converts a position to bytes from the start of the disk. Returns `None` for an unsupported

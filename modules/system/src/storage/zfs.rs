@@ -146,7 +146,7 @@ fn mount_point(
     host: &mut Host,
 ) -> Result<Option<String>, ModuleError> {
     if let Some(mountpoint) = wanted.get("mountpoint") {
-        return Ok(Some(mountpoint.clone()).filter(|given| given.starts_with('/')));
+        return Ok(Some(mountpoint.clone()).filter(|path| path.starts_with('/')));
     }
     let Some((parent, leaf_name)) = name.rsplit_once('/') else {
         return Ok(Some(format!("/{name}")));
@@ -259,8 +259,8 @@ esac
 
     #[test]
     fn datasets_are_created_changed_and_removed() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("bin/zfs", ZFS);
+        let mut harness = ModuleHarness::new();
+        harness.install_program("bin/zfs", ZFS);
         for (given, fields) in [
             (json!({"state": "present", "extra_zfs_properties": {"quota": "10M"}}), "state quota"),
             (
@@ -273,11 +273,11 @@ esac
             given["name"] = json!("tank/a");
             let args = Value::from_json(&given);
             let changes = [false, true, true].map(|live| {
-                let environment = bench.environment.clone();
-                bench.host.begin_module_run(live, environment);
-                (MODULE.converge)(args.as_map().unwrap(), &mut bench.host).expect("it works");
-                let changes = bench.host.finish_module_run();
-                bench.host.clear_overlay();
+                let environment = harness.environment.clone();
+                harness.host.begin_module_run(live, environment);
+                (MODULE.converge)(args.as_map().unwrap(), &mut harness.host).expect("it works");
+                let changes = harness.host.finish_module_run();
+                harness.host.clear_overlay();
                 changes
                     .iter()
                     .flat_map(|change| &change.fields)
@@ -291,17 +291,17 @@ esac
 
     #[test]
     fn plan_includes_the_mount_point_of_a_new_dataset() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("bin/zfs", ZFS);
-        let place = bench.path("data");
-        let args = json!({"name": "tank/a", "state": "present", "extra_zfs_properties": {"mountpoint": place}});
-        bench.run(false, &MODULE, args).result.expect("planned");
-        assert!(bench.host.files().stat(&place).expect("known").is_some());
-        let mount_point = |bench: &mut ModuleHarness, name: &str| {
-            mount_point(name, &Properties::default(), &mut bench.host).expect("known")
+        let mut harness = ModuleHarness::new();
+        harness.install_program("bin/zfs", ZFS);
+        let location = harness.path("data");
+        let args = json!({"name": "tank/a", "state": "present", "extra_zfs_properties": {"mountpoint": location}});
+        harness.run(false, &MODULE, args).result.expect("planned");
+        assert!(harness.host.files().stat(&location).expect("known").is_some());
+        let mount_point = |harness: &mut ModuleHarness, name: &str| {
+            mount_point(name, &Properties::default(), &mut harness.host).expect("known")
         };
-        assert_eq!(mount_point(&mut bench, "tank").as_deref(), Some("/tank"));
-        assert_eq!(mount_point(&mut bench, "tank/b/c").as_deref(), Some("/tank/b/c"));
+        assert_eq!(mount_point(&mut harness, "tank").as_deref(), Some("/tank"));
+        assert_eq!(mount_point(&mut harness, "tank/b/c").as_deref(), Some("/tank/b/c"));
     }
 
     #[test]

@@ -122,22 +122,22 @@ mod tests {
 
     #[test]
     fn a_configuration_that_apache_refuses() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program(
+        let mut harness = ModuleHarness::new();
+        harness.install_program(
             "a2enmod",
             "#!/bin/sh\n[ \"$1\" = -q ] && exec test -e \"$0.done\"\ntouch \"$0.done\"\n",
         );
-        bench.install_program(
+        harness.install_program(
             "apache2ctl",
             "#!/bin/sh\necho 'AH00534: No MPM loaded.' >&2\nexit 1\n",
         );
         let mut args = json!({"name": "mpm_event", "identifier": "mpm_event_module"});
-        assert!(bench.expect_failure(&MODULE, args.clone()).contains("AH00534"));
+        assert!(harness.expect_failure(&MODULE, args.clone()).contains("AH00534"));
         args["ignore_configcheck"] = json!(true);
-        bench.apply(&MODULE, args.clone());
-        assert!(bench.host.take_warnings().concat().contains("No MPM module loaded"));
+        harness.apply(&MODULE, args.clone());
+        assert!(harness.host.take_warnings().concat().contains("No MPM module loaded"));
         args["warn_mpm_absent"] = json!(false);
-        bench.apply(&MODULE, args);
-        assert_eq!(bench.host.take_warnings(), Vec::<String>::new());
+        harness.apply(&MODULE, args);
+        assert_eq!(harness.host.take_warnings(), Vec::<String>::new());
     }
 }

@@ -324,7 +324,7 @@ impl Checksum {
                 .into()
         };
         let (algorithm, hex) = text.split_once(':').ok_or_else(malformed)?;
-        let Some(sample) = digest::hex(algorithm, b"") else {
+        let Some(empty_digest) = digest::hex(algorithm, b"") else {
             return Err(ModuleError::failed(format!(
                 "unknown checksum algorithm {algorithm:?}: use md5, sha1, sha224, sha256, sha384, sha512, sha3_224 to sha3_512, blake2b or blake2s"
             )));
@@ -332,7 +332,7 @@ impl Checksum {
         // As in Ansible, ignore punctuation and whitespace that were copied along with the digest.
         let hex: String =
             hex.chars().filter(|c| c.is_alphanumeric()).collect::<String>().to_lowercase();
-        if hex.len() != sample.len() || !hex.chars().all(|c| c.is_ascii_hexdigit()) {
+        if hex.len() != empty_digest.len() || !hex.chars().all(|c| c.is_ascii_hexdigit()) {
             return Err(malformed());
         }
         Ok(Some(Checksum { algorithm: algorithm.to_lowercase(), hex }))
@@ -450,18 +450,22 @@ mod tests {
 
     #[test]
     fn legacy_checksum_argument_is_honoured() {
-        let mut bench = ModuleHarness::new();
-        bench.write("src", "x");
+        let mut harness = ModuleHarness::new();
+        harness.write("src", "x");
         let of = |sum: &str| json!({"url": "file:///scratch/src", "dest": "/scratch/f", "sha256sum": sum});
-        bench.assert_converges(
+        harness.assert_converges(
             &MODULE,
             of("2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881"),
         );
-        assert_eq!(bench.read("f").as_deref(), Some("x"));
+        assert_eq!(harness.read("f").as_deref(), Some("x"));
         assert!(
-            bench.host.take_warnings().iter().any(|text| text.contains("`sha256sum` was removed"))
+            harness
+                .host
+                .take_warnings()
+                .iter()
+                .any(|text| text.contains("`sha256sum` was removed"))
         );
-        assert!(bench.expect_failure(&MODULE, of(&"0".repeat(64))).contains("checksum"));
+        assert!(harness.expect_failure(&MODULE, of(&"0".repeat(64))).contains("checksum"));
     }
 
     #[test]
@@ -492,21 +496,22 @@ mod tests {
                 "982d9e3eb996f559e633f4d194def3761d909f5a3b647d1a851fead67c32c9d1  f.txt\n",
             ),
         ]);
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let url = format!("{}/f.txt", server.url);
         let (outcome, changes) =
-            bench.assert_converges(&MODULE, json!({"url": url, "dest": "/scratch", "checksum": format!("sha256:{}/sums", server.url)}));
-        assert_eq!((bench.read("f.txt").as_deref(), changes.len()), (Some("text"), 1));
+            harness.assert_converges(&MODULE, json!({"url": url, "dest": "/scratch", "checksum": format!("sha256:{}/sums", server.url)}));
+        assert_eq!((harness.read("f.txt").as_deref(), changes.len()), (Some("text"), 1));
         assert_eq!(
             (return_value_text(&outcome, "status_code"), return_value_text(&outcome, "msg")),
             ("200".into(), "OK (4 bytes)".into())
         );
-        bench.assert_converges(&MODULE, json!({"url": url, "dest": "/scratch/g", "mode": "0600"}));
+        harness
+            .assert_converges(&MODULE, json!({"url": url, "dest": "/scratch/g", "mode": "0600"}));
         let wrong = json!({"url": url, "dest": "/scratch/h", "checksum": format!("sha1:{}", "0".repeat(40))});
-        assert!(bench.expect_failure(&MODULE, wrong).contains("did not match 0000"));
-        assert!(bench.read("h").is_none());
+        assert!(harness.expect_failure(&MODULE, wrong).contains("did not match 0000"));
+        assert!(harness.read("h").is_none());
         assert!(
-            bench
+            harness
                 .expect_failure(
                     &MODULE,
                     json!({"url": format!("{}/no", server.url), "dest": "/scratch/h"})
@@ -514,8 +519,8 @@ mod tests {
                 .contains("404")
         );
         let refused = json!({"url": "http://127.0.0.1:1/x", "dest": "/scratch/h"});
-        assert!(bench.expect_failure(&MODULE, refused.clone()).starts_with("Request failed: "));
-        let planned = bench.run(false, &MODULE, refused);
+        assert!(harness.expect_failure(&MODULE, refused.clone()).starts_with("Request failed: "));
+        let planned = harness.run(false, &MODULE, refused);
         let content = planned.changes[0]
             .fields
             .iter()

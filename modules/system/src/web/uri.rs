@@ -110,7 +110,7 @@ module_with_added_arguments! {
     traits: [
         declares_nothing,
         is_health_check,
-        only_runs,
+        only_runs_program,
         plan_has_side_effects,
         reads_controller_files,
         runs_partly_on_controller,
@@ -524,8 +524,8 @@ mod tests {
     #[test]
     fn requests_go_through_a_unix_socket() {
         use std::io::{BufRead, BufReader, Write};
-        let mut bench = ModuleHarness::new();
-        let listener = std::os::unix::net::UnixListener::bind(bench.path("api")).unwrap();
+        let mut harness = ModuleHarness::new();
+        let listener = std::os::unix::net::UnixListener::bind(harness.path("api")).unwrap();
         let server = std::thread::spawn(move || {
             let (stream, _) = listener.accept().unwrap();
             let lines = BufReader::new(&stream).lines().map(Result::unwrap);
@@ -534,10 +534,10 @@ mod tests {
             head
         });
         let args = json!({"url": "http://localhost:1/ping", "unix_socket": "/scratch/api", "return_content": true});
-        let (outcome, _) = bench.apply(&MODULE, args.clone());
+        let (outcome, _) = harness.apply(&MODULE, args.clone());
         assert_eq!(return_value_text(&outcome, "content"), "pong");
         assert_eq!(server.join().unwrap()[0], "GET /ping HTTP/1.1");
-        assert!(bench.expect_failure(&MODULE, args).contains("cannot connect to"));
+        assert!(harness.expect_failure(&MODULE, args).contains("cannot connect to"));
     }
 
     #[test]
@@ -547,10 +547,10 @@ mod tests {
             "200 OK\r\nContent-Type: application/json\r\nX-My: 1\r\nSet-Cookie: a=b; Path=/",
             r#"{"a": [1, 2.5]}"#,
         )]);
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let url = format!("{}/j", server.url);
         let (outcome, changes) =
-            bench.assert_converges(&MODULE, json!({"url": url, "return_content": true}));
+            harness.assert_converges(&MODULE, json!({"url": url, "return_content": true}));
         assert!(changes.is_empty());
         assert_eq!(return_value_text(&outcome, "json"), "{'a': [1, 2.5]}");
         assert_eq!(
@@ -562,31 +562,31 @@ mod tests {
             ("{'a': 'b'}".into(), "False".into())
         );
         let odd = Server::start(&[("/tea", "418 Short AND stout", "")]);
-        let failed = bench.expect_failure(&MODULE, json!({"url": format!("{}/tea", odd.url)}));
+        let failed = harness.expect_failure(&MODULE, json!({"url": format!("{}/tea", odd.url)}));
         assert!(failed.contains("HTTP Error 418: Short AND stout"), "{failed}");
-        let (outcome, _) = bench
+        let (outcome, _) = harness
             .assert_converges(&MODULE, json!({"url": url, "dest": "/scratch/j", "mode": "0600"}));
         assert!(return_value_text(&outcome, "path").ends_with("/j"));
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"url": format!("{}/no", server.url)}))
                 .starts_with("Status code was 404 and not [200]")
         );
-        bench
+        harness
             .apply(&MODULE, json!({"url": format!("{}/no", server.url), "status_code": "200,404"}));
     }
 
     #[test]
     fn only_apply_sends_modifying_requests() {
         let server = Server::start(&[("/p", "201 Created", "")]);
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let args = json!({"url": format!("{}/p", server.url), "method": "post", "body": {"a": 1}, "body_format": "json", "status_code": [201]});
         assert!(matches!(
-            bench.run(false, &MODULE, args.clone()).result,
+            harness.run(false, &MODULE, args.clone()).result,
             Err(ModuleError::Unknown(_))
         ));
         assert_eq!(server.requests().len(), 0);
-        let (_, changes) = bench.apply(&MODULE, args);
+        let (_, changes) = harness.apply(&MODULE, args);
         assert_eq!(changes, []);
         let seen = server.requests();
         assert!(
@@ -607,10 +607,10 @@ mod tests {
     #[test]
     fn writes_multipart_forms() {
         let server = Server::start(&[("/p", "200 OK", "")]);
-        let mut bench = ModuleHarness::new();
-        let (blob, address) = (bench.add_blob(b"a\nb\n"), format!("{}/p", server.url));
+        let mut harness = ModuleHarness::new();
+        let (blob, address) = (harness.add_blob(b"a\nb\n"), format!("{}/p", server.url));
         let mut send = |body: serde_json::Value| {
-            bench.apply(&MODULE, json!({"url": address, "method": "POST", "body": body, "body_format": "form-multipart"}));
+            harness.apply(&MODULE, json!({"url": address, "method": "POST", "body": body, "body_format": "form-multipart"}));
             server.requests().pop().unwrap()
         };
         let text = send(json!({"f": {"content": "hi", "filename": "d/x.txt"}, "t": "plain"}));
@@ -626,20 +626,20 @@ mod tests {
         assert!(text.contains("Content-Transfer-Encoding: base64\r\n\r\nYQpiCg==\r\n"), "{text}");
         assert!(text.contains("Content-Transfer-Encoding: 7bit\r\n\r\na\r\nb\r\n\r\n"), "{text}");
         let wrong = json!({"url": address, "method": "POST", "body": {"n": 1}, "body_format": "form-multipart"});
-        assert!(bench.expect_failure(&MODULE, wrong).starts_with(
+        assert!(harness.expect_failure(&MODULE, wrong).starts_with(
             "failed to parse body as form-multipart: value must be a string, or mapping"
         ));
     }
 
     #[test]
     fn skips_by_files() {
-        let mut bench = ModuleHarness::new();
-        let (outcome, _) = bench.assert_converges(
+        let mut harness = ModuleHarness::new();
+        let (outcome, _) = harness.assert_converges(
             &MODULE,
             json!({"url": "http://127.0.0.1:1/", "creates": "/scratch"}),
         );
         assert!(outcome.skipped && return_value_text(&outcome, "stdout").ends_with("exists"));
-        bench.assert_converges(
+        harness.assert_converges(
             &MODULE,
             json!({"url": "http://127.0.0.1:1/", "removes": "/scratch/no"}),
         );

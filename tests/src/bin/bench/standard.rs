@@ -86,7 +86,7 @@ pub(super) fn measure(
         costs.iter().map(|runs| runs.each_ref().map(|costs| Cost::median(costs))).collect();
     let seconds = |name: &str, run: usize| {
         let index = contenders.iter().position(|contender| contender.name == name);
-        index.map_or(f64::NAN, |place| medians[place][run].seconds)
+        index.map_or(f64::NAN, |location| medians[location][run].seconds)
     };
     let row = |(contender, costs): (&Contender, &[Cost; 2])| {
         let name = contender.name;

@@ -72,11 +72,11 @@ fn render_on_hosts(
 ) -> (Vec<String>, u32) {
     let (templates, times, source) =
         (Templates::new(), Cell::new(0), Source::new("peers.j2", text));
-    let place = SourceLocation { source: source.clone(), line: 1, column: 1, length: 0 };
+    let location = SourceLocation { source: source.clone(), line: 1, column: 1, length: 0 };
     let render_on_host = |scope: &Arc<dyn Scope>| {
         let render = || {
             times.set(times.get() + 1);
-            files::render_file(text, &[], &place, &templates.new_frame(scope))
+            files::render_file(text, &[], &location, &templates.new_frame(scope))
         };
         cache
             .get_or_render(FileKey(source.clone(), Vec::new()), scope, render)

@@ -163,15 +163,20 @@ fn template(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
             }
         }
         let (syntax, body, lines) = syntax.with_header(&text)?;
-        let place = SourceLocation {
+        let location = SourceLocation {
             source: Source::new(path, text.as_str()),
             line: 1,
             column: 1,
             length: 0,
         };
-        let rendered =
-            evaluate_with(&syntax, &syntax.normalize_newlines(body), &place, Some(lines), &frame)
-                .map_err(|d| from_diagnostic(*d))?;
+        let rendered = evaluate_with(
+            &syntax,
+            &syntax.normalize_newlines(body),
+            &location,
+            Some(lines),
+            &frame,
+        )
+        .map_err(|d| from_diagnostic(*d))?;
         out.push(if request.flag("convert_data", true)? {
             to_data(&rendered)?
         } else {

@@ -13,8 +13,8 @@ thread_local! {
     static CURRENT_TEMPLATE: Cell<*const SourceLocation> = const { Cell::new(std::ptr::null()) };
 }
 
-/// Runs `render` with `place` recorded as the location to report if memory runs out.
-pub(crate) fn with_place<T>(place: &SourceLocation, render: impl FnOnce() -> T) -> T {
+/// Runs `render` with `location` recorded as the location to report if memory runs out.
+pub(crate) fn with_place<T>(location: &SourceLocation, render: impl FnOnce() -> T) -> T {
     /// Restores the outer template's location, even after a panic.
     struct RestoreOuterPlace(*const SourceLocation);
     impl Drop for RestoreOuterPlace {
@@ -22,7 +22,7 @@ pub(crate) fn with_place<T>(place: &SourceLocation, render: impl FnOnce() -> T) 
             CURRENT_TEMPLATE.set(self.0);
         }
     }
-    let _outer = RestoreOuterPlace(CURRENT_TEMPLATE.replace(place));
+    let _outer = RestoreOuterPlace(CURRENT_TEMPLATE.replace(location));
     render()
 }
 
@@ -64,16 +64,16 @@ fn checked_allocation(memory: *mut u8, size: usize) -> *mut u8 {
 /// not allocate.
 #[cold]
 fn report_out_of_memory(size: usize) {
-    let place = CURRENT_TEMPLATE.try_with(Cell::get).unwrap_or(std::ptr::null());
+    let location = CURRENT_TEMPLATE.try_with(Cell::get).unwrap_or(std::ptr::null());
     // SAFETY: `with_place` keeps the place borrowed on this thread for as long as the pointer is
     // set.
-    if let Some(place) = unsafe { place.as_ref() } {
+    if let Some(location) = unsafe { location.as_ref() } {
         let mut stderr = std::io::stderr();
         let _ = writeln!(
             stderr,
             "error: there is not enough memory for this template: allocating {size} more bytes failed"
         );
-        let _ = writeln!(stderr, "  --> {place}");
+        let _ = writeln!(stderr, "  --> {location}");
         std::process::exit(EXIT_FAILED.into());
     }
 }

@@ -49,10 +49,10 @@ fn from_bool(truth: bool) -> Condition {
 }
 
 /// Returns the variables that a condition reads.
-pub(crate) fn variables_read(text: &str, place: &SourceLocation) -> Result<TemplateReferences> {
+pub(crate) fn variables_read(text: &str, location: &SourceLocation) -> Result<TemplateReferences> {
     expression_to_template(text).map_or_else(
         || Ok(TemplateReferences::default()),
-        |template| variables::variables_read(&template, place),
+        |template| variables::variables_read(&template, location),
     )
 }
 
@@ -150,8 +150,8 @@ pub fn sole_expression(text: &str) -> Option<&str> {
 
 /// Returns true if a template reads any variable. A string built by a template without variables is
 /// not evaluated as an expression.
-pub fn reads_variables(text: &str, place: &SourceLocation) -> bool {
-    variables_read(text, place).is_ok_and(|names| !names.read.is_empty())
+pub fn reads_variables(text: &str, location: &SourceLocation) -> bool {
+    variables_read(text, location).is_ok_and(|names| !names.read.is_empty())
 }
 
 /// Returns the error for an empty condition.

@@ -29,15 +29,15 @@ pub(crate) fn render_nested(text: &str) -> std::result::Result<JinjaValue, Error
 /// string.
 pub(crate) fn evaluate(
     text: &str,
-    place: &SourceLocation,
+    location: &SourceLocation,
     frame: &Arc<Frame>,
 ) -> Result<JinjaValue> {
-    let (syntax, body, _) =
-        Syntax::from_header(text).map_err(|e| Box::new(to_diagnostic(&e, place, None, frame)))?;
+    let (syntax, body, _) = Syntax::from_header(text)
+        .map_err(|e| Box::new(to_diagnostic(&e, location, None, frame)))?;
     let value = render_by_name(
         &syntax,
         &template_name::for_playbook(strip_trailing_newline(&syntax.normalize_newlines(body))),
-        place,
+        location,
         None,
         frame,
     )?;
@@ -47,10 +47,10 @@ pub(crate) fn evaluate(
 /// Renders a bare expression, whose string literals use Jinja's escapes.
 pub(crate) fn evaluate_expression(
     text: &str,
-    place: &SourceLocation,
+    location: &SourceLocation,
     frame: &Arc<Frame>,
 ) -> Result<JinjaValue> {
-    evaluate_with(&Syntax::default(), text, place, None, frame)
+    evaluate_with(&Syntax::default(), text, location, None, frame)
 }
 
 /// Renders text with a custom syntax. For a file, `line_offset` is the number of lines that precede
@@ -58,14 +58,14 @@ pub(crate) fn evaluate_expression(
 pub(crate) fn evaluate_with(
     syntax: &Syntax,
     text: &str,
-    place: &SourceLocation,
+    location: &SourceLocation,
     line_offset: Option<usize>,
     frame: &Arc<Frame>,
 ) -> Result<JinjaValue> {
     let value = render_by_name(
         syntax,
         &template_name::for_text(strip_trailing_newline(text)),
-        place,
+        location,
         line_offset,
         frame,
     )?;
@@ -101,7 +101,7 @@ pub(super) fn restore_trailing_newlines(
 pub(super) fn render_by_name(
     syntax: &Syntax,
     name: &str,
-    place: &SourceLocation,
+    location: &SourceLocation,
     line_offset: Option<usize>,
     frame: &Arc<Frame>,
 ) -> Result<JinjaValue> {
@@ -111,27 +111,27 @@ pub(super) fn render_by_name(
             defined::without_unfinished_tests(|| frame.engine().render(syntax, name, names))
         })
     };
-    let directory = line_offset.and_then(|_| place.source.path().parent());
+    let directory = line_offset.and_then(|_| location.source.path().parent());
     let result = files::with_template_dir(directory, || {
-        allocator::with_place(place, || frame.run_as_current(render))
+        allocator::with_place(location, || frame.run_as_current(render))
     });
     result.map_err(|e| match taint::is_unknown() {
         // Whatever the error was, report only that the value is unknown until apply.
         true => Box::new(Diagnostic::new(Kind::Unknown, "known only after apply")),
-        false => Box::new(to_diagnostic(&e, place, line_offset, frame)),
+        false => Box::new(to_diagnostic(&e, location, line_offset, frame)),
     })
 }
 
 /// Runs `compute` and returns its result as data. It is unknown if something unknown was used, and
 /// secret if a secret was.
 pub(crate) fn compute_as_data(
-    place: &SourceLocation,
+    location: &SourceLocation,
     frame: &Arc<Frame>,
     compute: impl FnOnce() -> Result<JinjaValue>,
 ) -> Result<Value> {
     let (result, dependencies) = taint::run_isolated(|| {
         compute().and_then(|value| {
-            to_data(&value).map_err(|e| Box::new(to_diagnostic(&e, place, None, frame)))
+            to_data(&value).map_err(|e| Box::new(to_diagnostic(&e, location, None, frame)))
         })
     });
     let result = dependencies.redact(result, frame.engine().vault());

@@ -96,19 +96,19 @@ pub(super) fn split_header<'t>(
 pub(crate) fn render_file(
     text: &str,
     options: &[(&str, String)],
-    place: &SourceLocation,
+    location: &SourceLocation,
     frame: &Arc<Frame>,
 ) -> Result<Value> {
-    let (syntax, body, lines) =
-        split_header(text, options).map_err(|e| Box::new(to_diagnostic(&e, place, None, frame)))?;
-    let rendered = compute_as_data(place, frame, || {
-        let value = evaluate_with(&syntax, &body, place, Some(lines), frame)?;
+    let (syntax, body, lines) = split_header(text, options)
+        .map_err(|e| Box::new(to_diagnostic(&e, location, None, frame)))?;
+    let rendered = compute_as_data(location, frame, || {
+        let value = evaluate_with(&syntax, &body, location, Some(lines), frame)?;
         match value.kind() {
             ValueKind::None => Ok(JinjaValue::from("")),
             _ => output_text(&value)
                 .map(JinjaValue::from)
-                .map_err(|e| Box::new(to_diagnostic(&e, place, Some(lines), frame))),
+                .map_err(|e| Box::new(to_diagnostic(&e, location, Some(lines), frame))),
         }
     })?;
-    Ok(Template { text, options, place }.label_if_unknown(rendered, frame))
+    Ok(Template { text, options, location }.label_if_unknown(rendered, frame))
 }

@@ -41,7 +41,7 @@ pub(crate) fn register_functions(environment: &mut Environment<'static>) {
     environment.add_function(LAST_KNOWN, || LAST_KNOWN_VALUE.replace(JinjaValue::UNDEFINED));
     environment.add_global(UNKNOWN, JinjaValue::from_object(Placeholder { secret: false }));
     environment.add_function(ABORT_PARTIAL_RENDER, || -> Result<bool, Error> {
-        Err(template_error("code that depends on an unknown value modifies a list or exits a loop"))
+        Err(template_error("cannot preview this template: whether it modifies a list or exits a loop is known only after apply"))
     });
 }
 
@@ -136,7 +136,7 @@ fn without_unfinished_expressions<T>(render: impl FnOnce() -> T) -> T {
 pub(crate) fn render_file_partially(
     text: &str,
     options: &[(&str, String)],
-    place: &SourceLocation,
+    location: &SourceLocation,
     frame: &Arc<Frame>,
 ) -> Option<String> {
     let (syntax, body, lines) = split_header(text, options).ok()?;
@@ -144,7 +144,7 @@ pub(crate) fn render_file_partially(
         &syntax,
         &template_name::for_text(strip_trailing_newline(&body)),
         &body,
-        place,
+        location,
         Some(lines),
         frame,
     )
@@ -172,13 +172,15 @@ fn render_partially(
     syntax: &Syntax,
     name: &str,
     body: &str,
-    place: &SourceLocation,
+    location: &SourceLocation,
     line_offset: Option<usize>,
     frame: &Arc<Frame>,
 ) -> Option<String> {
     let name = template_name::for_partial_render(name);
     let (result, dependencies) = taint::run_isolated(|| {
-        without_unfinished_expressions(|| render_by_name(syntax, &name, place, line_offset, frame))
+        without_unfinished_expressions(|| {
+            render_by_name(syntax, &name, location, line_offset, frame)
+        })
     });
     if dependencies.secret || !dependencies.unknown.is_empty() {
         return None;

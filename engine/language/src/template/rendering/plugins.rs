@@ -244,17 +244,17 @@ pub(crate) fn handle_plugin_request(
             call_through_template(kind, &name, args, kwargs, frame).map(Some)
         }
         PluginRequest::Render(text, variables, options) => {
-            let (place, frame) = (
+            let (location, frame) = (
                 SourceLocation::synthetic("a plugin's text"),
                 frame.with_variables(variables.into_iter().collect()),
             );
             let options: Vec<(&str, String)> =
                 options.iter().map(|(name, value)| (name.as_str(), value.to_string())).collect();
             let rendered = match options.as_slice() {
-                [] => evaluate::evaluate(&text, &place, &frame)
+                [] => evaluate::evaluate(&text, &location, &frame)
                     .map_err(|diagnostic| from_diagnostic(*diagnostic))
                     .and_then(|v| to_plain_data(&v)),
-                options => files::render_file(&text, options, &place, &frame)
+                options => files::render_file(&text, options, &location, &frame)
                     .map_err(|diagnostic| from_diagnostic(*diagnostic)),
             };
             rendered.map(Some)
@@ -302,8 +302,8 @@ fn call_through_template(
     let variables: IndexMap<String, Value> = values
         .chain(kwargs.into_iter().map(|(name, value)| (format!("_arg_{name}"), value)))
         .collect();
-    let place = SourceLocation::synthetic("a plugin's call");
-    evaluate::evaluate(&text, &place, &frame.with_variables(variables))
+    let location = SourceLocation::synthetic("a plugin's call");
+    evaluate::evaluate(&text, &location, &frame.with_variables(variables))
         .map_err(|diagnostic| from_diagnostic(*diagnostic))
         .and_then(|value| to_plain_data(&value))
 }

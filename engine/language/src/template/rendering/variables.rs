@@ -7,11 +7,12 @@ use crate::template::syntax::free_variables::{self, TemplateReferences};
 use crate::template::values::errors::syntax_diagnostic;
 
 /// Returns the variables that a template reads, honouring a `#jinja2:` header.
-pub(crate) fn variables_read(text: &str, place: &SourceLocation) -> Result<TemplateReferences> {
+pub(crate) fn variables_read(text: &str, location: &SourceLocation) -> Result<TemplateReferences> {
     let (syntax, body, header_lines) =
-        Syntax::from_header(text).map_err(|error| syntax_diagnostic(&error, place, Some(0)))?;
+        Syntax::from_header(text).map_err(|error| syntax_diagnostic(&error, location, Some(0)))?;
     let read = syntax.config().and_then(|config| free_variables::collect_references(body, &config));
-    let mut names = read.map_err(|error| syntax_diagnostic(&error, place, Some(header_lines)))?;
+    let mut names =
+        read.map_err(|error| syntax_diagnostic(&error, location, Some(header_lines)))?;
     names
         .read
         .iter_mut()

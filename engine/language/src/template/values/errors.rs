@@ -134,11 +134,11 @@ pub(crate) fn clear_failed_lookups() {
     FAILED_LOOKUPS.take();
 }
 
-/// Converts a MiniJinja error to a diagnostic, located within the template that starts at `place`.
-/// For a file, `line_offset` is the number of lines that precede the text.
+/// Converts a MiniJinja error to a diagnostic, located within the template that starts at
+/// `location`. For a file, `line_offset` is the number of lines that precede the text.
 pub(crate) fn to_diagnostic(
     error: &Error,
-    place: &SourceLocation,
+    location: &SourceLocation,
     line_offset: Option<usize>,
     frame: &Frame,
 ) -> Diagnostic {
@@ -147,7 +147,7 @@ pub(crate) fn to_diagnostic(
     while let Some(e) = inner {
         if let Some(carried) = e.downcast_ref::<DiagnosticError>() {
             let carried = carried.0.clone();
-            let location = locate(error, place, line_offset, last_quoted_name(&carried));
+            let location = locate(error, location, line_offset, last_quoted_name(&carried));
             return carried.at(&location);
         }
         if let Some(e) = e.downcast_ref::<Error>() {
@@ -162,13 +162,13 @@ pub(crate) fn to_diagnostic(
                 .with_ansible_context("Syntax error in template")
         }
         ErrorKind::SyntaxError | ErrorKind::BadEscape => {
-            return syntax_diagnostic(deepest, place, line_offset);
+            return syntax_diagnostic(deepest, location, line_offset);
         }
         _ if undefined_in_detail(deepest).is_some() => undefined_diagnostic(deepest, frame),
         _ => Diagnostic::new(Kind::Template, error_summary(deepest))
             .with_ansible_context("Error rendering template"),
     };
-    let location = locate(deepest, place, line_offset, last_quoted_name(&diagnostic));
+    let location = locate(deepest, location, line_offset, last_quoted_name(&diagnostic));
     diagnostic.at(&location)
 }
 
@@ -181,7 +181,7 @@ fn last_quoted_name(error: &Diagnostic) -> Option<&str> {
 /// number of lines that precede the text.
 pub(crate) fn syntax_diagnostic(
     error: &Error,
-    place: &SourceLocation,
+    location: &SourceLocation,
     line_offset: Option<usize>,
 ) -> Diagnostic {
     let detail = error
@@ -191,7 +191,7 @@ pub(crate) fn syntax_diagnostic(
     let ansible_message = format!("Syntax error in template: {}", jinja_wording(&detail));
     Diagnostic::new(Kind::Template, format!("cannot read this template: {detail}"))
         .with_ansible_message(ansible_message)
-        .at(&locate(error, place, line_offset, None))
+        .at(&locate(error, location, line_offset, None))
 }
 
 /// Rewords a syntax error as Jinja would report it.

@@ -39,14 +39,14 @@ pub(crate) trait Engine: Send + Sync {
         name: &str,
         variables: JinjaValue,
     ) -> std::result::Result<String, Error>;
-    /// Renders the string at `place` in the scope of `frame`.
+    /// Renders the string at `location` in the scope of `frame`.
     ///
     /// # Errors
     /// The same as `render`.
     fn evaluate(
         &self,
         text: &str,
-        place: &SourceLocation,
+        location: &SourceLocation,
         frame: &Arc<Frame>,
     ) -> Result<JinjaValue>;
     /// Returns the names of the built-in filters, tests or lookups.
@@ -455,6 +455,6 @@ pub(crate) fn require_task_started(frame: Option<&Frame>) -> std::result::Result
     if frame.is_none_or(Frame::earlier_tasks_finished) {
         Ok(())
     } else {
-        Err(template_error("earlier tasks have not finished"))
+        Err(template_error("this template cannot be rendered until earlier tasks have finished"))
     }
 }

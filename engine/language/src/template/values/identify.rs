@@ -42,12 +42,12 @@ pub(crate) struct Template<'a> {
     pub(crate) text: &'a str,
     /// The Jinja options of a template file.
     pub(crate) options: &'a [(&'a str, String)],
-    pub(crate) place: &'a SourceLocation,
+    pub(crate) location: &'a SourceLocation,
 }
 
 impl<'a> Template<'a> {
-    pub(crate) fn new(text: &'a str, place: &'a SourceLocation) -> Template<'a> {
-        Template { text, options: &[], place }
+    pub(crate) fn new(text: &'a str, location: &'a SourceLocation) -> Template<'a> {
+        Template { text, options: &[], location }
     }
 
     /// In `engine diff` (a confined process), labels an unknown result with a digest of its inputs,
@@ -91,7 +91,7 @@ impl<'a> Template<'a> {
             known_parts.last_mut()?.push_str(&rest[..start]);
             let expression = &rest[start..end];
             let (value, dependencies) =
-                taint::run_isolated(|| evaluate(expression, self.place, frame));
+                taint::run_isolated(|| evaluate(expression, self.location, frame));
             if dependencies.unknown.is_empty() {
                 let value = value.filter(|value| value.first_unknown().is_none())?;
                 known_parts.last_mut()?.push_str(&value.reveal_deep().to_string());
@@ -99,7 +99,7 @@ impl<'a> Template<'a> {
                 unknown_parts.push(identify_expression(
                     expression,
                     &dependencies,
-                    self.place,
+                    self.location,
                     frame,
                 ));
                 known_parts.push(String::new());
@@ -126,9 +126,9 @@ impl<'a> Template<'a> {
         for (name, value) in self.options {
             inputs.builder.add_text(&format!("{name}={value}"));
         }
-        inputs.template_dir = self.place.source.path().parent().map(Path::to_owned);
+        inputs.template_dir = self.location.source.path().parent().map(Path::to_owned);
         if self.has_default_syntax() {
-            let terms = inputs.resolve(&tokenize(self.text), self.place);
+            let terms = inputs.resolve(&tokenize(self.text), self.location);
             inputs.add_terms(&terms);
         } else {
             inputs.builder.add_text(self.text);
@@ -146,19 +146,19 @@ pub(crate) fn identify_paths(paths: &[PathBuf], frame: &Arc<Frame>) -> Identity 
     inputs.finish()
 }
 
-fn evaluate(text: &str, place: &SourceLocation, frame: &Arc<Frame>) -> Option<Value> {
-    convert::to_data(&frame.engine().evaluate(text, place, frame).ok()?).ok()
+fn evaluate(text: &str, location: &SourceLocation, frame: &Arc<Frame>) -> Option<Value> {
+    convert::to_data(&frame.engine().evaluate(text, location, frame).ok()?).ok()
 }
 
 /// Computes the digest of one `{{ }}` and its inputs. `used` lists the unknown values that it read.
 fn identify_expression(
     text: &str,
     used: &taint::Taint,
-    place: &SourceLocation,
+    location: &SourceLocation,
     frame: &Arc<Frame>,
 ) -> Identity {
     let mut inputs = Inputs::new(frame);
-    let terms = inputs.resolve(&tokenize(text), place);
+    let terms = inputs.resolve(&tokenize(text), location);
     // Passing a value through a variable does not change it.
     if let [_, _, Term::Variable(identity), _, _] = terms.as_slice()
         && !inputs.reads_any_host
@@ -206,7 +206,7 @@ impl<'a> Inputs<'a> {
     }
 
     /// Replaces the variables among the tokens with their values.
-    fn resolve<'t>(&mut self, tokens: &[Token<'t>], place: &SourceLocation) -> Vec<Term<'t>> {
+    fn resolve<'t>(&mut self, tokens: &[Token<'t>], location: &SourceLocation) -> Vec<Term<'t>> {
         let (mut terms, mut index) = (Vec::new(), 0);
         while let Some(&token) = tokens.get(index) {
             let is_member = index > 0 && matches!(tokens[index - 1], Token::Symbol("." | "|"));
@@ -223,7 +223,7 @@ impl<'a> Inputs<'a> {
                     }
                     None => Term::Token(token),
                 },
-                Token::Quoted(text) if text.contains("{{") => self.resolve_nested(text, place),
+                Token::Quoted(text) if text.contains("{{") => self.resolve_nested(text, location),
                 Token::Quoted(text) => Term::String(text.to_owned()),
                 Token::Text(_) | Token::Symbol(_) => Term::Token(token),
             };
@@ -236,15 +236,15 @@ impl<'a> Inputs<'a> {
     }
 
     /// Resolves a template inside a string, which lookups render.
-    fn resolve_nested<'t>(&mut self, text: &str, place: &SourceLocation) -> Term<'t> {
+    fn resolve_nested<'t>(&mut self, text: &str, location: &SourceLocation) -> Term<'t> {
         self.builder.add_text(text);
-        match taint::run_isolated(|| evaluate(text, place, self.frame)) {
+        match taint::run_isolated(|| evaluate(text, location, self.frame)) {
             (Some(Value::Str(text)), used) if used.unknown.is_empty() => {
                 Term::String(text.to_string())
             }
             _ => {
                 let nested =
-                    Template::new(text, place).identify_by_text("a nested template", self.frame);
+                    Template::new(text, location).identify_by_text("a nested template", self.frame);
                 Term::Variable(nested)
             }
         }

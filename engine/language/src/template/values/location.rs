@@ -5,11 +5,12 @@ use crate::template::syntax::{rewrite, template_name};
 use minijinja::Error;
 use std::ops::Range;
 
-/// Returns the location of an error in the text that starts at `place`. For a file, `line_offset`
-/// is the number of lines that precede the text. If `word` is given, that word is highlighted.
+/// Returns the location of an error in the text that starts at `location`. For a file,
+/// `line_offset` is the number of lines that precede the text. If `word` is given, that word is
+/// highlighted.
 pub(crate) fn locate(
     error: &Error,
-    place: &SourceLocation,
+    location: &SourceLocation,
     line_offset: Option<usize>,
     word: Option<&str>,
 ) -> SourceLocation {
@@ -19,11 +20,11 @@ pub(crate) fn locate(
             SourceLocation { source: Source::new(path, text), line: 1, column: 1, length: 0 };
         return locate_word(error, &start, 0, word).unwrap_or(SourceLocation { line, ..start });
     }
-    if place.line == 0 {
-        return place.clone();
+    if location.line == 0 {
+        return location.clone();
     }
-    locate_word(error, place, line_offset.unwrap_or(0), word)
-        .unwrap_or_else(|| locate_line(error, place, line_offset))
+    locate_word(error, location, line_offset.unwrap_or(0), word)
+        .unwrap_or_else(|| locate_line(error, location, line_offset))
 }
 
 /// Locates `word`, or the subject of the failed expression, in the user's source. It finds the same
@@ -108,15 +109,15 @@ fn word_ranges<'t>(text: &'t str, word: &'t str) -> impl Iterator<Item = Range<u
 /// Locates an error by line only, if no word can be highlighted.
 fn locate_line(
     error: &Error,
-    place: &SourceLocation,
+    location: &SourceLocation,
     line_offset: Option<usize>,
 ) -> SourceLocation {
-    let Some(line) = error.line() else { return place.clone() };
+    let Some(line) = error.line() else { return location.clone() };
     if line + line_offset.unwrap_or(0) <= 1 {
-        return place.clone();
+        return location.clone();
     }
     // A block scalar's first line of text is the line after its indicator.
-    let head = place.source.line(place.line).unwrap_or_default().trim_end();
+    let head = location.source.line(location.line).unwrap_or_default().trim_end();
     let before = match line_offset {
         Some(lines) => lines,
         None => [">", "|", ">-", "|-", ">+", "|+"]
@@ -124,12 +125,12 @@ fn locate_line(
             .any(|indicator| head.ends_with(indicator))
             .into(),
     };
-    let number = place.line + u32::try_from(before + line - 1).unwrap_or(0);
-    match place.source.line(number) {
+    let number = location.line + u32::try_from(before + line - 1).unwrap_or(0);
+    match location.source.line(number) {
         Some(text) => {
             let column = text.chars().take_while(|c| c.is_whitespace()).count() as u32 + 1;
-            SourceLocation { source: place.source.clone(), line: number, column, length: 0 }
+            SourceLocation { source: location.source.clone(), line: number, column, length: 0 }
         }
-        None => place.clone(),
+        None => location.clone(),
     }
 }

@@ -61,8 +61,8 @@ pub(crate) fn decrypt_value(text: &str, node: &Node, frame: &Frame) -> Result<Va
 
 /// Returns a noun phrase for a `!vault` string, with the key that it is written under.
 fn describe_secret(node: &Node) -> String {
-    let (place, file) = (node.place(), node.place().source.path().display());
-    let line = place.source.line(place.line).filter(|_| !place.source.is_secret());
+    let (location, file) = (node.place(), node.place().source.path().display());
+    let line = location.source.line(location.line).filter(|_| !location.source.is_secret());
     match line.and_then(|line| line.split_once(':')) {
         Some((key, _)) => {
             format!("the secret `{}` in {file}", key.trim_matches([' ', '-', '"', '\'']))

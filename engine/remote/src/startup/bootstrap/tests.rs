@@ -85,13 +85,13 @@ fn installed_shells() -> Vec<Vec<&'static str>> {
 
 #[test]
 fn script_works_in_every_login_shell() {
-    for place in [AgentLocation::Home, AgentLocation::TempDir, AgentLocation::Shared] {
+    for location in [AgentLocation::Home, AgentLocation::TempDir, AgentLocation::Shared] {
         let agent = Executable::from_file("agent".as_ref(), "agent".as_ref(), Platform::local());
         let script = script(
             &[(agent.into(), Identity { hash: "ab".repeat(32), size: 5, core: None })],
             &UploadFormat::ALL,
             None,
-            place,
+            location,
             Some("$HOME/tmp"),
         );
         assert!(!script.contains(['\'', '\\', '!', '\n']), "{script}");

@@ -25,7 +25,8 @@ struct Data<'a> {
     rows: Vec<serde_json::Value>,
     /// The deduplicated diffs, which attributes refer to by index.
     #[serde(serialize_with = "serialize_escaped_list")]
-    texts: Vec<Cow<'a, str>>,
+    #[serde(rename = "texts")]
+    diffs: Vec<Cow<'a, str>>,
     groups: Vec<Group>,
     /// The headings of the parts, if drift is listed separately.
     parts: Vec<&'static str>,
@@ -177,24 +178,24 @@ fn build_data<'a>(
     let (plan, parts) = (overview.plan, overview.parts());
     let hosts: IndexSet<&str> = plan.hosts().into_iter().collect();
     let (mut plays, mut tasks) = (Vec::new(), Vec::new());
-    let (mut rows, mut texts) = (IndexSet::new(), IndexSet::new());
+    let (mut rows, mut diffs) = (IndexSet::new(), IndexSet::new());
     let mut rows_by_host: HashMap<(&str, bool), Vec<usize>> = HashMap::new();
     for (play_number, play) in plan.plays.iter().enumerate() {
         let first = tasks.len();
         for task in &play.tasks {
             let number = tasks.len();
-            let TaskLabel { name, location: place } = outline.task_label(task);
+            let TaskLabel { name, location } = outline.task_label(task);
             let role = outline::split_role(task).0.map(escape::escape_single_line);
             tasks.push(Task {
                 name,
                 role,
                 module: &task.module,
-                location: place,
+                location,
                 is_handler: task.handler,
                 is_prune: play.undeclared,
             });
             for (host, row) in &task.hosts {
-                let lines = build_rows(number, task, row, outline, &mut texts);
+                let lines = build_rows(number, task, row, outline, &mut diffs);
                 // The lines of the changes come last.
                 let first_change = lines.len().saturating_sub(row.changes.len());
                 for (index, line) in lines.into_iter().enumerate() {
@@ -237,7 +238,7 @@ fn build_data<'a>(
         plays,
         tasks,
         rows: rows.iter().filter_map(|line| serde_json::from_str(line).ok()).collect(),
-        texts: texts.into_iter().collect(),
+        diffs: diffs.into_iter().collect(),
         unchanged: Some(
             escape::escape_single_line(&format_host_ranges(&unchanged_hosts)).into_owned(),
         )
@@ -250,11 +251,11 @@ fn build_data<'a>(
 /// Converts a task's planned result on one host into rows of the page: one per change, and one for
 /// a failure or for an unknown result without changes. Adds their diffs to `diffs`.
 fn build_rows<'a>(
-    number: usize,
+    task_number: usize,
     task: &'a PlannedTask,
     row: &'a PlannedResult,
     outline: &Outline<'a>,
-    texts: &mut IndexSet<Cow<'a, str>>,
+    diffs: &mut IndexSet<Cow<'a, str>>,
 ) -> Vec<Line<'a>> {
     let (subject, why) = match &row.reason {
         // Split off the general cause, which becomes a heading shared by many rows.
@@ -271,7 +272,7 @@ fn build_rows<'a>(
     };
     let delegate = || row.delegate.as_deref().map(escape::escape_single_line);
     let row_without_changes = |a| Line {
-        task_index: number,
+        task_index: task_number,
         action: a,
         kind: &task.module,
         name: subject(),
@@ -292,7 +293,7 @@ fn build_rows<'a>(
         return vec![row_without_changes("unknown")];
     }
     let mut change_line = |change: &'a PlannedChange| Line {
-        task_index: number,
+        task_index: task_number,
         action: if row.is_unknown() { "unknown" } else { action_name(change.action) },
         kind: &change.kind,
         name: Some(escape::escape_single_line(
@@ -311,7 +312,7 @@ fn build_rows<'a>(
         cause: cause(),
         is_dependency: change.needed,
         delegate: delegate(),
-        attributes: change.notable_fields().map(|field| build_attribute(field, texts)).collect(),
+        attributes: change.notable_fields().map(|field| build_attribute(field, diffs)).collect(),
     };
     tolerated_failure.into_iter().chain(row.changes.iter().map(&mut change_line)).collect()
 }
@@ -320,7 +321,7 @@ fn build_rows<'a>(
 /// which is added to `diffs`.
 fn build_attribute<'a>(
     field: &'a PlannedField,
-    texts: &mut IndexSet<Cow<'a, str>>,
+    diffs: &mut IndexSet<Cow<'a, str>>,
 ) -> Attribute<'a> {
     let value =
         |value: &'a Value| (!matches!(value, Value::Null)).then(|| escape::escape_value(value));
@@ -329,7 +330,7 @@ fn build_attribute<'a>(
             name: &field.name,
             before: None,
             after: None,
-            diff_index: Some(texts.insert_full(diff).0),
+            diff_index: Some(diffs.insert_full(diff).0),
         },
         None => {
             let before =

@@ -44,11 +44,11 @@ pub(super) fn render<'a>(overview: &Overview<'a>, outline: &Outline<'a>) -> Stri
 
 /// Renders what was planned: the commit, inventory, playbooks, limits and tags.
 fn render_origin(overview: &Overview<'_>) -> String {
-    let mut facts = String::new();
+    let mut details = String::new();
     for (label, value) in overview.origin_details() {
-        let _ = write!(facts, "<div><dt>{label}</dt><dd>{}</dd></div>", escape_html(&value));
+        let _ = write!(details, "<div><dt>{label}</dt><dd>{}</dd></div>", escape_html(&value));
     }
-    if facts.is_empty() { facts } else { format!("<dl id=\"origin\">{facts}</dl>\n") }
+    if details.is_empty() { details } else { format!("<dl id=\"origin\">{details}</dl>\n") }
 }
 
 fn group_table(overview: &Overview<'_>) -> String {

@@ -23,7 +23,8 @@ struct Span(String, f64, f64, &'static str);
 #[derive(Debug, Clone, Serialize)]
 pub struct TaskTimings {
     /// The total elapsed time in seconds.
-    whole: f64,
+    #[serde(rename = "whole")]
+    total_seconds: f64,
     lanes: Vec<Lane>,
 }
 
@@ -48,7 +49,7 @@ impl Timeline {
                 spans: spans.clone(),
             })
             .collect();
-        TaskTimings { whole: self.started.elapsed().as_secs_f64(), lanes }
+        TaskTimings { total_seconds: self.started.elapsed().as_secs_f64(), lanes }
     }
 }
 

@@ -58,7 +58,7 @@ pub(super) fn render_sections(sections: &[Section], max_bytes: usize) -> String 
     let Some(budget) = max_bytes.checked_sub(SHORTENED_NOTE.len()) else { return String::new() };
     let mut best = render(0);
     if best.len() > budget {
-        return without_some_resources(sections, budget) + SHORTENED_NOTE;
+        return render_truncated(sections, budget) + SHORTENED_NOTE;
     }
     let (mut largest_fitting, mut too_long) = (0, budget);
     while too_long - largest_fitting > 1 {
@@ -74,7 +74,7 @@ pub(super) fn render_sections(sections: &[Section], max_bytes: usize) -> String 
 }
 
 /// Renders the sections without contents, and with as many resources as fit.
-fn without_some_resources(sections: &[Section], max_bytes: usize) -> String {
+fn render_truncated(sections: &[Section], max_bytes: usize) -> String {
     let bodies: Vec<String> =
         sections.iter().map(|section| shorten_contents(&section.body, 0)).collect();
     let sizes: Vec<usize> =

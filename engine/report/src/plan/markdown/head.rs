@@ -30,9 +30,9 @@ pub(super) fn write<'a>(
         group_table(overview),
         render_verdicts(&overview.annotations.verdicts, block_budget),
         render_failures(overview, outline, block_budget),
-        destructive_changes(&destructive::collect(overview, outline), max_bytes / 2),
+        render_destructive_changes(&destructive::collect(overview, outline), max_bytes / 2),
         render_undeclared(overview, max_bytes / 4),
-        fit::join_items(&notes(overview, outline), block_budget),
+        fit::join_items(&render_notes(overview, outline), block_budget),
     ];
     for block in blocks {
         if out.len() + block.len() <= max_bytes {
@@ -45,8 +45,8 @@ pub(super) fn write<'a>(
 fn render_origin(overview: &Overview<'_>) -> String {
     let format =
         |(label, value): &(&str, String)| format!("{label} {}", code(&truncate_line(value)));
-    let facts: Vec<String> = overview.origin_details().iter().map(format).collect();
-    if facts.is_empty() { String::new() } else { format!("\n{}\n", facts.join(" · ")) }
+    let details: Vec<String> = overview.origin_details().iter().map(format).collect();
+    if details.is_empty() { String::new() } else { format!("\n{}\n", details.join(" · ")) }
 }
 
 fn group_table(overview: &Overview<'_>) -> String {
@@ -100,7 +100,7 @@ fn render_failures<'a>(overview: &Overview<'a>, outline: &Outline<'a>, max_bytes
 }
 
 /// Lists removals and replacements, naming fewer resources per entry until the list fits.
-fn destructive_changes(entries: &[DestructiveChange<'_>], max_bytes: usize) -> String {
+fn render_destructive_changes(entries: &[DestructiveChange<'_>], max_bytes: usize) -> String {
     let mut max_names = entries.iter().map(|entry| entry.names.len()).max().unwrap_or(0);
     loop {
         let items: Vec<String> =
@@ -156,7 +156,7 @@ fn render_undeclared(overview: &Overview<'_>, max_bytes: usize) -> String {
 
 /// Returns the paragraphs about warnings, resources that are no longer declared, unknown results
 /// and rolling updates.
-fn notes(overview: &Overview<'_>, outline: &Outline<'_>) -> Vec<String> {
+fn render_notes(overview: &Overview<'_>, outline: &Outline<'_>) -> Vec<String> {
     let plan = overview.plan;
     let mut notes = Vec::new();
     for warning in &plan.warnings {

@@ -184,10 +184,10 @@ fn shared_reasons_are_split_from_their_subject() {
 #[test]
 fn absolute_paths_are_shown_relative_to_the_project() {
     let plan = |places: &[&str]| {
-        let task = |place: &&str| PlannedTask {
+        let task = |location: &&str| PlannedTask {
             name: String::new(),
             module: String::new(),
-            place: (*place).to_owned(),
+            place: (*location).to_owned(),
             path: Default::default(),
             handler: false,
             register: None,

@@ -19,7 +19,7 @@ pub(crate) fn validate(
     scope: &HostScope,
     args: &Map,
 ) -> Result<ActionResult> {
-    let place = &ctx.task.action.place;
+    let location = &ctx.task.action.place;
     let Some(spec) = args.get("argument_spec") else {
         return Ok(ActionResult::failed(format!(
             "\"argument_spec\" arg is required in args: {}",
@@ -40,7 +40,7 @@ pub(crate) fn validate(
             Some(provided_arguments) => provided.extend(provided_arguments.clone()),
             None => {
                 return Err(Box::new(
-                    Diagnostic::input("`provided_arguments` must be a dictionary").at(place),
+                    Diagnostic::input("`provided_arguments` must be a dictionary").at(location),
                 ));
             }
         },

@@ -36,22 +36,24 @@ pub(crate) fn assert(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionR
     let Some(that) = argument("that") else {
         return Ok(ActionResult::failed("missing required arguments: that"));
     };
-    let shared = scope.template_scope();
+    let template_scope = scope.template_scope();
     let render_message = |names: &[&str]| -> Result<Option<String>> {
         let node = names.iter().find_map(|name| argument(name));
-        node.map(|n| ctx.run.templates.render_value(n, &shared).map(|v| v.redacted().to_string()))
-            .transpose()
+        node.map(|n| {
+            ctx.run.templates.render_value(n, &template_scope).map(|v| v.redacted().to_string())
+        })
+        .transpose()
     };
     let mut base_returns = Map::default();
     if let Some(node) = argument("quiet") {
-        let value = ctx.run.templates.render_value(node, &shared)?;
+        let value = ctx.run.templates.render_value(node, &template_scope)?;
         if bool::from_value(&value).unwrap_or(false) {
             base_returns.insert(QUIET_KEY.into(), true.into());
         }
     }
     let conditions = conditions(ctx, that, scope)?;
     for condition in &conditions {
-        match ctx.run.templates.evaluate_condition(condition, &shared)? {
+        match ctx.run.templates.evaluate_condition(condition, &template_scope)? {
             Condition::True => {}
             Condition::Unknown(cause) => {
                 return Ok(ActionResult::unknown(format!(
@@ -150,45 +152,45 @@ fn arguments_from_template(
 
 /// Converts already rendered arguments back to YAML nodes. Fails if `that` contains a string that
 /// the user did not write.
-fn arguments_as_nodes(scope: &HostScope, pairs: &Map, place: &SourceLocation) -> Result<Vars> {
+fn arguments_as_nodes(scope: &HostScope, pairs: &Map, location: &SourceLocation) -> Result<Vars> {
     let argument = |(name, value): (&Value, &Value)| match name.as_str() {
-        Some("that") => Ok((name.to_string(), trusted_condition(scope, value, place)?)),
-        _ => Ok((name.to_string(), scalar_node(value, place))),
+        Some("that") => Ok((name.to_string(), trusted_condition(scope, value, location)?)),
+        _ => Ok((name.to_string(), scalar_node(value, location))),
     };
     pairs.iter().map(argument).collect()
 }
 
 /// Converts a computed value to a condition. A string is accepted only if the user wrote it, so
 /// that data is never evaluated as code.
-fn trusted_condition(scope: &HostScope, value: &Value, place: &SourceLocation) -> Result<Node> {
+fn trusted_condition(scope: &HostScope, value: &Value, location: &SourceLocation) -> Result<Node> {
     match value.reveal() {
         Value::List(items) => {
             let items = items
                 .iter()
-                .map(|item| trusted_condition(scope, item, place))
+                .map(|item| trusted_condition(scope, item, location))
                 .collect::<Result<_>>()?;
-            Ok(Node::new(place.clone(), Data::List(items)))
+            Ok(Node::new(location.clone(), Data::List(items)))
         }
         Value::Str(text) if !text.trim().is_empty() && !scope.is_written(text) => {
             let error =
                 Diagnostic::new(Kind::Template, "a computed string cannot be used as a condition")
-                    .at(place);
+                    .at(location);
             Err(Box::new(
                 error.with_ansible_message("Encountered untrusted template or expression."),
             ))
         }
-        _ => Ok(scalar_node(value, place)),
+        _ => Ok(scalar_node(value, location)),
     }
 }
 
 /// Wraps a value in a scalar YAML node at `place`. Anything but null, a boolean or an integer
 /// becomes a string.
-fn scalar_node(value: &Value, place: &SourceLocation) -> Node {
+fn scalar_node(value: &Value, location: &SourceLocation) -> Node {
     let data = match value.reveal() {
         Value::Null => Data::Null,
         Value::Bool(flag) => Data::Bool(*flag),
         Value::Int(number) => Data::Int(*number),
         other => Data::Str(other.to_string().into()),
     };
-    Node::new(place.clone(), data)
+    Node::new(location.clone(), data)
 }

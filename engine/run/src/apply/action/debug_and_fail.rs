@@ -122,10 +122,10 @@ fn evaluate_var_expression(
         Some(Binding::Value(value)) => return Ok(value),
         Some(Binding::Source(node)) => node,
         _ => {
-            let place = unrendered_argument(&ctx.task.action.args, "var")
+            let location = unrendered_argument(&ctx.task.action.args, "var")
                 .map_or(&ctx.task.action.place, Node::place)
                 .clone();
-            Node::new(place, Data::Str(format!("{{{{ {expression} }}}}").into()))
+            Node::new(location, Data::Str(format!("{{{{ {expression} }}}}").into()))
         }
     };
     render_leniently(ctx, &node, scope, errors).map_err(|error| {

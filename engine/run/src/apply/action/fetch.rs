@@ -91,7 +91,7 @@ pub(crate) async fn fetch(
         first_response.returns.get("checksum").and_then(Value::as_str),
     ) else {
         if first_response.status == Status::Unknown {
-            planned::mark_content_unknown(&path, &format!("the task `{}`", ctx.name.name));
+            planned::mark_content_unknown(&path, &format!("the task `{}`", ctx.task_info.name));
         }
         return Ok(first_response);
     };
@@ -148,7 +148,7 @@ pub(crate) async fn fetch(
         returns.insert("md5sum".into(), digest::hex("md5", &chunk).into());
         planned::record_file(&path, chunk, scope.hidden);
     } else {
-        planned::mark_content_unknown(&path, &format!("the task `{}`", ctx.name.name));
+        planned::mark_content_unknown(&path, &format!("the task `{}`", ctx.task_info.name));
     }
     Ok(ActionResult { changed: Changed::Yes, changes: vec![change], ..ActionResult::ok(returns) })
 }

@@ -69,9 +69,9 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
             "reset connection".to_string()
         }
         other => {
-            let place = node.map_or(&ctx.task.place, |n| n.place());
+            let location = node.map_or(&ctx.task.place, |n| n.place());
             let error = Diagnostic::input(format!("unknown `meta` action `{other}`"))
-                .at(place)
+                .at(location)
                 .suggest_similar(other, META_ACTIONS);
             return Err(Box::new(error.hint(format!("it takes: {}", META_ACTIONS.join(", ")))));
         }

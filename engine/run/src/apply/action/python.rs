@@ -73,17 +73,17 @@ async fn run_plugin(
     let plugin_context = plugin_context(ctx, scope, &name, args)?;
     let (request_sender, mut request_receiver) = unbounded_channel();
     let plugin_thread = tokio::task::spawn_blocking(move || {
-        plugin.call(&[], &plugin_context, &mut |question| {
+        plugin.call(&[], &plugin_context, &mut |request| {
             let (reply_sender, reply_receiver) = mpsc::channel();
             let run_ended_error = || "the run has ended".to_string();
-            request_sender.send((question, reply_sender)).map_err(|_| run_ended_error())?;
+            request_sender.send((request, reply_sender)).map_err(|_| run_ended_error())?;
             reply_receiver.recv().map_err(|_| run_ended_error())?
         })
     });
     let mut state = PluginState::default();
-    while let Some((question, reply_sender)) = request_receiver.recv().await {
+    while let Some((request, reply_sender)) = request_receiver.recv().await {
         // If the plugin has exited in the meantime, its own result reports that.
-        let _ = reply_sender.send(Box::pin(state.answer(ctx, scope, question)).await);
+        let _ = reply_sender.send(Box::pin(state.handle_request(ctx, scope, request)).await);
     }
     let result = plugin_thread.await.unwrap_or_else(|e| {
         Err(Box::new(language::diagnostic::Diagnostic::new(
@@ -107,7 +107,7 @@ fn plugin_context(
     let async_seconds =
         ctx.numeric_keyword(ctx.task.background.as_ref(), "async", scope)?.unwrap_or(0.0);
     let task = [
-        ("name", Value::str(&ctx.name.name)),
+        ("name", Value::str(&ctx.task_info.name)),
         ("action", Value::str(library::unprefixed_name(&ctx.task.action.module))),
         ("args", args.into()),
         ("check_mode", check_mode.into()),
@@ -147,22 +147,22 @@ fn plugin_context(
 impl PluginState {
     /// Answers a request of the plugin: a query to the templating engine, or an action, module or
     /// command to run, whose changes it records. Fails if the answer is known only after apply.
-    async fn answer(
+    async fn handle_request(
         &mut self,
         ctx: &TaskContext<'_>,
         scope: &HostScope,
-        question: PluginRequest,
+        request: PluginRequest,
     ) -> Result<Option<Value>, String> {
-        let PluginRequest::Work(work, args) = question else {
+        let PluginRequest::Work(operation, args) = request else {
             let answer = ctx
                 .run
                 .templates
-                .handle_plugin_request(question, &scope.template_scope())
+                .handle_plugin_request(request, &scope.template_scope())
                 .map_err(|error| error.ansible_message().to_owned())?;
             return self.require_known(answer);
         };
         let result = self
-            .run_requested_action(ctx, scope, work, args)
+            .run_requested_action(ctx, scope, operation, args)
             .await
             .unwrap_or_else(|error| ActionResult::task_error(&error));
         if result.status == Status::Unknown {
@@ -202,10 +202,10 @@ impl PluginState {
         &mut self,
         ctx: &TaskContext<'_>,
         scope: &HostScope,
-        work: ActionOperation,
+        operation: ActionOperation,
         mut args: Map,
     ) -> Result<ActionResult> {
-        match work {
+        match operation {
             ActionOperation::Action(name) => {
                 match library::find_action_plugin_among(&name, &ctx.inherited.collections())
                     .filter(|_| !is_builtin_module(&name))

@@ -63,7 +63,7 @@ pub(super) fn record_result(
         && result.returns.get("rc").is_none_or(|code| code.first_unknown().is_none());
     if let Some(recorder) = ctx.run.more_settings.recorder.as_ref().filter(|_| is_observed) {
         let failed = result.status == Status::Failed;
-        recorder.record(ctx.host, key, &ctx.name, failed, asks_for_version, &result.returns);
+        recorder.record(ctx.host, key, &ctx.task_info, failed, asks_for_version, &result.returns);
     }
 }
 

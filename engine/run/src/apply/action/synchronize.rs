@@ -152,7 +152,7 @@ async fn mark_destination_unknown(
     if result.changes.is_empty() && result.status != Status::Unknown {
         return Ok(());
     }
-    let reason = format!("the task `{}`", ctx.name.name);
+    let reason = format!("the task `{}`", ctx.task_info.name);
     let existing_files = result
         .changes
         .iter()
@@ -204,8 +204,8 @@ fn controller_path(scope: &HostScope, path: &str, is_destination: bool) -> Strin
         .iter()
         .map(|directory| directory.join(path))
         .find(|full| !is_destination && full.exists());
-    let full = existing.or_else(|| std::path::absolute(path).ok());
-    full.map_or_else(|| path.to_string(), |full| keep_trailing_slash(path, &full))
+    let absolute_path = existing.or_else(|| std::path::absolute(path).ok());
+    absolute_path.map_or_else(|| path.to_string(), |full| keep_trailing_slash(path, &full))
 }
 
 /// Returns `full` with a trailing slash if `original` has one. To rsync, a trailing slash means the

@@ -134,10 +134,10 @@ impl TaskContext<'_> {
         conditions: &[Node],
         scope: &HostScope,
     ) -> Result<(Condition, Option<String>)> {
-        let shared = scope.template_scope();
+        let template_scope = scope.template_scope();
         let mut first_unknown = None;
         for node in conditions {
-            match self.run.templates.evaluate_condition(node, &shared) {
+            match self.run.templates.evaluate_condition(node, &template_scope) {
                 Ok(Condition::True) => {}
                 Ok(Condition::False) => {
                     return Ok((Condition::False, Some(condition_source(node))));
@@ -180,11 +180,11 @@ pub(crate) fn condition_list(node: &Node) -> Vec<Node> {
     node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec)
 }
 
-/// Builds the error for a keyword value of the wrong type. `expected_type` is the Python name of the
-/// expected type.
+/// Builds the error for a keyword value of the wrong type. `expected_type` is the Python name of
+/// the expected type.
 pub(crate) fn keyword_type_error(
     keyword: &str,
-    kind: &str,
+    expected_type: &str,
     value: &Value,
     reason: &impl std::fmt::Display,
 ) -> Diagnostic {
@@ -193,7 +193,7 @@ pub(crate) fn keyword_type_error(
         other => other.to_string(),
     };
     let error = Diagnostic::input(format!("`{keyword}` {reason}"));
-    error.with_ansible_message(format!("Error processing keyword '{keyword}': The value {value_repr} could not be converted to '{kind}'."))
+    error.with_ansible_message(format!("Error processing keyword '{keyword}': The value {value_repr} could not be converted to '{expected_type}'."))
 }
 
 /// Returns a condition's source text, for messages.

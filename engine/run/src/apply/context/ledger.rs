@@ -9,23 +9,23 @@ use transport::Connection;
 impl TaskContext<'_> {
     /// Records that this run does not know the task's resources, so that they are not pruned.
     pub(crate) fn record_unevaluated(&self) {
-        if self.run.tracks_skipped_tasks() && !self.name.handler {
+        if self.run.tracks_skipped_tasks() && !self.task_info.handler {
             self.run.progress.record_skipped(
                 self.host,
                 self.task,
-                &self.name.name,
-                &self.name.place,
+                &self.task_info.name,
+                &self.task_info.place,
             );
         }
     }
 
     /// Records a loop item that was skipped while other items ran.
     pub(crate) fn record_skipped_item(&self, item: &Value) {
-        if self.run.tracks_skipped_tasks() && !self.name.handler {
+        if self.run.tracks_skipped_tasks() && !self.task_info.handler {
             self.run.progress.record_skipped_item(
                 self.host,
                 self.task,
-                &self.name,
+                &self.task_info,
                 &item.redacted().to_string(),
             );
         }

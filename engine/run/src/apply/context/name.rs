@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 /// Returns the description of a step's task on a host, for events. It is cached if it is the same
 /// on all hosts.
-pub(crate) fn task_name(
+pub(crate) fn task_info(
     run: &Run,
     step: &Step,
     task: &Arc<Task>,
@@ -24,14 +24,14 @@ pub(crate) fn task_name(
         && step.context.innermost_keyword("check_mode").is_none()
         && step.task().is_some_and(|step_task| Arc::ptr_eq(step_task, task));
     match is_same_for_all {
-        true => step.name.get_or_init(|| build_task_name(run, step, task, scope)).clone(),
-        false => build_task_name(run, step, task, scope),
+        true => step.name.get_or_init(|| build_task_info(run, step, task, scope)).clone(),
+        false => build_task_info(run, step, task, scope),
     }
 }
 
 /// Builds the task description for events: the rendered name (or the module name if there is none)
 /// prefixed with the role name, the source location and the check mode.
-fn build_task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) -> Arc<TaskInfo> {
+fn build_task_info(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) -> Arc<TaskInfo> {
     let rendered_name = task.name.as_ref().map(|node| {
         let rendered = run
             .templates

@@ -25,7 +25,7 @@ impl TaskContext<'_> {
 
     /// Returns the `register` name, or the task name if there is none.
     pub(crate) fn register_name(&self) -> &str {
-        self.task.register.as_deref().unwrap_or(&self.name.name)
+        self.task.register.as_deref().unwrap_or(&self.task_info.name)
     }
 
     /// Returns the scope for `until`, `changed_when` and `failed_when`, in which the result is

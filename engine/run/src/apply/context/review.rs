@@ -49,7 +49,7 @@ impl TaskContext<'_> {
 
     /// Returns the reviewer of the task's changes, or `None` if they need no approval.
     pub(crate) fn reviewer(&self, scope: &HostScope) -> Option<Reviewer<'_>> {
-        let mut reviewer = self.run.reviewer(&self.name, self.host)?;
+        let mut reviewer = self.run.reviewer(&self.task_info, self.host)?;
         if let Some(attempt) = Attempt::current() {
             if attempt.is_unrestricted {
                 return None;

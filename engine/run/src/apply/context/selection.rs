@@ -15,7 +15,7 @@ impl TaskContext<'_> {
     /// there is no limit, as for every handler.
     pub(crate) fn targeted_resources(&self) -> Option<Vec<ResourcePattern>> {
         // A handler reacts to a requested change, so it always runs.
-        if self.name.handler { None } else { targeted_resources(self.run, self.host) }
+        if self.task_info.handler { None } else { targeted_resources(self.run, self.host) }
     }
 
     /// Returns the resources that `--target` selects on the host that runs the task, which may be a
@@ -30,12 +30,12 @@ impl TaskContext<'_> {
     /// Converts the response to a request limited by `--target`, and records which targets matched.
     /// If none did, the result has no changes.
     pub(crate) fn targeted_result(&self, response: Response, target: &Target) -> ActionResult {
-        let matched = response.met.clone();
+        let matched_targets = response.met.clone();
         let result = result_from_response(response, target.delegate.clone());
-        if matched.is_empty() {
+        if matched_targets.is_empty() {
             return ActionResult { changed: Changed::No, changes: Vec::new(), ..result };
         }
-        lock(&self.run.selection.matched_targets).extend(matched);
+        lock(&self.run.selection.matched_targets).extend(matched_targets);
         result
     }
 

@@ -2,7 +2,7 @@
 //! nothing and needs no playbook.
 
 use super::ledgers::HostLedgers;
-use super::{recorded_task_name, report_result};
+use super::{recorded_task_info, report_result};
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::progress::HostExit;
@@ -99,17 +99,17 @@ impl Run {
             .await;
             let mut gaps = DriftCoverageGaps::default();
             results.retain(|(host, result)| {
-                let is_known = result
+                let should_report = result
                     .as_ref()
                     .map_or(true, |drift| drift.reports.iter().any(|report| report.has_records));
                 let reason = match result {
                     Err(_) => Some(UnknownDriftReason::Failed),
                     Ok(drift) if drift.is_root_ledger_unread => Some(UnknownDriftReason::Unread),
-                    Ok(_) => (!is_known).then_some(UnknownDriftReason::NothingApplied),
+                    Ok(_) => (!should_report).then_some(UnknownDriftReason::NothingApplied),
                 };
                 gaps.unknown_hosts
                     .extend(reason.map(|reason| UnknownDrift { host: host.clone(), why: reason }));
-                is_known
+                should_report
             });
             let hosts = results.iter().map(|(host, _)| host.clone()).collect();
             self.observer.observe(&Event::PlayStarted {
@@ -193,7 +193,7 @@ impl Run {
             for PendingHandler { handler, play, .. } in report.pending_handlers {
                 let change = Change::new(Action::Run, PENDING_HANDLER, &*handler);
                 if is_reported(&change) {
-                    let name = recorded_task_name(
+                    let name = recorded_task_info(
                         "notified by an apply that did not run it",
                         PENDING_HANDLER,
                         &play,
@@ -224,11 +224,11 @@ impl Run {
         let applied = applied
             .map(|(applied_at, applied_by)| format!("applied {applied_at} by {applied_by}, "))
             .unwrap_or_default();
-        let name = recorded_task_name(
+        let name = recorded_task_info(
             &format!("{}: {applied}{project}", task.name),
             &task.module,
             &task.place,
-            &task.identity,
+            &task.invocation_digest,
             true,
         );
         let changed = if changes.is_empty() { Changed::No } else { Changed::Yes };
@@ -266,7 +266,7 @@ impl Run {
         };
         report_result(
             self,
-            recorded_task_name("read the ledger", "ledger", host, "", true),
+            recorded_task_info("read the ledger", "ledger", host, "", true),
             host,
             result,
         );

@@ -6,7 +6,7 @@ mod destroy;
 mod handlers;
 mod search;
 
-use super::recorded_task_name;
+use super::recorded_task_info;
 use crate::apply::outcome::action_result::result_from_response;
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
@@ -83,7 +83,7 @@ impl Run {
             }
             let notifications = Notifications::of(self);
             let prune = async |(host, ledgers): &(&String, Vec<LedgerOrphans>)| {
-                let mut prune = HostPruner {
+                let mut pruner = HostPruner {
                     run: self,
                     options,
                     host,
@@ -91,8 +91,8 @@ impl Run {
                     warnings: &warnings,
                     kept: IndexMap::new(),
                 };
-                prune.remove_all(ledgers).await;
-                prune.warn_about_kept_resources();
+                pruner.remove_all(ledgers).await;
+                pruner.warn_about_kept_resources();
             };
             futures::future::join_all(orphans_by_host.iter().map(prune)).await;
             warnings.emit(self);
@@ -132,7 +132,7 @@ impl HostPruner<'_> {
     fn fail(&self, summary: String, hint: Option<String>) {
         self.run.progress.remove_from_play(self.host, HostExit::Failed);
         let name =
-            recorded_task_name("remove what is no longer declared", "prune", self.host, "", false);
+            recorded_task_info("remove what is no longer declared", "prune", self.host, "", false);
         self.report(
             name,
             TaskResult { hint, ..TaskResult::without_changes(Status::Failed, Some(summary)) },
@@ -230,8 +230,15 @@ impl HostPruner<'_> {
             .collect();
         let mut tasks: HashMap<&TaskSummary, TaskRemovals> = HashMap::default();
         for task in batches.iter().map(|batch| &batch[0].task) {
-            let name =
-                || recorded_task_name(&task.name, &task.module, &task.place, &task.identity, false);
+            let name = || {
+                recorded_task_info(
+                    &task.name,
+                    &task.module,
+                    &task.place,
+                    &task.invocation_digest,
+                    false,
+                )
+            };
             let new_removals = || TaskRemovals {
                 name: name(),
                 requests_left: 0,

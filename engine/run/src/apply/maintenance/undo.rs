@@ -4,7 +4,7 @@ mod access;
 mod histories;
 mod timeline;
 
-use super::{recorded_task_name, report_result};
+use super::{recorded_task_info, report_result};
 use crate::apply::outcome::action_result::result_from_response;
 use crate::apply::run::Run;
 use crate::apply::run::progress::HostExit;
@@ -193,7 +193,7 @@ impl<'a> HostUndo<'a> {
     /// Sends the requests of one step, and reports them as one task.
     async fn run_step(&mut self, name: &str, requests: Vec<(&'a Login, UndoStep)>) {
         let (run, history) = (self.run, self.history);
-        let task = recorded_task_name(name, "undo", "undo", name, false);
+        let task = recorded_task_info(name, "undo", "undo", name, false);
         let (started_at, mut result) =
             (Instant::now(), TaskResult::without_changes(Status::Ok, None));
         for (login, step) in requests {

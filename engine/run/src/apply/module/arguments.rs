@@ -34,12 +34,12 @@ pub(crate) fn render_module_name(ctx: &TaskContext<'_>, scope: &HostScope) -> Re
 
 /// The rendered arguments of the task.
 pub(crate) fn render_arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Map> {
-    let (run, action, shared) = (ctx.run, &ctx.task.action, scope.template_scope());
+    let (run, action, template_scope) = (ctx.run, &ctx.task.action, scope.template_scope());
     let module_name = render_module_name(ctx, scope)?;
     let module = short_name(&module_name);
     let mut args = module_defaults(ctx, scope, &module_name)?;
     for template in &action.templates {
-        let value = run.templates.render_value(template, &shared)?;
+        let value = run.templates.render_value(template, &template_scope)?;
         match (value.as_map(), value.first_unknown()) {
             (Some(map), _) => args.extend(map.clone()),
             (None, Some(cause)) => {
@@ -62,14 +62,14 @@ pub(crate) fn render_arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Resu
                 name,
             ))
         };
-        run.templates.render_value(node, &shared).map_err(|error| with_context(*error))
+        run.templates.render_value(node, &template_scope).map_err(|error| with_context(*error))
     };
     for (name, node) in &action.args {
         let value = render(name, node)?;
         let name = match name.contains("{{") {
             true => run.templates.render_value(
                 &Node::new(node.place().clone(), language::yaml::Data::Str(name.as_str().into())),
-                &shared,
+                &template_scope,
             )?,
             false => Value::str(name),
         };
@@ -91,7 +91,7 @@ pub(crate) fn render_arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Resu
 /// Builds the error for an arguments template that does not yield a dictionary.
 pub(crate) fn not_a_dictionary(
     value: &Value,
-    place: &SourceLocation,
+    location: &SourceLocation,
     module: &str,
 ) -> Box<Diagnostic> {
     let summary = format!(
@@ -100,7 +100,7 @@ pub(crate) fn not_a_dictionary(
     );
     let message = format!("Task args must resolve to a 'dict' not '{}'.", value.python_type());
     Box::new(with_task_args_context(
-        Diagnostic::input(summary).at(place).with_ansible_message(message),
+        Diagnostic::input(summary).at(location).with_ansible_message(message),
         module,
     ))
 }
@@ -127,8 +127,8 @@ pub(crate) fn argument_diagnostic(ctx: &TaskContext<'_>, error: ArgumentError) -
         .argument
         .as_ref()
         .and_then(|name| ctx.task.action.args.iter().find(|(k, _)| k == name));
-    let place = node.map_or(&ctx.task.action.place, |(_, node)| node.place());
-    let mut diagnostic = Diagnostic::input(error.message).at(place);
+    let location = node.map_or(&ctx.task.action.place, |(_, node)| node.place());
+    let mut diagnostic = Diagnostic::input(error.message).at(location);
     diagnostic.hints.extend(error.hint);
     diagnostic.said = error.familiar;
     Box::new(diagnostic)

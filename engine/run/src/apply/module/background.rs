@@ -205,7 +205,7 @@ fn async_dir(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<String> {
 /// that the job is still running.
 fn report_job(ctx: &TaskContext<'_>, job: &str, status: Option<Status>) {
     ctx.run.observer.notice(&Notice::Background {
-        task: ctx.name.clone(),
+        task: ctx.task_info.clone(),
         host: ctx.host.to_string(),
         job: job.to_owned(),
         status,

@@ -64,7 +64,7 @@ pub(crate) async fn record_planned_changes(
     if !is_controller(target) {
         return;
     }
-    let origin = format!("the task `{}`", ctx.name.name);
+    let origin = format!("the task `{}`", ctx.task_info.name);
     let mut file_count = 0;
     for change in &response.changes {
         file_count += usize::from(change.kind == "file");

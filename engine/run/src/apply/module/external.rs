@@ -88,16 +88,16 @@ pub(crate) async fn run(
     if let Some(core) = &core {
         let source = String::from_utf8_lossy(&source);
         let module = PythonModule { path, source: &source, playbook: &playbook, core };
-        let support = ctx.run.python_libraries.pack_for_upload(
+        let library_archive = ctx.run.python_libraries.pack_for_upload(
             &module,
             contents,
             !ctx.run.more_settings.lockstep,
         );
-        let support = support.map_err(|e| {
+        let library_archive = library_archive.map_err(|e| {
             Diagnostic::new(Kind::System, "cannot pack Ansible's Python library")
                 .note(e.to_string())
         })?;
-        call.insert("_support".into(), support.into());
+        call.insert("_support".into(), library_archive.into());
         if let Some(package) = package_of(path) {
             call.insert("_package".into(), package.into());
         }

@@ -45,7 +45,7 @@ pub(crate) fn build_step(
     }
     let digest_input = format!(
         "{}\n{module}\n{}\n{environment:?}",
-        ctx.name.name,
+        ctx.task_info.name,
         Value::from(args).reveal_deep().to_json()
     );
     // A plain digest could be used to guess a secret, so use an HMAC with the user's key.
@@ -134,14 +134,14 @@ pub(crate) fn ledger_record(
     args: &Map,
     is_secret: bool,
 ) -> Option<TaskMetadata> {
-    let project = ctx.run.settings.project.clone().filter(|_| !ctx.name.handler)?;
+    let project = ctx.run.settings.project.clone().filter(|_| !ctx.task_info.handler)?;
     let secret = is_secret || args.values().any(Value::has_secret);
-    let identity = task_identity(module, args);
+    let identity = task_digest(module, args);
     Some(TaskMetadata {
         project,
         host: ctx.host.to_string(),
-        name: ctx.name.name.clone(),
-        place: ctx.name.place.clone(),
+        name: ctx.task_info.name.clone(),
+        place: ctx.task_info.place.clone(),
         identity,
         secret,
     })
@@ -149,7 +149,7 @@ pub(crate) fn ledger_record(
 
 /// Returns the digest that identifies a task in ledgers. It covers the module and its arguments as
 /// JSON, with secrets redacted.
-fn task_identity(module: &str, args: &Map) -> String {
+fn task_digest(module: &str, args: &Map) -> String {
     let mut digest_input = Vec::with_capacity(512);
     digest_input.extend(module.as_bytes());
     digest_input.push(b' ');
@@ -192,7 +192,7 @@ mod tests {
             ("dest".into(), Value::str("/a")),
             ("content".into(), Value::str("x").into_secret()),
         ]);
-        assert_eq!(task_identity("copy", &args), "7ea96873c16419b7dac97b8e688449ca");
+        assert_eq!(task_digest("copy", &args), "7ea96873c16419b7dac97b8e688449ca");
     }
 
     /// The expected digest is that of `apt
@@ -205,6 +205,6 @@ mod tests {
             ("line".into(), Value::str("\"é\n")),
             ("force".into(), Value::Bool(true)),
         ]);
-        assert_eq!(task_identity("apt", &args), "a3e001c78dfc830724d2fa8bbf17ec58");
+        assert_eq!(task_digest("apt", &args), "a3e001c78dfc830724d2fa8bbf17ec58");
     }
 }

@@ -126,21 +126,22 @@ pub(crate) async fn send_with_journal_step(
             ),
         );
     }
-    let may_declare =
-        !ctx.name.handler && !modules::registry::is_read_only(module) && !traits.declares_nothing;
+    let may_declare = !ctx.task_info.handler
+        && !modules::registry::is_read_only(module)
+        && !traits.declares_nothing;
     let is_recorded = record.is_some() && module != ASYNC_WRAPPER_MODULE;
     if may_declare && is_recorded {
-        ctx.run.records.ledger_use.record_task(ctx.host, &ctx.name.name, target);
+        ctx.run.records.ledger_usage.record_task(ctx.host, &ctx.task_info.name, target);
     }
     let secret = scope.hidden || has_secret_placeholders || args.values().any(Value::has_secret);
     let guard = revert_after::rollback_timer(ctx, scope)?;
-    let is_read_only = !live
+    let is_declared_read_only = !live
         && ctx
             .task
             .changed_when
             .as_ref()
             .is_some_and(|node| matches!(node.data(), Data::Bool(false)));
-    let arguments_text = if ctx.run.live || live || is_read_only {
+    let arguments_text = if ctx.run.live || live || is_declared_read_only {
         None
     } else {
         controller_files::ArgumentsText::of(target, module, &args)
@@ -153,13 +154,13 @@ pub(crate) async fn send_with_journal_step(
         live,
         // Check mode sees the real host, not the changes that earlier tasks have planned.
         fresh: !live && (ctx.run.live || ctx.run.settings.forgetful),
-        declarer: stable_task_id(ctx.host, &ctx.name.name, module, &ctx.name.place),
+        declarer: stable_task_id(ctx.host, &ctx.task_info.name, module, &ctx.task_info.place),
         // True if no earlier task may have changed anything, so a failure would also occur in the
         // apply.
         first: !ctx.run.live && ctx.run.progress.has_no_possible_effects(),
         // True if a `check_mode: false` task really runs during a plan.
         aside: live && !ctx.run.live,
-        looks: is_read_only,
+        looks: is_declared_read_only,
         environment,
         folder: working_directory(ctx, target),
         timeout,
@@ -253,14 +254,22 @@ pub(crate) async fn send_with_journal_step(
     }
     let mut response = result?;
     rules::record_protection_refusal(ctx, &response);
-    ctx.run.check_undo_data(ctx.host, &ctx.name.name, &mut response);
+    ctx.run.check_undo_data(ctx.host, &ctx.task_info.name, &mut response);
     if live && response.changes.iter().any(|change| change.action == Action::Run) {
-        ctx.run.record_command(ctx.host, &ctx.name.name);
+        ctx.run.record_command(ctx.host, &ctx.task_info.name);
     }
     if live && module == ASYNC_WRAPPER_MODULE {
-        ctx.run.record_irreversible(ctx.host, &ctx.name.name, "background tasks are not undone");
+        ctx.run.record_irreversible(
+            ctx.host,
+            &ctx.task_info.name,
+            "background tasks are not undone",
+        );
     } else if live && is_delegated && response.changes.iter().any(|change| !change.may_be_no_op()) {
-        ctx.run.record_irreversible(ctx.host, &ctx.name.name, "delegated tasks are not undone");
+        ctx.run.record_irreversible(
+            ctx.host,
+            &ctx.task_info.name,
+            "delegated tasks are not undone",
+        );
     }
     if !ctx.run.live && !live {
         controller_files::record_planned_changes(ctx, target, arguments_text, secret, &response)
@@ -452,5 +461,5 @@ pub(crate) fn throttle_semaphore(
     if max_hosts == 0 {
         return Ok(None);
     }
-    Ok(Some(ctx.run.limits.throttle(ctx.name.id, max_hosts)))
+    Ok(Some(ctx.run.limits.throttle(ctx.task_info.id, max_hosts)))
 }

@@ -46,15 +46,15 @@ pub(crate) fn rollback_timer(
                 .at(background.place()),
         ));
     }
-    let place = node.place();
+    let location = node.place();
     let id = format!(
         "{} {}:{}:{}",
         ctx.run.records.started.id(),
-        place.source.path().display(),
-        place.line,
-        place.column
+        location.source.path().display(),
+        location.line,
+        location.column
     );
-    Ok(Some(RollbackTimer { id, seconds, again: ctx.name.handler }))
+    Ok(Some(RollbackTimer { id, seconds, again: ctx.task_info.handler }))
 }
 
 /// Parses a positive duration such as `60`, `60s`, `2m` or `2min` into seconds.

@@ -11,7 +11,7 @@ use crate::vars::HostScope;
 use language::diagnostic::Result;
 use playbook::controller_actions::{self, Trait};
 use protocol::messages::{Request, Response, Status};
-use protocol::protection::REFUSED_BY_RULE;
+use protocol::protection::REFUSED_BY_RULE_KEY;
 use protocol::review::Review;
 
 /// Returns true if a host with `engine_require_plan` runs this module only as part of a plan.
@@ -72,7 +72,7 @@ pub(super) fn attach_protection(
 
 /// Records a rule violation if the host has refused to destroy a protected resource.
 pub(super) fn record_protection_refusal(ctx: &TaskContext<'_>, response: &Response) {
-    if matches!(&response.status, Status::Failed(failure) if failure.returns.contains_key(REFUSED_BY_RULE))
+    if matches!(&response.status, Status::Failed(failure) if failure.returns.contains_key(REFUSED_BY_RULE_KEY))
     {
         ctx.run.rules.record_refusal(ctx.host);
     }

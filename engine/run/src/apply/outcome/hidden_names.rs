@@ -14,12 +14,12 @@ static HIDDEN_NAMES: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 /// for redaction in all later messages.
 pub(crate) fn redact_in_later_messages(change: &Change) {
     if !change.name.is_empty() && change.name != REDACTED {
-        let line = if change.action == Action::Run {
+        let hidden_name = if change.action == Action::Run {
             change.name.clone()
         } else {
             format!("the {} {}", change.kind, change.name)
         };
-        lock(&HIDDEN_NAMES).insert(line);
+        lock(&HIDDEN_NAMES).insert(hidden_name);
     }
 }
 
@@ -28,7 +28,7 @@ pub(crate) fn redact_hidden_names(text: &str) -> String {
     lock(&HIDDEN_NAMES)
         .iter()
         .rev()
-        .fold(text.to_owned(), |text, line| text.replace(line.as_str(), REDACTED))
+        .fold(text.to_owned(), |text, hidden_name| text.replace(hidden_name.as_str(), REDACTED))
 }
 
 #[cfg(test)]

@@ -104,7 +104,7 @@ pub(crate) fn synchronization_rules<'a>(
         }
         is_enabled
     };
-    let needs = |step: &Step| match run.settings.lockstep || run.more_settings.lockstep {
+    let external_reads = |step: &Step| match run.settings.lockstep || run.more_settings.lockstep {
         true => ExternalReads { others: !matches!(step.kind, StepKind::BlockEnd(_)), files: false },
         false => lock(&batch.dependency_index).external_reads(step, &batch.instance),
     };
@@ -116,7 +116,7 @@ pub(crate) fn synchronization_rules<'a>(
     let needs_barrier = move |step: &Step| batch.max_fail_percentage.is_some() || is_fatal(step);
     OrderingRules {
         strategy: batch.strategy,
-        needs: Box::new(needs),
+        needs: Box::new(external_reads),
         here: on_controller,
         once: Box::new(runs_once),
         meets: Box::new(needs_barrier),

@@ -27,6 +27,6 @@ impl DestroyScope {
     /// Returns and clears the descriptions of what the last run did not undo. Each starts with its
     /// hosts.
     pub fn take_leftovers(&self) -> Vec<String> {
-        self.leftovers.take().into_iter().map(|remainder| remainder.summary).collect()
+        self.leftovers.take().into_iter().map(|leftover| leftover.summary).collect()
     }
 }

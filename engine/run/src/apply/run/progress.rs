@@ -307,9 +307,9 @@ impl Progress {
     }
 
     /// Attaches to handlers the `revert_after` rollback timer of the change that notified them.
-    pub fn attach_rollback_timer(&self, host: &str, handlers: &[usize], guard: &RollbackTimer) {
+    pub fn attach_rollback_timer(&self, host: &str, handlers: &[usize], timer: &RollbackTimer) {
         self.with_host(host, |h| {
-            h.rollback_timers.extend(handlers.iter().map(|handler| (*handler, guard.clone())))
+            h.rollback_timers.extend(handlers.iter().map(|handler| (*handler, timer.clone())))
         });
     }
 
@@ -492,8 +492,8 @@ impl Progress {
     }
 
     /// Records a skipped task.
-    pub fn record_skipped(&self, host: &str, task: &Task, name: &str, place: &str) {
-        self.with_host(host, |h| h.declared.record_skipped(task, name, place));
+    pub fn record_skipped(&self, host: &str, task: &Task, name: &str, location: &str) {
+        self.with_host(host, |h| h.declared.record_skipped(task, name, location));
     }
 
     /// Records a loop item that was skipped while other items ran.

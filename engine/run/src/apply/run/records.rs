@@ -30,7 +30,7 @@ pub(crate) struct RunRecords {
     /// Former host and project names found in the hosts' ledgers.
     pub(crate) former_names: FormerNames,
     /// Where tasks have declared resources.
-    pub(crate) ledger_use: LedgerUsage,
+    pub(crate) ledger_usage: LedgerUsage,
 }
 
 impl RunRecords {
@@ -42,7 +42,7 @@ impl RunRecords {
             heartbeat: tokio::sync::Mutex::default(),
             original_inputs: OnceLock::new(),
             former_names: FormerNames::default(),
-            ledger_use: LedgerUsage::default(),
+            ledger_usage: LedgerUsage::default(),
         }
     }
 }

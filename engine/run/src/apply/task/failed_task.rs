@@ -55,7 +55,7 @@ pub(super) fn failed_task(ctx: &TaskContext<'_>) -> Value {
     let role_prefix =
         inherited.role.as_ref().map(|role| format!("{} : ", role.name)).unwrap_or_default();
     let name = if task.name.is_some() {
-        ctx.name.name.strip_prefix(&role_prefix).unwrap_or(&ctx.name.name)
+        ctx.task_info.name.strip_prefix(&role_prefix).unwrap_or(&ctx.task_info.name)
     } else {
         ""
     };
@@ -77,7 +77,7 @@ pub(super) fn failed_task(ctx: &TaskContext<'_>) -> Value {
         .map(|names| if names.as_list().is_some() { names } else { Value::list([names]) });
     let entries = [
         ("name", Value::str(name)),
-        ("action", Value::str(&ctx.name.module)),
+        ("action", Value::str(&ctx.task_info.module)),
         ("args", if ctx.evaluate_no_log(&ctx.scope) { arguments.into_secret() } else { arguments }),
         ("async", task_keyword(&task.background, Value::Int(0))),
         ("become_method", keyword("become_method", Value::str("sudo"))),

@@ -50,7 +50,7 @@ pub(crate) async fn request_include(
                 Value::list(include_requests.iter().map(IncludeRequest::to_result_value)),
             );
             let result = ActionResult::ok(included);
-            TaskOutcome::of(result, &ctx.name.name)
+            TaskOutcome::of(result, &ctx.task_info.name)
         }
         Ok(IncludeDecision::PartlyRequested(include_requests, error)) => {
             store_requests(ctx, step, host, include_requests);
@@ -71,7 +71,7 @@ pub(crate) async fn request_include(
             };
             TaskOutcome {
                 possibly_set_variables: may_set,
-                ..TaskOutcome::unknown(&ctx.name.name, reason)
+                ..TaskOutcome::unknown(&ctx.task_info.name, reason)
             }
         }
         Err(error) => failed_outcome(ctx, &error),
@@ -229,7 +229,7 @@ fn evaluate_item(
         return Ok(IncludeDecision::Unknown(format!("includes tasks that depend on {cause}")));
     }
     match resolve_include(ctx, step, scope, locals, &args) {
-        Ok(include_requests) => Ok(IncludeDecision::Requested(vec![include_requests])),
+        Ok(request) => Ok(IncludeDecision::Requested(vec![request])),
         Err(LoadError { error, .. }) if error.kind == Kind::Unknown => {
             Ok(IncludeDecision::Unknown(format!("includes {}", error.summary)))
         }
@@ -267,9 +267,11 @@ pub(crate) fn resolve_include(
                 .map_err(|e| e.at(&call.place))?;
             let tasks = role.tasks(&call.tasks_from).map_err(LoadError::from_parser)?;
             role.handlers(&call.handlers_from).map_err(LoadError::from_parser)?;
-            for (kind, file) in [("vars", &call.vars_from), ("defaults", &call.defaults_from)] {
+            for (subdirectory, file) in
+                [("vars", &call.vars_from), ("defaults", &call.defaults_from)]
+            {
                 file.iter()
-                    .try_for_each(|file| role.variables(kind, file).map(drop))
+                    .try_for_each(|file| role.variables(subdirectory, file).map(drop))
                     .map_err(|e| e.at(&call.place))?;
             }
             let key = call.key();
@@ -286,30 +288,31 @@ pub(crate) fn resolve_include(
                 context.params.push(Arc::new(crate::graph::compile::included_variables(ctx.task)));
             }
             let name = text("file").or_else(|| text("_raw_params")).unwrap_or_default();
-            let place =
+            let location =
                 ctx.task.action.free_form.as_ref().map_or(&ctx.task.action.place, Node::place);
             let path = find_task_file(&name, &context, &ctx.batch.instance);
-            let path = path
-                .ok_or_else(|| missing_file_error(&name, &context, &ctx.batch.instance, place))?;
-            let items = load_tasks(ctx, &path, place)?;
+            let path = path.ok_or_else(|| {
+                missing_file_error(&name, &context, &ctx.batch.instance, location)
+            })?;
+            let items = load_tasks(ctx, &path, location)?;
             let key =
                 std::path::absolute(&path).unwrap_or_else(|_| path.clone()).display().to_string();
             if has_imports(&items) && !is_requested(ctx, step, &key) {
                 ctx.run
                     .compiler
                     .include_tasks(&ctx.run.fleet, &ctx.batch.instance, &path, &context)
-                    .map_err(|e| e.at(place))?;
+                    .map_err(|e| e.at(location))?;
             }
             (IncludeTarget::Tasks(path), key)
         }
     };
-    let place =
+    let location =
         ctx.task.action.free_form.as_ref().map_or(&ctx.task.action.place, Node::place).clone();
     Ok(IncludeRequest {
         include_target: target,
         context,
         key,
-        place,
+        location,
         item_index: 0,
         label: None,
         hidden: ctx.evaluate_no_log(scope),
@@ -320,7 +323,7 @@ pub(crate) fn resolve_include(
 fn load_tasks(
     ctx: &TaskContext<'_>,
     path: &Path,
-    place: &SourceLocation,
+    location: &SourceLocation,
 ) -> Result<Vec<Item>, LoadError> {
     let loader = &ctx.run.compiler.loader;
     loader.load_tasks(path).map_err(|error| {
@@ -328,7 +331,7 @@ fn load_tasks(
         // Ansible does not count valid YAML other than a list as a syntax error.
         let is_not_list =
             matches!(loader.document(path), Ok(Some(document)) if document.as_list().is_none());
-        LoadError { error: error.at(place).into(), ends_run: ends_run && !is_not_list }
+        LoadError { error: error.at(location).into(), ends_run: ends_run && !is_not_list }
     })
 }
 

@@ -20,7 +20,7 @@ pub(super) fn record_if_irreversible(ctx: &TaskContext<'_>, outcome: &TaskOutcom
     let is_opaque = outcome.changes.is_empty() && module_may_change_host(module)
         || controller_actions::traits(module).writes_controller_files;
     let reason = if outcome.changes.iter().any(|change| change.action == Action::Run) {
-        if ctx.name.handler {
+        if ctx.task_info.handler {
             "these handlers ran commands; if one reloads a service, reload that service yourself"
         } else {
             "commands and external modules cannot be undone"
@@ -30,5 +30,5 @@ pub(super) fn record_if_irreversible(ctx: &TaskContext<'_>, outcome: &TaskOutcom
     } else {
         return;
     };
-    ctx.run.record_irreversible(ctx.host, &ctx.name.name, reason);
+    ctx.run.record_irreversible(ctx.host, &ctx.task_info.name, reason);
 }

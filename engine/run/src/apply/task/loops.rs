@@ -52,12 +52,15 @@ impl TaskContext<'_> {
     /// Evaluates `loop` or `with_*` into a task's items, which may be unknown at plan time. The
     /// items of a secret list stay secret.
     pub(crate) fn loop_items(&self, task_loop: &Loop) -> Result<LoopItems> {
-        let shared = self.scope.template_scope();
+        let template_scope = self.scope.template_scope();
         let value = match &task_loop.lookup {
-            None => self.run.templates.render_value(&task_loop.items, &shared),
-            Some(name) => {
-                self.run.templates.lookup(name, &task_loop.items, &self.task.action.module, &shared)
-            }
+            None => self.run.templates.render_value(&task_loop.items, &template_scope),
+            Some(name) => self.run.templates.lookup(
+                name,
+                &task_loop.items,
+                &self.task.action.module,
+                &template_scope,
+            ),
         };
         let value = value.map_err(|error| {
             Box::new(before_2_19::add_migration_hints(self, &self.scope, &task_loop.items, *error))
@@ -114,9 +117,9 @@ impl TaskContext<'_> {
             break_when: Vec::new(),
         };
         let Some(node) = &self.task.loop_control else { return Ok(control) };
-        let shared = self.scope.template_scope();
+        let template_scope = self.scope.template_scope();
         let text = |node: &Node| {
-            self.run.templates.render_value(node, &shared).map(|v| v.reveal().to_string())
+            self.run.templates.render_value(node, &template_scope).map(|v| v.reveal().to_string())
         };
         let name =
             |key: &str, node: &Node| -> Result<String> {
@@ -133,7 +136,7 @@ impl TaskContext<'_> {
                 ))))
             };
         let flag = |key: &str, node: &Node| -> Result<bool> {
-            let value = self.run.templates.render_value(node, &shared)?;
+            let value = self.run.templates.render_value(node, &template_scope)?;
             bool::from_value(&value).map_err(|reason| {
                 Box::new(keyword_type_error(key, "bool", &value, &reason).at(node.place()))
             })
@@ -317,7 +320,7 @@ impl TaskContext<'_> {
                 outcome.to_task_result(elapsed, Some(label.unwrap_or_else(|| "None".into()))),
             );
             self.run.observer.observe(&Event::ItemDone {
-                task: self.name.clone(),
+                task: self.task_info.clone(),
                 host: self.host.to_string(),
                 result,
             });

@@ -74,17 +74,17 @@ pub(super) fn evaluate(
     let (args, error) = render_arguments_leniently(ctx, scope);
     let error = condition_result.err().or(error);
     let args = with_secrets_marked(module, args, scope.hidden);
-    let observation = snapshot_key(ctx, scope, module, &args)
+    let recorded_result = snapshot_key(ctx, scope, module, &args)
         .filter(|_| error.is_none() && conditions.is_empty() && is_reached)
-        .and_then(|(_, query)| collector.recorded_result(ctx.host, &query));
+        .and_then(|(_, digest)| collector.recorded_result(ctx.host, &digest));
     let first_declaration = lock(&ctx.declarations).len();
-    let declared = resources::declare(ctx, scope, args, error, observation.is_some());
+    let declared = resources::declare(ctx, scope, args, error, recorded_result.is_some());
     handlers::record_recurring(ctx, scope, collector, &declared);
     declared
         .into_iter()
         .for_each(|declaration| add_declaration(ctx, scope, &conditions, declaration));
-    let outcome = match observation {
-        Some(observation) => recorded_outcome(ctx, scope, observation),
+    let outcome = match recorded_result {
+        Some(recorded_result) => recorded_outcome(ctx, scope, recorded_result),
         None if ctx.changes_nothing() => unknown_outcome(ctx, Changed::No, first_declaration),
         None => unknown_outcome(ctx, Changed::Unknown, first_declaration),
     };
@@ -140,8 +140,8 @@ fn add_declaration(
 }
 
 fn origin(ctx: &TaskContext<'_>) -> Origin {
-    let (task, place) = (ctx.name.name.clone(), ctx.name.place.clone());
-    Origin { task, place, module: ctx.name.module.clone(), ..Origin::default() }
+    let (task, location) = (ctx.task_info.name.clone(), ctx.task_info.place.clone());
+    Origin { task, place: location, module: ctx.task_info.module.clone(), ..Origin::default() }
 }
 
 fn tolerates_failure(ctx: &TaskContext<'_>, scope: &HostScope) -> bool {
@@ -160,21 +160,25 @@ fn redacted_message(ctx: &TaskContext<'_>, scope: &HostScope, message: &str) -> 
 
 /// Returns the label for the task's unknown result: a description, and a digest of the task's
 /// declarations from index `first_declaration` onwards.
-pub(super) fn result_label(ctx: &TaskContext<'_>, first: usize) -> String {
+pub(super) fn result_label(ctx: &TaskContext<'_>, first_declaration: usize) -> String {
     let mut builder = IdentityBuilder::default();
     let declarations = lock(&ctx.declarations);
     declarations
         .iter()
-        .skip(first)
+        .skip(first_declaration)
         .for_each(|declaration| builder.add_identity(&declaration.identity()));
-    builder.finish().described_as(&format!("the result of `{}`", ctx.name.name)).label()
+    builder.finish().described_as(&format!("the result of `{}`", ctx.task_info.name)).label()
 }
 
 /// Returns an unknown outcome. If the playbook reads it, it is labelled with a digest of the task's
 /// declarations from index `first_declaration` onwards.
-fn unknown_outcome(ctx: &TaskContext<'_>, changed: Changed, first: usize) -> TaskOutcome {
+fn unknown_outcome(
+    ctx: &TaskContext<'_>,
+    changed: Changed,
+    first_declaration: usize,
+) -> TaskOutcome {
     let is_result_read = ctx.task.registered_names().next().is_some() || ctx.task.reads_own_results;
-    let label = if is_result_read { result_label(ctx, first) } else { String::new() };
+    let label = if is_result_read { result_label(ctx, first_declaration) } else { String::new() };
     TaskOutcome { changed, message: None, ..TaskOutcome::unknown(&label, String::new()) }
 }
 
@@ -256,7 +260,7 @@ pub(crate) fn begin_play(
     name: &str,
     hosts: &[String],
     directory: &Path,
-    place: &SourceLocation,
+    location: &SourceLocation,
 ) {
     let Some(collector) = run.more_settings.offline.collector.as_deref() else { return };
     collector.begin_play(name, hosts);
@@ -268,11 +272,11 @@ pub(crate) fn begin_play(
         return;
     }
     let scope = HostScope::of_run(&run.fleet).template_scope();
-    let identity = run.templates.identify_paths(&[Path::new(".").join(directory)], &scope);
+    let files_digest = run.templates.identify_paths(&[Path::new(".").join(directory)], &scope);
     let reason =
         "its hosts depend on `group_by` or `add_host`, and files that it may use have changed";
-    let mut declaration = Declaration::opaque("play", name.to_owned(), &identity, reason);
-    let place = format!("{}:{}", place.source.path().display(), place.line);
-    declaration.origin = Origin { task: name.to_owned(), place, ..Origin::default() };
+    let mut declaration = Declaration::opaque("play", name.to_owned(), &files_digest, reason);
+    let location = format!("{}:{}", location.source.path().display(), location.line);
+    declaration.origin = Origin { task: name.to_owned(), place: location, ..Origin::default() };
     candidates.iter().for_each(|host| collector.add(host, declaration.clone()));
 }

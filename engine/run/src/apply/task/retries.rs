@@ -104,7 +104,7 @@ impl TaskContext<'_> {
             }
             let left = max_attempts - attempt;
             self.run.observer.observe(&Event::Retry {
-                task: self.name.clone(),
+                task: self.task_info.clone(),
                 host: self.host.to_string(),
                 left,
             });

@@ -51,5 +51,5 @@ pub(crate) fn count_result(run: &Run, host: &str, module: &str, result: &TaskRes
 fn declares_nothing(module: &str) -> bool {
     modules::registry::is_read_only(module)
         || controller_actions::has_trait(module, Trait::DeclaresNothing)
-        || modules::registry::traits(module).only_runs
+        || modules::registry::traits(module).only_runs_program
 }

@@ -35,8 +35,13 @@ impl TaskContext<'_> {
     pub(crate) async fn plan_possible_run(&self, scope: &HostScope, reason: String) -> TaskOutcome {
         let (outcome, args) = self.describe_possible_run(scope, reason);
         if let Some(args) = args.filter(|_| !self.run.live) {
-            mark_changes_unknown(self, scope, &args, &format!("the task `{}`", self.name.name))
-                .await;
+            mark_changes_unknown(
+                self,
+                scope,
+                &args,
+                &format!("the task `{}`", self.task_info.name),
+            )
+            .await;
         }
         outcome
     }
@@ -149,7 +154,7 @@ impl TaskContext<'_> {
     /// and runs with `--target` (`aims`) are exempt.
     pub(crate) fn fail_if_unknown(&self, outcome: TaskOutcome) -> TaskOutcome {
         let may_be_unknown =
-            !self.run.live || self.name.checks || !self.run.settings.aims.is_empty();
+            !self.run.live || self.task_info.checks || !self.run.settings.aims.is_empty();
         match outcome.status {
             Status::Unknown if !may_be_unknown => {
                 let reason =
@@ -194,7 +199,7 @@ pub(crate) async fn plan_possible_rescue(
     let may_be_reached = run.progress.may_rescue(host, &step.context.sections);
     let describe = async {
         if step.is_include() {
-            ctx.report_possible_run(&TaskOutcome::unknown(&ctx.name.name, reason.into()));
+            ctx.report_possible_run(&TaskOutcome::unknown(&ctx.task_info.name, reason.into()));
             Box::pin(include::plan_uncertain_include(&ctx, step)).await;
         } else {
             ctx.plan_possible_task(reason, may_be_reached).await;
@@ -312,7 +317,7 @@ impl TaskContext<'_> {
         if self.run.fleet.prediction.is_none() {
             return;
         }
-        let (task, host) = (self.name.clone(), self.host.to_owned());
+        let (task, host) = (self.task_info.clone(), self.host.to_owned());
         let result = Arc::new(outcome.to_task_result(Duration::ZERO, None));
         self.emit_unreported_changes(outcome);
         self.run.observer.observe(&Event::TaskStarted { task: task.clone(), host: host.clone() });
@@ -326,7 +331,7 @@ impl TaskContext<'_> {
                 offline::result_label(self, 0)
             }
             Some(uncertain_include) => format!("which {} may set", uncertain_include.name),
-            None => format!("which the task `{}` may set", self.name.name),
+            None => format!("which the task `{}` may set", self.task_info.name),
         }
     }
 

@@ -243,7 +243,7 @@ impl DeclarationGroup {
     }
 
     fn causes(&self) -> impl Iterator<Item = (&String, &String)> {
-        self.0.iter().flat_map(|(_, part)| &part.causes)
+        self.0.iter().flat_map(|(_, part)| &part.unknown_inputs)
     }
 
     /// Decides whether the change from `old` is known, unknown or a failure.

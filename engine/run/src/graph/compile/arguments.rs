@@ -36,7 +36,7 @@ struct ValidationTarget<'a> {
     /// The directory or file that contains the specs.
     path: &'a Path,
     /// The source location that requested the validation.
-    place: &'a SourceLocation,
+    location: &'a SourceLocation,
 }
 
 impl PlayExpander<'_> {
@@ -47,7 +47,7 @@ impl PlayExpander<'_> {
         instance: &Arc<RoleInstance>,
         tasks_from: &str,
         context: &Context,
-        place: &SourceLocation,
+        location: &SourceLocation,
     ) {
         let entry = [".yml", ".yaml", ".json"]
             .iter()
@@ -69,7 +69,7 @@ impl PlayExpander<'_> {
             .map(|d| format!(" - {}", d.raw_value()))
             .unwrap_or_default();
         let title = format!("Validating arguments against arg spec '{entry}'{description}");
-        let subject = ValidationTarget { kind: "role", name, entry, path: &path, place };
+        let subject = ValidationTarget { kind: "role", name, entry, path: &path, location };
         self.add_validation_step(&subject, options, &title, context, true);
     }
 
@@ -167,7 +167,7 @@ impl PlayExpander<'_> {
             name: &entry,
             entry: &entry,
             path: &path,
-            place: keyword_node.place(),
+            location: keyword_node.place(),
         };
         let title = format!("Validating arguments against arg spec {entry}");
         let is_tagged = !play.keywords.tags.is_empty();
@@ -191,7 +191,7 @@ impl PlayExpander<'_> {
         context: &Context,
         always: bool,
     ) {
-        let text = |text: &str| Node::new(subject.place.clone(), Data::Str(text.into()));
+        let text = |text: &str| Node::new(subject.location.clone(), Data::Str(text.into()));
         let literal = |node: Node| Node::new(node.place().clone(), Data::Unsafe(node));
         let path = subject.path.display().to_string();
         let validation_context = [
@@ -206,13 +206,13 @@ impl PlayExpander<'_> {
             ("argument_spec".to_string(), literal(options.clone())),
             (
                 "validate_args_context".to_string(),
-                literal(Node::new(subject.place.clone(), Data::Map(validation_context))),
+                literal(Node::new(subject.location.clone(), Data::Map(validation_context))),
             ),
         ];
         let title = literal(text(title));
         let task = implicit_task(
             "ansible.builtin.validate_argument_spec",
-            subject.place.clone(),
+            subject.location.clone(),
             subject.path,
             title,
             args,

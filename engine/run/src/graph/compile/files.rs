@@ -31,13 +31,13 @@ pub fn missing_file_error(
     name: &str,
     context: &Context,
     play: &PlayInstance,
-    place: &SourceLocation,
+    location: &SourceLocation,
 ) -> Box<Diagnostic> {
     if let PathLookup::Open(reason) = planned::first_existing(candidates(name, context, play), true)
     {
-        return Box::new(Diagnostic::new(Kind::Unknown, reason).at(place));
+        return Box::new(Diagnostic::new(Kind::Unknown, reason).at(location));
     }
-    let mut error = Diagnostic::input(format!("task file `{name}` does not exist")).at(place);
+    let mut error = Diagnostic::input(format!("task file `{name}` does not exist")).at(location);
     let paths = candidates(name, context, play);
     let similar_name = paths.iter().find_map(|path| language::files::similar_file_name(path));
     error = error.note(format!("looked for {}", language::files::format_path_list(&paths)));

@@ -21,7 +21,7 @@ impl PlayExpander<'_> {
         if !should_gather {
             return Ok(());
         }
-        let place = play.gather_facts.as_ref().map_or(&play.place, Node::place).clone();
+        let location = play.gather_facts.as_ref().map_or(&play.place, Node::place).clone();
         let args = [
             ("gather_subset", &play.gather_subset),
             ("gather_timeout", &play.gather_timeout),
@@ -31,14 +31,14 @@ impl PlayExpander<'_> {
             .into_iter()
             .filter_map(|(name, node)| Some((name.to_string(), node.clone()?)))
             .collect();
-        let name = Node::new(place.clone(), Data::Str("Gathering Facts".into()));
+        let name = Node::new(location.clone(), Data::Str("Gathering Facts".into()));
         let modules = self.facts_modules(context)?;
         let is_setup = |module: &&String| matches!(playbook::short_name(module), "smart" | "setup");
         let mut tasks = Vec::new();
         if modules.is_empty() || modules.iter().any(|module| is_setup(&module)) {
             tasks.push(implicit_task(
                 "ansible.builtin.setup",
-                place.clone(),
+                location.clone(),
                 &play.path,
                 name.clone(),
                 args,
@@ -46,7 +46,7 @@ impl PlayExpander<'_> {
         }
         let other_modules = modules.iter().filter(|module| !is_setup(module));
         tasks.extend(other_modules.map(|module| {
-            implicit_task(module, place.clone(), &play.path, name.clone(), Vec::new())
+            implicit_task(module, location.clone(), &play.path, name.clone(), Vec::new())
         }));
         let mut step_context = context.clone();
         if !step_context.tags.iter().any(|t| t == "always") {

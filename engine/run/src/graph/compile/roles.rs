@@ -95,7 +95,7 @@ impl PlayExpander<'_> {
         &self,
         name: &str,
         context: &Context,
-        place: &SourceLocation,
+        location: &SourceLocation,
     ) -> Result<Arc<Role>> {
         let sibling_roles_dir = context.role.as_ref().and_then(|r| r.role.path.parent());
         let role = self.compiler.loader.load_role_among(
@@ -104,7 +104,7 @@ impl PlayExpander<'_> {
             sibling_roles_dir,
             &context.collections(),
         );
-        role.map_err(|e| e.at(place).into())
+        role.map_err(|e| e.at(location).into())
     }
 
     /// Loads a dependency of the role `owner`, searching the owner's collections and the roles
@@ -114,7 +114,7 @@ impl PlayExpander<'_> {
         name: &str,
         owner: &Role,
         context: &Context,
-        place: &SourceLocation,
+        location: &SourceLocation,
     ) -> Result<Arc<Role>> {
         let collections = library::searched_collections(owner.collections.as_ref());
         let sibling_roles_dir = owner.path.parent();
@@ -125,7 +125,9 @@ impl PlayExpander<'_> {
             &collections,
         ) {
             Ok(role) => Ok(role),
-            Err(error) => self.load_role(name, context, place).map_err(|_| error.at(place).into()),
+            Err(error) => {
+                self.load_role(name, context, location).map_err(|_| error.at(location).into())
+            }
         }
     }
 

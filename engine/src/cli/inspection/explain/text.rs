@@ -214,13 +214,13 @@ impl Page {
     fn write_task(&mut self, answer: &Answer<TaskUse>) {
         self.start_paragraph();
         let task = &answer.result;
-        for Viewpoint { task: name, place, item, .. } in &answer.seen_by {
+        for Viewpoint { task: name, place: location, item, .. } in &answer.seen_by {
             let name = self.paint.bold(&escape_single_line(name.as_deref().unwrap_or_default()));
             self.write_line(
                 0,
                 &format!(
                     "{name} ({}){}",
-                    escape_single_line(place),
+                    escape_single_line(location),
                     describe_item(item.as_deref())
                 ),
             );
@@ -269,14 +269,17 @@ fn host_list(hosts: &[String]) -> String {
 
 /// Describes where a variable was evaluated: in a task, or at the start of a play.
 fn describe_viewpoint(viewpoint: &Viewpoint) -> String {
-    let place = escape_single_line(&viewpoint.place);
+    let location = escape_single_line(&viewpoint.place);
     match &viewpoint.task {
         Some(task) => {
             let item = describe_item(viewpoint.item.as_deref());
-            format!("in the task `{}` ({place}){item}", escape_single_line(task))
+            format!("in the task `{}` ({location}){item}", escape_single_line(task))
         }
         None => {
-            format!("at the start of the play `{}` ({place})", escape_single_line(&viewpoint.play))
+            format!(
+                "at the start of the play `{}` ({location})",
+                escape_single_line(&viewpoint.play)
+            )
         }
     }
 }

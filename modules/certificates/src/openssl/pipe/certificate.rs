@@ -63,14 +63,14 @@ mod tests {
 
     #[test]
     fn equivalent_certificate_is_returned_unchanged() {
-        let mut bench = ModuleHarness::new();
-        bench.apply(
+        let mut harness = ModuleHarness::new();
+        harness.apply(
             &crate::openssl::key::MODULE,
             json!({"path": "/scratch/key.pem", "type": "ECC", "curve": "secp256r1"}),
         );
         let mut certificate = |provider: &str, content: Option<&str>, force: bool| {
             let args = json!({"provider": provider, "privatekey_path": "/scratch/key.pem", "content": content, "force": force});
-            bench.run(true, &MODULE, args)
+            harness.run(true, &MODULE, args)
         };
         let first = certificate("selfsigned", None, false);
         let text = return_value_text(&first.result.unwrap(), "certificate");

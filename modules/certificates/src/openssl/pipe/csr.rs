@@ -53,14 +53,14 @@ mod tests {
 
     #[test]
     fn equivalent_request_is_returned_unchanged() {
-        let mut bench = ModuleHarness::new();
-        bench.apply(
+        let mut harness = ModuleHarness::new();
+        harness.apply(
             &crate::openssl::key::MODULE,
             json!({"path": "/scratch/key.pem", "type": "ECC", "curve": "secp256r1"}),
         );
         let args = |name: &str, content: Option<&str>| json!({"privatekey_path": "/scratch/key.pem", "common_name": name, "content": content});
         let mut csr = |name: &str, content: Option<&str>| {
-            let (outcome, changes) = bench.apply(&MODULE, args(name, content));
+            let (outcome, changes) = harness.apply(&MODULE, args(name, content));
             (return_value_text(&outcome, "csr"), changes.len())
         };
         let (first, changes) = csr("a.example.org", None);

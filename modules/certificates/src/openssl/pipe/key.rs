@@ -82,13 +82,13 @@ mod tests {
 
     #[test]
     fn matching_keys_are_kept() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let mut key = |more: serde_json::Value| {
             let args = merge_arguments(
                 json!({"type": "ECC", "curve": "secp256r1", "passphrase": "word"}),
                 &more,
             );
-            let (outcome, changes) = bench.apply(&MODULE, args);
+            let (outcome, changes) = harness.apply(&MODULE, args);
             (outcome.returns.get("privatekey").map(|key| key.reveal().to_string()), changes.len())
         };
         let (first, changes) = key(json!({}));

@@ -8,15 +8,15 @@ use serde_json::json;
 
 /// Returns the last command line of a task, with the project's directory as `DIR`.
 fn last_command_line(mut arguments: Json, is_dry_run: bool) -> String {
-    let mut bench = ModuleHarness::new();
-    bench.write("a.yaml", "");
-    bench.write("a.env", "");
-    let directory = bench.path("a.yaml").parent().unwrap().display().to_string();
+    let mut harness = ModuleHarness::new();
+    harness.write("a.yaml", "");
+    harness.write("a.env", "");
+    let directory = harness.path("a.yaml").parent().unwrap().display().to_string();
     arguments["project_src"] = directory.as_str().into();
     arguments["check_files_existing"] = false.into();
     let given = Value::from_json(&arguments);
     let args = Args::parse("docker_compose_v2", given.as_map().unwrap()).unwrap();
-    let project = Project::open(&args, &mut bench.host).unwrap();
+    let project = Project::open(&args, &mut harness.host).unwrap();
     let command =
         Compose::new(&args, &project).command(subcommands(&args, is_dry_run).pop().unwrap());
     command.argv.join(" ").replace(&directory, "DIR")
@@ -57,8 +57,8 @@ fn compose_receives_the_task_options() {
 
 #[test]
 fn changes_before_a_failure_are_recorded() {
-    let mut bench = ModuleHarness::new();
-    bench.install_program(
+    let mut harness = ModuleHarness::new();
+    harness.install_program(
         "docker",
         "#!/bin/sh\n{ echo $DOCKER_API_VERSION; cat compose.yaml; } >\"$0.said\"\n\
          printf ' Network shop_default Created \\nport is already allocated\\n' >&2; exit 1\n",
@@ -68,24 +68,24 @@ fn changes_before_a_failure_are_recorded() {
         "api_version": "1.41", "tls_hostname": "docker.example.org", "build": "always",
         "ignore_build_events": false,
     });
-    let run = bench.run(true, &MODULE, args);
+    let run = harness.run(true, &MODULE, args);
     let names: Vec<&str> = run.changes.iter().map(|change| change.name.as_str()).collect();
     assert_eq!(names, ["shop_default", "docker compose build"]);
     let Err(ModuleError::Failed(failure)) = run.result else { panic!("it fails") };
     assert_eq!(failure.message, "docker compose failed: port is already allocated");
-    assert_eq!(bench.read("docker.said").unwrap(), "1.41\n{\"services\":{}}");
+    assert_eq!(harness.read("docker.said").unwrap(), "1.41\n{\"services\":{}}");
 }
 
 #[test]
 fn containers_are_returned_with_split_fields() {
-    let mut bench = ModuleHarness::new();
-    bench.write("compose.yaml", "");
-    bench.install_program(
+    let mut harness = ModuleHarness::new();
+    harness.write("compose.yaml", "");
+    harness.install_program(
         "docker",
         "#!/bin/sh\ncase $* in *' ps '*) echo '{\"ID\": \"1\", \"Labels\": \"a=b,c=\", \"Names\": \"web\"}';; esac\n",
     );
     let args = json!({"project_src": "/scratch", "docker_cli": "/scratch/docker"});
-    let (outcome, changes) = bench.apply(&MODULE, args);
+    let (outcome, changes) = harness.apply(&MODULE, args);
     let containers = return_value_text(&outcome, "containers");
     assert!(
         containers.contains("{'a': 'b', 'c': ''}") && containers.contains("['web']"),

@@ -151,7 +151,7 @@ mod tests {
 
     #[test]
     fn client_only_features_are_refused() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         for (more, message) in [
             (json!({"secrets": [{"id": "x"}]}), "`secrets` requires the BuildKit client"),
             (json!({"outputs": [{"type": "tar"}]}), "`outputs` requires the BuildKit client"),
@@ -159,7 +159,7 @@ mod tests {
             (json!({"platform": "linux/amd64,linux/arm64"}), "one platform at a time"),
         ] {
             let given = merge_arguments(json!({"name": "a", "path": "/srv"}), &more);
-            let output = bench.expect_failure(&MODULE, given);
+            let output = harness.expect_failure(&MODULE, given);
             assert!(output.contains(message), "{output}");
         }
     }

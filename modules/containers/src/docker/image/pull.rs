@@ -395,12 +395,12 @@ mod tests {
 
     #[test]
     fn credentials_use_the_engine_format() {
-        let mut bench = contract::test_support::ModuleHarness::new();
+        let mut harness = contract::test_support::ModuleHarness::new();
         let auth = |login: &str| base64::engine::general_purpose::STANDARD.encode(login);
         let config = json!({"auths": {"registry:5000": {"auth": auth("ci:secret")}, "https://index.docker.io/v1/": {"auth": auth("<token>:abc")}}});
-        bench.write("config.json", config.to_string());
-        let directory = bench.path("").display().to_string();
-        bench.host.begin_module_run(true, vec![("DOCKER_CONFIG".into(), directory)]);
+        harness.write("config.json", config.to_string());
+        let directory = harness.path("").display().to_string();
+        harness.host.begin_module_run(true, vec![("DOCKER_CONFIG".into(), directory)]);
         let read = |text: Option<String>| -> Json {
             let bytes = base64::engine::general_purpose::URL_SAFE
                 .decode(text.expect("a login"))
@@ -408,12 +408,15 @@ mod tests {
             serde_json::from_slice(&bytes).expect("JSON")
         };
         let own = json!({"username": "ci", "password": "secret", "serveraddress": "registry:5000"});
-        assert_eq!(read(registry_auth_header("registry:5000/app", &mut bench.host).unwrap()), own);
-        let all = read(registry_config_header(&mut bench.host).unwrap());
+        assert_eq!(
+            read(registry_auth_header("registry:5000/app", &mut harness.host).unwrap()),
+            own
+        );
+        let all = read(registry_config_header(&mut harness.host).unwrap());
         assert_eq!(
             (&all["registry:5000"], &all["https://index.docker.io/v1/"]["identitytoken"]),
             (&own, &json!("abc"))
         );
-        assert!(registry_auth_header("ghcr.io/app", &mut bench.host).unwrap().is_none());
+        assert!(registry_auth_header("ghcr.io/app", &mut harness.host).unwrap().is_none());
     }
 }

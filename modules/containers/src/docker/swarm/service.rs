@@ -487,23 +487,23 @@ mod tests {
                 r#"{"message": "manifest unknown"}"#,
             ),
         ]);
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let args = |image: &str| json!({"name": "web", "image": format!("registry:5000/{image}:1"), "resolve_image": true, "docker_host": server.url});
-        let plan = bench.run(false, &MODULE, args("there"));
+        let plan = harness.run(false, &MODULE, args("there"));
         let image = plan.changes[0]
             .fields
             .iter()
             .find(|field| field.name == "image")
             .map(|field| field.after.to_string());
         assert_eq!(image.as_deref(), Some("registry:5000/there:1@sha256:12"));
-        bench.host.clear_overlay();
-        match bench.run(false, &MODULE, args("to-come")).result {
+        harness.host.clear_overlay();
+        match harness.run(false, &MODULE, args("to-come")).result {
             Err(ModuleError::Unknown(why)) => {
                 assert!(why.contains("registry:5000/to-come:1: manifest unknown"), "{why}")
             }
             other => panic!("a plan cannot know yet: {other:?}"),
         }
-        assert!(bench.expect_failure(&MODULE, args("to-come")).contains("manifest unknown"));
+        assert!(harness.expect_failure(&MODULE, args("to-come")).contains("manifest unknown"));
     }
 
     #[test]

@@ -340,10 +340,10 @@ mod tests {
 
     #[test]
     fn cli_receives_the_task_options() {
-        let bench = ModuleHarness::new();
+        let harness = ModuleHarness::new();
         let line = |json: Json| {
             let args = args(json);
-            let daemon_args = daemon_flags(&args, &args.engine(&bench.host).unwrap());
+            let daemon_args = daemon_flags(&args, &args.engine(&harness.host).unwrap());
             deploy_command(&args, "docker", &daemon_args, args.detach, &["/a".into(), "/b".into()])
                 .argv
                 .join(" ")
@@ -382,12 +382,12 @@ mod tests {
             (&configs, "200 OK", "[]"),
             ("/networks", "200 OK", "[]"),
         ]);
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         // A fake CLI that has a context for the mock server and removes nothing.
         let context = json!([{"Endpoints": {"docker": {"Host": server.url}}}]);
-        bench.install_program("docker", format!("#!/bin/sh\ncase $1 in context) echo '{context}';; *) echo \"$@\" >>\"$0.said\";; esac"));
+        harness.install_program("docker", format!("#!/bin/sh\ncase $1 in context) echo '{context}';; *) echo \"$@\" >>\"$0.said\";; esac"));
         let began = std::time::Instant::now();
-        let output = bench.expect_failure(
+        let output = harness.expect_failure(
             &MODULE,
             json!({"name": "app", "state": "absent", "docker_cli": "/scratch/docker", "cli_context": "far", "absent_retries": 3,
                 "absent_retries_interval": 0}),
@@ -397,11 +397,11 @@ mod tests {
             began.elapsed() < Duration::from_secs(3),
             "three pauses of a second are not asked for"
         );
-        assert_eq!(bench.read("docker.said").unwrap(), "--context far stack rm app\n".repeat(4));
+        assert_eq!(harness.read("docker.said").unwrap(), "--context far stack rm app\n".repeat(4));
         let checks =
             server.requests().iter().filter(|request| request.contains("/services?")).count();
         assert_eq!(checks, 5, "one check at the start and one after each removal");
         let both = json!({"name": "app", "state": "absent", "docker_cli": "/scratch/docker", "cli_context": "far", "docker_host": server.url});
-        assert!(bench.expect_failure(&MODULE, both).contains("mutually exclusive"));
+        assert!(harness.expect_failure(&MODULE, both).contains("mutually exclusive"));
     }
 }

@@ -22,26 +22,29 @@ esac
 
 #[test]
 fn containers_are_created_started_changed_and_removed() {
-    let mut bench = ModuleHarness::new();
-    bench.install_program("podman", PODMAN);
+    let mut harness = ModuleHarness::new();
+    harness.install_program("podman", PODMAN);
     let args = |port: &str, value: u8, state: &str| json!({"name": "web", "image": "nginx", "ports": [port], "env": {"A": value}, "state": state, "executable": "/scratch/podman"});
     let fields = |changes: &[Change]| {
         changes[0].fields.iter().map(|field| field.name.clone()).collect::<Vec<_>>().join(" ")
     };
     assert_eq!(
-        fields(&bench.assert_converges(&MODULE, args("80:80", 1, "started")).1),
+        fields(&harness.assert_converges(&MODULE, args("80:80", 1, "started")).1),
         "image state"
     );
     assert!(
-        bench.read("made").is_some_and(|made| made.contains("--env=A\"")),
+        harness.read("made").is_some_and(|made| made.contains("--env=A\"")),
         "values are no words of the command"
     );
-    assert_eq!(fields(&bench.assert_converges(&MODULE, args("81:80", 1, "started")).1), "publish");
-    assert_eq!(fields(&bench.assert_converges(&MODULE, args("81:80", 2, "started")).1), "env");
-    assert_eq!(fields(&bench.assert_converges(&MODULE, args("81:80", 2, "stopped")).1), "state");
+    assert_eq!(
+        fields(&harness.assert_converges(&MODULE, args("81:80", 1, "started")).1),
+        "publish"
+    );
+    assert_eq!(fields(&harness.assert_converges(&MODULE, args("81:80", 2, "started")).1), "env");
+    assert_eq!(fields(&harness.assert_converges(&MODULE, args("81:80", 2, "stopped")).1), "state");
     assert_eq!(
         fields(
-            &bench
+            &harness
                 .assert_converges(
                     &MODULE,
                     json!({"name": "web", "state": "absent", "executable": "/scratch/podman"})
@@ -50,7 +53,7 @@ fn containers_are_created_started_changed_and_removed() {
         ),
         "image"
     );
-    assert_eq!(bench.read("made"), None);
+    assert_eq!(harness.read("made"), None);
 }
 
 #[test]
@@ -79,10 +82,10 @@ fn newer_options_use_podman_syntax() {
 
 #[test]
 fn container_gets_time_to_stop() {
-    let mut bench = ModuleHarness::new();
-    bench.install_program("podman", PODMAN);
+    let mut harness = ModuleHarness::new();
+    harness.install_program("podman", PODMAN);
     let mut output = |args: serde_json::Value| {
-        contract::test_support::return_value_text(&bench.apply(&MODULE, args).0, "podman_actions")
+        contract::test_support::return_value_text(&harness.apply(&MODULE, args).0, "podman_actions")
     };
     output(json!({"name": "web", "image": "nginx"}));
     let restarted = output(

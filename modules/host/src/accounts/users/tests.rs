@@ -4,7 +4,7 @@ use super::*;
 
 #[test]
 fn only_a_password_can_be_unlocked() {
-    let mut bench = crate::test_support::TestHost::new();
+    let mut harness = crate::test_support::TestHost::new();
     let mut differs = |hash: &str, password: Option<&str>, locked| {
         let user = User {
             shadow: Some(ShadowEntry { hash: hash.into(), ..ShadowEntry::default() }),
@@ -15,7 +15,7 @@ fn only_a_password_can_be_unlocked() {
             password: password.map(str::to_string),
             ..DesiredUser::default()
         };
-        let differences = bench.host.accounts().differences(&user, &desired).unwrap();
+        let differences = harness.host.accounts().differences(&user, &desired).unwrap();
         differences.iter().map(|difference| difference.name).collect::<Vec<_>>()
     };
     for (hash, unlocks, locks) in [
@@ -44,8 +44,8 @@ fn only_a_password_can_be_unlocked() {
 
 #[test]
 fn groups_list_members_regardless_of_primary_group() {
-    let mut bench = crate::test_support::TestHost::new();
-    let mut accounts = bench.host.accounts();
+    let mut harness = crate::test_support::TestHost::new();
+    let mut accounts = harness.host.accounts();
     let root = accounts.user("root").unwrap().unwrap();
     for groups in [["root".to_string()], ["0".to_string()]] {
         assert_eq!(

@@ -166,13 +166,13 @@ mod tests {
 
     #[test]
     fn packs_a_folder() {
-        let mut bench = TestHost::new();
-        bench.write("app/Dockerfile", "FROM scratch\n");
-        bench.write("app/.dockerignore", "*\n!bin\n");
-        bench.write("app/bin/run", "x");
-        bench.write("app/secret", "y");
-        let path = bench.path("app");
-        let packed = bench.host.pack_build_context(&path, "Dockerfile").unwrap();
+        let mut harness = TestHost::new();
+        harness.write("app/Dockerfile", "FROM scratch\n");
+        harness.write("app/.dockerignore", "*\n!bin\n");
+        harness.write("app/bin/run", "x");
+        harness.write("app/secret", "y");
+        let path = harness.path("app");
+        let packed = harness.host.pack_build_context(&path, "Dockerfile").unwrap();
         let mut archive = tar::Archive::new(packed.as_slice());
         let names: Vec<String> = archive
             .entries()
@@ -180,21 +180,21 @@ mod tests {
             .map(|e| e.unwrap().path().unwrap().display().to_string())
             .collect();
         assert_eq!(names, [".dockerignore", "Dockerfile", "bin", "bin/run"]);
-        assert!(bench.host.pack_build_context(&path.join("nothing"), "Dockerfile").is_err());
+        assert!(harness.host.pack_build_context(&path.join("nothing"), "Dockerfile").is_err());
     }
 
     #[test]
     fn ignore_rules_are_never_dropped() {
-        let mut bench = TestHost::new();
-        bench.write("app/secret", "y");
-        let (path, ignore_file) = (bench.path("app"), bench.path("app/.dockerignore"));
+        let mut harness = TestHost::new();
+        harness.write("app/secret", "y");
+        let (path, ignore_file) = (harness.path("app"), harness.path("app/.dockerignore"));
         for rules in [&b"\xef\xbb\xbfsecret\r\n"[..], b"# caf\xe9\nsecret\n"] {
             fs::write(&ignore_file, rules).unwrap();
-            let packed = bench.host.pack_build_context(&path, "Dockerfile").unwrap();
+            let packed = harness.host.pack_build_context(&path, "Dockerfile").unwrap();
             assert_eq!(tar::Archive::new(packed.as_slice()).entries().unwrap().count(), 1);
         }
         fs::remove_file(&ignore_file).unwrap();
         fs::create_dir(&ignore_file).unwrap();
-        assert!(bench.host.pack_build_context(&path, "Dockerfile").is_err());
+        assert!(harness.host.pack_build_context(&path, "Dockerfile").is_err());
     }
 }

@@ -102,7 +102,7 @@ fn nodes_are_made_below_those_that_others_own() {
     let refused = session
         .create("/apps/other", b"")
         .err()
-        .map(|halt| format!("{halt:?}"))
+        .map(|error| format!("{error:?}"))
         .unwrap_or_default();
     assert!(refused.contains("permission denied"), "{refused}");
 }
@@ -128,7 +128,7 @@ fn stalling_server_is_abandoned() {
     let mut session = Session::open("127.0.0.1", repeating_server(event, Duration::ZERO), None)
         .map_err(|t| t.to_string())
         .expect("a session");
-    let output = session.read("/a").map_err(|halt| format!("{halt:?}")).expect_err("no answer");
+    let output = session.read("/a").map_err(|error| format!("{error:?}")).expect_err("no answer");
     assert!(output.contains("the reply is not a valid ZooKeeper message"), "{output}");
 
     let stream =

@@ -112,12 +112,12 @@ mod tests {
 
     #[test]
     fn program_output_is_written_atomically() {
-        let mut bench = TestHost::new();
-        bench.write("f", "old");
-        std::fs::set_permissions(bench.path("f"), PermissionsExt::from_mode(0o640)).unwrap();
-        let (line, old, new) = (dump_to_file_script("cat"), bench.path("f"), bench.path("new"));
+        let mut harness = TestHost::new();
+        harness.write("f", "old");
+        std::fs::set_permissions(harness.path("f"), PermissionsExt::from_mode(0o640)).unwrap();
+        let (line, old, new) = (dump_to_file_script("cat"), harness.path("f"), harness.path("new"));
         let mut run = |to: &std::path::Path, program: &str| {
-            bench
+            harness
                 .host
                 .query(&Command::new([
                     "sh",
@@ -136,23 +136,23 @@ mod tests {
         assert!(run(&old, "echo whole") && run(&new, "echo new"));
         assert!(run("/dev/null".as_ref(), "echo gone") && !run("/dev/null".as_ref(), "false"));
         assert!(!run("/dev/full".as_ref(), "echo no room"), "what is not written is no success");
-        assert_eq!(bench.tree(), ["f 640 whole\n", "new 600 new\n"]);
+        assert_eq!(harness.tree(), ["f 640 whole\n", "new 600 new\n"]);
     }
 
     #[test]
     fn directory_is_filled_atomically() {
-        let mut bench = TestHost::new();
-        let (line, directory) = (dump_to_directory_script("toc"), bench.path("dump"));
+        let mut harness = TestHost::new();
+        let (line, directory) = (dump_to_directory_script("toc"), harness.path("dump"));
         let mut run = |program: &str| {
             let program = format!("for to; do :; done; to=${{to#--file=}}; {program}");
             let words =
                 ["sh", "-c", &line, &directory.to_string_lossy(), "sh", "-c", &program, "sh"];
-            bench.host.query(&Command::new(words)).expect("an answer").success()
+            harness.host.query(&Command::new(words)).expect("an answer").success()
         };
         assert!(run("echo 1 >$to/toc") && run("echo 2 >$to/toc") && !run("echo 3 >$to/toc; false"));
         assert_eq!(std::fs::read(directory.join("toc")).unwrap(), b"2\n");
         std::fs::rename(directory.join("toc"), directory.join("notes")).unwrap();
         assert!(!run("echo 4 >$to/toc"), "a folder of something else stays");
-        assert_eq!(std::fs::read_dir(bench.path("")).unwrap().count(), 1, "nothing else is left");
+        assert_eq!(std::fs::read_dir(harness.path("")).unwrap().count(), 1, "nothing else is left");
     }
 }

@@ -134,13 +134,13 @@ impl Host {
         self.discard_changes();
         self.assumptions = Some(AssumptionLog::new(assumption));
         let result = work(self);
-        let guesses = self.assumptions.take();
+        let assumptions = self.assumptions.take();
         match &result {
             Ok(_) => {
                 self.overlay.presume_new_since(&before.emptied_paths);
                 // Partly known content may have been copied to another file.
-                if let Some(creator) =
-                    guesses.and_then(|guesses| guesses.partly_known_files.into_values().next())
+                if let Some(creator) = assumptions
+                    .and_then(|assumptions| assumptions.partly_known_files.into_values().next())
                 {
                     let mut changes = std::mem::take(&mut self.changes.pending);
                     self.mark_partial_fields(&mut changes, &creator);
@@ -166,8 +166,8 @@ impl Host {
     /// not installed yet, and may come with resources of its own.
     pub fn assume_nothing_exists(&mut self) {
         let creator = self.pending_prerequisite().unwrap_or_else(|| "an earlier task".to_owned());
-        if let Some(guesses) = &mut self.assumptions {
-            guesses.prerequisite = Some(creator);
+        if let Some(assumptions) = &mut self.assumptions {
+            assumptions.prerequisite = Some(creator);
         }
     }
 
@@ -190,7 +190,7 @@ impl Host {
     /// Returns how many assumptions this module run has made about uncertain things, or `None` if
     /// it may not make any (see [`Host::with_assumption`]).
     pub fn assumption_count(&self) -> Option<usize> {
-        self.assumptions.as_ref().map(|guesses| guesses.assumption_count)
+        self.assumptions.as_ref().map(|assumptions| assumptions.assumption_count)
     }
 
     /// In a plan, returns a noun phrase for an earlier task that may create things that the plan
@@ -205,8 +205,8 @@ impl Host {
     /// While a plan runs the module on assumptions ([`Host::with_assumption`]), switches to
     /// assuming that a path which earlier tasks may create is a file with partly known content.
     pub fn assume_file_exists(&mut self) {
-        if let Some(guesses) = &mut self.assumptions {
-            guesses.assumption = Assumption::There;
+        if let Some(assumptions) = &mut self.assumptions {
+            assumptions.assumption = Assumption::There;
         }
     }
 
@@ -214,8 +214,8 @@ impl Host {
     /// is a directory if earlier tasks may create it.
     pub fn assume_directory(&mut self, path: &Path) {
         let resolved = self.files().resolve_symlinks(path).unwrap_or_else(|_| path.to_path_buf());
-        if let Some(guesses) = &mut self.assumptions {
-            guesses.directories.insert(resolved);
+        if let Some(assumptions) = &mut self.assumptions {
+            assumptions.directories.insert(resolved);
         }
     }
 
@@ -223,8 +223,8 @@ impl Host {
     /// of the edit, which the plan shows if it does not know enough of the file's content for a
     /// diff.
     pub fn describe_edit(&mut self, describe: impl FnOnce() -> String) {
-        if let Some(guesses) = &mut self.assumptions {
-            guesses.edit_description = Some(describe());
+        if let Some(assumptions) = &mut self.assumptions {
+            assumptions.edit_description = Some(describe());
         }
     }
 

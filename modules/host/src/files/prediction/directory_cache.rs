@@ -98,12 +98,12 @@ mod tests {
 
     #[test]
     fn path_traversal_sees_planned_changes() {
-        let mut bench = TestHost::new();
-        let (directory, other) = (bench.path("folder"), bench.path("other"));
+        let mut harness = TestHost::new();
+        let (directory, other) = (harness.path("folder"), harness.path("other"));
         std::fs::create_dir(&other).unwrap();
         std::fs::create_dir(&directory).unwrap();
         let put = |entry| DesiredPath { entry: Some(entry), ..DesiredPath::default() };
-        bench.host.with_traversal_cache(|host| {
+        harness.host.with_traversal_cache(|host| {
             let text = || put(Entry::File(Content::of("x")));
             host.files().converge(&directory.join("a"), &text()).unwrap();
             host.files().converge(&directory.join("b"), &text()).unwrap();
@@ -119,15 +119,15 @@ mod tests {
                     && host.files().stat(&other.join("c")).unwrap().is_some()
             );
         });
-        assert!(bench.host.memory.module_run.get::<TraversalCache>().is_none());
+        assert!(harness.host.memory.module_run.get::<TraversalCache>().is_none());
     }
 
     #[test]
     fn owner_names_reflect_the_plan() {
-        let mut bench = TestHost::new();
-        let directory = bench.path("etc");
+        let mut harness = TestHost::new();
+        let directory = harness.path("etc");
         std::fs::create_dir(&directory).unwrap();
-        bench.host.with_traversal_cache(|host| {
+        harness.host.with_traversal_cache(|host| {
             let name = host.account_lookup().user_name(0).unwrap();
             assert_eq!(host.cached_account_name("passwd", 0), Some(name.clone()));
             let desired = DesiredPath {

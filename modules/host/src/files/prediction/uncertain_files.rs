@@ -38,22 +38,22 @@ impl Files<'_> {
         creator: &str,
     ) -> Result<Option<Stat>, ModuleError> {
         let is_ancestor = self.must_be_directory(resolved);
-        let Some(guesses) = &mut self.host.assumptions else {
+        let Some(assumptions) = &mut self.host.assumptions else {
             return Err(ModuleError::Unknown(format!(
                 "{} may be created by {creator}",
                 resolved.display()
             )));
         };
-        guesses.assumption_count += 1;
-        let kind = match guesses.assumption {
+        assumptions.assumption_count += 1;
+        let kind = match assumptions.assumption {
             _ if is_ancestor => FileKind::Directory,
             Assumption::There => FileKind::File,
             Assumption::Missing => {
-                guesses.uncertain_paths.insert(resolved.to_path_buf(), creator.to_owned());
+                assumptions.uncertain_paths.insert(resolved.to_path_buf(), creator.to_owned());
                 return Ok(None);
             }
         };
-        guesses.uncertain_paths.insert(resolved.to_path_buf(), creator.to_owned());
+        assumptions.uncertain_paths.insert(resolved.to_path_buf(), creator.to_owned());
         let mode = if is_ancestor { 0o755 } else { 0o644 };
         let (inode, device, device_type, blocks, links, times) =
             (0, 0, 0, (0, 4096), 1, (0.0, 0.0, 0.0));
@@ -82,7 +82,7 @@ impl Files<'_> {
             .host
             .assumptions
             .as_ref()
-            .is_some_and(|guesses| guesses.uncertain_paths.contains_key(resolved))
+            .is_some_and(|assumptions| assumptions.uncertain_paths.contains_key(resolved))
             && self.stat_resolved(resolved)?.is_none())
     }
 
@@ -93,7 +93,7 @@ impl Files<'_> {
             .host
             .assumptions
             .as_ref()
-            .is_some_and(|guesses| guesses.uncertain_paths.contains_key(resolved));
+            .is_some_and(|assumptions| assumptions.uncertain_paths.contains_key(resolved));
         is_assumed
             && resolved
                 .parent()
@@ -104,9 +104,9 @@ impl Files<'_> {
     /// Returns true if a path must be a directory, because the plan has or assumes something below
     /// it.
     fn must_be_directory(&self, resolved: &Path) -> bool {
-        let Some(guesses) = &self.host.assumptions else { return false };
-        guesses.directories.contains(resolved)
-            || guesses
+        let Some(assumptions) = &self.host.assumptions else { return false };
+        assumptions.directories.contains(resolved)
+            || assumptions
                 .missing_lookups
                 .range(resolved.to_path_buf()..)
                 .take_while(|other| other.starts_with(resolved))
@@ -139,7 +139,7 @@ impl Files<'_> {
             return Ok(None);
         }
         let unknown_cause = self.host.overlay.unknown_content.get(resolved).cloned();
-        let Some(guesses) = &mut self.host.assumptions else {
+        let Some(assumptions) = &mut self.host.assumptions else {
             return match unknown_cause {
                 Some(why) => Err(ModuleError::Unknown(format!(
                     "the content of {} depends on {why}",
@@ -149,7 +149,7 @@ impl Files<'_> {
             };
         };
         let Some(creator) = unknown_cause.or_else(|| {
-            guesses.uncertain_paths.get(resolved).cloned().filter(|_| {
+            assumptions.uncertain_paths.get(resolved).cloned().filter(|_| {
                 matches!(
                     self.host.overlay.lookup(resolved),
                     OverlayEntry::Untracked | OverlayEntry::Missing
@@ -158,8 +158,8 @@ impl Files<'_> {
         }) else {
             return Ok(None);
         };
-        guesses.assumption_count += 1;
-        guesses.partly_known_files.insert(resolved.to_path_buf(), creator);
+        assumptions.assumption_count += 1;
+        assumptions.partly_known_files.insert(resolved.to_path_buf(), creator);
         Ok(Some(match self.host.overlay.lookup(resolved) {
             OverlayEntry::Present(node) => match &node.kind {
                 NodeKind::File(bytes) => bytes.clone(),
@@ -177,18 +177,18 @@ impl Files<'_> {
         known_content: &[u8],
         after: &[u8],
     ) -> Option<PartialContentDiff> {
-        let guesses = self.host.assumptions.as_ref()?;
-        let creator = guesses.partly_known_files.get(resolved)?;
+        let assumptions = self.host.assumptions.as_ref()?;
+        let creator = assumptions.partly_known_files.get(resolved)?;
         let before =
             Value::unknown(format!("the content of {} depends on {creator}", resolved.display()));
         let displayed_lines =
-            || match (added_lines(known_content, after), &guesses.edit_description) {
+            || match (added_lines(known_content, after), &assumptions.edit_description) {
                 (new, _) if !new.is_empty() => new,
                 // If lines are only removed, show the module's description of the edit.
                 (_, Some(description)) => description.clone().into_bytes(),
                 _ => after.to_vec(),
             };
-        Some((before, (guesses.assumption == Assumption::There).then(displayed_lines)))
+        Some((before, (assumptions.assumption == Assumption::There).then(displayed_lines)))
     }
 
     /// In a plan, returns which of a path's mode, owner and group are only assumed, and what may
@@ -203,12 +203,12 @@ impl Files<'_> {
         if let OverlayEntry::Present(node) = self.host.overlay.lookup(resolved) {
             return node.supposed.clone();
         }
-        let guesses = self.host.assumptions.as_ref()?;
-        let creator = guesses
+        let assumptions = self.host.assumptions.as_ref()?;
+        let creator = assumptions
             .uncertain_paths
             .get(resolved)
             .filter(|_| {
-                guesses.assumption == Assumption::There || self.must_be_directory(resolved)
+                assumptions.assumption == Assumption::There || self.must_be_directory(resolved)
             })?
             .clone();
         Some(AssumedAttributes { by: creator, mode: true, owner: true, group: true })
@@ -220,21 +220,21 @@ impl Files<'_> {
         if self.host.live {
             return None;
         }
-        let guesses = self.host.assumptions.as_ref();
+        let assumptions = self.host.assumptions.as_ref();
         // The file exists in the plan or on the host, but an earlier task may change its content.
-        let exists = |guesses: &AssumptionLog| match self.host.overlay.lookup(&step.resolved) {
+        let exists = |assumptions: &AssumptionLog| match self.host.overlay.lookup(&step.resolved) {
             OverlayEntry::Present(_) => true,
             OverlayEntry::Missing => false,
-            _ => !guesses.uncertain_paths.contains_key(&step.resolved),
+            _ => !assumptions.uncertain_paths.contains_key(&step.resolved),
         };
-        if let Some(creator) = guesses
-            .filter(|guesses| exists(guesses))
-            .and_then(|guesses| guesses.partly_known_files.get(&step.resolved))
+        if let Some(creator) = assumptions
+            .filter(|assumptions| exists(assumptions))
+            .and_then(|assumptions| assumptions.partly_known_files.get(&step.resolved))
         {
             return Some(FileCreator { creator: creator.clone(), is_partly_known: true });
         }
-        let assumed_creator = guesses
-            .and_then(|guesses| guesses.uncertain_paths.get(&step.resolved))
+        let assumed_creator = assumptions
+            .and_then(|assumptions| assumptions.uncertain_paths.get(&step.resolved))
             .map(String::as_str);
         // A directory that the plan assumed to be new may already exist and contain this entry.
         let directory_creator = || {
@@ -264,7 +264,7 @@ impl Files<'_> {
             .host
             .assumptions
             .as_ref()
-            .is_some_and(|guesses| guesses.assumption == Assumption::There);
+            .is_some_and(|assumptions| assumptions.assumption == Assumption::There);
         for field in change.fields.iter_mut().filter(|_| !is_partly_known) {
             if matches!(field.before, Value::Null)
                 || matches!(change.action, Action::Create | Action::Delete)
@@ -333,23 +333,23 @@ impl Files<'_> {
         desired: &DesiredPath,
     ) -> Result<Option<Change>, ModuleError> {
         let resolved = self.resolve(path, desired.follow)?;
-        let Some(guesses) = self
+        let Some(assumptions) = self
             .host
             .assumptions
             .as_ref()
-            .filter(|guesses| guesses.assumption == Assumption::There)
+            .filter(|assumptions| assumptions.assumption == Assumption::There)
         else {
             return Ok(None);
         };
         let (Some(creator), Some(Entry::File(_))) =
-            (guesses.partly_known_files.get(&resolved).cloned(), &desired.entry)
+            (assumptions.partly_known_files.get(&resolved).cloned(), &desired.entry)
         else {
             return Ok(None);
         };
         let has_planned_content = matches!(self.host.overlay.lookup(&resolved), OverlayEntry::Present(node) if matches!(&node.kind, NodeKind::File(bytes) if !bytes.is_empty()));
         let unknown =
             Value::unknown(format!("the content of {} depends on {creator}", resolved.display()));
-        let after = match &guesses.edit_description {
+        let after = match &assumptions.edit_description {
             Some(description) => Value::str(description),
             // A line that the plan has already written is certain to be present.
             None if has_planned_content => return Ok(None),

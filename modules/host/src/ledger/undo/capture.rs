@@ -12,7 +12,7 @@ use crate::ledger::model::{is_path_kind, to_path};
 use crate::ledger::queries::decode;
 use crate::ledger::secret_names::TaskSecrets;
 use crate::ledger::storage;
-use crate::services::systemd::{Scope, full_name};
+use crate::services::systemd::{Scope, full_unit_name};
 use crate::system::settings::Setting;
 use crate::traits::ModuleTraits;
 use crate::{Command, Host};
@@ -66,7 +66,7 @@ struct Capture {
 /// A resource whose old state is recorded, and whose new state is not yet.
 struct Watched {
     resource: Resource,
-    detail: ObserveOptions,
+    options: ObserveOptions,
     before: State,
     /// True if a module has reported a change to it.
     must_differ: bool,
@@ -364,7 +364,7 @@ impl Recorder<'_> {
                 resource: owned_resource,
                 state: before,
                 is_secret,
-                unsaved,
+                unsaved_reason: unsaved,
             });
             self.append(&Record::After { resource, state: after });
         }
@@ -383,24 +383,24 @@ impl Recorder<'_> {
     }
 
     /// Records a path's state before a change, with everything below it if the content may change.
-    fn watch_path(&mut self, resolved: &Path, detail: ObserveOptions) {
+    fn watch_path(&mut self, resolved: &Path, options: ObserveOptions) {
         let resource = path_resource(resolved);
-        if detail.content && resolved.symlink_metadata().is_ok_and(|metadata| metadata.is_dir()) {
+        if options.content && resolved.symlink_metadata().is_ok_and(|metadata| metadata.is_dir()) {
             let Some(descendant_paths) = descendants(resolved, self.writer.bytes_left()) else {
                 return self.add_irreversible(&resource.label(), OVER_LIMIT_REASON);
             };
-            self.watch(resource, detail);
+            self.watch(resource, options);
             descendant_paths
                 .iter()
                 .for_each(|path| self.watch(path_resource(path), ObserveOptions::CONTENT));
         } else {
-            self.watch(resource, detail);
+            self.watch(resource, options);
         }
     }
 
     /// Records a resource's current state and keeps its content.
-    fn watch(&mut self, resource: Resource, detail: ObserveOptions) {
-        let Observation { state, content } = match observe(self.host, &resource, detail) {
+    fn watch(&mut self, resource: Resource, options: ObserveOptions) {
+        let Observation { state, content } = match observe(self.host, &resource, options) {
             Ok(observation) => observation,
             Err(error) => return self.add_error(&resource.label(), &error),
         };
@@ -428,8 +428,13 @@ impl Recorder<'_> {
         // An undo must not keep or show the new content either.
         let is_secret = is_secret || self.host.secret;
         let before = state.clone();
-        self.append(&Record::Before { resource: resource.clone(), state, is_secret, unsaved });
-        self.capture.watched.push(Watched { resource, detail, before, must_differ: false });
+        self.append(&Record::Before {
+            resource: resource.clone(),
+            state,
+            is_secret,
+            unsaved_reason: unsaved,
+        });
+        self.capture.watched.push(Watched { resource, options, before, must_differ: false });
     }
 
     /// Returns true if a resource's content may be secret. A user's content is the password hash.
@@ -454,7 +459,10 @@ impl Recorder<'_> {
     }
 
     /// Records the new state of a watched resource.
-    fn record_new_state(&mut self, Watched { resource, detail, before, must_differ }: Watched) {
+    fn record_new_state(
+        &mut self,
+        Watched { resource, options: detail, before, must_differ }: Watched,
+    ) {
         let label = resource.label();
         let Observation { mut state, content } = match observe(self.host, &resource, detail) {
             Ok(observation) => observation,
@@ -517,7 +525,7 @@ impl Recorder<'_> {
         match kind.as_str() {
             "unit" => match self.capture.manager {
                 Some(manager) => {
-                    self.add_service(Resource::Service(manager, full_name(name)), change)
+                    self.add_service(Resource::Service(manager, full_unit_name(name)), change)
                 }
                 None => self.add_irreversible(&label, UNSUPPORTED_REASON),
             },

@@ -77,7 +77,7 @@ impl History {
         let mut history = History::default();
         for (run_index, id) in runs.iter().enumerate() {
             let Some(directory) = store::run_directory(owner, id) else { continue };
-            let run = store::read_description(&directory);
+            let run = store::read_run_metadata(&directory);
             if !run.has_changes || run.is_expired {
                 continue;
             }
@@ -111,7 +111,7 @@ impl History {
     /// Merges one log record into the history. `run` is the index of its run, oldest first.
     fn add_record(&mut self, run: usize, is_unfinished_undo: bool, record: Record) {
         match record {
-            Record::Before { resource, state, is_secret, unsaved } => {
+            Record::Before { resource, state, is_secret, unsaved_reason: unsaved } => {
                 let resource_history = self.resources.entry(resource).or_default();
                 resource_history.is_secret |= is_secret;
                 resource_history.unsaved_reason =
@@ -268,7 +268,12 @@ mod tests {
         let (mut history, resource) = (History::default(), Resource::Path("/a".into()));
         for (run, state, after) in changes.iter().cloned() {
             let (is_secret, unsaved) = (false, None);
-            let before = Record::Before { resource: resource.clone(), state, is_secret, unsaved };
+            let before = Record::Before {
+                resource: resource.clone(),
+                state,
+                is_secret,
+                unsaved_reason: unsaved,
+            };
             history.add_record(run, false, before);
             history.add_record(
                 run,

@@ -64,7 +64,8 @@ pub(super) enum Record {
         is_secret: bool,
         /// Why the store does not have the content.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        unsaved: Option<String>,
+        #[serde(rename = "unsaved")]
+        unsaved_reason: Option<String>,
     },
     After {
         resource: Resource,

@@ -51,10 +51,10 @@ impl Observation {
 pub(super) fn observe(
     host: &mut Host,
     resource: &Resource,
-    detail: ObserveOptions,
+    options: ObserveOptions,
 ) -> Result<Observation, ModuleError> {
     match resource {
-        Resource::Path(path) => observe_path(host, &to_path(path), detail),
+        Resource::Path(path) => observe_path(host, &to_path(path), options),
         Resource::User(name) => observe_user(host, name),
         Resource::Group(name) => {
             let group = host.accounts().group(name)?.filter(|group| group.name == *name);
@@ -100,7 +100,7 @@ fn optional_number(number: Option<impl ToString>) -> String {
 fn observe_path(
     host: &mut Host,
     resolved: &Path,
-    detail: ObserveOptions,
+    options: ObserveOptions,
 ) -> Result<Observation, ModuleError> {
     let Some(stat) = host.files().stat_resolved(resolved)? else {
         return Ok(Observation::default());
@@ -118,11 +118,11 @@ fn observe_path(
         return Ok(Observation::of(state));
     }
     state.insert("mode".into(), format!("{:o}", stat.mode));
-    if detail.flags {
+    if options.flags {
         let letters = host.files().attribute_letters(resolved, &stat).unwrap_or_default();
         state.insert("flags".into(), letters.replace(AUTOMATIC_FLAGS, ""));
     }
-    if !detail.content || stat.kind != FileKind::File {
+    if !options.content || stat.kind != FileKind::File {
         return Ok(Observation::of(state));
     }
     match read_small_file(resolved, stat.size) {

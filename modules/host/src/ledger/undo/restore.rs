@@ -69,7 +69,7 @@ impl<'a> PreparedUndoStep<'a> {
         request: StepRequest,
     ) -> PreparedUndoStep<'a> {
         let history = History::read(&request.owner, &request.runs);
-        let packages = PackagePlan::of(host, modules, &history, &request);
+        let packages = PackagePlan::for_step(host, modules, &history, &request);
         PreparedUndoStep { request, modules, history, packages }
     }
 
@@ -177,11 +177,11 @@ impl Restorer<'_> {
         resource: &Resource,
         history: &ResourceHistory,
     ) -> Result<(State, RestoreTarget), ModuleError> {
-        let detail = ObserveOptions {
+        let options = ObserveOptions {
             content: history.has_field(CONTENT_FIELD),
             flags: history.has_field("flags"),
         };
-        let current = observe(self.host, resource, detail)?.state;
+        let current = observe(self.host, resource, options)?.state;
         let target = history.restore_target(&current);
         Ok((current, target))
     }
@@ -226,6 +226,6 @@ fn require_fully_restored(target: &RestoreTarget) -> RestoreResult {
 }
 
 /// Returns a boolean field, if it was recorded.
-fn flag(fields: &Fields, name: &str) -> Option<bool> {
+fn bool_field(fields: &Fields, name: &str) -> Option<bool> {
     fields.get(name).map(|value| value == "true")
 }

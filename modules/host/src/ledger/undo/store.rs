@@ -15,10 +15,10 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 const VERSION: u32 = 1;
-const DESCRIPTION_FILE: &str = "run.json";
+const METADATA_FILE: &str = "run.json";
 const LOG_FILE: &str = "changes.jsonl";
 /// The number of runs whose metadata is kept, as in the ledger's history.
-const MAX_DESCRIBED_RUNS: usize = 100;
+const MAX_RUNS_WITH_METADATA: usize = 100;
 /// The store takes at most this fraction of the free space, so that tasks do not run out of it.
 const FREE_SPACE_DIVISOR: u64 = 10;
 /// Nothing is recorded on a file system with less free space.
@@ -49,7 +49,7 @@ fn create_directory(directory: &Path) -> io::Result<()> {
 }
 
 /// Applies `change` to a run's `run.json`, creating the file and its directory if necessary.
-fn update_description(
+fn update_run_metadata(
     directory: &Path,
     recording: &UndoRecording,
     change: impl FnOnce(&mut StoredRun),
@@ -62,7 +62,7 @@ fn update_description(
         }
         change(run);
     };
-    store::edit_volatile(&directory.join(DESCRIPTION_FILE), update, |_| false)
+    store::edit_volatile(&directory.join(METADATA_FILE), update, |_| false)
 }
 
 fn cannot_write(path: &Path, error: &io::Error) -> String {
@@ -71,9 +71,9 @@ fn cannot_write(path: &Path, error: &io::Error) -> String {
 
 /// Reads a run's `run.json`. If it is unreadable or from a later release, the run is treated as
 /// expired, so that it is reported instead of skipped.
-pub(super) fn read_description(directory: &Path) -> StoredRun {
+pub(super) fn read_run_metadata(directory: &Path) -> StoredRun {
     let id = directory.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    match store::read::<StoredRun>(&directory.join(DESCRIPTION_FILE)) {
+    match store::read::<StoredRun>(&directory.join(METADATA_FILE)) {
         Ok(run) if run.version == VERSION => StoredRun { id, ..run },
         _ => StoredRun { id, has_changes: true, is_expired: true, ..StoredRun::default() },
     }
@@ -87,22 +87,22 @@ fn entries(directory: &Path) -> impl Iterator<Item = fs::DirEntry> + use<> {
 pub(in crate::ledger) fn stored_runs(owner: &TaskOwner) -> Vec<StoredRun> {
     let Some(directory) = owner_directory(owner) else { return Vec::new() };
     let mut runs: Vec<StoredRun> =
-        entries(&directory).map(|entry| read_description(&entry.path())).collect();
+        entries(&directory).map(|entry| read_run_metadata(&entry.path())).collect();
     runs.sort_by_key(|run| run.started);
     runs
 }
 
 fn data_bytes(directory: &Path) -> u64 {
-    let files = entries(directory).filter(|entry| entry.file_name() != DESCRIPTION_FILE);
+    let files = entries(directory).filter(|entry| entry.file_name() != METADATA_FILE);
     files.filter_map(|entry| entry.metadata().ok()).map(|file| file.len()).sum()
 }
 
 /// Deletes a run's changes. Its metadata stays, so that an undo can report what is missing.
 fn expire(directory: &Path) -> Result<(), String> {
     let mark = |run: &mut StoredRun| run.is_expired = true;
-    store::edit_volatile(&directory.join(DESCRIPTION_FILE), mark, |_| false)?;
+    store::edit_volatile(&directory.join(METADATA_FILE), mark, |_| false)?;
     entries(directory)
-        .filter(|entry| entry.file_name() != DESCRIPTION_FILE)
+        .filter(|entry| entry.file_name() != METADATA_FILE)
         .try_for_each(|entry| fs::remove_file(entry.path()))
         .map_err(|error| cannot_write(directory, &error))
 }
@@ -140,7 +140,7 @@ pub(in crate::ledger) fn finish_run(report: &RunReport) -> Result<(), String> {
         unreported: report.unreported.clone(),
         users: report.users.clone(),
     };
-    update_description(&directory, recording, |run| {
+    update_run_metadata(&directory, recording, |run| {
         run.ends.retain(|existing| existing.run != end.run);
         run.ends.push(end);
     })?;
@@ -151,7 +151,7 @@ pub(in crate::ledger) fn finish_run(report: &RunReport) -> Result<(), String> {
     let mut kept = 0;
     for (age, run) in stored_runs(&recording.owner).iter().rev().enumerate() {
         let directory = runs_directory.join(&run.id);
-        if age >= MAX_DESCRIBED_RUNS {
+        if age >= MAX_RUNS_WITH_METADATA {
             fs::remove_dir_all(&directory).map_err(|error| cannot_write(&directory, &error))?;
         } else if run.has_changes && !run.is_expired {
             if kept >= recording.limits.runs {
@@ -208,7 +208,7 @@ impl UndoLogWriter {
         if free_bytes(&directory) < MIN_FREE_BYTES {
             return Err("the disk of the state directory is full".to_owned());
         }
-        update_description(&directory, &recording, |run| run.has_changes = true)?;
+        update_run_metadata(&directory, &recording, |run| run.has_changes = true)?;
         let path = directory.join(LOG_FILE);
         let log = OpenOptions::new().append(true).create(true).mode(0o600).open(&path);
         let log = log.map_err(|error| cannot_write(&path, &error))?;

@@ -324,7 +324,7 @@ impl Packages<'_> {
             &to_check.iter().map(|(spec, _)| spec).collect::<Vec<_>>(),
             options,
         )?;
-        let mut newer = Vec::new();
+        let mut outdated = Vec::new();
         for (spec, version) in to_check {
             let available = policy.get(&spec.name).cloned().unwrap_or_default();
             let candidate = match &spec.version {
@@ -340,7 +340,7 @@ impl Packages<'_> {
             let Some(candidate) = candidate else {
                 // A pending list update may provide it; otherwise apt-get reports the missing
                 // package.
-                newer.extend(
+                outdated.extend(
                     version.is_none_or(|installed| !spec.accepts(&installed)).then_some(spec),
                 );
                 continue;
@@ -350,14 +350,14 @@ impl Packages<'_> {
             }
             if version.as_ref() != Some(&candidate) {
                 let exact = spec.version.as_ref().is_some_and(|(exact, _)| *exact);
-                newer.push(if exact {
+                outdated.push(if exact {
                     PackageSpec { version: Some((true, candidate)), ..spec }
                 } else {
                     spec
                 });
             }
         }
-        Ok(newer)
+        Ok(outdated)
     }
 
     /// Runs `apt-cache policy` and returns each package's candidate and available versions by name.

@@ -171,17 +171,17 @@ impl BatchTransaction {
                     .flat_map(|dependency| self.indexes_satisfying(&dependency.alternatives)),
             )
             .collect();
-        let is_displaced = |other: &AffectedPackage| {
+        let is_forced_to_change = |other: &AffectedPackage| {
             let is_done = |name: &str| name != other.name && self.index_of(name).is_some();
-            self.affected
-                .iter()
-                .any(|cause| cause.name != other.name && self.displaces(cause, other, &is_done))
+            self.affected.iter().any(|cause| {
+                cause.name != other.name && self.forces_change_of(cause, other, &is_done)
+            })
         };
         if !self
             .affected
             .iter()
             .enumerate()
-            .all(|(at, affected)| wanted.contains(&at) || is_displaced(affected))
+            .all(|(at, affected)| wanted.contains(&at) || is_forced_to_change(affected))
         {
             (self.affected, self.by_name) = Default::default();
         }
@@ -332,7 +332,7 @@ impl BatchTransaction {
 
     /// Returns true if apt must upgrade or remove `other` once it has processed `cause`. `is_done`
     /// identifies the packages that it has processed by then.
-    fn displaces(
+    fn forces_change_of(
         &self,
         cause: &AffectedPackage,
         other: &AffectedPackage,
@@ -351,14 +351,14 @@ impl BatchTransaction {
             .filter(|dependency| !dependency.recommended)
             .filter(was_satisfied)
             .any(|dependency| !self.is_satisfied(dependency, is_done));
-        let is_sibling = cause
+        let has_same_source = cause
             .after
             .as_ref()
             .zip(other.after.as_ref())
             .is_some_and(|(first, second)| first.source == second.source);
         conflicts
             || loses_dependency
-            || (is_sibling
+            || (has_same_source
                 && self.installed.get("apt").is_some_and(|apt| {
                     compare_debian_versions(apt, UPGRADES_BY_SOURCE_SINCE).is_ge()
                 }))
@@ -402,7 +402,9 @@ impl BatchTransaction {
                 self.affected.iter().enumerate().filter(|(_, other)| other.before.is_some())
             {
                 let is_done = |name: &str| names.contains(name) || is_done(name);
-                if !is_done(&other.name) && self.displaces(&self.affected[cause], other, &is_done) {
+                if !is_done(&other.name)
+                    && self.forces_change_of(&self.affected[cause], other, &is_done)
+                {
                     share.insert(index);
                     names.insert(&other.name);
                     unvisited.push(index);

@@ -85,9 +85,9 @@ impl DpkgDatabase {
             .iter()
             .find(|record| record.name == "dpkg" && !record.status.ends_with(" config-files"));
         let native = dpkg.map(|dpkg| dpkg.arch.to_owned()).filter(|native| !native.is_empty());
-        let mut found = DpkgDatabase { native_architecture: native, ..DpkgDatabase::default() };
-        records.into_iter().for_each(|record| found.add_record(record, false));
-        found
+        let mut database = DpkgDatabase { native_architecture: native, ..DpkgDatabase::default() };
+        records.into_iter().for_each(|record| database.add_record(record, false));
+        database
     }
 
     /// Applies the entries of dpkg's journal, which an interrupted dpkg had not yet written to its

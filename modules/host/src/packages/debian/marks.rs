@@ -52,15 +52,18 @@ impl Packages<'_> {
         }
         let requested: Vec<&str> = pending.iter().map(|spec| spec.name_in_steps(steps)).collect();
         // For a virtual package name, apt marks the provider as manually installed.
-        let provided: Vec<&&str> =
+        let virtual_names: Vec<&&str> =
             requested.iter().filter(|name| !steps.iter().any(|step| step.name == **name)).collect();
-        let planned =
-            if provided.is_empty() { PlannedParagraphs::new() } else { self.planned_packages()? };
+        let planned = if virtual_names.is_empty() {
+            PlannedParagraphs::new()
+        } else {
+            self.planned_packages()?
+        };
         let provides = |paragraph: &str| {
             PackageMetadata::parse(paragraph)
                 .provides
                 .iter()
-                .any(|provision| provided.contains(&&provision.name.as_str()))
+                .any(|provision| virtual_names.contains(&&provision.name.as_str()))
         };
         for step in steps.iter().filter(|step| step.before.is_none() || step.after.is_none()) {
             let is_named = requested.contains(&step.name.as_str())

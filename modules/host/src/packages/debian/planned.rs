@@ -153,16 +153,19 @@ impl Packages<'_> {
     /// apt's lists. Empty in an apply.
     pub(super) fn planned_packages(&mut self) -> Result<PlannedParagraphs, ModuleError> {
         let resolved = self.planned_states(RESOLVED_VERSION_KIND);
-        let (incoming, outgoing): (Vec<_>, Vec<_>) =
+        let (installed, removed): (Vec<_>, Vec<_>) =
             resolved.into_iter().partition(|(_, version)| *version != Value::Null);
         let paragraphs = self.status_paragraphs(
-            &incoming.iter().map(|(name, version)| format!("{name}={version}")).collect::<Vec<_>>(),
+            &installed
+                .iter()
+                .map(|(name, version)| format!("{name}={version}"))
+                .collect::<Vec<_>>(),
         )?;
-        let incoming =
-            incoming.into_iter().zip(paragraphs).filter(|(_, paragraph)| paragraph.is_some());
-        Ok(incoming
+        let installed =
+            installed.into_iter().zip(paragraphs).filter(|(_, paragraph)| paragraph.is_some());
+        Ok(installed
             .map(|((name, _), paragraph)| (name, paragraph))
-            .chain(outgoing.into_iter().map(|(name, _)| (name, None)))
+            .chain(removed.into_iter().map(|(name, _)| (name, None)))
             .collect())
     }
 

@@ -184,12 +184,12 @@ mod tests {
 
     #[test]
     fn services_do_not_start_during_repair_and_the_policy_is_restored() {
-        let mut bench = TestHost::new();
-        let policy = bench.path("policy-rc.d").display().to_string();
+        let mut harness = TestHost::new();
+        let policy = harness.path("policy-rc.d").display().to_string();
         let script = policy_rc_d_wrapper_script().replace(super::POLICY_RC_D, &policy);
         let mut run = |program: &str| {
             let argv = ["sh", "-c", &script, "101", "sh", "-c", program];
-            bench.host.query(&crate::Command::new(argv)).expect("an answer").code
+            harness.host.query(&crate::Command::new(argv)).expect("an answer").code
         };
         assert_eq!(run(&format!("{policy}; [ $? = 101 ] && exit 7")), 7);
         assert!(!std::path::Path::new(&policy).exists());

@@ -121,7 +121,7 @@ impl Units<'_> {
         let state = if masked {
             ("masked", "masked")
         } else {
-            ("loaded", if self.is_linked(name) { "enabled" } else { "disabled" })
+            ("loaded", if self.has_dependency_links(name) { "enabled" } else { "disabled" })
         };
         self.update_after_action(
             name,
@@ -238,7 +238,7 @@ impl Units<'_> {
 
     /// Removes the links that would enable a masked unit again as soon as it is unmasked.
     fn disable_masked(&mut self, name: &str) -> Result<(), ModuleError> {
-        if !self.is_linked(name) {
+        if !self.has_dependency_links(name) {
             return Ok(());
         }
         self.host
@@ -254,7 +254,7 @@ impl Units<'_> {
 
     /// Returns true if another unit wants or requires this one by a link, or will after the earlier
     /// tasks of a plan.
-    fn is_linked(&mut self, name: &str) -> bool {
+    fn has_dependency_links(&mut self, name: &str) -> bool {
         match self.host.planned_state(ENABLED_BY_PLAN, &self.overlay_key(name)) {
             Some(enabled) => enabled == Value::Bool(true),
             None => !self.dependency_links(name).is_empty(),

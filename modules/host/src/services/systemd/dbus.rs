@@ -186,13 +186,13 @@ fn encode_method_call(
     arguments: &[&str],
 ) -> Vec<u8> {
     let mut fields = Vec::new();
-    let kinds = "s".repeat(arguments.len());
+    let signature = "s".repeat(arguments.len());
     for (code, kind, value) in [
         (1, "o", object),
         (2, "s", interface),
         (3, "s", method),
         (6, "s", destination),
-        (8, "g", &kinds),
+        (8, "g", &signature),
     ] {
         pad(&mut fields, 8);
         fields.push(code);

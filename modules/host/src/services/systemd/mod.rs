@@ -13,7 +13,7 @@ use converge::{placeholder_unit, predict_from_unit_file};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
-pub use show::{Properties, Unit, full_name};
+pub use show::{Properties, Unit, full_unit_name};
 use std::path::{Path, PathBuf};
 
 #[doc(hidden)]

@@ -47,7 +47,7 @@ impl Units<'_> {
     /// Runs `daemon-reload`, unless nothing that systemd reads has changed since the last one. No
     /// change is recorded, as the host's state stays the same.
     pub fn daemon_reload_if_needed(&mut self) -> Result<(), ModuleError> {
-        if self.is_up_to_date()? { Ok(()) } else { self.force_daemon_reload() }
+        if self.is_reload_unnecessary()? { Ok(()) } else { self.force_daemon_reload() }
     }
 
     /// Runs `daemon-reload` if needed before a unit is converged, first enabling the unit if it is
@@ -61,7 +61,7 @@ impl Units<'_> {
         name: &str,
         desired: &DesiredUnit,
     ) -> Result<(), ModuleError> {
-        if self.is_up_to_date()? {
+        if self.is_reload_unnecessary()? {
             return Ok(());
         }
         let is_plain_enable =
@@ -90,7 +90,7 @@ impl Units<'_> {
 
     /// Returns true if this is the system manager, and nothing that it reads has changed since its
     /// last reload began.
-    fn is_up_to_date(&mut self) -> Result<bool, ModuleError> {
+    fn is_reload_unnecessary(&mut self) -> Result<bool, ModuleError> {
         if !self.host.is_live() || self.scope != Scope::System {
             return Ok(false);
         }

@@ -117,7 +117,7 @@ impl Unit {
 }
 
 /// Returns a unit's full name, appending `.service` unless it ends in a unit type.
-pub fn full_name(name: &str) -> String {
+pub fn full_unit_name(name: &str) -> String {
     const TYPES: [&str; 11] = [
         "service",
         "socket",
@@ -170,7 +170,7 @@ mod tests {
         for (name, full) in
             [("nginx", "nginx.service"), ("a.timer", "a.timer"), ("node@1.2", "node@1.2.service")]
         {
-            assert_eq!(full_name(name), full);
+            assert_eq!(full_unit_name(name), full);
         }
     }
 }

@@ -404,11 +404,11 @@ mod tests {
 
     #[test]
     fn detects_formats_by_magic_bytes() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let tar = tarball(&[("d/", "", 0o755), ("d/f", "text", 0o600)]);
         let packed = |level: &[u8]| zstd::stream::encode_all(level, 1).unwrap();
         for (bytes, handler) in [(tar.clone(), "TarArchive"), (packed(&tar), "TarZstdArchive")] {
-            let Unpacked::Archive(archive) = unpack(bytes.into(), "x", &mut bench.host).unwrap()
+            let Unpacked::Archive(archive) = unpack(bytes.into(), "x", &mut harness.host).unwrap()
             else {
                 panic!("an archive")
             };
@@ -416,9 +416,9 @@ mod tests {
             assert_eq!(archive.members[1].kind, Kind::File("text".into()));
         }
         assert!(
-            matches!(unpack(packed(b"plain").into(), "x", &mut bench.host).unwrap(), Unpacked::File(plain) if *plain == *b"plain")
+            matches!(unpack(packed(b"plain").into(), "x", &mut harness.host).unwrap(), Unpacked::File(plain) if *plain == *b"plain")
         );
-        assert!(unpack(b"\x1f\x8bbroken".to_vec().into(), "x", &mut bench.host).is_err());
+        assert!(unpack(b"\x1f\x8bbroken".to_vec().into(), "x", &mut harness.host).is_err());
     }
 
     #[test]

@@ -304,26 +304,26 @@ mod tests {
 
     #[test]
     fn a_symbolic_mode_changes_that_of_the_archive() {
-        let mut bench = ModuleHarness::new();
-        let blob = bench.add_blob(&archive());
-        bench.assert_converges(
+        let mut harness = ModuleHarness::new();
+        let blob = harness.add_blob(&archive());
+        harness.assert_converges(
             &MODULE,
             json!({"src": "a.tar", "_blob": blob, "dest": "/scratch", "mode": "u+rwX,g-r,o="}),
         );
         assert_eq!(
-            bench.tree(),
+            harness.tree(),
             ["top/ 710", "top/README 600 hi", "top/bin/ 710", "top/bin/run 710 #!"]
         );
     }
 
     #[test]
     fn unpacks_what_differs() {
-        let mut bench = ModuleHarness::new();
-        let blob = bench.add_blob(&archive());
+        let mut harness = ModuleHarness::new();
+        let blob = harness.add_blob(&archive());
         let args = json!({"src": "a.tar", "_blob": blob, "dest": "/scratch", "list_files": true});
-        let (outcome, changes) = bench.assert_converges(&MODULE, args.clone());
+        let (outcome, changes) = harness.assert_converges(&MODULE, args.clone());
         assert_eq!(
-            bench.tree(),
+            harness.tree(),
             ["top/ 755", "top/README 644 hi", "top/bin/ 755", "top/bin/run 755 #!"]
         );
         assert_eq!(
@@ -334,34 +334,36 @@ mod tests {
             return_value_text(&outcome, "files"),
             "['top/', 'top/bin/', 'top/bin/run', 'top/README']"
         );
-        bench.write("top/README", "edited");
-        let (_, changes) = bench.assert_converges(&MODULE, args);
+        harness.write("top/README", "edited");
+        let (_, changes) = harness.assert_converges(&MODULE, args);
         assert_eq!(changes.len(), 1, "{changes:#?}");
     }
 
     #[test]
     fn strips_and_chooses() {
-        let mut bench = ModuleHarness::new();
-        bench.write("a.tar", archive());
+        let mut harness = ModuleHarness::new();
+        harness.write("a.tar", archive());
         let path = json!("/scratch/a.tar");
-        bench.write("out/x", "");
-        bench.assert_converges(
+        harness.write("out/x", "");
+        harness.assert_converges(
             &MODULE,
             json!({"src": path, "remote_src": true, "dest": "/scratch/out", "extra_opts": ["--strip-components=1"], "exclude": ["bin"]}),
         );
         assert_eq!(
-            (bench.read("out/README").as_deref(), bench.read("out/bin/run")),
+            (harness.read("out/README").as_deref(), harness.read("out/bin/run")),
             (Some("hi"), None)
         );
-        bench.assert_converges(&MODULE, json!({"src": path, "remote_src": true, "dest": "/scratch/out", "include": ["top/bin"], "mode": "0700"}));
-        assert!(bench.read("out/top/bin/run").is_some() && bench.read("out/top/README").is_none());
+        harness.assert_converges(&MODULE, json!({"src": path, "remote_src": true, "dest": "/scratch/out", "include": ["top/bin"], "mode": "0700"}));
         assert!(
-            bench
+            harness.read("out/top/bin/run").is_some() && harness.read("out/top/README").is_none()
+        );
+        assert!(
+            harness
                 .expect_failure(&MODULE, json!({"src": path, "remote_src": true, "dest": "/scratch/out", "extra_opts": "--to-command=x"}))
                 .contains("in `extra_opts` is not supported")
         );
         assert!(
-            bench
+            harness
                 .expect_failure(
                     &MODULE,
                     json!({"src": path, "remote_src": true, "dest": "/scratch/no"})
@@ -369,34 +371,36 @@ mod tests {
                 .ends_with("must be an existing dir")
         );
         assert!(
-            bench
+            harness
                 .expect_failure(
                     &MODULE,
                     json!({"src": "/scratch/no", "remote_src": true, "dest": "/scratch"})
                 )
                 .ends_with("does not exist")
         );
-        let (outcome, _) = bench.assert_converges(&MODULE, json!({"src": "/no", "remote_src": true, "dest": "/scratch", "creates": "/scratch/out"}));
+        let (outcome, _) = harness.assert_converges(&MODULE, json!({"src": "/no", "remote_src": true, "dest": "/scratch", "creates": "/scratch/out"}));
         assert!(outcome.skipped);
     }
 
     #[test]
     fn creates_unlisted_directories() {
-        let mut bench = ModuleHarness::new();
-        let blob = bench.add_blob(&tarball(&[("a/b/c", "hi", 0o640)]));
-        bench.assert_converges(&MODULE, json!({"src": "a.tar", "_blob": blob, "dest": "/scratch"}));
-        assert_eq!(bench.tree(), ["a/ 755", "a/b/ 755", "a/b/c 640 hi"]);
+        let mut harness = ModuleHarness::new();
+        let blob = harness.add_blob(&tarball(&[("a/b/c", "hi", 0o640)]));
+        harness
+            .assert_converges(&MODULE, json!({"src": "a.tar", "_blob": blob, "dest": "/scratch"}));
+        assert_eq!(harness.tree(), ["a/ 755", "a/b/ 755", "a/b/c 640 hi"]);
     }
 
     #[test]
     fn directories_replace_links() {
-        let mut bench = ModuleHarness::new();
-        let blob = bench.add_blob(&archive());
-        bench.write("elsewhere/x", "");
-        std::os::unix::fs::symlink("elsewhere", bench.path("top")).expect("linked");
-        bench.assert_converges(&MODULE, json!({"src": "a.tar", "_blob": blob, "dest": "/scratch"}));
+        let mut harness = ModuleHarness::new();
+        let blob = harness.add_blob(&archive());
+        harness.write("elsewhere/x", "");
+        std::os::unix::fs::symlink("elsewhere", harness.path("top")).expect("linked");
+        harness
+            .assert_converges(&MODULE, json!({"src": "a.tar", "_blob": blob, "dest": "/scratch"}));
         assert_eq!(
-            (bench.read("top/README").as_deref(), bench.read("elsewhere/README")),
+            (harness.read("top/README").as_deref(), harness.read("elsewhere/README")),
             (Some("hi"), None)
         );
     }
@@ -404,29 +408,29 @@ mod tests {
     #[test]
     fn downloads_archives() {
         let server = Server::start(&[("/plain", "200 OK", "not an archive")]);
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let args =
             json!({"src": format!("{}/plain", server.url), "dest": "/scratch", "remote_src": true});
-        assert!(bench.expect_failure(&MODULE, args).ends_with("is not an archive"));
+        assert!(harness.expect_failure(&MODULE, args).ends_with("is not an archive"));
     }
 
     /// Lists paths and symlink targets below a directory.
-    fn listing(bench: &mut ModuleHarness, directory: &str) -> Vec<String> {
+    fn listing(harness: &mut ModuleHarness, directory: &str) -> Vec<String> {
         let find = host::Command::new([
             "find",
-            &bench.path(directory).display().to_string(),
+            &harness.path(directory).display().to_string(),
             "-printf",
             "%P %y %l\\n",
         ]);
         let mut lines: Vec<String> =
-            bench.host.query(&find).unwrap().stdout_text().lines().map(String::from).collect();
+            harness.host.query(&find).unwrap().stdout_text().lines().map(String::from).collect();
         lines.sort();
         lines
     }
 
     #[test]
     fn extra_opts_extract_what_gnu_tar_does() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         for name in [
             "app-1.2/bin/app",
             "app-1.2/doc/a.md",
@@ -434,16 +438,19 @@ mod tests {
             "app-1.2/.git/HEAD",
             "app-1.2/a b+c",
         ] {
-            bench.write(&format!("tree/{name}"), name);
+            harness.write(&format!("tree/{name}"), name);
         }
-        std::os::unix::fs::symlink("bin/app", bench.path("tree/app-1.2/link")).unwrap();
-        let scratch = bench.path("").display().to_string();
-        let tar = |bench: &mut ModuleHarness, words: &[&str]| {
+        std::os::unix::fs::symlink("bin/app", harness.path("tree/app-1.2/link")).unwrap();
+        let scratch = harness.path("").display().to_string();
+        let tar = |harness: &mut ModuleHarness, words: &[&str]| {
             let words = ["tar"].iter().chain(words).map(|word| word.replace("/scratch/", &scratch));
-            bench.host.query(&host::Command::new(words)).unwrap().success()
+            harness.host.query(&host::Command::new(words)).unwrap().success()
         };
-        assert!(tar(&mut bench, &["-cf", "/scratch/plain.tar", "-C", "/scratch/tree", "app-1.2"]));
-        assert!(tar(&mut bench, &["-cf", "/scratch/dot.tar", "-C", "/scratch/tree", "."]));
+        assert!(tar(
+            &mut harness,
+            &["-cf", "/scratch/plain.tar", "-C", "/scratch/tree", "app-1.2"]
+        ));
+        assert!(tar(&mut harness, &["-cf", "/scratch/dot.tar", "-C", "/scratch/tree", "."]));
         let cases: [(&str, &[&str]); 20] = [
             ("plain", &["--strip-components=2", "--wildcards", "*/bin/app"]),
             ("plain", &["app-1.2/doc"]),
@@ -474,32 +481,32 @@ mod tests {
             );
             [&ours, &theirs]
                 .iter()
-                .for_each(|directory| bench.write(&format!("{directory}/kept"), ""));
+                .for_each(|directory| harness.write(&format!("{directory}/kept"), ""));
             let args = json!({"src": src, "remote_src": true, "dest": format!("/scratch/{ours}"), "extra_opts": options});
             if tar(
-                &mut bench,
+                &mut harness,
                 &[&["-xf", &src, "-C", &format!("/scratch/{theirs}")], options].concat(),
             ) {
-                bench.assert_converges(&MODULE, args);
+                harness.assert_converges(&MODULE, args);
             } else {
                 assert!(
-                    bench.expect_failure(&MODULE, args).contains("Not found in archive"),
+                    harness.expect_failure(&MODULE, args).contains("Not found in archive"),
                     "{options:?}"
                 );
             }
-            assert_eq!(listing(&mut bench, &ours), listing(&mut bench, &theirs), "{options:?}");
+            assert_eq!(listing(&mut harness, &ours), listing(&mut harness, &theirs), "{options:?}");
         }
     }
 
     #[test]
     fn new_names_stay_inside_dest() {
-        let mut bench = ModuleHarness::new();
-        let blob = bench.add_blob(&archive());
+        let mut harness = ModuleHarness::new();
+        let blob = harness.add_blob(&archive());
         for option in ["--transform=s,^top,..,", "--one-top-level=../x"] {
             let args =
                 json!({"src": "a.tar", "_blob": blob, "dest": "/scratch", "extra_opts": [option]});
             assert!(
-                bench.expect_failure(&MODULE, args).contains("escapes the destination"),
+                harness.expect_failure(&MODULE, args).contains("escapes the destination"),
                 "{option}"
             );
         }
@@ -512,15 +519,15 @@ mod tests {
         for name in ["top/bin/new", "top/old"] {
             writer.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
         }
-        let mut bench = ModuleHarness::new();
-        let blob = bench.add_blob(&writer.finish().unwrap().into_inner());
-        bench.write("old", "mine");
-        bench.assert_converges(
+        let mut harness = ModuleHarness::new();
+        let blob = harness.add_blob(&writer.finish().unwrap().into_inner());
+        harness.write("old", "mine");
+        harness.assert_converges(
             &MODULE,
             json!({"src": "a.zip", "_blob": blob, "dest": "/scratch", "extra_opts": ["-j", "-n"]}),
         );
         assert_eq!(
-            (bench.tree().len(), bench.read("new").as_deref(), bench.read("old").as_deref()),
+            (harness.tree().len(), harness.read("new").as_deref(), harness.read("old").as_deref()),
             (2, Some(""), Some("mine"))
         );
     }

@@ -313,13 +313,13 @@ mod tests {
                 "Block removed",
             ),
         ] {
-            let mut bench = ModuleHarness::new();
-            bench.write("f", before);
+            let mut harness = ModuleHarness::new();
+            harness.write("f", before);
             let mut given = args.clone();
             given["path"] = "/scratch/f".into();
-            let (outcome, _) = bench.assert_converges(&MODULE, given);
+            let (outcome, _) = harness.assert_converges(&MODULE, given);
             assert_eq!(
-                (bench.read("f").unwrap(), return_value_text(&outcome, "msg")),
+                (harness.read("f").unwrap(), return_value_text(&outcome, "msg")),
                 (after, message.to_string()),
                 "{before:?} {args}"
             );
@@ -328,18 +328,18 @@ mod tests {
 
     #[test]
     fn keeps_the_encoding_of_a_file() {
-        let mut bench = ModuleHarness::new();
-        bench.write("f", b"caf\xe9\n");
-        bench.assert_converges(&MODULE, json!({"path": "/scratch/f", "block": "th\u{e9}", "encoding": "latin-1", "marker": "# {mark}"}));
-        assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"caf\xe9\n# BEGIN\nth\xe9\n# END\n");
+        let mut harness = ModuleHarness::new();
+        harness.write("f", b"caf\xe9\n");
+        harness.assert_converges(&MODULE, json!({"path": "/scratch/f", "block": "th\u{e9}", "encoding": "latin-1", "marker": "# {mark}"}));
+        assert_eq!(std::fs::read(harness.path("f")).unwrap(), b"caf\xe9\n# BEGIN\nth\xe9\n# END\n");
         // Both raw bytes and the private-use characters that represent them are preserved.
         let block = protocol::byte_text::decode_lossless(b"\xe9 \xf4\x8f\xbf\xa9");
-        bench.assert_converges(
+        harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/h", "create": true, "block": block, "marker": "# {mark}"}),
         );
         assert_eq!(
-            std::fs::read(bench.path("h")).unwrap(),
+            std::fs::read(harness.path("h")).unwrap(),
             b"# BEGIN\n\xe9 \xf4\x8f\xbf\xa9\n# END\n"
         );
         for (encoding, expected) in [
@@ -347,46 +347,46 @@ mod tests {
             ("utf-16-be", b"\0#"),
         ] {
             let args = json!({"path": "/scratch/g", "create": true, "block": "a", "encoding": encoding, "marker": "# {mark}"});
-            bench.assert_converges(&MODULE, args);
-            assert!(std::fs::read(bench.path("g")).unwrap().starts_with(expected), "{encoding}");
-            std::fs::remove_file(bench.path("g")).unwrap();
+            harness.assert_converges(&MODULE, args);
+            assert!(std::fs::read(harness.path("g")).unwrap().starts_with(expected), "{encoding}");
+            std::fs::remove_file(harness.path("g")).unwrap();
         }
     }
 
     #[test]
     fn blocks_that_could_not_be_found_again_are_refused() {
-        let mut bench = ModuleHarness::new();
-        bench.write("f", "a\n");
+        let mut harness = ModuleHarness::new();
+        harness.write("f", "a\n");
         for more in [
             json!({"marker": "# mine"}),
             json!({"marker_end": "BEGIN"}),
             json!({"block": "x\n# END ANSIBLE MANAGED BLOCK\ny"}),
             json!({"marker": "# {mark}\n#"}),
         ] {
-            bench.expect_failure(
+            harness.expect_failure(
                 &MODULE,
                 contract::test_support::merge_arguments(
                     json!({"path": "/scratch/f", "block": "x"}),
                     &more,
                 ),
             );
-            assert_eq!(bench.read("f").as_deref(), Some("a\n"), "{more}");
+            assert_eq!(harness.read("f").as_deref(), Some("a\n"), "{more}");
         }
     }
 
     #[test]
     fn creates_files_only_on_request() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"path": "/scratch/f", "block": "x"}))
                 .ends_with("does not exist !")
         );
-        let (outcome, _) = bench
+        let (outcome, _) = harness
             .assert_converges(&MODULE, json!({"path": "/scratch/f", "block": "x", "create": true}));
         assert_eq!(return_value_text(&outcome, "msg"), "File created");
         let (outcome, changes) =
-            bench.assert_converges(&MODULE, json!({"path": "/scratch/no", "state": "absent"}));
+            harness.assert_converges(&MODULE, json!({"path": "/scratch/no", "state": "absent"}));
         assert!(return_value_text(&outcome, "msg").ends_with("not present") && changes.is_empty());
     }
 }

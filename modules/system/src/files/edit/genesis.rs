@@ -220,9 +220,9 @@ fn set_path(json: &mut Json, path: &str, value: Json) -> Result<(), ModuleError>
     Ok(())
 }
 
-/// Returns the items of the list or dictionary at `path`, each with its merge key or name; `None` if
-/// the path is missing or null.
-fn items_with_identity(
+/// Returns the items of the list or dictionary at `path`, each with its merge key or name; `None`
+/// if the path is missing or null.
+fn items_with_merge_keys(
     part: &Json,
     path: &str,
     key: Option<&str>,
@@ -230,7 +230,7 @@ fn items_with_identity(
     match get_path(part, path) {
         Some(Json::Array(items)) => items
             .iter()
-            .map(|item| Ok((identity(item, key)?, item.clone())))
+            .map(|item| Ok((merge_key(item, key)?, item.clone())))
             .collect::<Result<_, _>>()
             .map(Some),
         Some(Json::Object(names)) => {
@@ -245,7 +245,7 @@ fn items_with_identity(
 
 /// Returns the string by which duplicate items are recognised: the canonical JSON of the item's
 /// field `key`, or of the whole item.
-fn identity(item: &Json, key: Option<&str>) -> Result<String, ModuleError> {
+fn merge_key(item: &Json, key: Option<&str>) -> Result<String, ModuleError> {
     match key {
         Some(key) => get_path(item, key).map(canonical_json).ok_or_else(|| {
             Failure::new(format!("an item to merge has no `{key}`: {}", canonical_json(item)))
@@ -294,10 +294,10 @@ fn merge_parts(args: &Args, parts: Vec<Json>) -> Result<(Json, Vec<(String, usiz
         let mut sort_key = Vec::new();
         for path in &merge_paths {
             sort_key.extend(
-                items_with_identity(&part, path, key)?
+                items_with_merge_keys(&part, path, key)?
                     .into_iter()
                     .flatten()
-                    .map(|(identity, _)| identity),
+                    .map(|(item_key, _)| item_key),
             );
         }
         sort_key.sort();
@@ -321,8 +321,8 @@ fn merge_parts(args: &Args, parts: Vec<Json>) -> Result<(Json, Vec<(String, usiz
         }
         let mut items = BTreeMap::new();
         for part in &parts {
-            for (identity, item) in items_with_identity(part, path, key)?.into_iter().flatten() {
-                items.entry(identity).or_insert(item);
+            for (item_key, item) in items_with_merge_keys(part, path, key)?.into_iter().flatten() {
+                items.entry(item_key).or_insert(item);
             }
         }
         if items.is_empty() && get_path(&genesis, path).is_none() {
@@ -367,28 +367,28 @@ mod tests {
 
     #[test]
     fn the_order_of_nodes_does_not_matter() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let args = |names: &[&str], path: &str| json!({"path": path, "parts": names.iter().map(|n| part(n)).collect::<Vec<_>>(), "key": "pub_key.value"});
         let (outcome, changes) =
-            bench.assert_converges(&MODULE, args(&["c", "a", "b", "a"], "/scratch/1"));
+            harness.assert_converges(&MODULE, args(&["c", "a", "b", "a"], "/scratch/1"));
         assert_eq!(
             (changes.len(), return_value_text(&outcome, "counts")),
             (1, "{'validators': 3}".into())
         );
-        bench.assert_converges(&MODULE, args(&["b", "c", "a"], "/scratch/2"));
-        assert_eq!(bench.read("1"), bench.read("2"));
-        let text = bench.read("1").unwrap();
+        harness.assert_converges(&MODULE, args(&["b", "c", "a"], "/scratch/2"));
+        assert_eq!(harness.read("1"), harness.read("2"));
+        let text = harness.read("1").unwrap();
         assert!(text.starts_with(
             "{\n  \"genesis_time\": \"2024-a\",\n  \"chain_id\": \"default\",\n  \"validators\": [\n    {\n      \"pub_key\""
         ));
-        bench.assert_converges(&MODULE, args(&["d", "b", "c", "a"], "/scratch/2"));
-        assert_eq!(bench.read("2").unwrap().matches("\"value\"").count(), 4);
-        std::os::unix::fs::symlink("1", bench.path("link")).expect("made");
-        bench.assert_converges(&MODULE, args(&["a", "b"], "/scratch/link"));
+        harness.assert_converges(&MODULE, args(&["d", "b", "c", "a"], "/scratch/2"));
+        assert_eq!(harness.read("2").unwrap().matches("\"value\"").count(), 4);
+        std::os::unix::fs::symlink("1", harness.path("link")).expect("made");
+        harness.assert_converges(&MODULE, args(&["a", "b"], "/scratch/link"));
         assert_eq!(
             (
-                bench.read("1").unwrap().matches("\"value\"").count(),
-                bench.path("link").is_symlink()
+                harness.read("1").unwrap().matches("\"value\"").count(),
+                harness.path("link").is_symlink()
             ),
             (2, true)
         );
@@ -396,25 +396,25 @@ mod tests {
 
     #[test]
     fn backs_up_the_own_part_once() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let own = json!({"path": "/scratch/g", "state": "own"});
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, own.clone())
                 .contains("does not exist, and there is no saved copy")
         );
         let generated = part("a").to_string();
-        bench.write("g", &generated);
-        let (outcome, changes) = bench.assert_converges(&MODULE, own.clone());
+        harness.write("g", &generated);
+        let (outcome, changes) = harness.assert_converges(&MODULE, own.clone());
         assert_eq!(
             (changes.len(), outcome.returns.get("own").unwrap().get("chain_id")),
             (1, Some(&Value::str("default")))
         );
-        bench.assert_converges(
+        harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/g", "parts": [part("a"), part("b").to_string()]}),
         );
-        let (outcome, changes) = bench.assert_converges(&MODULE, own);
+        let (outcome, changes) = harness.assert_converges(&MODULE, own);
         assert_eq!(
             (
                 changes.len(),
@@ -430,24 +430,24 @@ mod tests {
             ),
             (0, 1)
         );
-        assert_eq!(bench.read("g.own"), Some(generated.clone()));
-        bench.write("h", &generated);
-        bench.assert_converges(
+        assert_eq!(harness.read("g.own"), Some(generated.clone()));
+        harness.write("h", &generated);
+        harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/h", "state": "own", "own_copy": "/scratch/mine"}),
         );
-        assert_eq!((bench.read("mine"), bench.read("h.own")), (Some(generated), None));
+        assert_eq!((harness.read("mine"), harness.read("h.own")), (Some(generated), None));
     }
 
     #[test]
     fn joins_lists_inside_lists() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let part = |n: u32| json!({"contracts": [{"name": "coin"}, {"name": "dpos", "init": {"validators": [{"id": n}]}}]});
-        bench.assert_converges(
+        harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/g", "parts": [part(2), part(1)], "merge": ["contracts.*.init.validators"], "indent": 0}),
         );
-        let text = bench.read("g").unwrap().replace(['\n', ' '], "");
+        let text = harness.read("g").unwrap().replace(['\n', ' '], "");
         assert_eq!(
             text,
             r#"{"contracts":[{"name":"coin"},{"name":"dpos","init":{"validators":[{"id":1},{"id":2}]}}]}"#
@@ -456,16 +456,16 @@ mod tests {
 
     #[test]
     fn joins_dictionaries_by_their_names() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let part = |name: &str| json!({"alloc": {name: {"balance": "1"}}});
         let (outcome, _) =
-            bench.assert_converges(&MODULE, json!({"path": "/scratch/g", "parts": [part("b"), part("a"), part("b")], "merge": ["alloc"], "indent": 0}));
-        let text = bench.read("g").unwrap().replace(['\n', ' '], "");
+            harness.assert_converges(&MODULE, json!({"path": "/scratch/g", "parts": [part("b"), part("a"), part("b")], "merge": ["alloc"], "indent": 0}));
+        let text = harness.read("g").unwrap().replace(['\n', ' '], "");
         assert_eq!(text, r#"{"alloc":{"a":{"balance":"1"},"b":{"balance":"1"}}}"#);
         assert_eq!(return_value_text(&outcome, "counts"), "{'alloc': 2}");
         let mixed = json!({"path": "/scratch/g", "parts": [part("a"), {"alloc": ["b"]}], "merge": ["alloc"]});
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, mixed)
                 .contains("a list in some parts and a dictionary in others")
         );
@@ -473,35 +473,37 @@ mod tests {
 
     #[test]
     fn sets_values_and_reports_errors() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let args = json!({"path": "/scratch/g", "parts": [part("a")], "set": {"params.block.max": 5, "chain_id": "x"}, "indent": 1, "mode": "0600"});
-        bench.assert_converges(&MODULE, args);
-        let text = bench.read("g").unwrap();
+        harness.assert_converges(&MODULE, args);
+        let text = harness.read("g").unwrap();
         assert!(text.contains("\"chain_id\": \"x\"") && text.contains("\"max\": 5"), "{text}");
-        let fails = |bench: &mut ModuleHarness, parts: Json, extra: Json| {
+        let fails = |harness: &mut ModuleHarness, parts: Json, extra: Json| {
             let args = merge_arguments(json!({"path": "/scratch/g", "parts": parts}), &extra);
-            bench.expect_failure(&MODULE, args)
+            harness.expect_failure(&MODULE, args)
         };
-        assert!(fails(&mut bench, json!([]), json!({})).contains("needs `parts`"));
+        assert!(fails(&mut harness, json!([]), json!({})).contains("needs `parts`"));
         assert!(
-            fails(&mut bench, json!(["{"]), json!({})).contains("part 1 of `parts` is not JSON")
+            fails(&mut harness, json!(["{"]), json!({})).contains("part 1 of `parts` is not JSON")
         );
         assert!(
-            fails(&mut bench, json!([part("a")]), json!({"key": "address"}))
+            fails(&mut harness, json!([part("a")]), json!({"key": "address"}))
                 .contains("has no `address`")
         );
-        assert!(fails(&mut bench, json!([{"validators": 5}]), json!({})).contains("is not a list"));
+        assert!(
+            fails(&mut harness, json!([{"validators": 5}]), json!({})).contains("is not a list")
+        );
     }
 
     #[test]
     fn unknown_parts_are_known_after_apply() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let mut args = Map::default();
-        args.insert(Value::str("path"), bench.path("g").display().to_string().into());
+        args.insert(Value::str("path"), harness.path("g").display().to_string().into());
         args.insert(Value::str("parts"), Value::list([Value::unknown("part.own")]));
-        bench.host.begin_module_run(false, Vec::new());
+        harness.host.begin_module_run(false, Vec::new());
         assert!(
-            matches!((MODULE.converge)(&args, &mut bench.host), Err(ModuleError::Unknown(what)) if what == "part.own")
+            matches!((MODULE.converge)(&args, &mut harness.host), Err(ModuleError::Unknown(what)) if what == "part.own")
         );
     }
 }

@@ -595,18 +595,18 @@ mod tests {
                 "[a]\nx = 2\nx = 3\n",
             ),
         ] {
-            let mut bench = ModuleHarness::new();
-            bench.write("f", before);
+            let mut harness = ModuleHarness::new();
+            harness.write("f", before);
             let mut given = args.clone();
             given["path"] = "/scratch/f".into();
-            bench.assert_converges(&MODULE, given);
-            assert_eq!(bench.read("f").as_deref(), Some(after), "{before:?} {args}");
+            harness.assert_converges(&MODULE, given);
+            assert_eq!(harness.read("f").as_deref(), Some(after), "{before:?} {args}");
         }
     }
 
     #[test]
     fn no_value_adds_a_line_or_a_section() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         for (argument, value) in [
             ("value", "1\nevil = 2"),
             ("option", "x\ny"),
@@ -617,12 +617,12 @@ mod tests {
             let mut args =
                 json!({"path": "/scratch/f", "section": "a", "option": "x", "value": "1"});
             args[argument] = value.into();
-            let reason = bench.expect_failure(&MODULE, args);
+            let reason = harness.expect_failure(&MODULE, args);
             assert!(
                 reason.starts_with(&format!("argument `{argument}` of `ini_file` ")),
                 "{reason}"
             );
-            assert_eq!(bench.read("f"), None);
+            assert_eq!(harness.read("f"), None);
         }
     }
 
@@ -655,16 +655,16 @@ mod tests {
                 peers.to_string(),
             ),
         ] {
-            let mut bench = ModuleHarness::new();
-            bench.write("f", peers);
+            let mut harness = ModuleHarness::new();
+            harness.write("f", peers);
             let given = merge_arguments(json!({"path": "/scratch/f", "section": "p"}), &more);
-            bench.assert_converges(&MODULE, given);
-            assert_eq!(bench.read("f").unwrap(), after, "{more}");
+            harness.assert_converges(&MODULE, given);
+            assert_eq!(harness.read("f").unwrap(), after, "{more}");
         }
-        let mut bench = ModuleHarness::new();
-        bench.write("f", peers);
+        let mut harness = ModuleHarness::new();
+        harness.write("f", peers);
         let wrong = json!({"path": "/scratch/f", "section": "p", "option": "q", "value": "1", "section_has_values": [{"name": "z"}]});
-        assert!(bench.expect_failure(&MODULE, wrong).contains("has no option `name`"));
+        assert!(harness.expect_failure(&MODULE, wrong).contains("has no option `name`"));
     }
 
     #[test]
@@ -672,24 +672,24 @@ mod tests {
         for (follow, target, is_link) in
             [(false, "[a]\nx=1\n", false), (true, "[a]\nx = 2\n", true)]
         {
-            let mut bench = ModuleHarness::new();
-            bench.write("f", "[a]\nx=1\n");
+            let mut harness = ModuleHarness::new();
+            harness.write("f", "[a]\nx=1\n");
             std::fs::set_permissions(
-                bench.path("f"),
+                harness.path("f"),
                 std::os::unix::fs::PermissionsExt::from_mode(0o600),
             )
             .unwrap();
-            std::os::unix::fs::symlink("f", bench.path("l")).unwrap();
+            std::os::unix::fs::symlink("f", harness.path("l")).unwrap();
             let of = |value: &str| json!({"path": "/scratch/l", "section": "a", "option": "x", "value": value, "follow": follow, "no_extra_spaces": value == "1"});
-            assert_eq!(bench.assert_converges(&MODULE, of("1")).1, []);
-            assert!(bench.path("l").is_symlink());
-            bench.assert_converges(&MODULE, of("2"));
+            assert_eq!(harness.assert_converges(&MODULE, of("1")).1, []);
+            assert!(harness.path("l").is_symlink());
+            harness.assert_converges(&MODULE, of("2"));
             assert_eq!(
-                (bench.read("f").unwrap().as_str(), bench.path("l").is_symlink()),
+                (harness.read("f").unwrap().as_str(), harness.path("l").is_symlink()),
                 (target, is_link)
             );
             let mode = std::os::unix::fs::PermissionsExt::mode(
-                &std::fs::metadata(bench.path("l")).unwrap().permissions(),
+                &std::fs::metadata(harness.path("l")).unwrap().permissions(),
             );
             assert_eq!(mode & 0o777, 0o600);
         }

@@ -503,24 +503,24 @@ mod tests {
     use serde_json::json;
 
     fn edited(before: &str, args: serde_json::Value) -> (String, String) {
-        let mut bench = ModuleHarness::new();
-        bench.write("f", before);
+        let mut harness = ModuleHarness::new();
+        harness.write("f", before);
         let given = merge_arguments(json!({"path": "/scratch/f"}), &args);
-        let (outcome, _) = bench.apply(&MODULE, given.clone());
-        (bench.read("f").unwrap(), return_value_text(&outcome, "msg"))
+        let (outcome, _) = harness.apply(&MODULE, given.clone());
+        (harness.read("f").unwrap(), return_value_text(&outcome, "msg"))
     }
 
     #[test]
     fn keeps_the_encoding_of_a_file() {
-        let mut bench = ModuleHarness::new();
-        bench.write("f", b"caf\xe9\n");
-        bench.assert_converges(&MODULE, json!({"path": "/scratch/f", "regexp": "^caf\u{e9}", "line": "th\u{e9}", "encoding": "latin-1"}));
-        assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"th\xe9\n");
-        bench.expect_failure(
+        let mut harness = ModuleHarness::new();
+        harness.write("f", b"caf\xe9\n");
+        harness.assert_converges(&MODULE, json!({"path": "/scratch/f", "regexp": "^caf\u{e9}", "line": "th\u{e9}", "encoding": "latin-1"}));
+        assert_eq!(std::fs::read(harness.path("f")).unwrap(), b"th\xe9\n");
+        harness.expect_failure(
             &MODULE,
             json!({"path": "/scratch/f", "line": "\u{20ac}", "encoding": "latin-1"}),
         );
-        bench.expect_failure(
+        harness.expect_failure(
             &MODULE,
             json!({"path": "/scratch/f", "line": "x", "encoding": "no such"}),
         );
@@ -601,32 +601,32 @@ mod tests {
 
     #[test]
     fn non_utf8_bytes_are_preserved() {
-        let mut bench = ModuleHarness::new();
-        bench.write("f", b"caf\xe9\n");
-        bench.assert_converges(&MODULE, json!({"path": "/scratch/f", "line": "tea"}));
-        assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"caf\xe9\ntea\n");
+        let mut harness = ModuleHarness::new();
+        harness.write("f", b"caf\xe9\n");
+        harness.assert_converges(&MODULE, json!({"path": "/scratch/f", "line": "tea"}));
+        assert_eq!(std::fs::read(harness.path("f")).unwrap(), b"caf\xe9\ntea\n");
     }
 
     #[test]
     fn creates_files_only_on_request() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"path": "/scratch/f", "line": "x"}))
                 .ends_with("does not exist !")
         );
-        bench.assert_converges(
+        harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/d/f", "line": "x", "create": true, "mode": "0600"}),
         );
-        assert_eq!(bench.read("d/f").as_deref(), Some("x\n"));
+        assert_eq!(harness.read("d/f").as_deref(), Some("x\n"));
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"path": "/scratch/d", "line": "x"}))
                 .ends_with("is a directory !")
         );
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"path": "/scratch/d/f"}))
                 .contains("line is required")
         );

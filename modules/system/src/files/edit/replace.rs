@@ -177,45 +177,45 @@ mod tests {
                 "Pattern for before/after params did not match the given file: q(?P<subsection>.*)",
             ),
         ] {
-            let mut bench = ModuleHarness::new();
-            bench.write("f", before);
+            let mut harness = ModuleHarness::new();
+            harness.write("f", before);
             let mut given = args.clone();
             given["path"] = "/scratch/f".into();
-            let (outcome, _) = bench.apply(&MODULE, given);
+            let (outcome, _) = harness.apply(&MODULE, given);
             assert_eq!(
-                (bench.read("f").unwrap(), return_value_text(&outcome, "msg")),
+                (harness.read("f").unwrap(), return_value_text(&outcome, "msg")),
                 (after.to_string(), message.to_string()),
                 "{before:?} {args}"
             );
         }
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"path": "/scratch/f", "regexp": "x"}))
                 .ends_with("does not exist !")
         );
         let escape = json!({"path": "/dev/null", "after": "^", "before": "$", "regexp": r"\.", "replace": r"\D"});
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, escape)
                 .starts_with("Unable to process replace due to error")
         );
-        bench.write("f", b"\xe9 two\n");
-        bench.apply(&MODULE, json!({"path": "/scratch/f", "regexp": "\u{e9} two", "replace": "\u{e8}", "encoding": "latin-1"}));
-        assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"\xe8\n");
-        let reason = bench.expect_failure(
+        harness.write("f", b"\xe9 two\n");
+        harness.apply(&MODULE, json!({"path": "/scratch/f", "regexp": "\u{e9} two", "replace": "\u{e8}", "encoding": "latin-1"}));
+        assert_eq!(std::fs::read(harness.path("f")).unwrap(), b"\xe8\n");
+        let reason = harness.expect_failure(
             &MODULE,
             json!({"path": "/scratch/f", "regexp": "x", "replace": "y", "encoding": "ascii"}),
         );
         assert!(reason.ends_with("the text is not valid in the encoding ascii"), "{reason}");
-        bench.write("f", b"\xe9=1\r\nx=1\r\n");
-        bench.assert_converges(
+        harness.write("f", b"\xe9=1\r\nx=1\r\n");
+        harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/f", "regexp": "^x=1$", "replace": "x=2\ny=1"}),
         );
-        assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"\xe9=1\r\nx=2\r\ny=1\r\n");
-        bench.write("f", "old\n");
-        let (outcome, _) = bench.assert_converges(
+        assert_eq!(std::fs::read(harness.path("f")).unwrap(), b"\xe9=1\r\nx=2\r\ny=1\r\n");
+        harness.write("f", "old\n");
+        let (outcome, _) = harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/f", "regexp": "^old$", "replace": "new", "mode": "0600"}),
         );

@@ -141,7 +141,7 @@ mod tests {
 
     #[test]
     fn nested_bridge_with_external_ids() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let switch = r#"#!/bin/sh
 here=$(dirname "$0")
 case "$*" in
@@ -151,11 +151,11 @@ case "$*" in
     case "$*" in *add-br*) touch "$here/made"; echo old=1 >"$here/ids" ;; *br-set-external-id*) echo a=b >"$here/ids" ;; esac ;;
 esac
 "#;
-        bench.install_program("ovs-vsctl", switch);
+        harness.install_program("ovs-vsctl", switch);
         let args = json!({"bridge": "in", "parent": "out", "vlan": 7, "external_ids": {"a": "b"}, "set": "bridge in stp_enable=true",
             "timeout": 9, "database_socket": "unix:/db"});
-        bench.apply(&MODULE, args);
-        let call_log = bench.read("said").unwrap();
+        harness.apply(&MODULE, args);
+        let call_log = harness.read("said").unwrap();
         for (line, wanted) in call_log.lines().zip([
             "add-br in out 7",
             "br-set-external-id in old",
@@ -169,7 +169,7 @@ esac
         }
         assert_eq!(call_log.lines().count(), 4);
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"bridge": "in", "parent": "out"}))
                 .contains("vlan")
         );

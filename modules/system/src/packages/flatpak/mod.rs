@@ -216,15 +216,15 @@ esac
 
     #[test]
     fn applications_are_installed_updated_and_removed() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("flatpak", FLATPAK);
-        bench.write("list", "org.a.Base\t23\n");
-        bench.write("newer", "");
+        let mut harness = ModuleHarness::new();
+        harness.install_program("flatpak", FLATPAK);
+        harness.write("list", "org.a.Base\t23\n");
+        harness.write("newer", "");
         let mut run_task = |mut args: serde_json::Value| {
             args["executable"] = json!("/scratch/flatpak");
-            let _ = std::fs::remove_file(bench.path("log"));
-            bench.assert_converges(&MODULE, args);
-            bench.read("log").unwrap_or_default()
+            let _ = std::fs::remove_file(harness.path("log"));
+            harness.assert_converges(&MODULE, args);
+            harness.read("log").unwrap_or_default()
         };
         let (all, one) = (json!({"name": ["org.a.Base", "org.a.App"]}), "org.a.App");
         assert_eq!(run_task(all), "install --system --noninteractive flathub org.a.App\n");

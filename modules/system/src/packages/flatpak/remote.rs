@@ -126,14 +126,14 @@ esac >"$here/remotes"
 
     #[test]
     fn remotes_are_added_disabled_and_removed() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("flatpak", FLATPAK);
-        bench.write("remotes", "");
+        let mut harness = ModuleHarness::new();
+        harness.install_program("flatpak", FLATPAK);
+        harness.write("remotes", "");
         let mut run_task = |mut args: serde_json::Value| {
             (args["name"], args["executable"]) = (json!("own"), json!("/scratch/flatpak"));
-            let _ = std::fs::remove_file(bench.path("log"));
-            bench.assert_converges(&MODULE, args);
-            bench.read("log").unwrap_or_default()
+            let _ = std::fs::remove_file(harness.path("log"));
+            harness.assert_converges(&MODULE, args);
+            harness.read("log").unwrap_or_default()
         };
         let new = |enabled: bool| json!({"flatpakrepo_url": "http://a/b.flatpakrepo", "enabled": enabled});
         assert_eq!(run_task(new(true)), "remote-add --system own http://a/b.flatpakrepo\n");
@@ -145,7 +145,7 @@ esac >"$here/remotes"
             "remote-add --system own http://a/b.flatpakrepo\nremote-modify --system --disable own\n"
         );
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"name": "other", "executable": "/scratch/flatpak"}))
                 .contains("flatpakrepo_url")
         );

@@ -84,16 +84,16 @@ mod tests {
 
     #[test]
     fn applications_are_installed_updated_and_removed() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("brew", BREW);
+        let mut harness = ModuleHarness::new();
+        harness.install_program("brew", BREW);
         for (name, line) in [("firefox", "- 126 yes"), ("alfred", "4 5 yes")] {
-            bench.write(&format!("packages/{name}"), line);
+            harness.write(&format!("packages/{name}"), line);
         }
         let mut run_task = |mut args: serde_json::Value| {
             args["path"] = json!("/scratch");
-            let _ = std::fs::remove_file(bench.path("log"));
-            bench.assert_converges(&MODULE, args);
-            bench.read("log").unwrap_or_default()
+            let _ = std::fs::remove_file(harness.path("log"));
+            harness.assert_converges(&MODULE, args);
+            harness.read("log").unwrap_or_default()
         };
         assert_eq!(
             run_task(json!({"name": "firefox", "accept_external_apps": true})),

@@ -93,16 +93,16 @@ mod tests {
 
     #[test]
     fn formulae_are_installed_updated_linked_and_removed() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("brew", BREW);
+        let mut harness = ModuleHarness::new();
+        harness.install_program("brew", BREW);
         for (name, line) in [("jq", "- 1.7 no"), ("git", "2.40 2.44 yes"), ("old", "1 2 yes")] {
-            bench.write(&format!("packages/{name}"), line);
+            harness.write(&format!("packages/{name}"), line);
         }
         let mut run_task = |mut args: serde_json::Value| {
             args["path"] = json!("/nowhere:/scratch");
-            let _ = std::fs::remove_file(bench.path("log"));
-            bench.assert_converges(&MODULE, args);
-            bench.read("log").unwrap_or_default()
+            let _ = std::fs::remove_file(harness.path("log"));
+            harness.assert_converges(&MODULE, args);
+            harness.read("log").unwrap_or_default()
         };
         assert_eq!(
             run_task(json!({"name": ["jq", "git"], "install_options": ["quiet"]})),
@@ -126,7 +126,7 @@ mod tests {
             "install --formula --HEAD jq\n"
         );
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"name": "nosuch", "path": "/scratch"}))
                 .contains("no formula called nosuch")
         );
@@ -134,11 +134,11 @@ mod tests {
 
     #[test]
     fn upgrade_all_adds_dashes_to_options() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("brew", BREW);
-        bench.write("packages/old", "1 2 yes");
+        let mut harness = ModuleHarness::new();
+        harness.install_program("brew", BREW);
+        harness.write("packages/old", "1 2 yes");
         let args = json!({"upgrade_all": true, "upgrade_options": ["force"], "path": "/scratch"});
-        bench.apply(&MODULE, args);
-        assert_eq!(bench.read("log").unwrap(), "upgrade --formula --force\n");
+        harness.apply(&MODULE, args);
+        assert_eq!(harness.read("log").unwrap(), "upgrade --formula --force\n");
     }
 }

@@ -67,15 +67,15 @@ impl Brew {
         Command::new([self.program.as_str()].into_iter().chain(arguments.iter().copied()))
     }
 
-    /// Queries `brew info` for a package. Returns `None` if there is no such package. `kind_flag` is
-    /// `--cask` or `--formula`.
+    /// Queries `brew info` for a package. Returns `None` if there is no such package. `kind_flag`
+    /// is `--cask` or `--formula`.
     fn package_info(
         &self,
-        kind: &str,
+        kind_flag: &str,
         name: &str,
         host: &mut Host,
     ) -> Result<Option<PackageInfo>, ModuleError> {
-        let output = host.query(&self.query_command(&["info", "--json=v2", kind, name]))?;
+        let output = host.query(&self.query_command(&["info", "--json=v2", kind_flag, name]))?;
         if !output.success() && String::from_utf8_lossy(&output.stderr).contains("No available ") {
             return Ok(None);
         }
@@ -84,7 +84,7 @@ impl Brew {
         let json: Json = serde_json::from_slice(&output.stdout)
             .map_err(|e| ModuleError::failed(format!("brew's output is not valid JSON: {e}")))?;
         let first = |list: &str| json.get(list).and_then(|list| list.get(0)).cloned();
-        Ok(match kind {
+        Ok(match kind_flag {
             "--cask" => first("casks").map(|cask| parse_cask(&cask)),
             _ => first("formulae").map(|formula| parse_formula(&formula)),
         })
@@ -94,15 +94,15 @@ impl Brew {
     /// changed.
     fn converge(
         &self,
-        kind: &str,
+        kind_flag: &str,
         name: &str,
         wanted: DesiredState,
         options: &Options<'_>,
         host: &mut Host,
     ) -> Result<bool, ModuleError> {
-        let resource = if kind == "--cask" { "cask" } else { "formula" };
+        let resource = if kind_flag == "--cask" { "cask" } else { "formula" };
         let planned = host.planned_state(resource, name);
-        let info = self.package_info(kind, name, host)?;
+        let info = self.package_info(kind_flag, name, host)?;
         let Some(info) = info else {
             if wanted == DesiredState::Absent {
                 return Ok(false);
@@ -136,7 +136,7 @@ impl Brew {
             "upgrade" => options.upgrade,
             _ => &[],
         };
-        let mut arguments = vec![verb, kind];
+        let mut arguments = vec![verb, kind_flag];
         arguments.extend(verb_options.iter().map(String::as_str));
         arguments.push(name);
         let command = self.command(&arguments);
@@ -176,7 +176,7 @@ impl Brew {
     /// Upgrades all outdated packages and returns their names.
     fn upgrade_all(
         &self,
-        kind: &str,
+        kind_flag: &str,
         options: &[String],
         host: &mut Host,
     ) -> Result<Vec<String>, ModuleError> {
@@ -186,13 +186,13 @@ impl Brew {
             .filter(|option| option.starts_with("--greedy"))
             .collect();
         let output = host.query(
-            &self.query_command(&[&["outdated", "--json=v2", kind], &greedy[..]].concat()),
+            &self.query_command(&[&["outdated", "--json=v2", kind_flag], &greedy[..]].concat()),
         )?;
         let output = output.require_success("brew cannot list the outdated packages")?;
         let json: Json = serde_json::from_slice(&output.stdout)
             .map_err(|e| ModuleError::failed(format!("brew's output is not valid JSON: {e}")))?;
         let (list, resource) =
-            if kind == "--cask" { ("casks", "cask") } else { ("formulae", "formula") };
+            if kind_flag == "--cask" { ("casks", "cask") } else { ("formulae", "formula") };
         let text = |json: Option<&Json>| json.and_then(Json::as_str).unwrap_or_default().to_owned();
         let mut names = Vec::new();
         for package in json.get(list).and_then(Json::as_array).into_iter().flatten() {
@@ -215,8 +215,10 @@ impl Brew {
             names.push(name);
         }
         if !names.is_empty() {
-            let arguments: Vec<&str> =
-                ["upgrade", kind].into_iter().chain(options.iter().map(String::as_str)).collect();
+            let arguments: Vec<&str> = ["upgrade", kind_flag]
+                .into_iter()
+                .chain(options.iter().map(String::as_str))
+                .collect();
             host.run_unrecorded(&[self.command(&arguments)])?;
         }
         Ok(names)

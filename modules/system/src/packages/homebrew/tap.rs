@@ -76,14 +76,14 @@ mod tests {
 
     #[test]
     fn taps_are_added_and_removed() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("brew", BREW);
-        bench.write("taps", "homebrew/core\n");
+        let mut harness = ModuleHarness::new();
+        harness.install_program("brew", BREW);
+        harness.write("taps", "homebrew/core\n");
         let mut run_task = |mut args: serde_json::Value| {
             args["path"] = json!("/scratch");
-            let _ = std::fs::remove_file(bench.path("log"));
-            bench.assert_converges(&MODULE, args);
-            bench.read("log").unwrap_or_default()
+            let _ = std::fs::remove_file(harness.path("log"));
+            harness.assert_converges(&MODULE, args);
+            harness.read("log").unwrap_or_default()
         };
         assert_eq!(run_task(json!({"name": "homebrew/homebrew-core"})), "");
         assert_eq!(
@@ -95,7 +95,7 @@ mod tests {
             "untap shop/tools\n"
         );
         assert!(
-            bench
+            harness
                 .expect_failure(
                     &MODULE,
                     json!({"name": ["a/b", "c/d"], "url": "x", "path": "/scratch"})

@@ -83,14 +83,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             None => Failure::new(format!("there is no directory {}", dir.display())).into(),
         });
     }
-    let words = split_words(&args.arguments)
+    let command_args = split_words(&args.arguments)
         .map_err(|reason| ModuleError::failed(format!("arguments: {reason}")))?;
     let options = supported_options(args, host)?;
-    let command = composer_command(args, &words, &options, false);
+    let command = composer_command(args, &command_args, &options, false);
     // Ignore a failed dry run: the real run reports the error.
     let dry_run = match args.command.as_str() {
         "install" | "update" => {
-            Some(host.query(&self::composer_command(args, &words, &options, true))?)
+            Some(host.query(&self::composer_command(args, &command_args, &options, true))?)
                 .filter(Output::success)
         }
         _ => None,
@@ -98,7 +98,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let text = dry_run.as_ref().map(combined_output).unwrap_or_default();
     if text.contains(NOTHING_TO_DO)
         || matches!(args.command.as_str(), "require" | "remove")
-            && is_satisfied(args, &words, host)?
+            && is_satisfied(args, &command_args, host)?
     {
         let text = if text.is_empty() { NOTHING_TO_DO.to_string() } else { text };
         return Ok(Outcome::new().with("msg", one_line(&text)).with("stdout", text));
@@ -310,10 +310,10 @@ esac
 
     #[test]
     fn dry_run_detects_pending_changes() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("composer", COMPOSER);
+        let mut harness = ModuleHarness::new();
+        harness.install_program("composer", COMPOSER);
         let args = json!({"working_dir": "/scratch", "composer_executable": "/scratch/composer"});
-        let (outcome, changes) = bench.assert_converges(&MODULE, args);
+        let (outcome, changes) = harness.assert_converges(&MODULE, args);
         assert_eq!(
             (changes.len(), return_value_text(&outcome, "msg").as_str()),
             (1, "- Installing me/lib (1.0.0)")
@@ -322,10 +322,10 @@ esac
 
     #[test]
     fn existing_requirement_is_unchanged() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("composer", COMPOSER);
-        bench.write("composer.json", r#"{"require": {"me/lib": "^1"}}"#);
-        bench.write("vendor/composer/installed.json", r#"{"packages": [{"name": "me/lib"}]}"#);
+        let mut harness = ModuleHarness::new();
+        harness.install_program("composer", COMPOSER);
+        harness.write("composer.json", r#"{"require": {"me/lib": "^1"}}"#);
+        harness.write("vendor/composer/installed.json", r#"{"packages": [{"name": "me/lib"}]}"#);
         for (command, library, changes) in [
             ("require", "me/lib", 0),
             ("require", "me/lib:^1", 0),
@@ -338,11 +338,11 @@ esac
                 "working_dir": "/scratch", "composer_executable": "/scratch/composer", "command": command, "arguments": library
             });
             assert_eq!(
-                bench.run(false, &MODULE, args).changes.len(),
+                harness.run(false, &MODULE, args).changes.len(),
                 changes,
                 "{command} {library}"
             );
-            bench.host.clear_overlay();
+            harness.host.clear_overlay();
         }
     }
 }

@@ -234,10 +234,10 @@ mod tests {
 
     #[test]
     fn gems_are_installed_and_removed() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("gem", GEM);
+        let mut harness = ModuleHarness::new();
+        harness.install_program("gem", GEM);
         for (state, changes) in [("latest", 1), ("present", 0), ("absent", 1), ("absent", 0)] {
-            let (_, changed) = bench.assert_converges(
+            let (_, changed) = harness.assert_converges(
                 &MODULE,
                 json!({"name": "rake", "state": state, "executable": "/scratch/gem"}),
             );

@@ -168,9 +168,9 @@ fn ensure_virtualenv(args: &Args, dir: &Path, host: &mut Host) -> Result<(), Mod
             Value::Null
         })
     };
-    let words = host::processes::command::split_words(&args.virtualenv_command)
+    let virtualenv_argv = host::processes::command::split_words(&args.virtualenv_command)
         .map_err(ModuleError::failed)?;
-    let program = words.first().cloned().unwrap_or_default();
+    let program = virtualenv_argv.first().cloned().unwrap_or_default();
     let name = dir.display().to_string();
     let setting = Setting { kind: "virtual environment", name: &name, field: "state" };
     if host.read_setting(setting, observe)? != Value::Null {
@@ -182,10 +182,10 @@ fn ensure_virtualenv(args: &Args, dir: &Path, host: &mut Host) -> Result<(), Mod
             "`virtualenv_command: python3 -m venv` needs no additional program",
         ));
     }
-    let mut argv = words.clone();
+    let mut argv = virtualenv_argv.clone();
     argv.extend(args.virtualenv_site_packages.then(|| "--system-site-packages".to_string()));
     if args.virtualenv_python.is_some()
-        && words.iter().any(|w| w == "venv" || w.ends_with("pyvenv"))
+        && virtualenv_argv.iter().any(|w| w == "venv" || w.ends_with("pyvenv"))
     {
         let message = "virtualenv_python should not be used when using the venv module or pyvenv as virtualenv_command";
         return Err(Failure::new(message)
@@ -299,8 +299,10 @@ impl Spec {
                 ">" => order.is_gt(),
                 "<" => order.is_lt(),
                 "~=" => {
-                    let family = wanted.rsplit_once('.').map_or(wanted.as_str(), |(f, _)| f);
-                    order.is_ge() && format!("{version}.").starts_with(&format!("{family}."))
+                    let release_prefix =
+                        wanted.rsplit_once('.').map_or(wanted.as_str(), |(f, _)| f);
+                    order.is_ge()
+                        && format!("{version}.").starts_with(&format!("{release_prefix}."))
                 }
                 _ => false,
             }

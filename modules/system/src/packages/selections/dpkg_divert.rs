@@ -208,10 +208,10 @@ mod tests {
 
     #[test]
     fn programs() {
-        let mut bench = ModuleHarness::new();
-        bench.write("f", "x");
-        bench.write("f.distrib", "y");
-        let path = bench.path("f").display().to_string();
+        let mut harness = ModuleHarness::new();
+        harness.write("f", "x");
+        harness.write("f.distrib", "y");
+        let path = harness.path("f").display().to_string();
         let lines = |more: serde_json::Value, add: bool, host: &mut Host| {
             let given = merge_arguments(json!({"path": path}), &more);
             let args =
@@ -222,14 +222,14 @@ mod tests {
                 .map_err(|_| ())
         };
         assert_eq!(
-            lines(json!({}), true, &mut bench.host),
+            lines(json!({}), true, &mut harness.host),
             Ok(vec![format!(
                 "dpkg-divert --no-rename --local --divert {path}.distrib --add {path}"
             )])
         );
-        assert_eq!(lines(json!({"rename": true}), true, &mut bench.host), Err(()));
+        assert_eq!(lines(json!({"rename": true}), true, &mut harness.host), Err(()));
         assert_eq!(
-            lines(json!({"rename": true, "force": true}), false, &mut bench.host),
+            lines(json!({"rename": true, "force": true}), false, &mut harness.host),
             Ok(vec![
                 format!("rm -f -- {path}"),
                 format!("dpkg-divert --rename --local --remove {path}")

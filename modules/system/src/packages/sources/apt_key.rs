@@ -341,59 +341,59 @@ mod tests {
 
     #[test]
     fn keys_are_added_and_removed_without_gpg() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let keyring_path = "/scratch/ring.gpg";
-        let (outcome, changes) =
-            bench.assert_converges(&MODULE, json!({"data": ARMORED_KEY, "keyring": keyring_path}));
+        let (outcome, changes) = harness
+            .assert_converges(&MODULE, json!({"data": ARMORED_KEY, "keyring": keyring_path}));
         assert_eq!(changes.len(), 1);
         let id = &FINGERPRINT.trim()[24..];
         assert_eq!(return_value_text(&outcome, "fp"), id);
-        let (_, changes) = bench.assert_converges(
+        let (_, changes) = harness.assert_converges(
             &MODULE,
             json!({"id": id, "url": "http://no.example/x", "keyring": keyring_path}),
         );
         assert!(changes.is_empty(), "what is there is not fetched");
-        let (outcome, _) = bench.assert_converges(
+        let (outcome, _) = harness.assert_converges(
             &MODULE,
             json!({"id": id, "state": "absent", "keyring": keyring_path}),
         );
         assert_eq!(return_value_text(&outcome, "after"), "[]");
-        assert_eq!(bench.read("ring.gpg"), None);
+        assert_eq!(harness.read("ring.gpg"), None);
     }
 
     #[test]
     fn keyrings_keep_their_format_and_content() {
-        let mut bench = ModuleHarness::new();
-        bench.assert_converges(
+        let mut harness = ModuleHarness::new();
+        harness.assert_converges(
             &MODULE,
             json!({"data": ARMORED_KEY, "keyring": "/scratch/ring.asc"}),
         );
-        assert_eq!(bench.read("ring.asc").as_deref().map(str::trim), Some(ARMORED_KEY.trim()));
-        bench.write("box.gpg", "a keybox");
-        let message = bench
+        assert_eq!(harness.read("ring.asc").as_deref().map(str::trim), Some(ARMORED_KEY.trim()));
+        harness.write("box.gpg", "a keybox");
+        let message = harness
             .expect_failure(&MODULE, json!({"data": ARMORED_KEY, "keyring": "/scratch/box.gpg"}));
         assert!(message.ends_with("which would be lost"), "{message}");
     }
 
     #[test]
     fn refuses_invalid_or_mismatched_keys() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let keyring_path = "/scratch/ring.gpg";
         assert_eq!(
-            bench.expect_failure(&MODULE, json!({"data": "xx", "keyring": keyring_path})),
+            harness.expect_failure(&MODULE, json!({"data": "xx", "keyring": keyring_path})),
             "the data given contains no OpenPGP key"
         );
-        let message = bench.expect_failure(
+        let message = harness.expect_failure(
             &MODULE,
             json!({"data": ARMORED_KEY, "id": "DEADBEEF", "keyring": keyring_path}),
         );
         assert!(message.starts_with("the key given is not DEADBEEF but "), "{message}");
         assert_eq!(
-            bench.expect_failure(&MODULE, json!({"id": "nope", "state": "absent"})),
+            harness.expect_failure(&MODULE, json!({"id": "nope", "state": "absent"})),
             "Invalid key_id: nope"
         );
         let nobody = json!({"id": "DEADBEEF", "keyserver": "127.0.0.1:9", "validate_certs": false, "keyring": keyring_path});
-        let message = bench.expect_failure(&MODULE, nobody);
+        let message = harness.expect_failure(&MODULE, nobody);
         assert!(message.contains("refused"), "{message}");
         assert_eq!(
             keyserver_url("hkp://keyserver.ubuntu.com:80", "0xab12"),

@@ -369,16 +369,20 @@ mod tests {
 
     #[test]
     fn sources_are_restored() {
-        let mut bench = contract::test_support::ModuleHarness::new();
-        bench.write("a.list", "old\n");
-        let files = [bench.path("a.list")];
-        bench.host.begin_module_run(true, Vec::new());
-        let before = read_source_files(&mut bench.host, &files).unwrap();
-        bench.write("a.list", "new\n");
-        bench.write("b.list", "new\n");
-        let created = [bench.path("b.list").display().to_string(), files[0].display().to_string()];
-        restore_source_files(&mut bench.host, &before, &created).unwrap();
-        assert_eq!((bench.read("a.list").as_deref(), bench.read("b.list")), (Some("old\n"), None));
+        let mut harness = contract::test_support::ModuleHarness::new();
+        harness.write("a.list", "old\n");
+        let files = [harness.path("a.list")];
+        harness.host.begin_module_run(true, Vec::new());
+        let before = read_source_files(&mut harness.host, &files).unwrap();
+        harness.write("a.list", "new\n");
+        harness.write("b.list", "new\n");
+        let created =
+            [harness.path("b.list").display().to_string(), files[0].display().to_string()];
+        restore_source_files(&mut harness.host, &before, &created).unwrap();
+        assert_eq!(
+            (harness.read("a.list").as_deref(), harness.read("b.list")),
+            (Some("old\n"), None)
+        );
     }
 
     #[test]
@@ -423,14 +427,14 @@ mod tests {
 
     #[test]
     fn an_incomplete_line_can_be_absent_but_not_present() {
-        let mut bench = contract::test_support::ModuleHarness::new();
+        let mut harness = contract::test_support::ModuleHarness::new();
         let args = |state: &str| serde_json::json!({"repo": "deb none", "state": state, "update_cache": false});
-        assert!(bench.run(false, &MODULE, args("absent")).result.is_ok());
-        assert!(bench.run(false, &MODULE, args("present")).result.is_err());
-        bench.write("a.list", "deb none\ndeb http://x.example/a b c\n");
-        let files = [bench.path("a.list")];
-        bench.host.begin_module_run(true, Vec::new());
-        remove_source(&mut bench.host, &Source::parse("deb none").unwrap(), &files).unwrap();
-        assert_eq!(bench.read("a.list").as_deref(), Some("deb http://x.example/a b c\n"));
+        assert!(harness.run(false, &MODULE, args("absent")).result.is_ok());
+        assert!(harness.run(false, &MODULE, args("present")).result.is_err());
+        harness.write("a.list", "deb none\ndeb http://x.example/a b c\n");
+        let files = [harness.path("a.list")];
+        harness.host.begin_module_run(true, Vec::new());
+        remove_source(&mut harness.host, &Source::parse("deb none").unwrap(), &files).unwrap();
+        assert_eq!(harness.read("a.list").as_deref(), Some("deb http://x.example/a b c\n"));
     }
 }

@@ -244,11 +244,11 @@ mod tests {
 
     #[test]
     fn blocks_are_indented() {
-        let mut bench = contract::test_support::ModuleHarness::new();
+        let mut harness = contract::test_support::ModuleHarness::new();
         let given =
             "-----BEGIN PGP PUBLIC KEY BLOCK-----\n\nmDMEYCQj\n-----END PGP PUBLIC KEY BLOCK-----";
         let args = args(json!({"name": "key", "signed_by": given}));
-        let (signed_by, _) = resolve_signed_by(&args, given, "key", &mut bench.host).unwrap();
+        let (signed_by, _) = resolve_signed_by(&args, given, "key", &mut harness.host).unwrap();
         let expected = "X-Repolib-Name: key\nSigned-By:\n    -----BEGIN PGP PUBLIC KEY BLOCK-----\n    .\n    mDMEYCQj\n    -----END PGP PUBLIC KEY BLOCK-----\nTypes: deb\n";
         assert_eq!(render_sources_file(&args, signed_by.as_deref()).unwrap(), expected);
     }

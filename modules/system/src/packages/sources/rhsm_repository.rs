@@ -128,7 +128,7 @@ fn list_repositories(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
 
 /// Parses blocks of `Repo ID:`, `Repo Name:`, `Repo URL:` and `Enabled:` lines.
 fn parse_repositories(text: &str) -> Vec<Repository> {
-    let block = |block: &str| {
+    let parse_block = |block: &str| {
         let field = |name: &str| {
             block
                 .lines()
@@ -142,7 +142,7 @@ fn parse_repositories(text: &str) -> Vec<Repository> {
             enabled: field("Enabled:")? == "1",
         })
     };
-    text.split("\n\n").filter_map(block).collect()
+    text.split("\n\n").filter_map(parse_block).collect()
 }
 
 #[cfg(test)]
@@ -158,8 +158,8 @@ mod tests {
 
     #[test]
     fn repositories_are_enabled_together() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program(
+        let mut harness = ModuleHarness::new();
+        harness.install_program(
             "bin/subscription-manager",
             format!("#!/bin/sh\ncat <<'X'\n{LIST}X\n"),
         );
@@ -172,13 +172,13 @@ mod tests {
                 vec!["rhel-9-baseos", "rhel-9-extras"],
             ),
         ] {
-            let environment = bench.environment.clone();
-            bench.host.begin_module_run(false, environment);
+            let environment = harness.environment.clone();
+            harness.host.begin_module_run(false, environment);
             let args = Value::from_json(&given);
-            (MODULE.converge)(args.as_map().unwrap(), &mut bench.host).expect("a plan");
+            (MODULE.converge)(args.as_map().unwrap(), &mut harness.host).expect("a plan");
             let names: Vec<String> =
-                bench.host.finish_module_run().into_iter().map(|change| change.name).collect();
-            bench.host.clear_overlay();
+                harness.host.finish_module_run().into_iter().map(|change| change.name).collect();
+            harness.host.clear_overlay();
             assert_eq!(names, changed, "{given}");
         }
     }

@@ -273,34 +273,37 @@ mod tests {
 
     #[test]
     fn sections_as_observed() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let args = json!({"name": "epel", "description": "EPEL YUM repo", "baseurl": "https://x.example/$releasever", "gpgcheck": false,
             "exclude": ["a", "b"], "enabled": true, "reposdir": "/scratch"});
-        bench.assert_converges(&MODULE, args);
+        harness.assert_converges(&MODULE, args);
         let expected = "[epel]\nbaseurl = https://x.example/$releasever\nenabled = 1\nexclude = a b\ngpgcheck = 0\nname = EPEL YUM repo\n\n";
-        assert_eq!(bench.read("epel.repo").unwrap(), expected);
+        assert_eq!(harness.read("epel.repo").unwrap(), expected);
         let other = json!({"name": "x", "file": "epel", "description": "X", "baseurl": ["a://b", "c://d"], "reposdir": "/scratch"});
-        bench.assert_converges(&MODULE, other);
+        harness.assert_converges(&MODULE, other);
         assert_eq!(
-            bench.read("epel.repo").unwrap(),
+            harness.read("epel.repo").unwrap(),
             format!("{expected}[x]\nbaseurl = a://b\n\tc://d\nname = X\n\n")
         );
-        bench.assert_converges(
+        harness.assert_converges(
             &MODULE,
             json!({"name": "epel", "state": "absent", "reposdir": "/scratch"}),
         );
-        assert_eq!(bench.read("epel.repo").unwrap(), "[x]\nbaseurl = a://b\n\tc://d\nname = X\n\n");
-        bench.assert_converges(
+        assert_eq!(
+            harness.read("epel.repo").unwrap(),
+            "[x]\nbaseurl = a://b\n\tc://d\nname = X\n\n"
+        );
+        harness.assert_converges(
             &MODULE,
             json!({"name": "x", "file": "epel", "state": "absent", "reposdir": "/scratch"}),
         );
-        assert_eq!(bench.read("epel.repo"), None);
+        assert_eq!(harness.read("epel.repo"), None);
     }
 
     #[test]
     fn refuses_as_documented() {
-        let mut bench = ModuleHarness::new();
-        let message = bench.expect_failure(&MODULE, json!({"name": "x", "reposdir": "/scratch"}));
+        let mut harness = ModuleHarness::new();
+        let message = harness.expect_failure(&MODULE, json!({"name": "x", "reposdir": "/scratch"}));
         assert_eq!(
             message,
             "state is present but any of the following are missing: baseurl, mirrorlist, metalink"

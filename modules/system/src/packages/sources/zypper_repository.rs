@@ -104,7 +104,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .into());
     }
     let target = match args.state {
-        State::Present => to_value(&wanted, args),
+        State::Present => comparable_settings(&wanted, args),
         State::Absent => Value::Null,
     };
     let alias = existing
@@ -121,7 +121,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let existing: Vec<&Repository> = configured.iter().filter(is_same_repository).collect();
         Ok(match existing[..] {
             [] => Value::Null,
-            [repository] => to_value(repository, args),
+            [repository] => comparable_settings(repository, args),
             _ => Value::list(existing.iter().map(|repository| Value::str(&repository.alias))),
         })
     };
@@ -237,7 +237,7 @@ fn parse_repos(text: &str) -> Result<Vec<Repository>, String> {
 
 /// Returns the repository's settings as a map to compare and show; description and priority only if
 /// the task gives them.
-fn to_value(repository: &Repository, args: &Args) -> Value {
+fn comparable_settings(repository: &Repository, args: &Args) -> Value {
     let mut pairs = vec![
         ("alias", Value::str(&repository.alias)),
         ("url", Value::str(&repository.url)),
@@ -310,12 +310,12 @@ mod tests {
         let of = |given: serde_json::Value| {
             Args::parse("zypper_repository", Value::from_json(&given).as_map().unwrap()).unwrap()
         };
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let known = parse_repos(REPOS).unwrap();
         let mut same = |given: serde_json::Value, at: usize| {
             let args = of(given);
-            let wanted = desired_repository(&args, &mut bench.host).unwrap();
-            to_value(&wanted, &args) == to_value(&known[at], &args)
+            let wanted = desired_repository(&args, &mut harness.host).unwrap();
+            comparable_settings(&wanted, &args) == comparable_settings(&known[at], &args)
         };
         let oss = "http://download.opensuse.org/tumbleweed/repo/oss/";
         assert!(same(json!({"name": "repo-oss", "repo": oss}), 0));
@@ -355,38 +355,39 @@ mod tests {
 
     #[test]
     fn one_repository_replaces_several() {
-        let mut bench = ModuleHarness::new();
-        bench.write("repos", REPOS);
+        let mut harness = ModuleHarness::new();
+        harness.write("repos", REPOS);
         let script = "case \"$*\" in *repos) cat repos ;; *) echo \"$*\" >>said ;; esac";
-        bench.install_program("zypper", format!("#!/bin/sh\ncd \"$(dirname \"$0\")\"\n{script}\n"));
+        harness
+            .install_program("zypper", format!("#!/bin/sh\ncd \"$(dirname \"$0\")\"\n{script}\n"));
         let both = json!({"name": "repo-oss", "repo": "http://x/own"});
         assert_eq!(
-            bench.expect_failure(&MODULE, both.clone()),
+            harness.expect_failure(&MODULE, both.clone()),
             "More than one repo matched \"repo-oss\": \"repo-oss own\"."
         );
         let run_task =
-            |bench: &mut ModuleHarness, args: serde_json::Value, more: serde_json::Value| {
-                std::fs::remove_file(bench.path("said")).ok();
-                bench.run(true, &MODULE, merge_arguments(args, &more));
-                bench
+            |harness: &mut ModuleHarness, args: serde_json::Value, more: serde_json::Value| {
+                std::fs::remove_file(harness.path("said")).ok();
+                harness.run(true, &MODULE, merge_arguments(args, &more));
+                harness
                     .read("said")
                     .unwrap_or_default()
                     .replace("--quiet ", "")
                     .replace("--non-interactive ", "")
             };
-        let script = run_task(&mut bench, both, json!({"overwrite_multiple": true}));
+        let script = run_task(&mut harness, both, json!({"overwrite_multiple": true}));
         assert_eq!(
             script,
             "removerepo repo-oss\nremoverepo own\naddrepo --gpgcheck --refresh http://x/own repo-oss\n"
         );
         let existing = json!({"name": "repo-oss", "repo": "http://download.opensuse.org/tumbleweed/repo/oss/"});
-        assert_eq!(run_task(&mut bench, existing.clone(), json!({})), "");
+        assert_eq!(run_task(&mut harness, existing.clone(), json!({})), "");
         assert_eq!(
-            run_task(&mut bench, existing, json!({"runrefresh": true})),
+            run_task(&mut harness, existing, json!({"runrefresh": true})),
             "refresh repo-oss\n"
         );
         assert_eq!(
-            run_task(&mut bench, json!({"repo": "*"}), json!({"runrefresh": true})),
+            run_task(&mut harness, json!({"repo": "*"}), json!({"runrefresh": true})),
             "refresh\n"
         );
     }

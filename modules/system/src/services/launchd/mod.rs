@@ -297,16 +297,16 @@ esac
 
     #[test]
     fn services_start_and_stop_once() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("launchctl", LAUNCHCTL);
-        bench.write("org.shop.plist", JOB);
+        let mut harness = ModuleHarness::new();
+        harness.install_program("launchctl", LAUNCHCTL);
+        harness.write("org.shop.plist", JOB);
         let mut run_task = |args: serde_json::Value| {
-            let (outcome, _) = bench.assert_converges(&MODULE, of(args));
-            let call_log = bench
+            let (outcome, _) = harness.assert_converges(&MODULE, of(args));
+            let call_log = harness
                 .read("said")
                 .unwrap_or_default()
-                .replace(&bench.path("").display().to_string(), "");
-            bench.write("said", "");
+                .replace(&harness.path("").display().to_string(), "");
+            harness.write("said", "");
             (call_log, return_value_text(&outcome, "status"))
         };
         let (steps, status) = run_task(json!({"state": "started"}));
@@ -322,25 +322,25 @@ esac
         assert_eq!(run_task(json!({"state": "unloaded"})).0, "unload org.shop.plist\n");
         assert_eq!(run_task(json!({"state": "stopped"})).0, "");
         let file = JOB.replace("<true/>\n", "<false/>\n\t<key>RunAtLoad</key>\n\t<true/>\n");
-        assert_eq!(bench.read("org.shop.plist"), Some(file));
+        assert_eq!(harness.read("org.shop.plist"), Some(file));
     }
 
     #[test]
     fn restart_rereads_the_file() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("launchctl", LAUNCHCTL);
-        bench.write("org.shop.plist", JOB);
+        let mut harness = ModuleHarness::new();
+        harness.install_program("launchctl", LAUNCHCTL);
+        harness.write("org.shop.plist", JOB);
         for (state, steps) in [
             ("restarted", "load org.shop.plist\nstart org.shop\n"),
             ("restarted", "unload org.shop.plist\nload org.shop.plist\nstart org.shop\n"),
             ("reloaded", "unload org.shop.plist\nload org.shop.plist\n"),
         ] {
-            let planned = bench.run(false, &MODULE, of(json!({"state": state}))).changes;
-            bench.write("said", "");
-            let (_, changes) = bench.apply(&MODULE, of(json!({"state": state})));
+            let planned = harness.run(false, &MODULE, of(json!({"state": state}))).changes;
+            harness.write("said", "");
+            let (_, changes) = harness.apply(&MODULE, of(json!({"state": state})));
             assert_eq!(planned, changes);
             assert_eq!(
-                bench.read("said").unwrap().replace(&bench.path("").display().to_string(), ""),
+                harness.read("said").unwrap().replace(&harness.path("").display().to_string(), ""),
                 steps
             );
         }
@@ -348,19 +348,19 @@ esac
 
     #[test]
     fn errors_are_explained() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("launchctl", LAUNCHCTL);
+        let mut harness = ModuleHarness::new();
+        harness.install_program("launchctl", LAUNCHCTL);
         assert!(
-            bench.expect_failure(&MODULE, json!({"name": "org.shop"})).contains("state, enabled")
+            harness.expect_failure(&MODULE, json!({"name": "org.shop"})).contains("state, enabled")
         );
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, json!({"name": "org.shop", "state": "started"}))
                 .contains("Unable to find the plist file org.shop.plist")
         );
-        bench.write("org.shop.plist", "bplist00");
+        harness.write("org.shop.plist", "bplist00");
         assert!(
-            bench
+            harness
                 .expect_failure(&MODULE, of(json!({"enabled": true})))
                 .contains("is not an XML property list")
         );

@@ -31,7 +31,7 @@ impl RepoUrl {
         }
     }
 
-    pub(super) fn has_login(&self) -> bool {
+    pub(super) fn has_credentials(&self) -> bool {
         self.login.is_some()
     }
 
@@ -136,8 +136,8 @@ mod tests {
             "",
         )]);
         let repo = server.url.replace("//", "//me:p%40s3cret@") + "/r";
-        let mut bench = ModuleHarness::new();
-        let message = bench.expect_failure(
+        let mut harness = ModuleHarness::new();
+        let message = harness.expect_failure(
             &crate::source_control::git::MODULE,
             json!({"repo": repo, "dest": "/scratch/here"}),
         );

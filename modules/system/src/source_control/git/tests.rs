@@ -29,9 +29,9 @@ fn git(dir: &Path, line: &str) {
 
 #[test]
 fn submodules_beside_the_repository_get_no_login() {
-    let bench = ModuleHarness::new();
-    bench.write("here/.gitmodules", "[submodule \"part\"]\n\tpath = part\n\turl = ../part\n");
-    let work_tree = bench.path("here");
+    let harness = ModuleHarness::new();
+    harness.write("here/.gitmodules", "[submodule \"part\"]\n\tpath = part\n\turl = ../part\n");
+    let work_tree = harness.path("here");
     let id = "1".repeat(40);
     for line in [
         "init -q",
@@ -59,42 +59,42 @@ fn submodules_beside_the_repository_get_no_login() {
             String::from_utf8_lossy(&done.stderr)
         );
     }
-    let config = bench.read("here/.git/config").expect("there");
+    let config = harness.read("here/.git/config").expect("there");
     assert!(config.contains("url = https://host/team/part"), "{config}");
 }
 
 #[test]
 fn an_unsigned_version_is_refused_each_time() {
-    let mut bench = ModuleHarness::new();
-    bench.write("origin/f", "1");
-    let origin = bench.path("origin");
+    let mut harness = ModuleHarness::new();
+    harness.write("origin/f", "1");
+    let origin = harness.path("origin");
     for line in ["init -q", "add f", "commit -q -m one"] {
         git(&origin, line);
     }
     let args = json!({"repo": "/scratch/origin", "dest": "/scratch/here", "verify_commit": true, "umask": "077"});
     for _ in 0..2 {
         assert_eq!(
-            bench.expect_failure(&MODULE, args.clone()),
+            harness.expect_failure(&MODULE, args.clone()),
             "Failed to verify GPG signature of commit/tag \"HEAD\""
         );
     }
     let mode = std::os::unix::fs::PermissionsExt::mode(
-        &std::fs::metadata(bench.path("here/f")).unwrap().permissions(),
+        &std::fs::metadata(harness.path("here/f")).unwrap().permissions(),
     );
     assert_eq!(mode & 0o777, 0o600);
 }
 
 /// Creates a repository with a commit tagged `v1`, and a second commit on the branch `next` that
 /// adds `settings.ini` and `conf/a`.
-fn create_origin(bench: &ModuleHarness) -> std::path::PathBuf {
-    bench.write("origin/f", "1");
-    let origin = bench.path("origin");
+fn create_origin(harness: &ModuleHarness) -> std::path::PathBuf {
+    harness.write("origin/f", "1");
+    let origin = harness.path("origin");
     for line in ["init -q", "add f", "commit -q -m one", "tag -a v1 -m note", "checkout -q -b next"]
     {
         git(&origin, line);
     }
-    bench.write("origin/settings.ini", "sample");
-    bench.write("origin/conf/a", "a");
+    harness.write("origin/settings.ini", "sample");
+    harness.write("origin/conf/a", "a");
     for line in ["add .", "commit -q -m two", "checkout -q main"] {
         git(&origin, line);
     }
@@ -104,80 +104,80 @@ fn create_origin(bench: &ModuleHarness) -> std::path::PathBuf {
 #[test]
 fn untracked_files_are_never_overwritten() {
     for (ignored, file) in [("", "settings.ini"), ("settings.ini", "settings.ini"), ("", "conf")] {
-        let mut bench = ModuleHarness::new();
-        create_origin(&bench);
-        bench.apply(
+        let mut harness = ModuleHarness::new();
+        create_origin(&harness);
+        harness.apply(
             &MODULE,
             json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "main"}),
         );
-        bench.write("site/.git/info/exclude", ignored);
-        bench.write(&format!("site/{file}"), "the password");
+        harness.write("site/.git/info/exclude", ignored);
+        harness.write(&format!("site/{file}"), "the password");
         let args = json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "next"});
-        let planned = bench.run(false, &MODULE, args.clone()).result;
-        let message = bench.expect_failure(&MODULE, args.clone());
+        let planned = harness.run(false, &MODULE, args.clone()).result;
+        let message = harness.expect_failure(&MODULE, args.clone());
         assert!(
             planned.is_err() && message.contains("would be overwritten") && message.ends_with(file),
             "{message}"
         );
-        assert_eq!(bench.read(&format!("site/{file}")).as_deref(), Some("the password"));
+        assert_eq!(harness.read(&format!("site/{file}")).as_deref(), Some("the password"));
         let mut forced = args;
         forced["force"] = true.into();
-        let (_, changes) = bench.assert_converges(&MODULE, forced);
+        let (_, changes) = harness.assert_converges(&MODULE, forced);
         assert!(
             changes[0].fields.iter().any(|field| field.before.to_string() == file),
             "{changes:?}"
         );
-        assert_eq!(bench.read("site/settings.ini").as_deref(), Some("sample"));
+        assert_eq!(harness.read("site/settings.ini").as_deref(), Some("sample"));
     }
 }
 
 #[test]
 fn identical_or_unrelated_files_are_kept() {
-    let mut bench = ModuleHarness::new();
-    create_origin(&bench);
-    bench.apply(
+    let mut harness = ModuleHarness::new();
+    create_origin(&harness);
+    harness.apply(
         &MODULE,
         json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "main"}),
     );
-    bench.write("site/settings.ini", "sample");
-    bench.write("site/conf/own", "mine");
-    bench.assert_converges(
+    harness.write("site/settings.ini", "sample");
+    harness.write("site/conf/own", "mine");
+    harness.assert_converges(
         &MODULE,
         json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "next"}),
     );
     assert_eq!(
-        (bench.read("site/conf/own").as_deref(), bench.read("site/conf/a").as_deref()),
+        (harness.read("site/conf/own").as_deref(), harness.read("site/conf/a").as_deref()),
         (Some("mine"), Some("a"))
     );
 }
 
 #[test]
 fn unpushed_commits_are_kept() {
-    let mut bench = ModuleHarness::new();
-    let origin = create_origin(&bench);
+    let mut harness = ModuleHarness::new();
+    let origin = create_origin(&harness);
     let args = json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "main"});
-    bench.apply(&MODULE, args.clone());
-    bench.write("site/f", "mended here");
-    git(&bench.path("site"), "commit -q -a -m mended");
-    let message = bench.expect_failure(&MODULE, args.clone());
+    harness.apply(&MODULE, args.clone());
+    harness.write("site/f", "mended here");
+    git(&harness.path("site"), "commit -q -a -m mended");
+    let message = harness.expect_failure(&MODULE, args.clone());
     assert!(
         message.contains("unpushed commits that would be lost") && message.ends_with("mended"),
         "{message}"
     );
     // Commits on a separate branch are safe, and commits that the remote once had do not count as
     // unpushed.
-    git(&bench.path("site"), "checkout -q -b mine");
-    git(&bench.path("site"), "branch -f main origin/main");
-    bench.write("origin/f", "another history");
+    git(&harness.path("site"), "checkout -q -b mine");
+    git(&harness.path("site"), "branch -f main origin/main");
+    harness.write("origin/f", "another history");
     git(&origin, "commit -q -a --amend -m other");
-    bench.assert_converges(&MODULE, args);
-    assert_eq!(bench.read("site/f").as_deref(), Some("another history"));
+    harness.assert_converges(&MODULE, args);
+    assert_eq!(harness.read("site/f").as_deref(), Some("another history"));
 }
 
 #[test]
 fn versions_are_compared_as_commits() {
-    let mut bench = ModuleHarness::new();
-    let origin = create_origin(&bench);
+    let mut harness = ModuleHarness::new();
+    let origin = create_origin(&harness);
     let output = Command::new("git")
         .args(["rev-parse", "v1^{commit}"])
         .current_dir(&origin)
@@ -195,15 +195,15 @@ fn versions_are_compared_as_commits() {
         "refs/heads/main",
     ] {
         let (outcome, _) =
-            bench.assert_converges(&MODULE, json!({"repo": "/scratch/origin", "dest": format!("/scratch/{}", version.len()), "version": version}));
+            harness.assert_converges(&MODULE, json!({"repo": "/scratch/origin", "dest": format!("/scratch/{}", version.len()), "version": version}));
         assert_eq!(return_value_text(&outcome, "after"), commit, "{version}");
     }
     // The same holds when switching from another version.
-    bench.apply(
+    harness.apply(
         &MODULE,
         json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "next"}),
     );
-    let (outcome, _) = bench.assert_converges(
+    let (outcome, _) = harness.assert_converges(
         &MODULE,
         json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": commit[..7]}),
     );
@@ -215,12 +215,12 @@ fn repository_of_another_user_is_reported() {
     if !rustix::process::geteuid().is_root() {
         return;
     }
-    let mut bench = ModuleHarness::new();
-    let origin = create_origin(&bench);
-    bench.apply(&MODULE, json!({"repo": "/scratch/origin", "dest": "/scratch/site"}));
-    std::os::unix::fs::chown(bench.path("site"), Some(4711), None).expect("given");
-    bench.environment = vec![("HOME".into(), origin.display().to_string())];
-    let message = bench.expect_failure(
+    let mut harness = ModuleHarness::new();
+    let origin = create_origin(&harness);
+    harness.apply(&MODULE, json!({"repo": "/scratch/origin", "dest": "/scratch/site"}));
+    std::os::unix::fs::chown(harness.path("site"), Some(4711), None).expect("given");
+    harness.environment = vec![("HOME".into(), origin.display().to_string())];
+    let message = harness.expect_failure(
         &MODULE,
         json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "next"}),
     );
@@ -232,31 +232,31 @@ fn repository_of_another_user_is_reported() {
 
 #[test]
 fn clones_updates_and_keeps_local_changes() {
-    let mut bench = ModuleHarness::new();
-    bench.write("origin/f", "1");
-    let origin = bench.path("origin");
+    let mut harness = ModuleHarness::new();
+    harness.write("origin/f", "1");
+    let origin = harness.path("origin");
     for line in ["init -q", "add f", "commit -q -m one", "tag v1"] {
         git(&origin, line);
     }
-    bench.write("origin/f", "2");
+    harness.write("origin/f", "2");
     git(&origin, "commit -q -a -m two");
     let args = |version: &str| json!({"repo": "/scratch/origin", "dest": "/scratch/here", "version": version});
-    let (outcome, changes) = bench.assert_converges(&MODULE, args("v1"));
+    let (outcome, changes) = harness.assert_converges(&MODULE, args("v1"));
     assert_eq!(
-        (bench.read("here/f").as_deref(), return_value_text(&outcome, "before"), changes.len()),
+        (harness.read("here/f").as_deref(), return_value_text(&outcome, "before"), changes.len()),
         (Some("1"), "None".into(), 1)
     );
-    let (outcome, _) = bench.assert_converges(&MODULE, args("HEAD"));
-    assert_eq!(bench.read("here/f").as_deref(), Some("2"));
+    let (outcome, _) = harness.assert_converges(&MODULE, args("HEAD"));
+    assert_eq!(harness.read("here/f").as_deref(), Some("2"));
     assert_ne!(return_value_text(&outcome, "before"), return_value_text(&outcome, "after"));
-    bench.write("here/f", "mine");
-    assert!(bench.expect_failure(&MODULE, args("v1")).starts_with("Local modifications exist"));
+    harness.write("here/f", "mine");
+    assert!(harness.expect_failure(&MODULE, args("v1")).starts_with("Local modifications exist"));
     let mut forced = args("v1");
     forced["force"] = true.into();
-    bench.assert_converges(&MODULE, forced);
-    assert_eq!(bench.read("here/f").as_deref(), Some("1"));
+    harness.assert_converges(&MODULE, forced);
+    assert_eq!(harness.read("here/f").as_deref(), Some("1"));
     assert!(
-        bench
+        harness
             .expect_failure(&MODULE, args("no-such"))
             .contains("has no branch, tag or commit `no-such`")
     );
@@ -264,58 +264,58 @@ fn clones_updates_and_keeps_local_changes() {
 
 #[test]
 fn repositories_without_a_working_tree_follow_all_branches() {
-    let mut bench = ModuleHarness::new();
-    let origin = create_origin(&bench);
+    let mut harness = ModuleHarness::new();
+    let origin = create_origin(&harness);
     let args = |force: bool| json!({"repo": "/scratch/origin", "dest": "/scratch/site.git", "bare": true, "force": force});
-    let list_refs = |bench: &ModuleHarness, dir: &str| {
+    let list_refs = |harness: &ModuleHarness, dir: &str| {
         let words =
             ["for-each-ref", "--format=%(objectname) %(refname)", "refs/heads", "refs/tags"];
         String::from_utf8(
             Command::new("git")
                 .args(words)
-                .current_dir(bench.path(dir))
+                .current_dir(harness.path(dir))
                 .output()
                 .expect("git runs")
                 .stdout,
         )
         .expect("text")
     };
-    bench.assert_converges(&MODULE, args(false));
+    harness.assert_converges(&MODULE, args(false));
     for (branch, text) in [("next", "3"), ("main", "4")] {
         git(&origin, &format!("checkout -q {branch}"));
-        bench.write("origin/f", text);
+        harness.write("origin/f", text);
         git(&origin, "commit -q -a -m more");
-        let (outcome, changes) = bench.assert_converges(&MODULE, args(false));
+        let (outcome, changes) = harness.assert_converges(&MODULE, args(false));
         assert_eq!((changes.len(), changes[0].fields[0].name.as_str()), (1, branch));
         assert_eq!(
             return_value_text(&outcome, "before") == return_value_text(&outcome, "after"),
             branch == "next",
             "it shows the main branch first"
         );
-        assert_eq!(list_refs(&bench, "site.git"), list_refs(&bench, "origin"));
+        assert_eq!(list_refs(&harness, "site.git"), list_refs(&harness, "origin"));
     }
     // The remote rewrites its history; the dropped commit does not count as unpushed.
     git(&origin, "commit -q -a --amend -m another");
-    bench.assert_converges(&MODULE, args(false));
+    harness.assert_converges(&MODULE, args(false));
 
     // Someone pushes to the bare repository.
-    git(&bench.path(""), "clone -q site.git work");
-    bench.write("work/f", "mine");
-    git(&bench.path("work"), "commit -q -a -m mine");
-    git(&bench.path("work"), "push -q origin main");
-    let pushed = list_refs(&bench, "site.git");
+    git(&harness.path(""), "clone -q site.git work");
+    harness.write("work/f", "mine");
+    git(&harness.path("work"), "commit -q -a -m mine");
+    git(&harness.path("work"), "push -q origin main");
+    let pushed = list_refs(&harness, "site.git");
     for _ in 0..2 {
-        let message = bench.expect_failure(&MODULE, args(false));
+        let message = harness.expect_failure(&MODULE, args(false));
         assert!(
             message.contains("unpushed commits that would be lost") && message.ends_with("mine"),
             "{message}"
         );
     }
-    assert_eq!(list_refs(&bench, "site.git"), pushed);
-    let (_, changes) = bench.assert_converges(&MODULE, args(true));
+    assert_eq!(list_refs(&harness, "site.git"), pushed);
+    let (_, changes) = harness.assert_converges(&MODULE, args(true));
     assert!(
         changes[0].fields.iter().any(|field| field.name == "commits no server has"),
         "{changes:?}"
     );
-    assert_eq!(list_refs(&bench, "site.git"), list_refs(&bench, "origin"));
+    assert_eq!(list_refs(&harness, "site.git"), list_refs(&harness, "origin"));
 }

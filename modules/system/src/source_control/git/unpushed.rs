@@ -107,12 +107,12 @@ impl Git<'_> {
             return Ok(Vec::new());
         }
         let differences = self.diff_versions(host, remote_refs, before, after)?;
-        let removed_paths: HashSet<&Path> = differences
+        let tracked_paths: HashSet<&Path> = differences
             .iter()
             .filter(|difference| difference.before.0 != ABSENT_MODE)
             .map(|difference| difference.path.as_path())
             .collect();
-        let (mut lost, mut dirs) = (Vec::new(), HashSet::new());
+        let (mut lost, mut checked_dirs) = (Vec::new(), HashSet::new());
         for difference in &differences {
             let is_tracked = difference.before.0 != ABSENT_MODE;
             if is_tracked
@@ -124,7 +124,8 @@ impl Git<'_> {
             if difference.after.0 == ABSENT_MODE || difference.after.0 == SUBMODULE_MODE {
                 continue;
             }
-            match self.find_blocking_path(host, &difference.path, &mut dirs, &removed_paths) {
+            match self.find_blocking_path(host, &difference.path, &mut checked_dirs, &tracked_paths)
+            {
                 Some(blocking_path) => lost.push(blocking_path),
                 None if is_tracked => {}
                 None => {
@@ -146,23 +147,23 @@ impl Git<'_> {
         &self,
         host: &mut Host,
         path: &Path,
-        dirs: &mut HashSet<PathBuf>,
-        removed_paths: &HashSet<&Path>,
+        checked_dirs: &mut HashSet<PathBuf>,
+        tracked_paths: &HashSet<&Path>,
     ) -> Option<PathBuf> {
         let ancestors: Vec<&Path> =
             path.ancestors().skip(1).filter(|ancestor| !ancestor.as_os_str().is_empty()).collect();
         for ancestor in ancestors.into_iter().rev() {
-            if dirs.contains(ancestor) {
+            if checked_dirs.contains(ancestor) {
                 continue;
             }
             match host.files().stat(&self.dest.join(ancestor)).ok().flatten()?.kind {
-                FileKind::Directory => drop(dirs.insert(ancestor.to_path_buf())),
-                _ => return (!removed_paths.contains(ancestor)).then(|| ancestor.to_path_buf()),
+                FileKind::Directory => drop(checked_dirs.insert(ancestor.to_path_buf())),
+                _ => return (!tracked_paths.contains(ancestor)).then(|| ancestor.to_path_buf()),
             }
         }
         let existing = host.files().stat(&self.dest.join(path)).ok().flatten()?;
         if existing.kind == FileKind::Directory {
-            self.first_untracked_in(host, path, removed_paths)
+            self.first_untracked_in(host, path, tracked_paths)
         } else {
             None
         }
@@ -173,7 +174,7 @@ impl Git<'_> {
         &self,
         host: &mut Host,
         dir: &Path,
-        removed_paths: &HashSet<&Path>,
+        tracked_paths: &HashSet<&Path>,
     ) -> Option<PathBuf> {
         for name in host.files().entry_names(&self.dest.join(dir)).ok().flatten()? {
             let path = dir.join(name);
@@ -184,9 +185,9 @@ impl Git<'_> {
                 .flatten()
                 .is_some_and(|stat| stat.kind == FileKind::Directory);
             let found = if is_dir {
-                self.first_untracked_in(host, &path, removed_paths)
+                self.first_untracked_in(host, &path, tracked_paths)
             } else {
-                (!removed_paths.contains(path.as_path())).then_some(path)
+                (!tracked_paths.contains(path.as_path())).then_some(path)
             };
             if found.is_some() {
                 return found;

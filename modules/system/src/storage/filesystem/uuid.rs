@@ -26,7 +26,7 @@ pub(super) fn record_planned_uuid(device: &str, uuid: Option<&str>, host: &mut H
 /// Sets the UUID of the file system of type `fstype` on `device` to `wanted`.
 pub(super) fn converge(
     device: &str,
-    kind: &str,
+    fstype: &str,
     wanted: &str,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
@@ -54,7 +54,7 @@ pub(super) fn converge(
     if digits(&current) == digits(&normalize_uuid(wanted)) {
         return Ok(());
     }
-    let command = set_uuid_command(device, kind, wanted)?;
+    let command = set_uuid_command(device, fstype, wanted)?;
     if requests_new_uuid(wanted) || wanted == "restore" {
         host.record_change(Change::new(Action::Update, KIND, device).field(FIELD, current, wanted));
         host.run_unrecorded(&[command])?;
@@ -71,8 +71,8 @@ fn normalize_uuid(uuid: &str) -> Value {
 }
 
 /// Builds the command that changes the UUID.
-fn set_uuid_command(device: &str, kind: &str, uuid: &str) -> Result<Command, ModuleError> {
-    Ok(match kind {
+fn set_uuid_command(device: &str, fstype: &str, uuid: &str) -> Result<Command, ModuleError> {
+    Ok(match fstype {
         "ext2" | "ext3" | "ext4" | "ext4dev" => Command::new(["tune2fs", "-U", uuid, device]),
         "xfs" => Command::new(["xfs_admin", "-U", uuid, device]),
         "btrfs" if !requests_new_uuid(uuid) => {
@@ -82,7 +82,7 @@ fn set_uuid_command(device: &str, kind: &str, uuid: &str) -> Result<Command, Mod
         "LVM2_member" if requests_new_uuid(uuid) => Command::new(["pvchange", "--uuid", device]),
         _ => {
             let failure = Failure::new(format!(
-                "cannot set the UUID of the existing {kind} file system on {device} to {uuid}"
+                "cannot set the UUID of the existing {fstype} file system on {device} to {uuid}"
             ));
             return Err(failure.hint("remove `uuid` to keep the current one").into());
         }

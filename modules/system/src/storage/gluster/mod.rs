@@ -56,7 +56,7 @@ pub(crate) fn read_names_from_disk(
 
 /// Runs a modifying `gluster` command for a change that is already recorded, and returns an error
 /// if it fails. A plan runs nothing.
-pub(crate) fn run_change(arguments: &[&str], host: &mut Host) -> Result<(), ModuleError> {
+pub(crate) fn run_mutating(arguments: &[&str], host: &mut Host) -> Result<(), ModuleError> {
     let command = gluster(arguments.iter().copied());
     match host.run_mutating(&command)? {
         Some(output) => {

@@ -1,6 +1,6 @@
 //! The `gluster_peer` module: manages the members of a GlusterFS trusted pool.
 
-use super::{element_texts, gluster, query, read_names_from_disk, run_change};
+use super::{element_texts, gluster, query, read_names_from_disk, run_mutating};
 use contract::{arguments, module};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
@@ -68,9 +68,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             |host| {
                 if !present {
                     let arguments = ["peer", "detach", node.as_str(), "force"];
-                    return run_change(if args.force { &arguments } else { &arguments[..3] }, host);
+                    return run_mutating(if args.force { &arguments } else { &arguments[..3] }, host);
                 }
-                run_change(&["peer", "probe", node], host).map_err(|error| match error {
+                run_mutating(&["peer", "probe", node], host).map_err(|error| match error {
                     ModuleError::Failed(failure) => Failure::hint(
                         *failure,
                         "is glusterd running on that node, and can all hosts resolve each other's names?",

@@ -1,6 +1,6 @@
 //! The `gluster_volume` module: manages GlusterFS volumes.
 
-use super::{element_texts, gluster, query, read_names_from_disk, run_change};
+use super::{element_texts, gluster, query, read_names_from_disk, run_mutating};
 use contract::{arguments, module};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
@@ -89,9 +89,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             );
             host.perform_change(change, Value::Null, |host| {
                 if volume.started {
-                    run_change(&["volume", "stop", name, "force"], host)?;
+                    run_mutating(&["volume", "stop", name, "force"], host)?;
                 }
-                run_change(&["volume", "delete", name], host)
+                run_mutating(&["volume", "delete", name], host)
             })?;
         }
         return Ok(Outcome::new());
@@ -220,9 +220,9 @@ fn create(args: &Args, bricks: &[String], host: &mut Host) -> Result<Volume, Mod
     let planned =
         Value::map([("started", Value::Bool(started)), ("bricks", Value::from(bricks.to_vec()))]);
     host.perform_change(change, planned, |host| {
-        let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
-        run_change(&words, host)?;
-        if started { run_change(&["volume", "start", name], host) } else { Ok(()) }
+        let argv: Vec<&str> = arguments.iter().map(String::as_str).collect();
+        run_mutating(&argv, host)?;
+        if started { run_mutating(&["volume", "start", name], host) } else { Ok(()) }
     })?;
     Ok(Volume { started, bricks: bricks.to_vec(), options: Vec::new() })
 }
@@ -272,9 +272,9 @@ fn add_bricks(
         }
         arguments.extend(new.iter().map(|brick| brick.as_str()));
         arguments.extend(args.force.then_some("force"));
-        run_change(&arguments, host)?;
+        run_mutating(&arguments, host)?;
         if args.rebalance && existing.started {
-            run_change(&["volume", "rebalance", name, "start"], host)
+            run_mutating(&["volume", "rebalance", name, "start"], host)
         } else {
             Ok(())
         }
@@ -345,8 +345,8 @@ fn set_options(args: &Args, existing: &Volume, host: &mut Host) -> Result<(), Mo
     }
     host.record_change(change);
     for arguments in &commands {
-        let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
-        run_change(&words, host)?;
+        let argv: Vec<&str> = arguments.iter().map(String::as_str).collect();
+        run_mutating(&argv, host)?;
     }
     Ok(())
 }
@@ -402,7 +402,7 @@ fn start_or_stop(args: &Args, existing: &Volume, host: &mut Host) -> Result<(), 
         ("bricks", Value::from(existing.bricks.clone())),
     ]);
     host.perform_change(change, planned, |host| {
-        run_change(&["volume", if should_run { "start" } else { "stop" }, name], host)
+        run_mutating(&["volume", if should_run { "start" } else { "stop" }, name], host)
     })
 }
 
@@ -440,15 +440,15 @@ esac
 
     #[test]
     fn volumes_are_created_grown_and_limited_as_requested() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("gluster", GLUSTER);
+        let mut harness = ModuleHarness::new();
+        harness.install_program("gluster", GLUSTER);
         let mut run_task = |more: serde_json::Value, existing: &str| {
             let given =
                 merge_arguments(json!({"name": "a", "state": "present", "host": "me"}), &more);
-            bench.write("volume", existing);
-            bench.write("said", "");
-            bench.apply(&MODULE, given);
-            bench.read("said").unwrap().trim().replace('\n', "; ")
+            harness.write("volume", existing);
+            harness.write("said", "");
+            harness.apply(&MODULE, given);
+            harness.read("said").unwrap().trim().replace('\n', "; ")
         };
         assert_eq!(
             run_task(
@@ -475,27 +475,27 @@ esac
             run_task(json!({"quota": "20GB", "directory": "/logs"}), existing),
             "volume quota a limit-usage /logs 20GB"
         );
-        bench.write("quota", "");
-        bench.write("said", "");
+        harness.write("quota", "");
+        harness.write("said", "");
         for quota in ["10GB", "10240MB", "10737418240"] {
-            bench.apply(
+            harness.apply(
                 &MODULE,
                 json!({"name": "a", "state": "present", "quota": quota, "directory": "/logs"}),
             );
         }
-        assert_eq!(bench.read("said").as_deref(), Some(""));
-        bench.write(
+        assert_eq!(harness.read("said").as_deref(), Some(""));
+        harness.write(
             "volume",
             existing
                 .replace("features.quota", "performance.cache-size")
                 .replace("<value>on", "<value>32MB"),
         );
-        bench.apply(
+        harness.apply(
             &MODULE,
             json!({"name": "a", "state": "present", "options": {"cache-size": "32MB"}}),
         );
         assert_eq!(
-            bench.read("said").as_deref(),
+            harness.read("said").as_deref(),
             Some(""),
             "an option by the last part of its name"
         );

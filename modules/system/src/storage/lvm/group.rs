@@ -235,8 +235,8 @@ fn group_commands(
     let removed: Vec<String> =
         existing.iter().filter(|name| !wanted.contains(name)).cloned().collect();
     let build_command = |arguments: &[&str], options: Vec<String>, names: &[String]| {
-        let words = arguments.iter().map(|word| word.to_string());
-        Command::new(words.chain(options).chain(names.iter().cloned()))
+        let base_argv = arguments.iter().map(|word| word.to_string());
+        Command::new(base_argv.chain(options).chain(names.iter().cloned()))
     };
     let uninitialized: Vec<&String> =
         added.iter().filter(|name| !physical_volumes.contains(name)).collect();

@@ -530,15 +530,15 @@ mod tests {
 
     #[test]
     fn device_names_can_contain_colons() {
-        let mut bench = contract::test_support::ModuleHarness::new();
-        bench.write("sdb", "");
-        let (device, link) = (bench.path("sdb"), bench.path("pci-0000:00:10.0-scsi-0:0:1:0"));
+        let mut harness = contract::test_support::ModuleHarness::new();
+        harness.write("sdb", "");
+        let (device, link) = (harness.path("sdb"), harness.path("pci-0000:00:10.0-scsi-0:0:1:0"));
         std::os::unix::fs::symlink(&device, &link).unwrap();
-        bench.host.begin_module_run(true, Vec::new());
+        harness.host.begin_module_run(true, Vec::new());
         for ranges in ["", ":0-99", ":0-9:20+5"] {
             let names = [format!("{}{ranges}", link.display())];
             assert_eq!(
-                resolve_devices(&names, &mut bench.host).unwrap(),
+                resolve_devices(&names, &mut harness.host).unwrap(),
                 [format!("{}{ranges}", device.display())]
             );
         }

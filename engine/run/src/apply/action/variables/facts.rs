@@ -67,10 +67,10 @@ fn render_variable_names(
     for (name, value) in args {
         let raw_name = name.to_string();
         let source_argument = ctx.task.action.args.iter().find(|(k, _)| *k == raw_name);
-        let place = source_argument.map_or(&ctx.task.action.place, |(_, n)| n.place());
+        let location = source_argument.map_or(&ctx.task.action.place, |(_, n)| n.place());
         let name = match raw_name.contains("{{") {
             true => ctx.run.templates.render_value(
-                &Node::new(place.clone(), Data::Str(raw_name.as_str().into())),
+                &Node::new(location.clone(), Data::Str(raw_name.as_str().into())),
                 &scope.template_scope(),
             )?,
             false => name,
@@ -83,8 +83,8 @@ fn render_variable_names(
             }
         };
         if let Some(message) = name_error {
-            let error =
-                Diagnostic::input(format!("`{name}` cannot be the name of a variable")).at(place);
+            let error = Diagnostic::input(format!("`{name}` cannot be the name of a variable"))
+                .at(location);
             let error = error.hint(
                 "a name has letters, digits and underscores, and does not start with a digit",
             );
@@ -96,12 +96,12 @@ fn render_variable_names(
                 ..ActionResult::task_error(&error)
             })));
         }
-        ctx.run.compiler.loader.warn_if_reserved(&name.to_string(), place);
+        ctx.run.compiler.loader.warn_if_reserved(&name.to_string(), location);
         if name.as_str().is_some_and(|name| name.starts_with("_ansible_")) {
             let warning = format!(
                 "`{name}` begins with `_ansible_`, which is reserved for internal use only. Ansible refuses it"
             );
-            ctx.run.compiler.loader.warn(Diagnostic::input(warning).at(place));
+            ctx.run.compiler.loader.warn(Diagnostic::input(warning).at(location));
         }
         rendered_args.insert(name, value);
     }

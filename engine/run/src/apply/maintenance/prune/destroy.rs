@@ -88,11 +88,11 @@ impl Run {
             }
         };
         let notifications = &Notifications::of(self);
-        let mut prune =
+        let mut pruner =
             HostPruner { run: self, options, host, notifications, warnings, kept: IndexMap::new() };
-        prune.remove_all(&ledgers).await;
-        for (reason, labels) in &prune.kept {
-            let (labels, count) = prune.format_labels(labels);
+        pruner.remove_all(&ledgers).await;
+        for (reason, labels) in &pruner.kept {
+            let (labels, count) = pruner.format_labels(labels);
             let verb = if count == 1 { "is kept" } else { "are kept" };
             destroy.leftovers.add(host, format!("{labels} {verb}: {reason}"));
         }

@@ -87,7 +87,7 @@ impl Run {
         let logins: IndexSet<Login> = inspected_logins
             .iter()
             .cloned()
-            .chain(self.records.ledger_use.logins(host))
+            .chain(self.records.ledger_usage.logins(host))
             .filter(is_available)
             .collect();
         let mut results = Vec::new();

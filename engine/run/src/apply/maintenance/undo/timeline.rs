@@ -94,18 +94,18 @@ pub(super) fn select_runs(
                 runs.iter().skip(last).filter(|(_, run)| !run.is_undo || run.is_unfinished_undo);
             Ok(runs_to_revert.map(|(id, _)| (*id).to_owned()).collect())
         }
-        UndoTarget::After(name) => match find_runs(&runs, name).as_slice() {
+        UndoTarget::After(id_or_time) => match find_runs(&runs, id_or_time).as_slice() {
             [only] => Ok(runs.keys().skip(only + 1).map(|id| (*id).to_owned()).collect()),
             [] if !unread_hosts.is_empty() => Err(unread_errors()),
             [] => {
                 let error = Diagnostic::input(format!(
-                    "these hosts have no record of the run `{name}` of the project `{project}`"
+                    "these hosts have no record of the run `{id_or_time}` of the project `{project}`"
                 ));
                 Err(vec![error.hint("pass a time that `engine history` shows")])
             }
             several => {
                 let ids = several.iter().filter_map(|index| Some(*runs.get_index(*index)?.0));
-                let error = Diagnostic::input(format!("several runs started at {name}"));
+                let error = Diagnostic::input(format!("several runs started at {id_or_time}"));
                 let ids = ids.collect::<Vec<_>>().join(", ");
                 Err(vec![error.hint(format!("pass one of their IDs (oldest first): {ids}"))])
             }
@@ -114,9 +114,9 @@ pub(super) fn select_runs(
 }
 
 /// Returns the positions of the runs that have this ID or start time.
-fn find_runs(runs: &IndexMap<&str, MergedRun<'_>>, name: &str) -> Vec<usize> {
-    let time = name.replace([':', '-'], "");
-    let matches_name = |id: &str| id == name || id.split('-').next() == Some(time.as_str());
+fn find_runs(runs: &IndexMap<&str, MergedRun<'_>>, id_or_time: &str) -> Vec<usize> {
+    let time = id_or_time.replace([':', '-'], "");
+    let matches_name = |id: &str| id == id_or_time || id.split('-').next() == Some(time.as_str());
     let matching = runs.iter().enumerate().filter(|(_, (id, run))| {
         matches_name(id) || run.resumed_by.iter().any(|alias| matches_name(alias))
     });

@@ -60,14 +60,14 @@ pub(crate) fn convert_string_to_collection(
     ctx: &TaskContext<'_>,
     name: &str,
     value: &Value,
-    place: &SourceLocation,
+    location: &SourceLocation,
 ) -> Option<Value> {
-    let converted = parse_collection_literal(value, place)?;
+    let converted = parse_collection_literal(value, location)?;
     let warning = Diagnostic::input(format!(
         "the string in `{name}` is treated as a {}: {STRING_NOT_CONVERTED}",
         converted.reveal().type_name()
     ));
-    ctx.run.compiler.loader.warn(warning.at(place).hint(STRING_NOT_CONVERTED_HINT));
+    ctx.run.compiler.loader.warn(warning.at(location).hint(STRING_NOT_CONVERTED_HINT));
     Some(converted)
 }
 
@@ -112,9 +112,9 @@ pub(crate) fn add_migration_hints(
 
 /// Parses a string as a Python list or dictionary literal. Templates in it are not evaluated, and a
 /// secret stays secret.
-fn parse_collection_literal(value: &Value, place: &SourceLocation) -> Option<Value> {
+fn parse_collection_literal(value: &Value, location: &SourceLocation) -> Option<Value> {
     let text = value.as_str().filter(|text| text.starts_with(['[', '{']))?;
-    let parsed = python_literal::parse_or_string(text.trim_end(), place).raw_value();
+    let parsed = python_literal::parse_or_string(text.trim_end(), location).raw_value();
     let is_collection = parsed.as_list().is_some() || parsed.as_map().is_some();
     is_collection.then(|| if value.has_secret() { parsed.into_secret() } else { parsed })
 }

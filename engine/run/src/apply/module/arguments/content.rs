@@ -190,9 +190,9 @@ pub(crate) fn find_source_file(
         PathLookup::Open(reason) => return Err(Box::new(Diagnostic::new(Kind::Unknown, reason))),
     };
     found.ok_or_else(|| {
-        let place = ctx.task.action.args.iter().find(|(k, _)| k == "src").map_or(&ctx.task.action.place, |(_, n)| n.place());
+        let location = ctx.task.action.args.iter().find(|(k, _)| k == "src").map_or(&ctx.task.action.place, |(_, n)| n.place());
         let noun = if subdirectory == "templates" { "template" } else { "file" };
-        let error = Diagnostic::input(format!("{noun} `{name}` does not exist")).at(place);
+        let error = Diagnostic::input(format!("{noun} `{name}` does not exist")).at(location);
         let similar_name = directories.iter().find_map(|dir| language::files::similar_file_name(&dir.join(&requested_path)));
         let mut error = error.note(format!("looked in {}", language::files::format_path_list(&directories)));
         error.hints.extend(similar_name.map(|similar_name| format!("did you mean `{similar_name}`?")));
@@ -234,7 +234,7 @@ fn attach_form_files(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -
 /// true if any content was encrypted.
 fn attach_source(ctx: &TaskContext<'_>, args: &mut Map, source: &str, path: &Path) -> Result<bool> {
     let decrypt = args.get("decrypt").is_none_or(|v| bool::from_value(v).unwrap_or(true));
-    let mut uploads = Uploader { ctx, decrypt, any_encrypted: false };
+    let mut uploader = Uploader { ctx, decrypt, any_encrypted: false };
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     if path.is_dir() {
         // As in rsync and Ansible, `dir` copies the directory itself and `dir/` copies its
@@ -243,17 +243,17 @@ fn attach_source(ctx: &TaskContext<'_>, args: &mut Map, source: &str, path: &Pat
         let follow = bool_argument(args, "local_follow", true);
         args.insert(
             "_listing".into(),
-            directory::listing(&mut uploads, path, &prefix, follow)?.into(),
+            directory::listing(&mut uploader, path, &prefix, follow)?.into(),
         );
     } else {
-        args.insert("_blob".into(), uploads.add_file(path)?.into());
+        args.insert("_blob".into(), uploader.add_file(path)?.into());
     }
     args.insert("_source_name".into(), name.into());
     if args.get("mode").and_then(Value::as_str) == Some("preserve") {
         args.insert("_mode".into(), format!("{:04o}", FileMetadata::of(path)?.mode).into());
     }
     args.shift_remove("src");
-    Ok(uploads.any_encrypted)
+    Ok(uploader.any_encrypted)
 }
 
 /// The mode, owner and modification time of a file on the controller.

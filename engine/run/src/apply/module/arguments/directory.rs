@@ -15,7 +15,7 @@ const MAX_LISTING_BYTES: usize = 120 << 20;
 
 /// The state of a recursive directory walk.
 struct Walk<'a, 'b> {
-    uploads: &'a mut Uploader<'b>,
+    uploader: &'a mut Uploader<'b>,
     root: &'a Path,
     follow_symlinks: bool,
     /// The ancestors of the current directory. A symlink to one of them forms a cycle.
@@ -26,13 +26,13 @@ struct Walk<'a, 'b> {
 /// Lists a directory's contents under `prefix`. Symlinks are followed if `follow` is true, and
 /// otherwise kept as links. Dangling and cyclic links are always kept.
 pub(super) fn listing(
-    uploads: &mut Uploader<'_>,
+    uploader: &mut Uploader<'_>,
     directory: &Path,
     prefix: &Path,
     follow: bool,
 ) -> Result<Listing> {
     let mut walk = Walk {
-        uploads,
+        uploader,
         root: directory,
         follow_symlinks: follow,
         ancestors: Vec::new(),
@@ -44,11 +44,11 @@ pub(super) fn listing(
 
 /// Makes the files under a directory available to hosts, and returns them as the list of `path` and
 /// `blob` (content hash) that `assemble` expects.
-pub(super) fn fragments(uploads: &mut Uploader<'_>, directory: &Path) -> Result<Value> {
-    let listing = listing(uploads, directory, Path::new(""), true)?;
-    let file = |listed: ListingEntry<'_>| match listed.kind {
+pub(super) fn fragments(uploader: &mut Uploader<'_>, directory: &Path) -> Result<Value> {
+    let listing = listing(uploader, directory, Path::new(""), true)?;
+    let file = |entry: ListingEntry<'_>| match entry.kind {
         ListingEntryKind::File { hash, .. } => Some(Value::map([
-            ("path", listed.path.display().to_string().into()),
+            ("path", entry.path.display().to_string().into()),
             ("blob", Value::str(hash)),
         ])),
         _ => None,
@@ -100,7 +100,7 @@ impl Walk<'_, '_> {
                 ));
                 return Err(Box::new(error));
             }
-            let (hash, size) = self.uploads.add_file_with_size(&path, metadata.len())?;
+            let (hash, size) = self.uploader.add_file_with_size(&path, metadata.len())?;
             self.add(&ListingEntry {
                 path: entry_path,
                 mode: metadata.permissions().mode() & 0o7777,
@@ -123,8 +123,8 @@ impl Walk<'_, '_> {
 
     /// Adds an entry to the listing, and fails if that exceeds `MAX_ENTRIES` entries or
     /// `MAX_LISTING_BYTES`.
-    fn add(&mut self, listed: &ListingEntry<'_>) -> Result<()> {
-        self.listing.add(listed);
+    fn add(&mut self, entry: &ListingEntry<'_>) -> Result<()> {
+        self.listing.add(entry);
         let (count, bytes) = self.listing.size();
         if count <= MAX_ENTRIES && bytes <= MAX_LISTING_BYTES {
             return Ok(());

@@ -20,7 +20,7 @@ pub(crate) struct IncludeRequest {
     pub(crate) include_target: IncludeTarget,
     pub(crate) context: Context,
     pub(crate) key: String,
-    pub(crate) place: SourceLocation,
+    pub(crate) location: SourceLocation,
     /// The item's index, starting at 0.
     pub(crate) item_index: usize,
     /// `loop_control.label`, if set.
@@ -74,11 +74,11 @@ pub(crate) fn expand_include(
         IncludeTarget::Tasks(path) => run
             .compiler
             .include_tasks(&run.fleet, &batch.instance, path, context)
-            .map_err(|e| e.at(&request.place))?,
+            .map_err(|e| e.at(&request.location))?,
         IncludeTarget::Role(call) => run
             .compiler
             .include_role(&run.fleet, &batch.instance, call, context)
-            .map_err(|e| e.at(&request.place))?,
+            .map_err(|e| e.at(&request.location))?,
     };
     batch.add_handlers(run, &expansion.handlers)?;
     Ok(expansion)

@@ -17,14 +17,14 @@ use std::sync::{Arc, Mutex, RwLock};
 /// Creates a play's state for one batch of hosts: prompts for `vars_prompt` and reads `vars_files`.
 pub(crate) fn instantiate_play(
     run: &Run,
-    play_use: &PlayOccurrence,
+    occurrence: &PlayOccurrence,
     dir: &Path,
     name: String,
     vars: Vars,
     all_hosts: Vec<String>,
     batch: Vec<String>,
 ) -> Result<Arc<PlayInstance>> {
-    let (prompted, rendered) = resolve_vars_prompt(run, play_use, &vars)?;
+    let (prompted, rendered) = resolve_vars_prompt(run, occurrence, &vars)?;
     let vars = vars.into_iter().chain(rendered).collect();
     // Hosts that failed in an earlier batch or play are excluded. A host ended by `meta` is listed
     // again in the next batch.
@@ -34,7 +34,7 @@ pub(crate) fn instantiate_play(
         .cloned()
         .collect();
     let instance = PlayInstance {
-        play: play_use.play.clone(),
+        play: occurrence.play.clone(),
         name,
         vars,
         files: RwLock::default(),

@@ -51,11 +51,11 @@ impl std::fmt::Debug for Prompts {
 /// that are plain data, and those that are still to be rendered as templates.
 pub(crate) fn resolve_vars_prompt(
     run: &Run,
-    play_use: &PlayOccurrence,
+    occurrence: &PlayOccurrence,
     vars: &Vars,
 ) -> Result<(Map, Vars)> {
     let (mut data, mut templates) = (Map::default(), Vars::new());
-    for prompt in &play_use.play.vars_prompt {
+    for prompt in &occurrence.play.vars_prompt {
         let Some(name) = prompt.get("name").map(|n| n.raw_value().to_string()) else { continue };
         if run.fleet.extra.contains_key(&name) {
             continue;
@@ -160,13 +160,16 @@ fn hash_answer(
     value: Value,
     scheme: Value,
     salt: Option<Value>,
-    size: Option<Value>,
+    salt_size: Option<Value>,
 ) -> Result<Value> {
     let mut locals = Map::default();
-    let salted = salt.is_some() || size.is_some();
-    for (name, value) in
-        [("answer", Some(value)), ("scheme", Some(scheme)), ("salt", salt.clone()), ("size", size)]
-    {
+    let salted = salt.is_some() || salt_size.is_some();
+    for (name, value) in [
+        ("answer", Some(value)),
+        ("scheme", Some(scheme)),
+        ("salt", salt.clone()),
+        ("size", salt_size),
+    ] {
         locals.insert(Value::str(name), value.unwrap_or_default());
     }
     let salt = match salt {

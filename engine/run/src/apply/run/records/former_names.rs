@@ -154,7 +154,7 @@ impl Run {
         };
         let has_no_former_name = async || {
             self.remotes
-                .take_ledger_names(host)
+                .take_task_owners(host)
                 .await
                 .is_some_and(|names| !names.iter().any(|name| self.may_be_former_name(host, name)))
         };

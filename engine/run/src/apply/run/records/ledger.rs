@@ -21,8 +21,8 @@ use std::time::{Duration, Instant, SystemTime};
 
 /// Returns a task ID that is stable across runs and controllers. It is derived from the host, the
 /// task name and the file name, and from the line if the task is unnamed.
-pub(crate) fn stable_task_id(host: &str, name: &str, module: &str, place: &str) -> String {
-    let (file, line) = place.rsplit_once(':').unwrap_or((place, ""));
+pub(crate) fn stable_task_id(host: &str, name: &str, module: &str, location: &str) -> String {
+    let (file, line) = location.rsplit_once(':').unwrap_or((location, ""));
     let file = std::path::Path::new(file).file_name().unwrap_or_default().to_string_lossy();
     let name_without_role = name.rsplit(" : ").next().unwrap_or(name);
     let line = if short_name(name_without_role) == short_name(module) { line } else { "" };
@@ -141,11 +141,11 @@ impl Run {
         plan: &ReviewedPlan,
         hosts: &IndexSet<String>,
     ) -> Result<(), Vec<Diagnostic>> {
-        let (name, claim) = (plan.id(), self.run_identity(String::new()));
+        let (plan_id, run_identity) = (plan.id(), self.run_identity(String::new()));
         let mark_applied = async |host: &String| -> language::diagnostic::Result<Option<String>> {
             let (connection, _) = self.connection_and_user(host)?;
             let _permit = self.limits.forks.acquire().await;
-            self.remotes.record_plan_use(&connection, &name, &claim).await
+            self.remotes.record_plan_use(&connection, &plan_id, &run_identity).await
         };
         let earlier_uses = futures::future::join_all(hosts.iter().map(mark_applied)).await;
         if earlier_uses.iter().any(|earlier_uses| matches!(earlier_uses, Ok(Some(_)))) {
@@ -167,12 +167,12 @@ impl Run {
         plan: &ReviewedPlan,
         hosts: &IndexSet<String>,
     ) -> Result<(), Vec<Diagnostic>> {
-        let (name, project) = (plan.id(), self.settings.project.clone().unwrap_or_default());
+        let (plan_id, project) = (plan.id(), self.settings.project.clone().unwrap_or_default());
         let find_use =
             async |host: &String| -> language::diagnostic::Result<Option<AppliedPlanRecord>> {
                 let (connection, _) = self.connection_and_user(host)?;
                 let _permit = self.limits.forks.acquire().await;
-                self.remotes.find_plan_use(&connection, &name).await
+                self.remotes.find_plan_use(&connection, &plan_id).await
             };
         let uses = futures::future::join_all(hosts.iter().map(find_use)).await;
         let interrupted = futures::future::join_all(
@@ -220,7 +220,7 @@ impl Run {
         plan: &ReviewedPlan,
         hosts: impl Iterator<Item = &str>,
     ) -> Result<(), Vec<Diagnostic>> {
-        let name = plan.id();
+        let plan_id = plan.id();
         let unreachable: Vec<String> = self
             .progress
             .counts()
@@ -235,7 +235,7 @@ impl Run {
                 .ok()
                 .filter(|_| !unreachable.iter().any(|unreachable| unreachable == host))?;
             let _permit = self.limits.forks.acquire().await;
-            self.remotes.find_plan_use(&connection, &name).await.ok()
+            self.remotes.find_plan_use(&connection, &plan_id).await.ok()
         };
         // Unreachable hosts are ignored. A host that was rebuilt since has no record of the plan.
         let plan_uses: Vec<Option<AppliedPlanRecord>> =
@@ -378,11 +378,11 @@ impl Run {
         let Some(mut report) = self.run_report(host) else { return };
         report.commit = self.commit.get();
         report.recording = self.undo_recording(host);
-        self.records.ledger_use.add_irreversible(host, &mut report);
+        self.records.ledger_usage.add_irreversible(host, &mut report);
         let (query, running) = (Query::Finish(report), self.remotes.agent_targets(host));
         // A reboot or `reset_connection` has ended these agents. Their declarations are in the
         // journal.
-        let mut ended = self.records.ledger_use.logins(host);
+        let mut ended = self.records.ledger_usage.logins(host);
         ended.retain(|(_, user)| !running.iter().any(|(_, other)| other == user));
         for (connection, user) in ended.into_iter().filter(|_| {
             !self.is_stopped() && self.progress.exit_reason(host) != Some(HostExit::Unreachable)
@@ -416,11 +416,11 @@ impl Run {
             let Some(plan) = self.more_settings.plan.as_ref().filter(|_| is_complete) else {
                 return;
             };
-            let (name, hosts) = (plan.id(), self.progress.counts());
+            let (plan_id, hosts) = (plan.id(), self.progress.counts());
             let finish = async |host: &str| {
                 let (connection, _) = self.connection_and_user(host).ok()?;
                 // If this fails, applying the plan again is still refused.
-                self.remotes.mark_plan_applied(&connection, &name).await.ok()
+                self.remotes.mark_plan_applied(&connection, &plan_id).await.ok()
             };
             futures::future::join_all(hosts.iter().map(|(host, ..)| finish(host))).await;
         })

@@ -107,7 +107,7 @@ impl Run {
         let mut skipped = self.progress.declared_tasks(host);
         lock(&self.compiler.left_out).iter().for_each(|task| skipped.add_unrendered_task(task));
         (report.skipped, report.is_interrupted) = (skipped.0, self.is_stopped());
-        if let Some(usage) = lock(&self.records.ledger_use.0).get(host) {
+        if let Some(usage) = lock(&self.records.ledger_usage.0).get(host) {
             report.users = usage
                 .logins
                 .iter()

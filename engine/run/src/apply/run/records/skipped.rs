@@ -19,7 +19,7 @@ pub struct DeclaredTasks(pub(super) SkippedTasks);
 
 impl DeclaredTasks {
     /// Adds a skipped task.
-    pub fn record_skipped(&mut self, task: &Task, name: &str, place: &str) {
+    pub fn record_skipped(&mut self, task: &Task, name: &str, location: &str) {
         let module = short_name(&task.action.module);
         if module.starts_with("include") && module != "include_vars" {
             let target = task
@@ -34,9 +34,9 @@ impl DeclaredTasks {
         if let Some(template) =
             task.name.as_ref().and_then(Node::as_str).filter(|name| name.contains("{{"))
         {
-            self.0.add(describe_skipped_task(task, &template_to_wildcard(template), place));
+            self.0.add(describe_skipped_task(task, &template_to_wildcard(template), location));
         }
-        self.0.add(describe_skipped_task(task, name, place));
+        self.0.add(describe_skipped_task(task, name, location));
     }
 
     pub(crate) fn record_skipped_item(&mut self, task: &Task, name: &TaskInfo, item: &str) {
@@ -44,20 +44,20 @@ impl DeclaredTasks {
     }
 
     /// Records that the task at `place` (`file:line`) has started.
-    pub(crate) fn record_started(&mut self, place: &str) {
-        self.0.record_task_run(place);
+    pub(crate) fn record_started(&mut self, location: &str) {
+        self.0.record_task_run(location);
     }
 
     /// Returns true if a recorded task that has not run may still be declared: it was skipped, or a
     /// skipped include may hold its file.
-    pub fn may_contain_task(&self, name: &str, place: &str) -> bool {
-        self.0.may_contain_task(name, place)
+    pub fn may_contain_task(&self, name: &str, location: &str) -> bool {
+        self.0.may_contain_task(name, location)
     }
 
     /// Adds a task whose name was never rendered.
     pub(super) fn add_unrendered_task(&mut self, task: &Task) {
-        let (name, place) = unrendered_name_and_location(task);
-        self.record_skipped(task, name, &place);
+        let (name, location) = unrendered_name_and_location(task);
+        self.record_skipped(task, name, &location);
     }
 }
 
@@ -74,7 +74,7 @@ fn argument<'t>(task: &'t Task, names: &[&str]) -> Option<&'t str> {
 
 /// Describes a skipped task so that a host can match it to ledger entries: by name, location,
 /// module, and a wildcard pattern for its resource.
-fn describe_skipped_task(task: &Task, name: &str, place: &str) -> SkippedTask {
+fn describe_skipped_task(task: &Task, name: &str, location: &str) -> SkippedTask {
     let module = match short_name(without_prefix(&task.action.module)) {
         "template" => "copy",
         module => module,
@@ -84,7 +84,7 @@ fn describe_skipped_task(task: &Task, name: &str, place: &str) -> SkippedTask {
     };
     let mut skipped = SkippedTask::default();
     (skipped.name, skipped.is_named, skipped.place) =
-        (name.to_owned(), task.name.is_some(), place.to_owned());
+        (name.to_owned(), task.name.is_some(), location.to_owned());
     skipped.module = modules::registry::find(module)
         .map(|module| modules::registry::unambiguous_name(module).into_owned());
     skipped.target = argument(task, &["path", "dest", "name"])
@@ -117,8 +117,8 @@ impl Run {
         if let Some(task) =
             step.task().filter(|_| self.tracks_skipped_tasks() && !step.context.handler)
         {
-            let (name, place) = unrendered_name_and_location(task);
-            self.progress.record_skipped(host, task, name, &place);
+            let (name, location) = unrendered_name_and_location(task);
+            self.progress.record_skipped(host, task, name, &location);
         }
     }
 }

@@ -105,14 +105,14 @@ impl Run {
     /// know that the command changed nothing.
     pub(crate) fn record_command(&self, host: &str, task: &str) {
         if self.live && self.settings.project.is_some() {
-            self.records.ledger_use.record_command(host, format!("`{task}`"));
+            self.records.ledger_usage.record_command(host, format!("`{task}`"));
         }
     }
 
     /// Records a task whose effects an undo cannot revert.
     pub(crate) fn record_irreversible(&self, host: &str, task: &str, reason: &str) {
         if self.live && self.settings.project.is_some() {
-            self.records.ledger_use.record_irreversible(
+            self.records.ledger_usage.record_irreversible(
                 host,
                 format!("`{task}`"),
                 reason.to_owned(),

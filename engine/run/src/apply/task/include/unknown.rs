@@ -46,7 +46,7 @@ async fn mark_all_unknown(ctx: &TaskContext<'_>) -> Vec<(UncertainNames, String)
             "which an include may set".into(),
         )]);
     }
-    let task_label = format!("the task `{}`", ctx.name.name);
+    let task_label = format!("the task `{}`", ctx.task_info.name);
     mark_changes_unknown(ctx, &ctx.scope, &Map::default(), &task_label).await;
     ctx.mark_variables_unknown(vec![(UncertainNames::Any, format!("which {task_label} may set"))])
 }

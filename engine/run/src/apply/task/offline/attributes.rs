@@ -54,7 +54,7 @@ impl RenderedArgument {
         let mut builder = IdentityBuilder::default();
         builder.add_value(&self.value);
         let identity = builder.finish();
-        declaration.causes.extend(identity.causes().clone());
+        declaration.unknown_inputs.extend(identity.causes().clone());
         Some(identity.digest().to_owned())
     }
 

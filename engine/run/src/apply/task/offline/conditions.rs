@@ -67,7 +67,9 @@ impl UnknownConditions {
         }
         let causes = || self.0.iter().flat_map(Identity::causes);
         declaration.conditions.extend(self.0.iter().map(|condition| condition.digest().to_owned()));
-        declaration.causes.extend(causes().map(|(digest, text)| (digest.clone(), text.clone())));
+        declaration
+            .unknown_inputs
+            .extend(causes().map(|(digest, text)| (digest.clone(), text.clone())));
         declaration
             .unknown_reason
             .get_or_insert_with(|| format!("may run, depending on {}", join_causes(causes())));

@@ -41,7 +41,7 @@ pub(crate) fn begin_task(ctx: &TaskContext<'_>, step: &Step, reach: Reachability
     // The start of a play is after its implicit tasks, so that it has the facts.
     if !ctx.task.own {
         start_play(ctx.run, inspector, &ctx.batch.instance, ctx.host);
-        if inspector.selects_task(ctx.task, &ctx.name.name) {
+        if inspector.selects_task(ctx.task, &ctx.task_info.name) {
             inspect_task(ctx, inspector, step, reach);
         }
     }
@@ -58,7 +58,7 @@ fn inspect_task(
 ) {
     let question = inspector.question();
     let task_scope = ctx.scope.with_no_log(ctx.evaluate_no_log(&ctx.scope));
-    let (templates, task, name) = (&*ctx.run.templates, &**ctx.task, ctx.name.name.as_str());
+    let (templates, task, name) = (&*ctx.run.templates, &**ctx.task, ctx.task_info.name.as_str());
     if let (Subject::Variable(reference), None) = (&question.subject, &question.task) {
         if matches!(reach, Reachability::Never(_)) {
             return;
@@ -238,7 +238,10 @@ fn record_unknown_variables(ctx: &TaskContext<'_>, reach: Reachability<'_>) {
         let (args, _) = render_arguments_leniently(ctx, &scope);
         let is_unknown = args.values().any(|value| value.first_unknown().is_some());
         if is_unknown || is_conditional && module == "group_by" {
-            let origin = format!("which the task `{}` ({}) may set", ctx.name.name, ctx.name.place);
+            let origin = format!(
+                "which the task `{}` ({}) may set",
+                ctx.task_info.name, ctx.task_info.place
+            );
             ctx.run.fleet.add_uncertain_variables(ctx.host, UncertainNames::Any, origin);
         }
     }
@@ -321,8 +324,8 @@ pub(crate) fn record_assignments(
 ) {
     let Some(inspector) = ctx.run.more_settings.offline.inspector.as_deref() else { return };
     let record = |host: &str, name: &str, kind: AssignmentKind, value: Value| {
-        let (place, binding) = (ctx.task.place.clone(), Binding::Value(value));
-        inspector.history.record(host, name, Assignment { kind, place, binding });
+        let (location, binding) = (ctx.task.place.clone(), Binding::Value(value));
+        inspector.history.record(host, name, Assignment { kind, location, binding });
     };
     for (name, value) in registered {
         record(host, name, AssignmentKind::Register, value.clone());
@@ -350,7 +353,7 @@ pub(super) fn note_failure(ctx: &TaskContext<'_>, message: &str) {
         .as_deref()
         .filter(|inspector| inspector.includes_host(ctx.host))
     {
-        let (name, place) = (&ctx.name.name, &ctx.name.place);
-        inspector.notes.add(format!("an apply would stop at `{name}` ({place}): {message}"));
+        let (name, location) = (&ctx.task_info.name, &ctx.task_info.place);
+        inspector.notes.add(format!("an apply would stop at `{name}` ({location}): {message}"));
     }
 }

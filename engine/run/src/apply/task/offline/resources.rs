@@ -31,7 +31,7 @@ const SOURCE_ARGUMENTS: [&str; 2] = ["src", "template"];
 /// The arguments of package modules that concern the package lists.
 const PACKAGE_LIST_ARGUMENTS: [&str; 2] = ["update_cache", "cache_valid_time"];
 /// The key prefix of everything in the file system, whichever module manages it.
-const PATH_FAMILY: &str = "path";
+const PATH_KEY_PREFIX: &str = "path";
 
 /// A task that is being converted to declarations.
 struct DeclarationBuilder<'a> {
@@ -182,7 +182,7 @@ impl DeclarationBuilder<'_> {
         declaration.action = action;
         let identity = name.digest(&mut declaration);
         if name.value.first_unknown().is_some() {
-            let causes = join_causes(declaration.causes.iter());
+            let causes = join_causes(declaration.unknown_inputs.iter());
             declaration.unknown_reason =
                 Some(format!("acts on something that depends on {causes}"));
         }
@@ -210,7 +210,7 @@ impl DeclarationBuilder<'_> {
         declaration.attributes.sort_by(|a, b| a.name.cmp(&b.name));
         declaration.error =
             self.error.as_ref().map(|error| redacted_message(self.ctx, self.scope, &error.summary));
-        if family == PATH_FAMILY && declaration.delegate.as_deref() == Some("localhost") {
+        if family == PATH_KEY_PREFIX && declaration.delegate.as_deref() == Some("localhost") {
             // A later task may read the file on the controller.
             let planned_content = declaration.identity().described_as("a task on the controller");
             planned::mark_content_unknown(Path::new(&declaration.name), &planned_content.label());
@@ -368,7 +368,7 @@ impl DeclarationBuilder<'_> {
         if self.module != "file" {
             self.attach_project_files();
         }
-        self.push_declaration((Category::State, action), (PATH_FAMILY, kind), &path, &[]);
+        self.push_declaration((Category::State, action), (PATH_KEY_PREFIX, kind), &path, &[]);
     }
 
     /// Declares an edit to part of a file, such as by `lineinfile`.
@@ -376,7 +376,7 @@ impl DeclarationBuilder<'_> {
         match self.take(&PATH_ARGUMENTS) {
             Some(path) => self.push_declaration(
                 (Category::Rule, Action::Update),
-                (PATH_FAMILY, "file"),
+                (PATH_KEY_PREFIX, "file"),
                 &path,
                 &[],
             ),
@@ -390,7 +390,7 @@ impl DeclarationBuilder<'_> {
         let names = self.take_name(&NAME_ARGUMENTS);
         let category =
             if matches!(self.module, "user" | "group") { Category::State } else { Category::Rule };
-        let is_event = traits(self.module).only_runs || self.module == "reboot";
+        let is_event = traits(self.module).only_runs_program || self.module == "reboot";
         let action = if is_event { Action::Run } else { self.creation_or_removal() };
         let definition = modules::registry::find(self.module);
         let kind = definition.map_or(self.module, |definition| definition.name);
@@ -417,7 +417,7 @@ impl DeclarationBuilder<'_> {
         let destination = self.take_name(&PATH_ARGUMENTS);
         let is_remote = self.string_argument("remote_src") == Some("true");
         let Some(source) = (if is_remote { None } else { self.take(&["src"]) }) else {
-            self.push_declaration(FILE, (PATH_FAMILY, "file"), &destination, &[]);
+            self.push_declaration(FILE, (PATH_KEY_PREFIX, "file"), &destination, &[]);
             return;
         };
         let kind = if template.is_some() { "templates" } else { "files" };
@@ -435,7 +435,7 @@ impl DeclarationBuilder<'_> {
             Err(unknown) => {
                 self.push_declaration(
                     FILE,
-                    (PATH_FAMILY, "file"),
+                    (PATH_KEY_PREFIX, "file"),
                     &file_destination,
                     &[RenderedArgument::new("content", unknown)],
                 );
@@ -455,7 +455,12 @@ impl DeclarationBuilder<'_> {
             let content = template.unwrap_or_else(|| content::file_content(self.ctx, &path));
             let extra_settings: Vec<RenderedArgument> =
                 [content].into_iter().chain(mode_setting(&path)).collect();
-            self.push_declaration(FILE, (PATH_FAMILY, "file"), &file_destination, &extra_settings);
+            self.push_declaration(
+                FILE,
+                (PATH_KEY_PREFIX, "file"),
+                &file_destination,
+                &extra_settings,
+            );
             return;
         }
         // `dir` copies the directory itself, and `dir/` copies its content.
@@ -465,12 +470,12 @@ impl DeclarationBuilder<'_> {
                 (child_path(&destination, &prefix.join(&relative)), path.join(&relative));
             if entry.is_dir() {
                 let state = RenderedArgument::new("state", "directory".into());
-                self.push_declaration(FILE, (PATH_FAMILY, "directory"), &name, &[state]);
+                self.push_declaration(FILE, (PATH_KEY_PREFIX, "directory"), &name, &[state]);
             } else {
                 let content = content::file_content(self.ctx, &entry);
                 let extra_settings: Vec<RenderedArgument> =
                     [content].into_iter().chain(mode_setting(&entry)).collect();
-                self.push_declaration(FILE, (PATH_FAMILY, "file"), &name, &extra_settings);
+                self.push_declaration(FILE, (PATH_KEY_PREFIX, "file"), &name, &extra_settings);
             }
         }
     }

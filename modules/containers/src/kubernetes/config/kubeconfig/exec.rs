@@ -168,21 +168,21 @@ mod tests {
         json!({"exec": {"apiVersion": API_VERSIONS[0], "command": "./bin/plugin", "args": ["get", "token"], "env": env}})
     }
 
-    fn connect(bench: &mut ModuleHarness, user: &Json) -> Result<Request, String> {
+    fn connect(harness: &mut ModuleHarness, user: &Json) -> Result<Request, String> {
         let extension = json!({"name": CLUSTER_EXTENSION, "extension": {"audience": "a"}});
         let cluster = json!({"server": "https://c", "certificate-authority": "ca", "extensions": [extension]});
         let config = json!({
             "current-context": "a", "contexts": [{"name": "a", "context": {"cluster": "c", "user": "u"}}],
             "clusters": [{"name": "c", "cluster": cluster}], "users": [{"name": "u", "user": user}],
         });
-        bench.write("config", config.to_string());
-        bench.write("ca", "CA");
-        bench.install_program("bin/plugin", PLUGIN);
-        let path = Value::str(bench.path("config").display().to_string());
-        let environment = bench.environment.clone();
-        bench.host.begin_module_run(true, environment);
+        harness.write("config", config.to_string());
+        harness.write("ca", "CA");
+        harness.install_program("bin/plugin", PLUGIN);
+        let path = Value::str(harness.path("config").display().to_string());
+        let environment = harness.environment.clone();
+        harness.host.begin_module_run(true, environment);
         match (ConnectionArgs { kubeconfig: Some(&path), ..ConnectionArgs::default() })
-            .cluster(&mut bench.host)
+            .cluster(&mut harness.host)
         {
             Ok(cluster) => Ok(cluster.base),
             Err(ModuleError::Failed(failure)) => Err(failure.message),
@@ -190,45 +190,45 @@ mod tests {
         }
     }
 
-    fn input(bench: &ModuleHarness) -> Json {
-        serde_json::from_str(&bench.read("bin/plugin.input").unwrap()).unwrap()
+    fn input(harness: &ModuleHarness) -> Json {
+        serde_json::from_str(&harness.read("bin/plugin.input").unwrap()).unwrap()
     }
 
     #[test]
     fn a_plugin_beside_the_kubeconfig_returns_a_token() {
-        let mut bench = ModuleHarness::new();
-        let base = connect(&mut bench, &user(&response(&json!({"token": "t0k"})), "0")).unwrap();
+        let mut harness = ModuleHarness::new();
+        let base = connect(&mut harness, &user(&response(&json!({"token": "t0k"})), "0")).unwrap();
         assert_eq!(base.headers, [("Authorization".to_string(), "Bearer t0k".to_string())]);
-        assert_eq!(bench.read("bin/plugin.args").unwrap(), "get token");
+        assert_eq!(harness.read("bin/plugin.args").unwrap(), "get token");
         assert_eq!(
-            input(&bench),
+            input(&harness),
             json!({"apiVersion": API_VERSIONS[0], "kind": "ExecCredential", "spec": {"interactive": false}})
         );
     }
 
     #[test]
     fn a_plugin_in_path_receives_the_cluster_and_returns_a_certificate() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let status = json!({"clientCertificateData": "A", "clientKeyData": "B"});
         let mut user = user(&response(&status), "0");
         user["exec"]["command"] = "plugin".into();
         user["exec"]["provideClusterInfo"] = true.into();
-        let base = connect(&mut bench, &user).unwrap();
+        let base = connect(&mut harness, &user).unwrap();
         assert_eq!(base.pem.client, Some((b"A".to_vec(), b"B".to_vec())));
         assert!(base.headers.is_empty());
         assert_eq!(
-            input(&bench)["spec"]["cluster"],
+            input(&harness)["spec"]["cluster"],
             json!({"server": "https://c", "certificate-authority-data": "Q0E=", "config": {"audience": "a"}})
         );
     }
 
     #[test]
     fn a_static_token_takes_precedence() {
-        let mut bench = ModuleHarness::new();
+        let mut harness = ModuleHarness::new();
         let mut user = user("", "1");
         user["token"] = "static".into();
-        assert_eq!(connect(&mut bench, &user).unwrap().headers[0].1, "Bearer static");
-        assert_eq!(bench.read("bin/plugin.args"), None);
+        assert_eq!(connect(&mut harness, &user).unwrap().headers[0].1, "Bearer static");
+        assert_eq!(harness.read("bin/plugin.args"), None);
     }
 
     #[test]
@@ -254,11 +254,11 @@ mod tests {
             ("command", "./missing", "Failed to find required executable"),
             ("env", "A=b", "`env` must be a list"),
         ] {
-            let (mut bench, mut user) = (ModuleHarness::new(), user("", "0"));
+            let (mut harness, mut user) = (ModuleHarness::new(), user("", "0"));
             user["exec"][field] = value.into();
-            let error = connect(&mut bench, &user).err().unwrap();
+            let error = connect(&mut harness, &user).err().unwrap();
             assert!(error.contains(expected), "{error}");
-            assert_eq!(bench.read("bin/plugin.args"), None);
+            assert_eq!(harness.read("bin/plugin.args"), None);
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Restores users and groups.
 
-use super::{RestoreResult, Restorer, flag, require_fully_restored};
+use super::{RestoreResult, Restorer, bool_field, require_fully_restored};
 use crate::accounts::{Ageing, DesiredGroup, DesiredUser};
 use crate::files::encoding;
 use crate::ledger::removal::has_members;
@@ -62,31 +62,36 @@ impl Restorer<'_> {
             self.answer.new_users.push(name.clone());
             return require_fully_restored(&target);
         };
-        let changed = |name: &str| {
+        let value_if_changed = |name: &str| {
             let is_same = current
                 .as_ref()
                 .is_some_and(|current_fields| current_fields.get(name) == wanted.get(name));
             wanted.get(name).filter(|_| !is_same).cloned()
         };
         // An empty field means no limit, which the account tools write as -1.
-        let days = |name: &str| changed(name).map(|days| days.parse::<i64>().unwrap_or(-1));
-        let is_locked = flag(wanted, "locked") == Some(true);
-        let hash = changed(CONTENT_FIELD).map(|_| self.saved_content(wanted, history)).transpose();
+        let days =
+            |name: &str| value_if_changed(name).map(|days| days.parse::<i64>().unwrap_or(-1));
+        let is_locked = bool_field(wanted, "locked") == Some(true);
+        let hash = value_if_changed(CONTENT_FIELD)
+            .map(|_| self.saved_content(wanted, history))
+            .transpose();
         let password = hash.as_ref().ok().and_then(Option::as_deref).map(|hash| {
             format!("{}{}", if is_locked { "!" } else { "" }, encoding::decode_lossless(hash))
         });
         let desired = DesiredUser {
-            uid: changed("uid").and_then(|uid| uid.parse().ok()),
-            group: changed("group"),
-            groups: changed("groups").map(|groups| {
+            uid: value_if_changed("uid").and_then(|uid| uid.parse().ok()),
+            group: value_if_changed("group"),
+            groups: value_if_changed("groups").map(|groups| {
                 groups.split(',').filter(|group| !group.is_empty()).map(str::to_owned).collect()
             }),
-            comment: changed("comment"),
-            home: changed("home"),
-            shell: changed("shell"),
+            comment: value_if_changed("comment"),
+            home: value_if_changed("home"),
+            shell: value_if_changed("shell"),
             password,
             // Unlocking must not enable a password other than the previous one.
-            locked: changed("locked").map(|_| is_locked).filter(|locks| *locks || hash.is_ok()),
+            locked: value_if_changed("locked")
+                .map(|_| is_locked)
+                .filter(|locks| *locks || hash.is_ok()),
             expires: days("expires").map(|days| days as f64 * SECONDS_PER_DAY),
             ageing: Ageing {
                 least: days("min_days"),

@@ -1,6 +1,6 @@
 //! Restores firewall rules.
 
-use super::{RestoreResult, Restorer, flag, require_fully_restored};
+use super::{RestoreResult, Restorer, bool_field, require_fully_restored};
 use crate::files::encoding;
 use crate::firewall::{Backend, OpenPorts};
 use crate::ledger::undo::history::ResourceHistory;
@@ -94,10 +94,10 @@ impl Restorer<'_> {
             name.split_once(" from ").map_or((name, None), |(ports, from)| (ports, Some(from)));
         let ports = OpenPorts::parse(ports, source).map_err(ModuleError::failed)?;
         let backend = BACKENDS.into_iter().find(|candidate| candidate.name() == backend);
-        let (Some(backend), Some(is_open)) = (backend, flag(&wanted, "open")) else {
+        let (Some(backend), Some(is_open)) = (backend, bool_field(&wanted, "open")) else {
             return Err("undo cannot revert a change that affected only its permanent rule".into());
         };
-        let is_permanent = flag(&wanted, "permanent") == Some(is_open);
+        let is_permanent = bool_field(&wanted, "permanent") == Some(is_open);
         Ok(self.host.firewall().converge(backend, &[ports], is_open, is_permanent, zone)?)
     }
 
@@ -108,7 +108,7 @@ impl Restorer<'_> {
         commands: &[Vec<String>; 3],
         history: &ResourceHistory,
     ) -> RestoreResult {
-        let Some(is_on) = flag(&history.flags_to_restore(), "on") else { return Ok(()) };
+        let Some(is_on) = bool_field(&history.flags_to_restore(), "on") else { return Ok(()) };
         let commands = commands.clone().map(Command::new);
         let value = |is_on: bool| if is_on { Value::str("enabled") } else { Value::Null };
         let query = |host: &mut Host| -> Result<Value, ModuleError> {

@@ -42,7 +42,7 @@ fn installed_version(facts: &Value, name: &str) -> Option<String> {
 impl PackagePlan {
     /// Decides which packages an undo step removes or returns to their previous versions. The plan
     /// is empty for steps that do not concern packages.
-    pub(super) fn of(
+    pub(super) fn for_step(
         host: &mut Host,
         modules: ModuleRegistry<'_>,
         history: &History,

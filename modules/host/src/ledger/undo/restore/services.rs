@@ -1,6 +1,6 @@
 //! Restores the state of services, and restarts those that the runs have restarted.
 
-use super::{RestoreResult, Restorer, flag};
+use super::{RestoreResult, Restorer, bool_field};
 use crate::Command;
 use crate::ledger::model::to_path;
 use crate::ledger::undo::history::ResourceHistory;
@@ -53,8 +53,8 @@ impl Restorer<'_> {
         let Resource::Service(manager, name) = resource else { return Ok(()) };
         let wanted = history.flags_to_restore();
         let desired = DesiredUnit {
-            run: (flag(&wanted, "running") == Some(false)).then_some(RunState::Stopped),
-            enabled: flag(&wanted, "enabled").filter(|enabled| !enabled),
+            run: (bool_field(&wanted, "running") == Some(false)).then_some(RunState::Stopped),
+            enabled: bool_field(&wanted, "enabled").filter(|enabled| !enabled),
             ..DesiredUnit::default()
         };
         if desired.run.is_none() && desired.enabled.is_none() {
@@ -75,7 +75,7 @@ impl Restorer<'_> {
     pub(super) fn start_services(&mut self, restarts: bool) -> Result<(), ModuleError> {
         let history = self.history;
         if restarts {
-            let result = self.reload_managers();
+            let result = self.reload_systemd();
             self.report_result("systemd unit files", result)?;
         }
         for (resource, service_history) in &history.resources {
@@ -96,7 +96,7 @@ impl Restorer<'_> {
     }
 
     /// Makes systemd read the restored unit files. Plans do not list this.
-    fn reload_managers(&mut self) -> RestoreResult {
+    fn reload_systemd(&mut self) -> RestoreResult {
         let history = self.history;
         for (directory, scope) in [("systemd/system", Scope::System), ("systemd/user", Scope::User)]
         {
@@ -124,9 +124,9 @@ impl Restorer<'_> {
         let Resource::Service(manager, name) = resource else { return Ok(()) };
         let wanted = history.flags_to_restore();
         let desired = DesiredUnit {
-            run: (flag(&wanted, "running") == Some(true)).then_some(RunState::Started),
-            enabled: flag(&wanted, "enabled").filter(|enabled| *enabled),
-            masked: flag(&wanted, "masked"),
+            run: (bool_field(&wanted, "running") == Some(true)).then_some(RunState::Started),
+            enabled: bool_field(&wanted, "enabled").filter(|enabled| *enabled),
+            masked: bool_field(&wanted, "masked"),
             ..DesiredUnit::default()
         };
         if desired.run.is_some() || desired.enabled.is_some() || desired.masked.is_some() {

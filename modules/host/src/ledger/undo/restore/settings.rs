@@ -13,7 +13,7 @@ use std::path::Path;
 const STICKY_OPTIONS: [(&str, &str); 4] =
     [("nodev", "dev"), ("noexec", "exec"), ("nosuid", "suid"), ("hidepid=", "hidepid=0")];
 
-fn mount_line(path: &str, state: &Fields) -> FstabEntry {
+fn fstab_entry(path: &str, state: &Fields) -> FstabEntry {
     FstabEntry {
         source: field(state, "source").to_owned(),
         path: path.to_owned(),
@@ -59,7 +59,7 @@ impl Restorer<'_> {
         let Resource::Mount(path) = resource else { return Ok(()) };
         let (current, target) = self.current_and_target(resource, history)?;
         if let Some(current) = current.filter(|_| target.state.is_none()) {
-            self.host.mounts().unmount(&mount_line(path, &current))?;
+            self.host.mounts().unmount(&fstab_entry(path, &current))?;
         }
         Ok(())
     }
@@ -85,7 +85,7 @@ impl Restorer<'_> {
             (Resource::Mount(path), None) => {
                 // Only fstab has the options and credentials that the kernel does not report.
                 let fstab = Some(Path::new("/etc/fstab"));
-                self.host.mounts().mount(&mount_line(path, wanted), fstab, false)?;
+                self.host.mounts().mount(&fstab_entry(path, wanted), fstab, false)?;
             }
             (Resource::Mount(path), Some(current)) => self.remount(path, current, wanted)?,
             (Resource::Parameter(name), Some(current)) => {
@@ -107,7 +107,7 @@ impl Restorer<'_> {
         if field(current, "source") != field(wanted, "source") {
             return Err("another file system was mounted in its place".into());
         }
-        let mut line = mount_line(path, wanted);
+        let mut line = fstab_entry(path, wanted);
         for (option, opposite) in STICKY_OPTIONS {
             let has_option = |state: &Fields| {
                 field(state, "options")

@@ -50,12 +50,12 @@ impl Packages<'_> {
                 unknown: true,
                 ..PackageStep::default()
             };
-            self.record_steps(&pending.iter().map(unknown).collect::<Vec<_>>());
+            self.record_package_changes(&pending.iter().map(unknown).collect::<Vec<_>>());
             return Ok(None);
         }
         let steps =
             self.parse_and_check_steps(verb, &require_success(&apt_output, pending)?, pending)?;
-        self.record_steps_with_pins(&steps, requested);
+        self.record_package_changes_with_pins(&steps, requested);
         self.record_planned_steps(&apt_output.stdout_text());
         self.predict_marks(&steps, pending)?;
         // A plan returns the simulation's output.
@@ -73,14 +73,14 @@ impl Packages<'_> {
     ) -> Result<Option<Output>, ModuleError> {
         // apt runs packages' configuration scripts before the hook, so steps that are missing from
         // a saved plan must be rejected earlier.
-        if self.host.reviewed.is_some() || self.host.is_restricted() {
+        if self.host.reviewed.is_some() || self.host.is_restricted_to_review() {
             let apt_output = self.simulate_install(simulation, pending)?;
             self.parse_and_check_steps(verb, &require_success(&apt_output, pending)?, pending)?;
         }
         let mut steps = Vec::new();
         let result = self.run_with_apt_hook(command, |packages, apt_output| {
             steps = packages.parse_and_check_steps(verb, apt_output, pending)?;
-            packages.record_steps_with_pins(&steps, requested);
+            packages.record_package_changes_with_pins(&steps, requested);
             Ok(true)
         })?;
         match result {

@@ -87,7 +87,7 @@ impl Packages<'_> {
             return Ok(Some(apt_output));
         }
         self.require_reviewed(&steps)?;
-        self.record_steps(&steps);
+        self.record_package_changes(&steps);
         self.record_planned_steps(&apt_output.stdout_text());
         // Build dependencies are marked as manually installed.
         if args[0] != "build-dep" {

@@ -77,7 +77,7 @@ impl BatchTransaction {
             .filter(|(other, affected)| !share.contains(other) && !is_done(&affected.name));
         removed.after.is_none()
             && others.any(|(_, other)| {
-                self.displaces(other, removed, &|name| {
+                self.forces_change_of(other, removed, &|name| {
                     name != removed.name && self.index_of(name).is_some()
                 })
             })

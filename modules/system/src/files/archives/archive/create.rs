@@ -69,7 +69,7 @@ struct Sources {
     expanded: Vec<PathBuf>,
     excluded: Vec<PathBuf>,
     /// The expanded paths that exist and are not excluded.
-    targets: Vec<PathBuf>,
+    included: Vec<PathBuf>,
     missing: Vec<PathBuf>,
     /// The directory that member names are relative to, with a trailing slash.
     root: Vec<u8>,
@@ -106,18 +106,18 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
     let already_archived = args.remove
         && dest_exists
         && members.iter().all(|(_, member)| member.kind == Kind::Directory);
-    if !sources.targets.is_empty() && !already_archived {
+    if !sources.included.is_empty() && !already_archived {
         let content = desired_archive_bytes(&sources, &members, &dest, host)?;
         host.write_file(&dest, Content::of(content), args.desired(), false, None)?;
         if args.remove {
-            remove::remove_archived(&sources.targets, &members, &skipped, host)?;
+            remove::remove_archived(&sources.included, &members, &skipped, host)?;
         }
     } else if dest_exists {
         host.files().converge(&dest, &args.desired())?;
     }
     let list =
         |paths: &[PathBuf]| Value::list(paths.iter().map(|path| Value::from(display_path(path))));
-    let state = match (sources.targets.is_empty(), dest_exists) {
+    let state = match (sources.included.is_empty(), dest_exists) {
         (true, false) => "absent",
         // The sources are gone, so detect the state from the file itself.
         (true, true) => match unpack(
@@ -145,7 +145,7 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
         .with("expanded_paths", list(&sources.expanded))
         .with("expanded_exclude_paths", list(&sources.excluded))
         .with("missing", list(&sources.missing));
-    if sources.targets.is_empty() && !dest_exists {
+    if sources.included.is_empty() && !dest_exists {
         Ok(outcome)
     } else {
         host.with_path_info(&dest, outcome)
@@ -164,7 +164,7 @@ impl Sources {
             format,
             expanded: Vec::new(),
             excluded: expand_globs(&args.exclude_path, host)?,
-            targets: Vec::new(),
+            included: Vec::new(),
             missing: Vec::new(),
             root: Vec::new(),
             compress_only: false,
@@ -198,7 +198,7 @@ impl Sources {
                 continue;
             }
             match host.files().stat(&without_trailing_slash(&path))? {
-                Some(_) => sources.targets.push(path),
+                Some(_) => sources.included.push(path),
                 None => sources.missing.push(path),
             }
         }
@@ -214,7 +214,7 @@ impl Sources {
     }
 
     fn has_directory(&self, host: &mut Host) -> Result<bool, ModuleError> {
-        for target in &self.targets {
+        for target in &self.included {
             if host
                 .files()
                 .stat_followed(target)?
@@ -236,7 +236,7 @@ impl Sources {
     ) -> Result<CollectedMembers, ModuleError> {
         let mut collected = CollectedMembers::default();
         let dest = host.files().resolve_symlinks(dest)?;
-        for target in &self.targets {
+        for target in &self.included {
             let descendants = match host.files().stat_followed(target)? {
                 Some(stat) if stat.kind == FileKind::Directory => list_recursively(target, host)?,
                 _ => vec![target.clone()],
@@ -276,7 +276,7 @@ impl Sources {
     /// Refuses to remove a directory that contains the archive or a mount point.
     fn require_removable(&self, dest: &Path, host: &mut Host) -> Result<(), ModuleError> {
         let dest = host.files().resolve_symlinks(dest)?;
-        for target in self.targets.iter().map(|target| without_trailing_slash(target)) {
+        for target in self.included.iter().map(|target| without_trailing_slash(target)) {
             let resolved_target = match (target.parent(), target.file_name()) {
                 (Some(parent), Some(name)) => host.files().resolve_symlinks(parent)?.join(name),
                 _ => host.files().resolve_symlinks(&target)?,
@@ -406,7 +406,7 @@ fn read_member(
         FileKind::Link => Kind::Link(stat.target.clone().unwrap_or_default()),
         _ => return Ok(None),
     };
-    let owner = owner(&stat, host)?;
+    let owner = member_owner(&stat, host)?;
     Ok(Some(Member {
         path: name.to_path_buf(),
         kind,
@@ -416,7 +416,7 @@ fn read_member(
     }))
 }
 
-fn owner(stat: &Stat, host: &mut Host) -> Result<Owner, ModuleError> {
+fn member_owner(stat: &Stat, host: &mut Host) -> Result<Owner, ModuleError> {
     Ok(Owner {
         user: host.user_name(stat.uid)?.unwrap_or_default(),
         uid: stat.uid.into(),

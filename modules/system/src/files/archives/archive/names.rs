@@ -115,8 +115,9 @@ fn readers_terminate_and_stay_inside() {
             _ => good.clone(),
         };
         corrupt(&mut bytes, &mut rng);
-        let mut bench = ModuleHarness::new();
-        if let Ok(Unpacked::Archive(archive)) = unpack(bytes.clone().into(), "x", &mut bench.host) {
+        let mut harness = ModuleHarness::new();
+        if let Ok(Unpacked::Archive(archive)) = unpack(bytes.clone().into(), "x", &mut harness.host)
+        {
             let escapes_root = |path: &std::path::Path| {
                 path.is_absolute()
                     || path.components().any(|part| part == std::path::Component::ParentDir)
@@ -127,12 +128,12 @@ fn readers_terminate_and_stay_inside() {
             );
         }
         if round % 4 < 2 {
-            bench.write("a", &bytes);
-            bench.write("in/kept", "kept");
-            let given = json!({"src": "/scratch/a", "remote_src": true, "dest": "/scratch/in"});
+            harness.write("a", &bytes);
+            harness.write("in/kept", "kept");
+            let args = json!({"src": "/scratch/a", "remote_src": true, "dest": "/scratch/in"});
             // Whether it succeeds does not matter here.
-            let _ = bench.run(true, &crate::files::archives::unarchive::MODULE, given);
-            let outside: Vec<String> = bench
+            let _ = harness.run(true, &crate::files::archives::unarchive::MODULE, args);
+            let outside: Vec<String> = harness
                 .tree()
                 .into_iter()
                 .filter(|line| !line.starts_with("in/") && !line.starts_with("a "))

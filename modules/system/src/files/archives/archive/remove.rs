@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 /// Fails if a file appeared or changed since it was packed. Nothing is removed then, so the next
 /// archive can include it.
 pub(super) fn remove_archived(
-    targets: &[PathBuf],
+    sources: &[PathBuf],
     members: &[(PathBuf, Member)],
     skipped: &HashSet<PathBuf>,
     host: &mut Host,
@@ -23,7 +23,7 @@ pub(super) fn remove_archived(
     let members: HashMap<&Path, &Member> =
         members.iter().map(|(path, member)| (path.as_path(), member)).collect();
     let mut trees = Vec::new();
-    for target in targets {
+    for target in sources {
         let target: PathBuf = target.components().collect();
         let is_dir =
             host.files().stat(&target)?.is_some_and(|stat| stat.kind == FileKind::Directory);

@@ -32,7 +32,7 @@ pub(super) fn select_and_rename(
     let mut unmatched: Vec<&NamePattern> = options.members.iter().collect();
     let mut selected = Vec::new();
     for (member, stored_name) in members.into_iter().zip(stored_names) {
-        let names = [to_text(stored_name), to_text(&member.path)];
+        let names = [path_to_text(stored_name), path_to_text(&member.path)];
         let matches = |pattern: &NamePattern| names.iter().any(|name| pattern.matches(name));
         unmatched.retain(|pattern| !matches(pattern));
         let is_wanted = options.members.is_empty() && included.is_empty()
@@ -48,8 +48,8 @@ pub(super) fn select_and_rename(
             continue;
         };
         let kind = match member.kind {
-            Kind::Link(target) => Kind::Link(to_path(&apply_transforms(
-                to_text(&target),
+            Kind::Link(target) => Kind::Link(text_to_path(&apply_transforms(
+                path_to_text(&target),
                 NameKind::SymlinkTarget,
                 options,
             )?)),
@@ -83,19 +83,22 @@ fn destination_path(
     options: &Options,
     archive_name: &str,
 ) -> Result<Option<PathBuf>, ModuleError> {
-    let name =
-        apply_transforms(to_text(stored_name).trim_end_matches('/').to_owned(), kind, options)?;
+    let name = apply_transforms(
+        path_to_text(stored_name).trim_end_matches('/').to_owned(),
+        kind,
+        options,
+    )?;
     let components: Vec<&str> = name.split('/').filter(|component| !component.is_empty()).collect();
     let strip_count =
         if options.flatten { components.len().saturating_sub(1) } else { options.strip_components };
     let path = safe_relative_path(
-        &to_path(&components.get(strip_count..).unwrap_or_default().join("/")),
+        &text_to_path(&components.get(strip_count..).unwrap_or_default().join("/")),
         archive_name,
     )?;
     if path.as_os_str().is_empty() {
         return Ok(None);
     }
-    match options.top_level.as_deref().map(to_path) {
+    match options.top_level.as_deref().map(text_to_path) {
         Some(top) if !path.starts_with(&top) => {
             safe_relative_path(&top.join(path), archive_name).map(Some)
         }
@@ -116,10 +119,10 @@ fn apply_transforms(
     })
 }
 
-fn to_text(path: &Path) -> String {
+fn path_to_text(path: &Path) -> String {
     decode_lossless(path.as_os_str().as_bytes())
 }
 
-fn to_path(text: &str) -> PathBuf {
+fn text_to_path(text: &str) -> PathBuf {
     OsString::from_vec(to_raw_bytes(text)).into()
 }

@@ -15,8 +15,11 @@ use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::path::PathBuf;
 
+#[doc(hidden)]
+pub use crate::compat::files_edit_xml::*;
+
 choices! { pub enum State { Present = "present", Absent = "absent" } }
-choices! { pub enum Shown { Attribute = "attribute", Text = "text" } }
+choices! { pub enum ContentKind { Attribute = "attribute", Text = "text" } }
 choices! { pub enum Input { Xml = "xml", Yaml = "yaml" } }
 
 arguments! {
@@ -49,7 +52,7 @@ arguments! {
         /// If true, write each element on its own line, indented.
         pretty_print: bool = false,
         /// Return the attributes or the text of the selected elements.
-        content: Option<Shown>,
+        content: Option<ContentKind>,
         /// The format of `add_children` and `set_children`.
         input_type: Input = Input::Yaml,
         /// If true, back up the file before changing it.
@@ -297,7 +300,7 @@ fn xpath_location(editor: &Editor<'_>, item: &Item) -> String {
 /// Adds the texts or attributes of the matched elements to the result as `matches`, with their
 /// `count`. If none match, fails and quotes the XPath (`editor.shown`).
 fn add_matched_content(
-    content_kind: Shown,
+    content_kind: ContentKind,
     editor: &Editor<'_>,
     expression: &Expression,
     outcome: Outcome,
@@ -311,8 +314,8 @@ fn add_matched_content(
         .map(|id| {
             let name = editor.tree.name(*id).map(Name::clark_notation).unwrap_or_default();
             let inner = match content_kind {
-                Shown::Text => editor.tree.text(*id).map_or(Value::Null, Value::from),
-                Shown::Attribute => Value::map(
+                ContentKind::Text => editor.tree.text(*id).map_or(Value::Null, Value::from),
+                ContentKind::Attribute => Value::map(
                     editor
                         .tree
                         .attributes(*id)

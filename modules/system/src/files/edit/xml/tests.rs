@@ -9,23 +9,23 @@ const XML_DECLARATION: &str = "<?xml version='1.0' encoding='UTF-8'?>\n";
 
 /// Runs a task on the document `before` and returns the resulting document and the outcome.
 fn run_on_document(before: &str, args: serde_json::Value) -> (String, Outcome) {
-    let mut bench = ModuleHarness::new();
-    bench.write("f", before);
+    let mut harness = ModuleHarness::new();
+    harness.write("f", before);
     let given = merge_arguments(json!({"path": "/scratch/f"}), &args);
     let (outcome, _) = if args.get("add_children").is_some() {
-        bench.apply(&MODULE, given)
+        harness.apply(&MODULE, given)
     } else {
-        bench.assert_converges(&MODULE, given)
+        harness.assert_converges(&MODULE, given)
     };
-    (bench.read("f").unwrap(), outcome)
+    (harness.read("f").unwrap(), outcome)
 }
 
 #[test]
 fn typographic_quotes_in_the_declaration_are_tolerated() {
-    let mut bench = ModuleHarness::new();
-    bench.write("f", "<?xml version='1.0' encoding=“UTF-8”?><a/>");
+    let mut harness = ModuleHarness::new();
+    harness.write("f", "<?xml version='1.0' encoding=“UTF-8”?><a/>");
     let message =
-        bench.expect_failure(&MODULE, json!({"path": "/scratch/f", "xpath": "/a", "value": 1}));
+        harness.expect_failure(&MODULE, json!({"path": "/scratch/f", "xpath": "/a", "value": 1}));
     assert!(message.starts_with("Error while parsing document"), "{message}");
 }
 
@@ -169,9 +169,9 @@ fn answers_queries() {
         return_value_text(&outcome, "msg"),
         r#"selector '//beer' match: ["/business/beers/beer[1]", "/business/beers/beer[2]"]"#
     );
-    let mut bench = ModuleHarness::new();
+    let mut harness = ModuleHarness::new();
     let (outcome, changes) =
-        bench.apply(&MODULE, json!({"xmlstring": "<a><b/></a>", "xpath": "/a/b", "value": "1"}));
+        harness.apply(&MODULE, json!({"xmlstring": "<a><b/></a>", "xpath": "/a/b", "value": "1"}));
     assert_eq!(
         return_value_text(&outcome, "xmlstring"),
         format!("{XML_DECLARATION}<a><b>1</b></a>")
@@ -272,16 +272,16 @@ fn entities_of_the_document_stay() {
 
 #[test]
 fn refuses_invalid_input() {
-    let mut bench = ModuleHarness::new();
-    bench.write("f", BEERS);
-    bench.write("bad", "<a><b></a>");
-    bench.write("entity", "<!DOCTYPE a [<!ENTITY e 'x'>]><a>&f;</a>");
+    let mut harness = ModuleHarness::new();
+    harness.write("f", BEERS);
+    harness.write("bad", "<a><b></a>");
+    harness.write("entity", "<!DOCTYPE a [<!ENTITY e 'x'>]><a>&f;</a>");
     let more: String = (1..30)
         .map(|n| format!("<!ENTITY e{n} '{}'>", format!("&e{};", n - 1).repeat(9)))
         .collect();
-    bench.write("growing", format!("<!DOCTYPE a [<!ENTITY e0 'x'>{more}]><a>&e29;</a>"));
-    bench.write("rings", "<!DOCTYPE a [<!ENTITY e '<i>&e;</i>'>]><a>&e;</a>");
-    bench.write("circle", "<!DOCTYPE a [<!ENTITY e '&f;'><!ENTITY f '&e;'>]><a>&e;</a>");
+    harness.write("growing", format!("<!DOCTYPE a [<!ENTITY e0 'x'>{more}]><a>&e29;</a>"));
+    harness.write("rings", "<!DOCTYPE a [<!ENTITY e '<i>&e;</i>'>]><a>&e;</a>");
+    harness.write("circle", "<!DOCTYPE a [<!ENTITY e '&f;'><!ENTITY f '&e;'>]><a>&e;</a>");
     for (args, message) in [
         (
             json!({"path": "/scratch/f", "xpath": "/business/rating["}),
@@ -327,19 +327,19 @@ fn refuses_invalid_input() {
         (json!({"path": "/scratch/circle", "xpath": "/a"}), "exceeds the expansion limit"),
         (json!({"path": "/scratch/rings", "xpath": "/a"}), "exceeds the expansion limit"),
     ] {
-        let error_message = bench.expect_failure(&MODULE, args.clone());
+        let error_message = harness.expect_failure(&MODULE, args.clone());
         assert!(error_message.contains(message), "{args}: {error_message}");
     }
     let deep = format!("{}{}", "<a>".repeat(5000), "</a>".repeat(5000));
-    bench.write("deep", deep);
+    harness.write("deep", deep);
     assert!(
-        bench
+        harness
             .expect_failure(&MODULE, json!({"path": "/scratch/deep", "xpath": "/a"}))
             .contains("Excessive depth")
     );
     let deep = format!("{}1{}", "(".repeat(5000), ")".repeat(5000));
     assert!(
-        bench
+        harness
             .expect_failure(&MODULE, json!({"path": "/scratch/f", "xpath": deep}))
             .contains("nested too deep")
     );
@@ -347,13 +347,13 @@ fn refuses_invalid_input() {
 
 #[test]
 fn edits_the_link_target_and_keeps_a_backup() {
-    let mut bench = ModuleHarness::new();
-    bench.write("f", "<?xml version='1.0' encoding='ISO-8859-1'?><a>1</a>");
-    std::os::unix::fs::symlink("f", bench.path("l")).unwrap();
-    let (outcome, _) = bench
+    let mut harness = ModuleHarness::new();
+    harness.write("f", "<?xml version='1.0' encoding='ISO-8859-1'?><a>1</a>");
+    std::os::unix::fs::symlink("f", harness.path("l")).unwrap();
+    let (outcome, _) = harness
         .apply(&MODULE, json!({"path": "/scratch/l", "xpath": "/a", "value": "é", "backup": true}));
-    assert_eq!(bench.read("f").unwrap(), format!("{XML_DECLARATION}<a>é</a>"));
-    assert!(bench.path("l").is_symlink());
+    assert_eq!(harness.read("f").unwrap(), format!("{XML_DECLARATION}<a>é</a>"));
+    assert!(harness.path("l").is_symlink());
     assert!(return_value_text(&outcome, "backup_file").contains("/f."));
 }
 

@@ -79,13 +79,13 @@ fn newer_versions_are_looked_up_in_the_configured_index() {
 
 #[test]
 fn refuses_as_documented() {
-    let mut bench = contract::test_support::ModuleHarness::new();
+    let mut harness = contract::test_support::ModuleHarness::new();
     assert_eq!(
-        bench.expect_failure(&MODULE, json!({"name": "x", "executable": "nosuchpip"})),
+        harness.expect_failure(&MODULE, json!({"name": "x", "executable": "nosuchpip"})),
         "Unable to find any of nosuchpip to use.  pip needs to be installed."
     );
     assert_eq!(
-        bench.expect_failure(&MODULE, json!({"state": "latest", "name": "x", "version": "1"})),
+        harness.expect_failure(&MODULE, json!({"state": "latest", "name": "x", "version": "1"})),
         "version is incompatible with state=latest"
     );
 }

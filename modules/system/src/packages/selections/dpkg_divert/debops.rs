@@ -92,25 +92,25 @@ esac
 
     #[test]
     fn files_are_diverted_and_restored() {
-        let mut bench = ModuleHarness::new();
-        bench.install_program("bin/dpkg-divert", DIVERT);
-        bench.write("conf", "the package's");
-        let file = bench.path("conf").display().to_string();
+        let mut harness = ModuleHarness::new();
+        harness.install_program("bin/dpkg-divert", DIVERT);
+        harness.write("conf", "the package's");
+        let file = harness.path("conf").display().to_string();
         let mut run = |more: serde_json::Value| {
             let given = merge_arguments(json!({"path": file}), &more);
             let given = protocol::value::Value::from_json(&given);
             let changes = [false, true, true].map(|live| {
-                let environment = bench.environment.clone();
-                bench.host.begin_module_run(live, environment);
-                (MODULE.converge)(given.as_map().unwrap(), &mut bench.host).expect("it works");
-                let changes = bench.host.finish_module_run().len();
-                bench.host.clear_overlay();
+                let environment = harness.environment.clone();
+                harness.host.begin_module_run(live, environment);
+                (MODULE.converge)(given.as_map().unwrap(), &mut harness.host).expect("it works");
+                let changes = harness.host.finish_module_run().len();
+                harness.host.clear_overlay();
                 changes
             });
             assert_eq!(changes[2], 0, "it is done once");
             assert_eq!(changes[0], changes[1], "the plan is what happens");
             let content =
-                ["conf", "conf.dpkg-divert"].map(|name| bench.read(name).unwrap_or_default());
+                ["conf", "conf.dpkg-divert"].map(|name| harness.read(name).unwrap_or_default());
             (changes[0], content)
         };
         assert_eq!(run(json!({})), (1, [String::new(), "the package's".into()]));

@@ -107,7 +107,7 @@ impl Notifier {
     /// one fails.
     fn send(&self, data: &Map<String, Json>) {
         let document = self.build_summary(data);
-        let agent = concat!("engine/", env!("CARGO_PKG_VERSION"));
+        let user_agent = concat!("engine/", env!("CARGO_PKG_VERSION"));
         let title = format!(
             "{} {}",
             string_field(data, "playbook"),
@@ -123,13 +123,13 @@ impl Notifier {
             })
             .collect();
         if let Some(Err(error)) =
-            self.webhook.as_ref().map(|url| post_json(url, &document, agent, true))
+            self.webhook.as_ref().map(|url| post_json(url, &document, user_agent, true))
         {
             warn_failure("the webhook notification could not be sent", &error);
         }
         let message = || json!({"text": slack_text(&title, &failures, data)});
         if let Some(Err(error)) =
-            self.slack.as_ref().map(|url| post_json(url, &message(), agent, true))
+            self.slack.as_ref().map(|url| post_json(url, &message(), user_agent, true))
         {
             warn_failure("the chat notification could not be sent", &error);
         }
