@@ -144,18 +144,24 @@ impl Login {
             }
         }
         for (name, value) in &self.parameters {
-            let name = name.to_string();
-            let variable = match name.as_str() {
-                "dbname" => "PGDATABASE".to_string(),
-                "connect_timeout" => "PGCONNECT_TIMEOUT".to_string(),
-                "application_name" => "PGAPPNAME".to_string(),
-                "options" => "PGOPTIONS".to_string(),
-                other => format!("PG{}", other.to_uppercase()),
-            };
-            set(&variable, &value.to_string());
+            if let Some(variable) = libpq_variable(&name.to_string()) {
+                set(&variable, &value.to_string());
+            }
         }
         Client { environment, session_setup: String::new(), version: 0, is_pending: false }
     }
+}
+
+/// Returns the environment variable from which libpq reads a connection parameter.
+fn libpq_variable(parameter: &str) -> Option<String> {
+    Some(match parameter {
+        // Statements and results are always UTF-8.
+        "client_encoding" => return None,
+        "dbname" => "PGDATABASE".to_owned(),
+        "connect_timeout" => "PGCONNECT_TIMEOUT".to_owned(),
+        "application_name" => "PGAPPNAME".to_owned(),
+        other => format!("PG{}", other.replace('_', "").to_uppercase()),
+    })
 }
 
 /// Returns `psql`'s stderr without its `psql: error: ` prefix.
@@ -392,6 +398,20 @@ pub(crate) fn comment_on_sql(object: &str, text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn connection_parameters_use_the_variables_of_libpq() {
+        for (parameter, variable) in [
+            ("target_session_attrs", Some("PGTARGETSESSIONATTRS")),
+            ("channel_binding", Some("PGCHANNELBINDING")),
+            ("ssl_min_protocol_version", Some("PGSSLMINPROTOCOLVERSION")),
+            ("connect_timeout", Some("PGCONNECT_TIMEOUT")),
+            ("options", Some("PGOPTIONS")),
+            ("client_encoding", None),
+        ] {
+            assert_eq!(libpq_variable(parameter).as_deref(), variable);
+        }
+    }
 
     #[test]
     fn statement_keywords() {
