@@ -149,8 +149,8 @@ impl BlobSource for EmptyBlobStore {
     }
 }
 
-/// Returns a module host for the controller, without file content, for module code that only
-/// queries services.
+/// Returns a `Host` for running module code on the controller. Its blob store is empty, because
+/// that code only queries services.
 fn controller_module_host() -> Host {
     Host::new(Box::new(EmptyBlobStore))
 }

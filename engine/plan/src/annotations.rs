@@ -58,7 +58,7 @@ pub struct UndoSummary {
 }
 
 impl UndoSummary {
-    /// Returns `access_warnings` and what cannot be undone (`remains`) as warnings for a plan.
+    /// Returns `access_warnings` and what cannot be undone (`unrestored`) as warnings for a plan.
     pub fn warnings(&self) -> Vec<String> {
         let access = self.access_warnings.iter();
         let access = access.map(|text| format!("may restore access that was revoked on {text}"));

@@ -247,7 +247,7 @@ pub fn collection_of(file: &Path) -> Option<(String, String)> {
 }
 
 /// Returns the collections that short names of modules, actions and groups are looked up in, in
-/// order: those of the nearest `collections` keyword, then those of the whole process.
+/// order: those of the nearest `collections` keyword, then those that every play searches.
 /// `ansible.builtin` is listed only if it takes precedence over another collection.
 pub fn searched_collections(keyword: Option<&Node>) -> Vec<String> {
     let mut names = valid_collection_names(keyword);

@@ -64,7 +64,7 @@ impl ChangeLog {
         }
     }
 
-    /// Removes and returns the changes that have not been streamed.
+    /// Removes and returns the changes that were not already sent while the module ran.
     fn finish(&mut self) -> Vec<Change> {
         if self.has_streamed {
             // Some streamed changes may have been discarded since.

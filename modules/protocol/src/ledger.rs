@@ -214,7 +214,7 @@ impl Ledger {
             .any(|resource| (resource.kind.as_str(), resource.name.as_str()) == (kind, name))
     }
 
-    /// Returns the files into which secrets were written.
+    /// Returns the files into which secrets were written by tasks that are still in the playbook.
     pub fn secret_files(&self) -> impl Iterator<Item = &str> {
         let resources = self
             .tasks

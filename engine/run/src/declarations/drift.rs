@@ -76,7 +76,7 @@ impl HostDifferences<'_> {
         names.map(|(_, name)| name).any(|name| is_related(name, &change.name))
     }
 
-    /// Returns true if a difference may be the reason for a change by the task at `place`.
+    /// Returns true if a difference may be the reason for a change by the task at `location`.
     fn explains(&self, location: &str, row: &PlannedResult, change: &PlannedChange) -> bool {
         if self.names.contains(change.name.as_str()) {
             return true;

@@ -47,6 +47,7 @@ impl Candidate {
         self.node().filter(|_| self.status != DefinitionStatus::Overridden)
     }
 
+    /// Returns the value as the user wrote it, before rendering, if it came from a YAML source.
     fn node(&self) -> Option<&Node> {
         if let Binding::Source(node) = &self.binding { Some(node) } else { None }
     }

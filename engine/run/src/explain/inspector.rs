@@ -222,7 +222,7 @@ impl Inspector {
         (explain(&mut explainer), explainer.other_hosts)
     }
 
-    /// Explains the variable for an answer, and records whether facts could complete it.
+    /// Explains a variable. If its value is unknown, records which hosts lack facts.
     fn answer_variable(
         &self,
         templates: &Templates,

@@ -18,7 +18,7 @@ tokio::task_local! {
     static DEPENDS_ON_CHECK_MODE: Cell<bool>;
 }
 
-/// What may differ in Ansible's check mode, on any host.
+/// Exists only in a plan. Tracks what depends on `ansible_check_mode`, on any host.
 #[derive(Default)]
 pub struct Prediction {
     dependent_variables: RwLock<HashSet<String>>,

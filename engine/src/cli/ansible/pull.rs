@@ -141,7 +141,7 @@ impl PullProgram {
         self.apply(&directory, &hostnames)
     }
 
-    /// Returns the arguments for the version control module that checks `url` out into `folder`.
+    /// Returns the arguments for the version control module that checks `url` out into `directory`.
     fn checkout_arguments(&self, url: &str, directory: &Path) -> Json {
         let mut arguments = Map::from_iter([
             ("repo".to_owned(), json!(url)),

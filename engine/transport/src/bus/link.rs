@@ -230,7 +230,6 @@ impl WorkerLink {
     }
 
     /// Routes a worker's message to the waiting request or the running program that it is for.
-    /// `trouble` is a request's error, and `Credit` grants flow-control credit.
     fn dispatch(&self, message: FromWorker) {
         let mut channels = lock(&self.channels);
         match message {

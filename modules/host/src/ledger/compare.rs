@@ -44,7 +44,7 @@ pub(super) fn link_target(stat: &Stat) -> String {
 }
 
 /// Returns true if a file or link still has the recorded content. If the record has no digest,
-/// compares the file's size and modification time (`mark`).
+/// compares the file's size and modification time (`file_stamp`).
 pub(super) fn has_content(
     host: &mut Host,
     path: &Path,

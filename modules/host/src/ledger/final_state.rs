@@ -208,7 +208,7 @@ impl<'r> RunActivity<'r> {
 
     /// Records a file's content, unless it may include data from somebody else. Prune would then
     /// remove that data as unchanged. Outside edits are detected by size and modification time
-    /// (`mark`).
+    /// (`file_stamp`).
     fn observe_content(
         &self,
         host: &mut Host,

@@ -387,8 +387,8 @@ impl RunJournals {
         written.map_err(|e| format!("cannot write {}: {}", file.display(), io_error_message(&e)))
     }
 
-    /// Appends a `Stands` entry, which records that the run continued although this step failed. A
-    /// resumed run then reuses the step's result.
+    /// Appends a `FailureFinal` entry, which records that the run continued although this step
+    /// failed. A resumed run then reuses the step's result.
     pub fn mark_failure_final(&mut self, step: &JournalStep) {
         if let Some((_, log)) = self.journal_for(step) {
             // If this write fails, the step just runs again on resume.
@@ -451,7 +451,8 @@ impl FinishedStep {
         })
     }
 
-    /// Returns the step's ledger record, converting it from the old format (`seen`) if necessary.
+    /// Returns the step's ledger record, converting it from the old format (`legacy_record`) if
+    /// necessary.
     fn declaration(&self) -> Option<Declaration> {
         self.declaration
             .clone()
@@ -531,8 +532,7 @@ impl Journal {
         self.finished_steps[first..].iter_mut().for_each(|done| done.is_unconfirmed = false);
     }
 
-    /// Applies one journal entry to the state in memory. `Begun` starts a run, `Began` starts a
-    /// step's change, `Stands` makes a failure final, and `Left` updates path fingerprints.
+    /// Applies one journal entry to the state in memory.
     fn apply_entry(&mut self, entry: JournalEntry) {
         match &entry {
             JournalEntry::StepStarted(id) => self.confirm_probes(id),

@@ -337,8 +337,6 @@ fn update_entry(
 }
 
 /// Builds the record of a task that has run, with the claims that it keeps from its earlier record.
-/// `since` is the run that first declared the task, and `last_changing_run` is the last run in
-/// which it changed something.
 fn build_task_record(
     declaration: &Declaration,
     predecessor: Option<&TaskRecord>,

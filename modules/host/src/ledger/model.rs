@@ -356,6 +356,7 @@ impl std::fmt::Display for Commit {
 }
 
 impl Deployment {
+    /// Returns the tasks that are still in the playbook and were not skipped.
     pub(super) fn declared_tasks(&self) -> impl DoubleEndedIterator<Item = &TaskRecord> + Clone {
         self.tasks.iter().filter(|task| task.status == TaskStatus::Declared)
     }

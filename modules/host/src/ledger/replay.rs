@@ -36,7 +36,7 @@ pub(super) fn plan(
     host.begin_module_run(false, task.environment.clone());
     host.mark_as_drift_check();
     host.set_timeout(TIMEOUT);
-    // `unseen` means that the module's return values are not used.
+    // A replay needs neither resource tracking (`is_uncounted`) nor return values (`unseen`).
     (host.task.is_check_only, host.is_uncounted, host.unseen) = (true, true, true);
     host.declarer.clone_from(&task.task_id);
     let previous_directory = task.directory.as_ref().and_then(|directory| {

@@ -260,7 +260,7 @@ fn filetree(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
     Ok(out)
 }
 
-/// Appends a `filetree` entry to `out` for everything below `folder`, recursively, with paths
+/// Appends a `filetree` entry to `out` for everything below `directory`, recursively, with paths
 /// relative to `root`.
 fn walk_filetree(
     root: &Path,

@@ -25,7 +25,7 @@ pub(crate) fn render_nested(text: &str) -> std::result::Result<JinjaValue, Error
         .map_err(|diagnostic| from_diagnostic(*diagnostic))
 }
 
-/// Renders the string at `place`. A lone expression returns its value; anything else returns a
+/// Renders the string at `location`. A lone expression returns its value; anything else returns a
 /// string.
 pub(crate) fn evaluate(
     text: &str,
@@ -97,7 +97,7 @@ pub(super) fn restore_trailing_newlines(
 }
 
 /// Renders a template by its encoded `template_name`, and converts a failure to a diagnostic at
-/// `place`. For a file, `line_offset` is how many lines precede the text.
+/// `location`. For a file, `line_offset` is how many lines precede the text.
 pub(super) fn render_by_name(
     syntax: &Syntax,
     name: &str,

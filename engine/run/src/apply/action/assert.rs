@@ -183,7 +183,7 @@ fn trusted_condition(scope: &HostScope, value: &Value, location: &SourceLocation
     }
 }
 
-/// Wraps a value in a scalar YAML node at `place`. Anything but null, a boolean or an integer
+/// Wraps a value in a scalar YAML node at `location`. Anything but null, a boolean or an integer
 /// becomes a string.
 fn scalar_node(value: &Value, location: &SourceLocation) -> Node {
     let data = match value.reveal() {

@@ -319,7 +319,7 @@ pub(crate) fn resolve_include(
     })
 }
 
-/// Parses the task file that the include at `place` names.
+/// Parses the task file that the include at `location` names.
 fn load_tasks(
     ctx: &TaskContext<'_>,
     path: &Path,

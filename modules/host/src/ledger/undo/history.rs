@@ -103,7 +103,7 @@ impl History {
         history
     }
 
-    /// Returns true if the runs have created one of the directories above a path.
+    /// Returns true if the runs being undone created one of the directories above a path.
     pub(super) fn is_in_new_directory(&self, path: &str) -> bool {
         path.match_indices('/').any(|(end, _)| self.new_paths.contains(&path[..end]))
     }

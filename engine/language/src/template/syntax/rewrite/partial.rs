@@ -255,7 +255,7 @@ impl<'s> Rewriter<'s> {
         }
     }
 
-    /// Wraps each macro argument, so that each can be unknown independently.
+    /// Rewrites each macro argument, so that the macro still runs if it is known only after apply.
     fn wrap_macro_arguments(&mut self, call_args: &[CallArg<'_>]) {
         for argument in call_args {
             if let CallArg::Pos(e) | CallArg::Kwarg(_, e) = argument {
@@ -301,7 +301,7 @@ impl<'s> Rewriter<'s> {
         self.insert(at, 1, 0, opening);
     }
 
-    /// Wraps the value of an assignment, so that it becomes a placeholder if it is unknown.
+    /// Wraps an assigned value in a call that yields `(known after apply)` if it is not known yet.
     fn wrap_assigned_value(&mut self, target: &Expr<'_>, value: &Expr<'_>) {
         let assign_end = self
             .tokens

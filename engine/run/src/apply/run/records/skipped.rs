@@ -43,7 +43,7 @@ impl DeclaredTasks {
         self.0.add_item(describe_skipped_task(task, &name.name, &name.place), item);
     }
 
-    /// Records that the task at `place` (`file:line`) has started.
+    /// Records that the task at `location` (`file:line`) has started.
     pub(crate) fn record_started(&mut self, location: &str) {
         self.0.record_task_run(location);
     }
