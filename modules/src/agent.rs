@@ -151,7 +151,7 @@ enum StartMode {
 /// responses, and releases the run lock at the end. `panics_abort` is true if panics cannot be
 /// caught.
 fn serve_modules(
-    Capabilities { find_module: find, new_host }: Capabilities,
+    Capabilities { find_module, new_host }: Capabilities,
     start: StartMode,
     input: impl Read + Send + 'static,
     mut output: impl Write,
@@ -198,7 +198,7 @@ fn serve_modules(
     });
     let runner = thread::spawn(move || {
         process_messages(
-            (find, full_agent),
+            (find_module, full_agent),
             host,
             (&user, runner_state),
             &jobs,

@@ -24,9 +24,9 @@ impl Sandbox {
     #[expect(clippy::new_without_default, reason = "it starts a process")]
     pub fn new() -> Sandbox {
         let id = Command::new("id").arg("-u").output().unwrap_or_else(|e| panic!("id: {e}"));
-        let root = id.stdout == b"0\n";
+        let is_root = id.stdout == b"0\n";
         let mut unshare = Command::new("unshare");
-        unshare.args(if root {
+        unshare.args(if is_root {
             ["--net"].as_slice()
         } else {
             ["--net", "--map-root-user"].as_slice()
@@ -40,7 +40,7 @@ impl Sandbox {
             matches!(received, Some(Ok(_))) && output == "ready\n",
             "cannot create a network namespace; non-root users need user namespaces"
         );
-        Sandbox { holder, is_root: root }
+        Sandbox { holder, is_root }
     }
 
     /// Whether the tests run as root.

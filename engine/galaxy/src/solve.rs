@@ -70,17 +70,17 @@ impl<'a> Solver<'a> {
         preferred: &'a [Locked],
         allow_prereleases: bool,
     ) -> Solver<'a> {
-        let (lists, releases, conflict, steps) = Default::default();
+        let (version_lists, releases, conflict, versions_tried) = Default::default();
         Solver {
             servers,
             preferred,
             previews: allow_prereleases,
             alone: false,
             any_ansible: false,
-            version_lists: lists,
+            version_lists,
             releases,
             conflict,
-            versions_tried: steps,
+            versions_tried,
         }
     }
 

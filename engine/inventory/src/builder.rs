@@ -295,22 +295,21 @@ impl InventoryBuilder {
             Err(error) => return self.errors.push(*error),
         };
         let merge = self.options.merge;
-        let Inventory { hosts, groups, warnings, unreadable_vars: unreadable, .. } =
-            &mut self.inventory;
+        let Inventory { hosts, groups, warnings, unreadable_vars, .. } = &mut self.inventory;
         for (name, group) in groups.iter_mut() {
             match directories.read_group_vars(name, warnings) {
                 Ok(vars) => set_variables(&mut group.files, vars, merge),
-                Err(error) => _ = unreadable.groups.entry(name.clone()).or_insert(*error),
+                Err(error) => _ = unreadable_vars.groups.entry(name.clone()).or_insert(*error),
             }
         }
         for (name, host) in hosts.iter_mut() {
             match directories.read_host_vars(name, warnings) {
                 Ok(vars) => set_variables(&mut host.files, vars, merge),
-                Err(error) => _ = unreadable.hosts.entry(name.clone()).or_insert(*error),
+                Err(error) => _ = unreadable_vars.hosts.entry(name.clone()).or_insert(*error),
             }
         }
         for name in super::LOCALHOST_NAMES.into_iter().filter(|name| !hosts.contains_key(*name)) {
-            unreadable.hosts.extend(
+            unreadable_vars.hosts.extend(
                 directories
                     .read_host_vars(name, &mut Vec::new())
                     .err()

@@ -237,8 +237,8 @@ fn run_plugin(
     if let Some(group) = plugin.group {
         builder.ensure_group(group);
     }
-    for FoundHost { names, vars, expression_vars: facts, groups } in found_hosts {
-        let facts = Arc::new(facts);
+    for FoundHost { names, vars, expression_vars, groups } in found_hosts {
+        let facts = Arc::new(expression_vars);
         for name in names {
             if let Some(why) = host_names::invalid_name_reason(&name) {
                 builder.warn(

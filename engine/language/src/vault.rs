@@ -97,15 +97,15 @@ pub fn encrypt_with(plain: &[u8], secret: &VaultPassword, salt: Option<&[u8]>) -
 
 /// Encrypts with this salt and formats the result as Ansible Vault text.
 fn encrypt_with_salt(plain: &[u8], secret: &VaultPassword, salt: &[u8]) -> String {
-    let (text, digest) = cipher::encrypt(plain, &secret.password, salt);
+    let (text, hmac) = cipher::encrypt(plain, &secret.password, salt);
     let id = Some(secret.id.clone()).filter(|id| id != DEFAULT_ID);
-    Envelope { id, salt: salt.to_vec(), hmac: digest, ciphertext: text }.to_string()
+    Envelope { id, salt: salt.to_vec(), hmac, ciphertext: text }.to_string()
 }
 
 impl Vault {
     /// Creates a vault that tries these passwords in order.
-    pub fn new(secrets: Vec<VaultPassword>) -> Vault {
-        Vault { passwords: secrets, ..Vault::default() }
+    pub fn new(passwords: Vec<VaultPassword>) -> Vault {
+        Vault { passwords, ..Vault::default() }
     }
 
     /// Sets `vault_id_match`. If true, ciphertext with a vault ID is decrypted only with that ID's

@@ -125,11 +125,10 @@ impl Agent {
         packages: Arc<PackageLists>,
         callbacks: Callbacks,
     ) -> Result<Agent> {
-        let AgentProcess { stdin, stdout, stderr_tail, exit_code: ending, full_agent: full } =
-            started;
+        let AgentProcess { stdin, stdout, stderr_tail, exit_code, full_agent } = started;
         let mut stdout = BufReader::with_capacity(READ_BUFFER_BYTES, stdout);
         let hello = tokio::time::timeout(START_TIMEOUT, read_frame(&mut stdout)).await;
-        let (user, pending_handlers, tree, claimed, notices) = match hello {
+        let (user, pending_handlers, file_system_id, claimed, notices) = match hello {
             Ok(Ok(Some(FromAgent::Hello {
                 version,
                 user,
@@ -154,10 +153,10 @@ impl Agent {
                 )));
             }
             Ok(Ok(None)) => {
-                return Err(Box::new(exit_error(host, &stderr_tail, ending, None).await));
+                return Err(Box::new(exit_error(host, &stderr_tail, exit_code, None).await));
             }
             Ok(Err(e)) => {
-                return Err(Box::new(exit_error(host, &stderr_tail, ending, Some(&e)).await));
+                return Err(Box::new(exit_error(host, &stderr_tail, exit_code, Some(&e)).await));
             }
             Err(_) => {
                 let error = Diagnostic::new(
@@ -175,8 +174,8 @@ impl Agent {
         tracing::debug!(host, user, "the agent is ready");
         let (frames, outgoing) = mpsc::channel(8);
         let pending = Arc::new(Mutex::new(PendingRequests::default()));
-        let (exited_sender, ended) = watch::channel(false);
-        let link = Arc::new(Link::new(is_local(&tree)));
+        let (exited_sender, exited) = watch::channel(false);
+        let link = Arc::new(Link::new(is_local(&file_system_id)));
         tokio::spawn(write_frames(stdin, outgoing, link.clone()));
         let (weak_frames, host) = (frames.downgrade(), host.to_owned());
         let reader = Reader {
@@ -187,23 +186,23 @@ impl Agent {
             contents,
             packages,
             callbacks,
-            full_agent: full,
+            full_agent,
         };
         tokio::spawn(async move {
-            reader.read(stdout, stderr_tail, ending).await;
+            reader.read(stdout, stderr_tail, exit_code).await;
             let _ = exited_sender.send(true);
         });
         Ok(Agent {
             host,
             user,
-            file_system_id: tree,
+            file_system_id,
             pending_handlers,
             lock_result: claimed,
             notices,
             link,
             frames,
             pending,
-            exited: ended,
+            exited,
             ledger_names: Mutex::default(),
         })
     }

@@ -41,12 +41,13 @@ impl Host {
     /// Creates a host that is not connected yet. `same_host` is the same host over another
     /// connection, with which it shares the plan's overlay.
     pub(crate) fn new(connection: Connection, same_host: Option<&Host>) -> Host {
-        let planners = same_host.map(|host| host.overlay_holders.clone()).unwrap_or_default();
+        let overlay_holders =
+            same_host.map(|host| host.overlay_holders.clone()).unwrap_or_default();
         Host {
             connection,
             transport: SharedOnce::default(),
             agents: Mutex::default(),
-            overlay_holders: planners,
+            overlay_holders,
             login_needs_apply: AtomicBool::new(false),
         }
     }
@@ -93,12 +94,12 @@ impl Host {
         };
         // `owes` lists the handlers that become pending if the request changes something.
         shared.pending_handlers.record(&agent, &request.owes, false);
-        let answer = if request.live {
+        let receiver = if request.live {
             agent.send_request(request).await?
         } else {
             self.send_plan_request(&agent, request).await?
         };
-        Ok(PendingResponse { receiver: answer, here: agent.is_local() })
+        Ok(PendingResponse { receiver, here: agent.is_local() })
     }
 
     /// Sends a request to every agent that still responds.
@@ -113,7 +114,7 @@ impl Host {
             };
             pending.push(sent.map_or_else(
                 |error| PendingResponse::ready_response(Err(error)),
-                |answer| PendingResponse { receiver: answer, here: agent.is_local() },
+                |receiver| PendingResponse { receiver, here: agent.is_local() },
             ));
         }
         pending
@@ -619,10 +620,10 @@ pub struct PendingResponse {
 impl PendingResponse {
     /// Returns a pending response that already has its result.
     fn ready_response(response: Result<Response>) -> PendingResponse {
-        let (reply, answer) = oneshot::channel();
+        let (reply, receiver) = oneshot::channel();
         // The receiver is still in scope, so this cannot fail.
         let _ = reply.send(response);
-        PendingResponse { receiver: answer, here: true }
+        PendingResponse { receiver, here: true }
     }
 
     /// Waits for the module's response.

@@ -24,7 +24,7 @@ pub(crate) fn run<'a>(
             || command_line.to_owned(),
             |escalation| escalation.wrap(&format!("echo {MARK}; {command_line}")),
         );
-        let Channel { stdin, mut stdout, stderr, exit_code: ending } =
+        let Channel { stdin, mut stdout, stderr, exit_code } =
             transport.start(host, &script).await?;
         let stderr_tail = Tail::follow(stderr, usize::MAX);
         // The command gets no input; stdin stays open only for a password.
@@ -46,7 +46,7 @@ pub(crate) fn run<'a>(
             }
         }
         drop(stdin);
-        let code = ending.await;
+        let code = exit_code.await;
         stderr_tail.wait_for_eof().await;
         if code == 255 && !transport.is_alive().await {
             return Err(Box::new(

@@ -120,7 +120,7 @@ impl Profiler {
         let ended = self.started.elapsed();
         let mut state = lock(&self.state);
         let key = (task.id, host.to_owned());
-        let (began, items) =
+        let (began, item_count) =
             (state.running.remove(&key), state.item_counts.remove(&key).unwrap_or_default());
         let began = began.map_or_else(
             || ended.saturating_sub(result.elapsed),
@@ -133,7 +133,7 @@ impl Profiler {
             name,
             location,
             module,
-            item_count: items,
+            item_count,
             is_skipped: result.status == Status::Skipped,
             began,
             ended,

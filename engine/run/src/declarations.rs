@@ -12,7 +12,7 @@ mod spool;
 
 pub use collector::Collector;
 pub(crate) use collector::FileContent;
-pub(crate) use compare::{BECOME_USER, join_causes};
+pub(crate) use compare::{BECOME_USER, describe_unknown_inputs};
 pub use compare::{Comparison, compare};
 use language::confinement::{Identity, IdentityBuilder};
 use protocol::change::Action;
@@ -75,7 +75,7 @@ pub(crate) struct Attribute {
     /// The value, with placeholders for its secret and unknown parts.
     #[serde(rename = "shown")]
     pub(crate) display_value: Arc<str>,
-    /// Identifies the value if `shown` does not.
+    /// Identifies the value if `display_value` does not.
     pub(crate) digest: Option<String>,
     pub(crate) is_unknown: bool,
 }
@@ -156,10 +156,10 @@ impl Declaration {
             u8::from(self.error.is_some()),
         ]);
         builder.add_text(&self.conditions.concat());
-        for Attribute { name, display_value: shown, digest, .. } in &self.attributes {
+        for Attribute { name, display_value, digest, .. } in &self.attributes {
             builder.add_text(name);
             builder.add_bytes(&[u8::from(digest.is_some())]);
-            builder.add_text(digest.as_deref().unwrap_or(shown));
+            builder.add_text(digest.as_deref().unwrap_or(display_value));
         }
         builder.finish()
     }

@@ -124,13 +124,13 @@ impl Checker<'_> {
         play_scope: &PlayScope,
     ) {
         if let Some(task_loop) = &task.looped
-            && let Some(kind) = task_loop.lookup.as_deref().and_then(lookup_directory)
+            && let Some(search_subdir) = task_loop.lookup.as_deref().and_then(lookup_directory)
         {
             for name_node in
                 task_loop.items.as_list().unwrap_or(std::slice::from_ref(&task_loop.items))
             {
                 self.find_files(
-                    &FileUse { noun: "file", search_subdir: kind, name_node, task: None },
+                    &FileUse { noun: "file", search_subdir, name_node, task: None },
                     task_scope,
                     play_scope,
                 );
@@ -160,7 +160,7 @@ impl Checker<'_> {
                         nodes.push(definition.clone());
                     }
                 }
-                for (kind, term) in file_lookups(text.as_str().unwrap_or_default()) {
+                for (search_subdir, term) in file_lookups(text.as_str().unwrap_or_default()) {
                     let name_node = Node::new(
                         text.place().clone(),
                         Data::Str(format!("{{{{ {term} }}}}").into()),
@@ -168,7 +168,7 @@ impl Checker<'_> {
                     self.find_files(
                         &FileUse {
                             noun: "file",
-                            search_subdir: kind,
+                            search_subdir,
                             name_node: &name_node,
                             task: Some(task),
                         },

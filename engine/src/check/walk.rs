@@ -119,13 +119,13 @@ impl TaskScope {
 
 impl<'a> Checker<'a> {
     pub(super) fn new(loader: &'a Loader, templates: &'a Templates) -> Checker<'a> {
-        let (findings, names, tasks, playbooks) =
+        let (findings, variable_usage, tasks, visited_playbooks) =
             (Vec::new(), VariableUsage::default(), HashSet::new(), HashSet::new());
         Checker {
             loader,
             templates,
             findings,
-            variable_usage: names,
+            variable_usage,
             conditions: Conditions::default(),
             tasks,
             module_defaults: Vec::new(),
@@ -135,7 +135,7 @@ impl<'a> Checker<'a> {
             set_at_run_time: HashSet::new(),
             controller_outputs: Vec::new(),
             has_unknown_effects: false,
-            visited_playbooks: playbooks,
+            visited_playbooks,
         }
     }
 

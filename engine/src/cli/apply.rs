@@ -383,7 +383,7 @@ impl Apply {
             print(&text::render_verdicts(&annotations.verdicts, Paint::stdout()));
             return Ok(self.report_rejection());
         }
-        let ValidatedPlan { saved, extras, plan, mut session, stale_hosts: stale, undo } =
+        let ValidatedPlan { saved, extras, plan, mut session, stale_hosts, undo } =
             saved::load_and_validate(
                 path,
                 self.resume || self.take_over.is_some(),
@@ -409,8 +409,8 @@ impl Apply {
             return Ok(self.report_rejection());
         }
         let hosts = saved.plan.hosts().len();
-        if self.check || stale.len() == hosts {
-            return Ok(if stale.is_empty() { EXIT_DONE } else { EXIT_STALE });
+        if self.check || stale_hosts.len() == hosts {
+            return Ok(if stale_hosts.is_empty() { EXIT_DONE } else { EXIT_STALE });
         }
         if self.needs_confirmation() {
             let summary = undo.as_ref().map(|(_, summary)| summary);
@@ -444,7 +444,7 @@ impl Apply {
                 approval: Approval::Saved,
                 fail_on: rechecked_annotations.fail_on,
             }),
-            &stale,
+            &stale_hosts,
         );
         let fully_applied = match &outcome {
             Ok(code) => *code == EXIT_DONE,

@@ -52,14 +52,15 @@ struct Generator {
 
 /// Generates a playbook with about `tasks` tasks.
 pub(crate) fn generate(seed: u64, tasks: usize) -> Generated {
-    let texts = ["'plain'", "inventory_hostname", "greeting"].map(str::to_owned).to_vec();
+    let string_expressions =
+        ["'plain'", "inventory_hostname", "greeting"].map(str::to_owned).to_vec();
     let mut generator = Generator {
         rng: Rng(seed),
         name_counter: 0,
         directories: vec!["{{ root }}".into()],
         fixed_files: vec!["{{ root }}/fixed".into()],
         edited_files: vec!["{{ root }}/found".into()],
-        string_expressions: texts,
+        string_expressions,
         conditions: vec!["greeting is defined".into(), "inventory_hostname == 'a'".into()],
         support_files: Vec::new(),
         handlers: Vec::new(),
@@ -79,8 +80,8 @@ pub(crate) fn generate(seed: u64, tasks: usize) -> Generated {
         ("old", "gone soon\n"),
         ("full/deep", "x\n"),
     ];
-    let before = before.map(|(name, text)| (name.to_owned(), text.to_owned())).to_vec();
-    Generated { site: json!([play]), support_files: generator.support_files, initial_files: before }
+    let initial_files = before.map(|(name, text)| (name.to_owned(), text.to_owned())).to_vec();
+    Generated { site: json!([play]), support_files: generator.support_files, initial_files }
 }
 
 impl Generator {

@@ -56,10 +56,13 @@ impl JumpHost {
             })?;
         let (program, rest) =
             line.trim().strip_prefix("exec ").unwrap_or(line.trim()).split_once(' ')?;
-        let rest = format!(" {rest}");
-        let forward_option = FORWARD_OPTION.as_ref()?.find(&rest).ok()??;
-        let args_without_forward =
-            [&rest[..forward_option.start()], &rest[forward_option.end()..]].concat();
+        let args_with_forward = format!(" {rest}");
+        let forward_option = FORWARD_OPTION.as_ref()?.find(&args_with_forward).ok()??;
+        let args_without_forward = [
+            &args_with_forward[..forward_option.start()],
+            &args_with_forward[forward_option.end()..],
+        ]
+        .concat();
         // Do not share if the command has other `%` tokens, which differ per host, runs further
         // commands, or already uses connection sharing.
         let is_unshareable = args_without_forward.contains(['%', '|', ';', '&', '\n'])
@@ -69,7 +72,7 @@ impl JumpHost {
         (is_ssh && !is_unshareable).then(|| JumpHost {
             arg_range,
             program: program.to_owned(),
-            args_with_forward: rest,
+            args_with_forward,
             args_without_forward,
         })
     }

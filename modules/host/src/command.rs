@@ -373,7 +373,7 @@ fn start(
         }
     };
     let group = i32::try_from(child.id()).ok().and_then(rustix::process::Pid::from_raw);
-    *running = group.map(|group| RunningProgram { process_group: group, is_uninterruptible });
+    *running = group.map(|process_group| RunningProgram { process_group, is_uninterruptible });
     Ok(child)
 }
 

@@ -52,10 +52,9 @@ impl Host {
     /// # Errors
     /// The overlay cannot be parsed.
     pub fn restore_handover(&mut self, handover: HostHandover) -> io::Result<()> {
-        let HostHandover { overlay, secret_files, treats_all_as_secret: hides_all, guarded_run } =
-            handover;
+        let HostHandover { overlay, secret_files, treats_all_as_secret, guarded_run } = handover;
         guarded_run.as_deref().into_iter().for_each(access::start_watchdog);
-        self.secret_files = SecretFiles { paths: secret_files, treats_all_as_secret: hides_all };
+        self.secret_files = SecretFiles { paths: secret_files, treats_all_as_secret };
         self.import_overlay(&overlay)
             .map_err(|_| io::Error::other("the planned state of this host cannot be read"))
     }

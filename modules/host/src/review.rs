@@ -115,11 +115,11 @@ fn unreviewed_change_error() -> ModuleError {
 }
 
 impl Host {
-    /// Restricts the following module runs, which belong to `request`, to the changes in `review`.
-    /// `None` lifts the restriction.
-    pub fn restrict_to_review(&mut self, request: u64, review: Option<Review>) {
+    /// Restricts the following module runs, which belong to `request_id`, to the changes in
+    /// `review`. `None` lifts the restriction.
+    pub fn restrict_to_review(&mut self, request_id: u64, review: Option<Review>) {
         self.restriction = review.map(|review| ReviewRestriction {
-            request_id: request,
+            request_id,
             review,
             stage: ApprovalStage::Unchecked,
             protection_failure: None,

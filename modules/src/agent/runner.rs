@@ -61,7 +61,7 @@ pub(super) fn process_messages(
     events: &Sender<Event>,
     run_stopped: &AtomicBool,
 ) {
-    let RunnerState { mut records, last_failed: mut failed, mut waiting } = state;
+    let RunnerState { mut records, mut last_failed, mut waiting } = state;
     let children = host.children();
     let event_sender = events.clone();
     host.on_streamed_changes(move |id, after, changes| {
@@ -87,7 +87,7 @@ pub(super) fn process_messages(
         }
         let needs_full = match &job {
             ToAgent::Run(request) => {
-                !is_refused(request, failed, run_stopped) && !core_modules::can_handle(request)
+                !is_refused(request, last_failed, run_stopped) && !core_modules::can_handle(request)
             }
             ToAgent::MayRun { request, .. } => !core_modules::can_handle(request),
             _ => false,
@@ -102,7 +102,7 @@ pub(super) fn process_messages(
                 waiting.extend(jobs.try_iter());
                 let handover = Handover::new(
                     host,
-                    RunnerState { records, last_failed: failed, waiting },
+                    RunnerState { records, last_failed, waiting },
                     run_stopped.load(Ordering::Relaxed),
                 );
                 let _ = events.send(Event::HandOver(program, Box::new(handover)));
@@ -112,7 +112,7 @@ pub(super) fn process_messages(
             None => {}
         }
         let event = match job {
-            ToAgent::Run(request) if is_refused(&request, failed, run_stopped) => {
+            ToAgent::Run(request) if is_refused(&request, last_failed, run_stopped) => {
                 tracing::debug!(
                     request = request.id,
                     "refused a speculative request: an earlier one failed or the run is stopping"
@@ -124,7 +124,7 @@ pub(super) fn process_messages(
                 }))
             }
             ToAgent::Run(request) if let Some(failure) = fetch_failure => {
-                failed = request.turn.or(failed);
+                last_failed = request.turn.or(last_failed);
                 Event::send(FromAgent::Done(work::failure_response(
                     request.id,
                     failure,
@@ -176,7 +176,7 @@ pub(super) fn process_messages(
                     if children.is_shutting_down() {
                         return;
                     }
-                    failed = queue_position.or(failed);
+                    last_failed = queue_position.or(last_failed);
                 }
                 waiting.extend(jobs.try_iter());
                 match can_batch(&response, live, waiting.front()) {

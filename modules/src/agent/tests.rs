@@ -103,8 +103,8 @@ impl FakeController {
     }
 
     fn start_with(panics_are_fatal: bool) -> FakeController {
-        let (input, to) = io::pipe().expect("a pipe");
-        let (mut from, output) = io::pipe().expect("a pipe");
+        let (input, to_agent) = io::pipe().expect("a pipe");
+        let (mut from_agent, output) = io::pipe().expect("a pipe");
         let agent = thread::spawn(move || {
             serve_modules(
                 Capabilities { find_module: find, ..FULL },
@@ -114,9 +114,9 @@ impl FakeController {
                 panics_are_fatal,
             )
         });
-        let hello = protocol::messages::read_frame(&mut from).expect("a message");
+        let hello = protocol::messages::read_frame(&mut from_agent).expect("a message");
         assert!(matches!(hello, Some(FromAgent::Hello { user, .. }) if !user.is_empty()));
-        FakeController { to_agent: to, from_agent: from, agent }
+        FakeController { to_agent, from_agent, agent }
     }
     fn send(&mut self, message: &ToAgent) {
         protocol::messages::write_frame(&mut self.to_agent, message).expect("sent");
@@ -463,8 +463,8 @@ fn a_dead_connection_ends_the_program_and_the_agent() {
     while !begun.exists() {
         thread::sleep(Duration::from_millis(5));
     }
-    let FakeController { to_agent: to, agent, .. } = engine;
-    drop(to);
+    let FakeController { to_agent, agent, .. } = engine;
+    drop(to_agent);
     agent.join().expect("no panic").expect("a clean end");
     thread::sleep(Duration::from_millis(3500));
     assert!(!after.exists(), "the program went on");

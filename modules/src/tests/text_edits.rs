@@ -25,11 +25,11 @@ struct EditCase {
 const KEY: &str = "AAAAC3NzaC1lZDI1NTE5AAAAIKPbpMDtcJgmI8XRUSwXMxbVo5ep5CkGdNz1tQhMBM3c";
 
 fn edit_cases() -> Vec<EditCase> {
-    let row = |module, common, steps: [Value; 3], others| EditCase {
+    let row = |module, common, steps: [Value; 3], unrelated_lines| EditCase {
         module,
         common,
         steps: steps.to_vec(),
-        unrelated_lines: others,
+        unrelated_lines,
         restores_original: true,
         multiline_arguments: &[],
     };

@@ -97,9 +97,9 @@ fn parse_directive(directive: &str) -> Result<Vec<Rule>, String> {
         |name: &str| components(if includes { name } else { name.trim_end_matches('/') });
     let exact_rule = |pattern: &&str| Rule { includes, prefix: components(pattern), suffix: None };
     // The pattern may start in the middle of a name: `global-exclude .key` matches `site.key`.
-    let recursive_rule = |start: Vec<String>, pattern: &str| Rule {
+    let recursive_rule = |prefix: Vec<String>, pattern: &str| Rule {
         includes,
-        prefix: start,
+        prefix,
         suffix: Some(components(&format!("*{pattern}"))),
     };
     let is_action = |word: &str| word.ends_with("include") || !includes || word == "graft";

@@ -23,8 +23,8 @@ pub(super) struct CacheKeyInputs {
 
 impl CacheKeyInputs {
     /// Returns the inputs of a plugin that reads only environment variables with these prefixes.
-    pub(super) const fn from_env_prefixes(variables: &'static [&'static str]) -> CacheKeyInputs {
-        CacheKeyInputs { env_prefixes: variables, files: |_| Ok(Vec::new()) }
+    pub(super) const fn from_env_prefixes(env_prefixes: &'static [&'static str]) -> CacheKeyInputs {
+        CacheKeyInputs { env_prefixes, files: |_| Ok(Vec::new()) }
     }
 }
 

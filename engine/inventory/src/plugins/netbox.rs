@@ -281,12 +281,12 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
             .unwrap_or_else(|| format!("device-{}", string_at(machine, "id").unwrap_or_default()));
         let host_vars = variable_builder.variables_for(machine, is_virtual)?;
         let groups = grouping.groups_for(machine, &host_vars);
-        let mut facts = machine.as_map().cloned().unwrap_or_default();
-        facts.insert(Value::str("is_virtual"), is_virtual.into());
+        let mut expression_vars = machine.as_map().cloned().unwrap_or_default();
+        expression_vars.insert(Value::str("is_virtual"), is_virtual.into());
         discovered.hosts.push(FoundHost {
             names: vec![name],
             vars: variable_builder.rename_variables(host_vars)?,
-            expression_vars: facts,
+            expression_vars,
             groups,
         });
     }

@@ -101,11 +101,12 @@ impl PlaybookLocation {
         let root = repository.or_else(|| path.parent()).unwrap_or(Path::new("")).to_owned();
         let directory =
             root.file_name().map(|name| format!("{}/", name.to_string_lossy())).unwrap_or_default();
-        let name = repository.and_then(|root| name_from_file(root).or_else(|| remote_url(root)));
+        let repository_name =
+            repository.and_then(|root| name_from_file(root).or_else(|| remote_url(root)));
         PlaybookLocation {
             directory,
             path: path.strip_prefix(&root).unwrap_or(&path).display().to_string(),
-            repository_name: name,
+            repository_name,
             root,
         }
     }

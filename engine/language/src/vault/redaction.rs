@@ -22,28 +22,28 @@ impl Redaction {
     /// Collects the secrets in these values, their longer lines, the decrypted strings that they
     /// contain, and the secrets that playbooks have registered.
     pub fn of<'a>(values: impl IntoIterator<Item = &'a Value>, vault: &Vault) -> Redaction {
-        let mut texts = Vec::new();
+        let mut secrets = Vec::new();
         for value in values {
-            collect_secret_texts(value, false, &mut texts);
+            collect_secret_texts(value, false, &mut secrets);
         }
         let parts: Vec<String> =
-            texts.iter().flat_map(|t| vault.secrets_in(t)).map(|t| t.to_string()).collect();
-        texts.extend(parts);
-        texts.extend(vault.registered_secrets().iter().map(ToString::to_string));
-        let lines: Vec<String> = texts
+            secrets.iter().flat_map(|t| vault.secrets_in(t)).map(|t| t.to_string()).collect();
+        secrets.extend(parts);
+        secrets.extend(vault.registered_secrets().iter().map(ToString::to_string));
+        let lines: Vec<String> = secrets
             .iter()
             .flat_map(|t| t.lines())
             .map(str::trim)
             .filter(|l| l.len() >= MIN_LINE_BYTES)
             .map(str::to_owned)
             .collect();
-        texts.extend(lines);
-        let quoted: Vec<String> = texts.iter().flat_map(|text| escaped_forms(text)).collect();
-        texts.extend(quoted);
+        secrets.extend(lines);
+        let quoted: Vec<String> = secrets.iter().flat_map(|text| escaped_forms(text)).collect();
+        secrets.extend(quoted);
         // Longest first, so that a secret that contains another is redacted completely.
-        texts.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
-        texts.dedup();
-        Redaction { secrets: texts }
+        secrets.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
+        secrets.dedup();
+        Redaction { secrets }
     }
 
     /// Returns this redaction plus the secrets in `additional` that have at least `MIN_LINE_BYTES`
@@ -66,9 +66,9 @@ impl Redaction {
         if new.is_empty() {
             return None;
         }
-        let mut texts: Vec<String> = self.secrets.iter().chain(new).cloned().collect();
-        texts.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
-        Some(Redaction { secrets: texts })
+        let mut secrets: Vec<String> = self.secrets.iter().chain(new).cloned().collect();
+        secrets.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
+        Some(Redaction { secrets })
     }
 
     /// Returns the secrets, longest first.

@@ -59,12 +59,12 @@ pub(crate) async fn start(
         let channel =
             Channel::spawn_local(&program.file, &program.path, &arguments(claim.as_deref()))
                 .map_err(|e| transport::cannot_start_error(&program.path.to_string_lossy(), &e))?;
-        let Channel { stdin, stdout, stderr, exit_code: ending } = channel;
+        let Channel { stdin, stdout, stderr, exit_code } = channel;
         return Ok(AgentProcess {
             stdin,
             stdout,
             stderr_tail: agent_log::capture_stderr(host, stderr),
-            exit_code: ending,
+            exit_code,
             full_agent: None,
         });
     }
@@ -224,7 +224,7 @@ async fn drive_bootstrap(
     escalation: Option<Escalation>,
     silence: impl Future<Output = ()>,
 ) -> Result<StartOutcome> {
-    let Channel { mut stdin, stdout, stderr, exit_code: ending } = channel;
+    let Channel { mut stdin, stdout, stderr, exit_code } = channel;
     let (stdout, stderr_tail) = (BufReader::new(stdout), agent_log::capture_stderr(host, stderr));
     let mut session = BootstrapSession {
         host,
@@ -232,7 +232,7 @@ async fn drive_bootstrap(
         stderr_tail,
         unexpected_lines: Vec::new(),
         escalation,
-        exit_code: Some(ending),
+        exit_code: Some(exit_code),
         shell_started: false,
     };
     let first_answer = tokio::select! {
@@ -274,12 +274,12 @@ async fn drive_bootstrap(
         };
     };
     let full_agent = agent_for(machine).cloned();
-    let ending = session.exit_code.take().unwrap_or_else(|| Box::pin(async { 255 }));
+    let exit_code = session.exit_code.take().unwrap_or_else(|| Box::pin(async { 255 }));
     Ok(StartOutcome::Started(AgentProcess {
         stdin,
         stdout: Box::new(session.stdout),
         stderr_tail: session.stderr_tail,
-        exit_code: ending,
+        exit_code,
         full_agent,
     }))
 }

@@ -47,11 +47,11 @@ pub(super) fn draw_target(visible: bool) -> ProgressDrawTarget {
 }
 
 impl Progress {
-    pub(super) fn new(terminal: bool) -> Progress {
+    pub(super) fn new(is_terminal: bool) -> Progress {
         let now = Instant::now();
         Progress {
-            bars: MultiProgress::with_draw_target(draw_target(terminal)),
-            is_terminal: terminal,
+            bars: MultiProgress::with_draw_target(draw_target(is_terminal)),
+            is_terminal,
             host_count: 0,
             active: HashMap::new(),
             shared_bar: None,

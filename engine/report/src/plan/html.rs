@@ -90,10 +90,10 @@ impl Page<'_> {
 
 /// Renders the waves (`serial` batches) of a play's rolling update as an HTML `<details>` block.
 fn render_rollout(rollout: &Rollout) -> String {
-    let Rollout { waves, stop_rule: rule, .. } = rollout;
+    let Rollout { waves, stop_rule, .. } = rollout;
     let hosts: String =
         waves.iter().map(|hosts| format!("<li>{}</li>", escape_html(hosts))).collect();
-    let (title, rule) = (escape_html(&rollout.title()), escape_html(rule));
+    let (title, rule) = (escape_html(&rollout.title()), escape_html(stop_rule));
     format!(
         "<details class=\"waves\" open><summary>{title}</summary><ol>{hosts}</ol><p class=\"quiet\">{rule}</p></details>\n"
     )

@@ -81,8 +81,8 @@ fn describe_rollout(plays: &[PlannedPlay]) -> Rollout {
     } else {
         format!(" Checked by: {}.", checks.join(", "))
     };
-    let rule = format!("The run stops after a wave in which {stop_condition}.{checks}");
-    Rollout { play: plays[0].name.clone(), waves, stop_rule: rule }
+    let stop_rule = format!("The run stops after a wave in which {stop_condition}.{checks}");
+    Rollout { play: plays[0].name.clone(), waves, stop_rule }
 }
 
 #[cfg(test)]

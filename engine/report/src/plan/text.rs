@@ -70,14 +70,17 @@ pub fn render_overview(overview: &Overview<'_>, style: Style) -> String {
     let mut out = render_changes(overview, &outline, style);
     for rollout in rolling_update::find_rollouts(plan) {
         write_prose(&mut out, &paint.bold(&escape::escape_single_line(&rollout.title())));
-        let Rollout { waves, stop_rule: rule, .. } = rollout;
+        let Rollout { waves, stop_rule, .. } = rollout;
         for (number, hosts) in waves.iter().enumerate() {
             write_prose(
                 &mut out,
                 &format!("  {}  {}", number + 1, escape::escape_single_line(hosts)),
             );
         }
-        write_prose(&mut out, &format!("  {}\n", paint.dim(&escape::escape_single_line(&rule))));
+        write_prose(
+            &mut out,
+            &format!("  {}\n", paint.dim(&escape::escape_single_line(&stop_rule))),
+        );
     }
     write_prose(&mut out, &overview.title());
     if let Some(message) =

@@ -136,14 +136,14 @@ fn total_without_one_call(spans: &[&Span], calls: usize) -> Duration {
 mod tests {
     use super::*;
 
-    fn span(host: &str, module: &str, items: usize, from: u64, to: u64) -> Span {
+    fn span(host: &str, module: &str, item_count: usize, from: u64, to: u64) -> Span {
         let at = Duration::from_millis;
         Span {
             host: host.into(),
             name: String::new(),
             location: Some(format!("site.yaml:{from}")),
             module: module.into(),
-            item_count: items,
+            item_count,
             is_skipped: false,
             began: at(from),
             ended: at(to),

@@ -98,7 +98,7 @@ fn with_placeholders_for(
     args: &Map,
     names: &[&str],
 ) -> Option<PartialArguments> {
-    let (mut args, mut secret) = (args.clone(), false);
+    let (mut args, mut has_secret) = (args.clone(), false);
     for (name, value) in args.iter_mut().filter(|(_, value)| value.first_unknown().is_some()) {
         let name = name.as_str().filter(|name| names.contains(name))?;
         if PASSWORD_ARGUMENTS.contains(&name) {
@@ -109,10 +109,10 @@ fn with_placeholders_for(
             .run
             .templates
             .render_partial(subject::unrendered_argument(ctx, name)?, &scope.template_scope())?;
-        secret |= value.has_secret() || text.contains(REDACTED);
+        has_secret |= value.has_secret() || text.contains(REDACTED);
         *value = text.into();
     }
-    Some(PartialArguments { args, has_secret: secret })
+    Some(PartialArguments { args, has_secret })
 }
 
 /// Runs a module on the task's host with rendered arguments.

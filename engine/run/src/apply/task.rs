@@ -109,12 +109,13 @@ async fn run_and_commit(
         }
     };
     let task = rendered_task.as_ref().unwrap_or(task);
-    let handler = if let StepKind::Handler(_, number) = step.kind { Some(number) } else { None };
-    let may_not_be_notified = handler
+    let handler_index =
+        if let StepKind::Handler(_, number) = step.kind { Some(number) } else { None };
+    let may_not_be_notified = handler_index
         .is_some_and(|number| !run.live && run.progress.take_uncertain_notification(host, number));
     let may_speculate = pipelining::may_speculate(run, step);
     let ctx = TaskContext {
-        handler_index: handler,
+        handler_index,
         may_not_be_notified,
         may_speculate,
         ..TaskContext::new((run, batch), (step, task), host, scope, (slot, snapshot))
@@ -399,7 +400,7 @@ impl TaskContext<'_> {
         outcome.redacted(&Redaction::of(secrets.iter(), self.run.templates.vault()))
     }
 
-    /// Returns the outcome for a false condition. The task is still treated as declared.
+    /// Returns the outcome for a false condition. The task's resources are not pruned.
     pub(crate) fn skipped_by_condition(&self, condition: Option<String>) -> TaskOutcome {
         self.record_unevaluated();
         TaskOutcome::skipped(condition)

@@ -9,7 +9,7 @@ use indexmap::{IndexMap, IndexSet};
 use plan::event::{Changed, Status};
 use plan::{Plan, PlannedChange, PlannedPlay, PlannedResult, PlannedTask, UndeclaredResources};
 use protocol::change::Action;
-pub(crate) use resource::{BECOME_USER, join_causes};
+pub(crate) use resource::{BECOME_USER, describe_unknown_inputs};
 use resource::{Certainty, Difference};
 use std::collections::HashSet;
 use std::fs::File;
@@ -62,9 +62,9 @@ pub fn compare(base: File, head: File, directories: (&str, &str)) -> io::Result<
     let mut tasks: IndexMap<TaskKey, (usize, PlannedTask)> = IndexMap::new();
     let mut warnings = IndexSet::new();
     for host in &hosts {
-        let host::HostComparison { differences, removed, untriggered_handlers: idle_handlers } =
+        let host::HostComparison { differences, removed, untriggered_handlers } =
             host::compare(host, &mut base, &mut head)?;
-        for handler in idle_handlers {
+        for handler in untriggered_handlers {
             warnings.insert(describe_untriggered_handler(&handler));
             comparison
                 .untriggered_handlers
@@ -99,17 +99,11 @@ fn add_difference(
     host: &str,
     difference: Difference,
 ) {
-    let Difference { position, declaration, change, certainty: verdict, .. } = difference;
+    let Difference { position, declaration, change, certainty, .. } = difference;
     let (origin, delegate) = (&declaration.origin, &declaration.delegate);
-    let row = PlannedResult { delegate: delegate.clone(), ..empty_row(&verdict) };
+    let row = PlannedResult { delegate: delegate.clone(), ..empty_row(&certainty) };
     let (name, location) = (origin.task.clone(), origin.place.clone());
-    let key = TaskKey {
-        play: origin.play,
-        name,
-        location,
-        delegate: delegate.clone(),
-        certainty: verdict,
-    };
+    let key = TaskKey { play: origin.play, name, location, delegate: delegate.clone(), certainty };
     let (_, task) = tasks.entry(key).or_insert_with(|| {
         let task = empty_task(&origin.task, &origin.module, &origin.place);
         (position, PlannedTask { handler: origin.handler.is_some(), ..task })

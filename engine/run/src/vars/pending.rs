@@ -57,12 +57,12 @@ impl PendingView {
     /// Creates the view for a task that is evaluated while earlier steps with these expected
     /// effects are still running.
     pub fn new(effects: Vec<Arc<ExpectedEffects>>, other_hosts_pending: bool) -> PendingView {
-        let setting_variables =
+        let variable_setters =
             effects.iter().filter(|effects| !effects.variables.is_empty()).cloned().collect();
         let facts = effects.iter().map(|effects| effects.facts).max().unwrap_or_default();
         PendingView {
             effects,
-            variable_setters: setting_variables,
+            variable_setters,
             facts,
             other_hosts_pending,
             ..PendingView::default()

@@ -417,13 +417,13 @@ fn read_credentials_file(
 /// is a URL.
 fn cloud_endpoints(name: &str, environment: &Environment) -> Result<Cloud> {
     let make_cloud = |login: &str, manager: &str, vaults: &str| {
-        let login = environment
+        let login_url = environment
             .get("AZURE_AUTHORITY_HOST")
             .unwrap_or(login)
             .trim_end_matches('/')
             .to_owned();
         Ok(Cloud {
-            login_url: login,
+            login_url,
             resource_manager_url: manager.into(),
             key_vault_suffix: vaults.into(),
         })

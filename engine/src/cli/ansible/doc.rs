@@ -77,17 +77,18 @@ fn split_directories(path_lists: &[String]) -> Vec<PathBuf> {
 impl DocProgram {
     pub(crate) fn run(&self) -> Result<u8, Vec<Diagnostic>> {
         let config = Config::read();
-        let base = crate::cli::setup::session::playbook_directory(self.playbook_dir.as_deref());
+        let playbook_dir =
+            crate::cli::setup::session::playbook_directory(self.playbook_dir.as_deref());
         if self.kind == "role" && !self.metadata_dump {
             return Ok(self.print_roles(&roles::Roles::discover(
                 &config,
                 &split_directories(&self.roles),
-                &base,
+                &playbook_dir,
             )));
         }
-        let mut modules = split_directories(&self.module_path);
-        modules.extend(config.paths("ANSIBLE_LIBRARY", "defaults", "library"));
-        let catalog = Catalog { module_dirs: modules, playbook_dir: base };
+        let mut module_dirs = split_directories(&self.module_path);
+        module_dirs.extend(config.paths("ANSIBLE_LIBRARY", "defaults", "library"));
+        let catalog = Catalog { module_dirs, playbook_dir };
         if self.metadata_dump {
             return Ok(self.print_metadata_dump(&catalog));
         }

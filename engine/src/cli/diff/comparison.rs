@@ -295,16 +295,10 @@ impl<'a> SandboxAccess<'a> {
     fn new(revisions: &'a Revisions, project: &'a Path) -> io::Result<SandboxAccess<'a>> {
         let untracked = revisions.repository.untracked(true)?;
         let is_installed = |path: &&PathBuf| contains_dependencies(&revisions.root().join(path));
-        let shared = untracked.iter().filter(is_installed).cloned().collect();
-        let outside =
+        let shared_untracked = untracked.iter().filter(is_installed).cloned().collect();
+        let external_paths =
             INSTALLED_DIRECTORIES.iter().map(|path| expand_home(Path::new(path))).collect();
-        Ok(SandboxAccess {
-            revisions,
-            project,
-            untracked,
-            shared_untracked: shared,
-            external_paths: outside,
-        })
+        Ok(SandboxAccess { revisions, project, untracked, shared_untracked, external_paths })
     }
 
     /// Makes the files specified in the options and the environment readable, and rewrites their

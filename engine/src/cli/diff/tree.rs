@@ -71,10 +71,16 @@ impl RevisionTree {
     }
 
     /// Records the digest of a file whose effect on hosts a diff cannot evaluate, such as a plugin.
-    fn add_opaque(&mut self, path: &Path, kind: &'static str, why: &'static str, content: &[u8]) {
+    fn add_opaque(
+        &mut self,
+        path: &Path,
+        kind: &'static str,
+        reason: &'static str,
+        content: &[u8],
+    ) {
         self.opaque.insert(
             path.to_owned(),
-            OpaqueFile { kind, reason: why, digest: digest::content_hash(content) },
+            OpaqueFile { kind, reason, digest: digest::content_hash(content) },
         );
     }
 

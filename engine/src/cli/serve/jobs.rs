@@ -131,10 +131,10 @@ fn parse_job(entry: &Node) -> Result<Job> {
         JobKind::Plans(directory) => format!("plans in {}", directory.display()),
         JobKind::TakeOver => "runs of others".to_owned(),
     });
-    let every = parse_duration(&every.raw_value().to_string()).ok_or_else(|| {
+    let interval = parse_duration(&every.raw_value().to_string()).ok_or_else(|| {
         error_at(every, "`every` must be a duration such as `90s`, `30m`, `12h` or `1d`".into())
     })?;
-    Ok(Job { name, interval: every, kind })
+    Ok(Job { name, interval, kind })
 }
 
 /// Parses `90s`, `30m`, `12h`, `1d` or a bare number of seconds. Returns `None` for anything else,

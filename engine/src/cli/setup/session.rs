@@ -187,13 +187,13 @@ impl Session {
     ) -> Result<Session, Vec<Diagnostic>> {
         let opened_at = Instant::now();
         let playbook = &with_configured_tags(playbook, config);
-        let sources = inventory_sources(hosts, config);
+        let inventory_sources = inventory_sources(hosts, config);
         let vault = hosts.vault.open(config)?;
         let inventory_options = read_options(hosts, &playbook.extra_vars, config, &vault)?;
         let inventory = if hosts.records_origins {
-            Inventory::read_with_origins(&sources, &inventory_options)?
+            Inventory::read_with_origins(&inventory_sources, &inventory_options)?
         } else {
-            Inventory::read_deferring_var_errors(&sources, &inventory_options)?
+            Inventory::read_deferring_var_errors(&inventory_sources, &inventory_options)?
         };
         let unmatched = check_limit(&inventory, hosts.limit.as_deref())?;
         for warning in inventory.warnings.iter().chain(&unmatched) {
@@ -236,7 +236,7 @@ impl Session {
         }
         Ok(Session {
             inventory,
-            inventory_sources: sources,
+            inventory_sources,
             options,
             settings,
             more_settings,

@@ -233,10 +233,10 @@ impl WorkerLink {
     fn dispatch(&self, message: FromWorker) {
         let mut channels = lock(&self.channels);
         match message {
-            FromWorker::Reply { number, error: trouble } => {
+            FromWorker::Reply { number, error } => {
                 if let Some(reply) = lock(&self.pending_replies).remove(&number) {
                     // The caller may have timed out.
-                    let _ = reply.send(trouble);
+                    let _ = reply.send(error);
                 }
             }
             FromWorker::Output { channel, stream, data } => {

@@ -180,9 +180,9 @@ impl Bus {
     async fn connect(&self) -> Result<BusConnection> {
         let directory = &self.address.folder;
         let key = directory.read_key_pair()?;
-        let directory = WorkerRegistry::new(directory.trusted_workers()?, directory.clone());
+        let registry = WorkerRegistry::new(directory.trusted_workers()?, directory.clone());
         let client = self.address.connect("engine").await?;
-        Ok(BusConnection { client, key, registry: directory, links: tokio::sync::Mutex::default() })
+        Ok(BusConnection { client, key, registry, links: tokio::sync::Mutex::default() })
     }
 }
 

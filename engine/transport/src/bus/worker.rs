@@ -95,14 +95,14 @@ fn start_worker(
             .subscribe(format!("engine.worker.{}", subject_token(&options.name)))
             .await
             .map_err(subscribe_error)?;
-        let program = std::env::current_exe().unwrap_or_default();
+        let askpass_program = std::env::current_exe().unwrap_or_default();
         let worker = Arc::new(Worker {
             name: options.name,
             served_hosts: options.reach,
             key,
             address: options.address,
             client,
-            askpass_program: program,
+            askpass_program,
             connect_permits: Semaphore::new(MAX_CONCURRENT_CONNECTS),
         });
         // Flush, so that the broker has registered the subscriptions.
@@ -433,10 +433,9 @@ impl ControllerSession {
             () = self.tunnel.wait_closed() => None,
         };
         let code = exit_code.unwrap_or(255);
-        let lost = exit_code.is_none() || code == 255 && !transport.is_alive().await;
-        self.send_to_controller(&FromWorker::Exited { channel, code, is_connection_lost: lost })
-            .await;
-        if lost {
+        let is_connection_lost = exit_code.is_none() || code == 255 && !transport.is_alive().await;
+        self.send_to_controller(&FromWorker::Exited { channel, code, is_connection_lost }).await;
+        if is_connection_lost {
             stdout_task.abort();
             stderr_task.abort();
             for stream in [Stream::Stdout, Stream::Stderr] {

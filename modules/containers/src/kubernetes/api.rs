@@ -189,13 +189,13 @@ impl Api {
                     .into_iter()
                     .flatten()
                     .chain([&resource["singularName"]]);
-                let names = names
+                let aliases = names
                     .filter_map(|name| {
                         name.as_str().filter(|name| !name.is_empty()).map(str::to_string)
                     })
                     .collect();
                 Some(ResourceKind {
-                    aliases: names,
+                    aliases,
                     ..ResourceKind::new(
                         api_version,
                         resource["kind"].as_str()?,

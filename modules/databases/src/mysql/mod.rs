@@ -82,10 +82,10 @@ impl Login {
             logins.insert(0, self.option_file_content(host, Some("root"), Some("")));
         }
         let mut last_error = String::new();
-        for options in logins {
+        for option_file_content in logins {
             let mut client = Client {
                 program,
-                option_file_content: options,
+                option_file_content,
                 session_setup: String::new(),
                 version: String::new(),
                 is_pending: false,
@@ -260,13 +260,13 @@ impl Client {
             return Ok(self.clone());
         }
         // If an option appears twice, the last value wins.
-        let options = format!(
+        let option_file_content = format!(
             "{}[client]\nuser={}\npassword={}\n",
             self.option_file_content,
             quote_option_value(user),
             quote_option_value(password)
         );
-        Ok(Client { option_file_content: options, ..self.clone() })
+        Ok(Client { option_file_content, ..self.clone() })
     }
 
     pub(crate) fn is_mariadb(&self) -> bool {

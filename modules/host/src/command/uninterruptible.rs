@@ -198,7 +198,7 @@ impl StartedProgram {
     pub(super) fn register_as_running(&self, children: &ChildProcesses) {
         let group = i32::try_from(self.child.id()).ok().and_then(rustix::process::Pid::from_raw);
         *children.running() =
-            group.map(|group| RunningProgram { process_group: group, is_uninterruptible: true });
+            group.map(|process_group| RunningProgram { process_group, is_uninterruptible: true });
     }
 
     /// Collects output until the program exits, and returns its exit status. Returns `None` if

@@ -314,7 +314,8 @@ fn parse_messages(mut bytes: &[u8], found: &mut Vec<Address>) -> bool {
 
 /// Parses one `ifaddrmsg` and its attributes.
 fn parse_address(message: &[u8]) -> Option<Address> {
-    let (prefix, scope, index) = (*message.get(1)?, *message.get(3)?, u32_at(message, 4)?);
+    let (prefix, scope, interface_index) =
+        (*message.get(1)?, *message.get(3)?, u32_at(message, 4)?);
     let (mut address, mut local, mut label, mut broadcast) = (None, None, None, None);
     let mut attributes = message.get(8..)?;
     while let (Some(length), Some(kind)) = (u16_at(attributes, 0), u16_at(attributes, 2)) {
@@ -329,14 +330,7 @@ fn parse_address(message: &[u8]) -> Option<Address> {
         attributes = attributes.get(usize::from(length).next_multiple_of(4)..).unwrap_or_default();
     }
     let broadcast = broadcast.and_then(|b| if let IpAddr::V4(b) = b { Some(b) } else { None });
-    Some(Address {
-        interface_index: index,
-        label,
-        address: local.or(address)?,
-        prefix,
-        broadcast,
-        scope,
-    })
+    Some(Address { interface_index, label, address: local.or(address)?, prefix, broadcast, scope })
 }
 
 fn parse_ip(data: &[u8]) -> Option<IpAddr> {

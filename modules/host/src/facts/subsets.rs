@@ -37,7 +37,7 @@ impl FactSelection {
     /// Fails on the first unknown name.
     pub fn of(names: &[String]) -> Result<FactSelection, String> {
         let wanted = Subset::from_gather_subset(names)?;
-        let parts = Subset::selected_min_parts(names)
+        let min_parts = Subset::selected_min_parts(names)
             .map(|parts| parts.into_iter().map(str::to_owned).collect::<Vec<_>>());
         // Including a name explicitly overrides its exclusion.
         let excluded = names
@@ -48,7 +48,7 @@ impl FactSelection {
             .filter(|name| *name != "all" && !super::SUBSET_NAMES.contains(name))
             .map(str::to_owned)
             .collect();
-        let is_selected = |name: &str| match (name, &parts) {
+        let is_selected = |name: &str| match (name, &min_parts) {
             ("hardware", _) => wanted.contains(&Subset::Hardware),
             ("network", _) => wanted.contains(&Subset::Network),
             (name, Some(parts)) => parts.iter().any(|part| part == name),
@@ -61,7 +61,7 @@ impl FactSelection {
             .filter(|(name, _)| is_selected(name))
             .flat_map(|(_, required_parts)| required_parts.iter().copied())
             .collect();
-        Ok(FactSelection { wanted, min_parts: parts, excluded, dependencies })
+        Ok(FactSelection { wanted, min_parts, excluded, dependencies })
     }
 
     /// Returns the subsets to gather. Filter their facts with [`FactSelection::includes`].

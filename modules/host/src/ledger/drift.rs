@@ -315,13 +315,13 @@ impl Ledger {
                 let (ids, changes): (Vec<ResourceId>, Vec<Change>) =
                     differences.into_iter().unzip();
                 drifted.extend(ids);
-                let applied = self
+                let last_applied = self
                     .find_run(&task.last_changing_run)
                     .map(|run| (run.began.clone(), run.by.clone()));
                 report.tasks.push(TaskDrift {
                     task: task.summary(),
                     project: deployment.project.clone(),
-                    last_applied: applied,
+                    last_applied,
                     changes,
                     failure,
                 });

@@ -431,11 +431,15 @@ impl FinishedStep {
         let answer = messages::encode(&stored_response)
             .ok()
             .filter(|answer| answer.len() <= MAX_RESPONSE_BYTES)?;
-        let sealed = !step.key.is_empty();
+        let is_encrypted = !step.key.is_empty();
         Some(FinishedStep {
             id: step.id.clone(),
-            response_frame: if sealed { encryption::encrypt(&step.key, answer)? } else { answer },
-            is_encrypted: sealed,
+            response_frame: if is_encrypted {
+                encryption::encrypt(&step.key, answer)?
+            } else {
+                answer
+            },
+            is_encrypted,
             failed: matches!(response.status, Status::Failed(_)),
             changed: !response.changes.is_empty(),
             ran_command: response.changes.iter().any(|change| change.action == Action::Run),

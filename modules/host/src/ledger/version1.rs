@@ -55,7 +55,7 @@ fn migrate_resource(
         _ if owns_files => RemovalPolicy::IfUnchanged,
         _ => RemovalPolicy::Never,
     };
-    let Resource { kind, name, absent, secret, mark, .. } = resource.clone();
+    let Resource { kind, name, absent, secret, mark: file_stamp, .. } = resource.clone();
     let entry = ResourceRecord {
         kind,
         name,
@@ -64,7 +64,7 @@ fn migrate_resource(
         secret,
         removal,
         content,
-        file_stamp: mark,
+        file_stamp,
         ..ResourceRecord::default()
     };
     // Only the modules of these kinds report their resources in every run, and a package may be a
@@ -126,13 +126,13 @@ impl Ledger {
                 name,
                 place: location,
                 module,
-                identity,
+                identity: invocation_digest,
                 args,
                 environment,
-                since,
-                set,
+                since: first_run,
+                set: last_changing_run,
                 dropped,
-                clone,
+                clone: clone_id,
                 resources,
                 ..
             } = task;
@@ -149,14 +149,14 @@ impl Ledger {
                 name,
                 place: location,
                 module,
-                invocation_digest: identity,
+                invocation_digest,
                 args,
                 environment,
                 path_digest,
-                first_run: since,
-                last_changing_run: set,
+                first_run,
+                last_changing_run,
                 status,
-                clone_id: clone,
+                clone_id,
                 check,
                 ..TaskRecord::default()
             };
@@ -232,12 +232,12 @@ fn to_version1_task(deployment: &Deployment, task: &TaskRecord) -> v1::Task {
         name,
         place: location,
         module,
-        invocation_digest: identity,
+        invocation_digest,
         args,
         environment,
-        first_run: since,
-        last_changing_run: set,
-        clone_id: clone,
+        first_run,
+        last_changing_run,
+        clone_id,
         ..
     } = task.clone();
     let dropped = match &task.status {
@@ -255,13 +255,13 @@ fn to_version1_task(deployment: &Deployment, task: &TaskRecord) -> v1::Task {
         name,
         place: location,
         module,
-        identity,
+        identity: invocation_digest,
         args,
         environment,
-        since,
-        set,
+        since: first_run,
+        set: last_changing_run,
         dropped,
-        clone,
+        clone: clone_id,
         resources,
     }
 }
@@ -269,7 +269,8 @@ fn to_version1_task(deployment: &Deployment, task: &TaskRecord) -> v1::Task {
 /// Converts a task from the journal of an earlier release.
 pub(crate) fn declaration_from_version1(executed: ExecutedTask) -> Declaration {
     let ExecutedTask {
-        record: TaskMetadata { project, host, name, place: location, identity, secret },
+        record:
+            TaskMetadata { project, host, name, place: location, identity: invocation_digest, secret },
         module,
         args,
         environment,
@@ -281,7 +282,7 @@ pub(crate) fn declaration_from_version1(executed: ExecutedTask) -> Declaration {
         name,
         place: location,
         module,
-        invocation_digest: identity,
+        invocation_digest,
         args,
         environment,
         path_digest,

@@ -81,8 +81,8 @@ impl Package {
     }
 
     /// Returns the package with the package manager's file lists as a source of its paths.
-    pub(crate) fn with_file_lists(self, lists: Option<FileLists>) -> Package {
-        Package { file_lists: lists, ..self }
+    pub(crate) fn with_file_lists(self, file_lists: Option<FileLists>) -> Package {
+        Package { file_lists, ..self }
     }
 
     /// Returns the package's paths, read once from its archive, else from the manager's file lists,

@@ -338,7 +338,7 @@ pub(crate) struct PackageName {
 impl PackageName {
     /// Analyses a package name.
     pub(crate) fn of(name: &str) -> PackageName {
-        let is_code = ["-dev", "-doc", "-dbg", "-dbgsym", "-devel"]
+        let is_code_only = ["-dev", "-doc", "-dbg", "-dbgsym", "-devel"]
             .iter()
             .any(|suffix| name.ends_with(suffix))
             || name.starts_with("lib") && name.ends_with("-perl")
@@ -348,7 +348,7 @@ impl PackageName {
         PackageName {
             keywords: name_keywords(name),
             is_library: name.starts_with("lib") && name.ends_with(|c: char| c.is_ascii_digit()),
-            is_code_only: is_code,
+            is_code_only,
         }
     }
 }

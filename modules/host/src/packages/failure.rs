@@ -84,7 +84,7 @@ pub(super) fn dpkg_failure_messages(output: &Output) -> Vec<String> {
     }
     packages
         .into_iter()
-        .map(|FailedPackage { package, reason: why }| format!("the package {package}: {why}"))
+        .map(|FailedPackage { package, reason }| format!("the package {package}: {reason}"))
         .collect()
 }
 

@@ -69,8 +69,8 @@ pub struct LockoutTracker {
 
 impl LockoutTracker {
     /// Creates the lockout tracking state of one module run, under the ID of the playbook run.
-    pub fn of(id: String) -> LockoutTracker {
-        LockoutTracker { run_id: id, changed: false, before: None }
+    pub fn of(run_id: String) -> LockoutTracker {
+        LockoutTracker { run_id, changed: false, before: None }
     }
 }
 
@@ -236,17 +236,17 @@ impl Host {
             // The command's other effects are unknown, and running it again would not undo them.
             "command" => {
                 if let Some(backend) = classify_login_command(&change.name).flatten()
-                    && let Some(line) = self.back_up_firewall(backend, directory, steps)?
+                    && let Some(command) = self.back_up_firewall(backend, directory, steps)?
                 {
                     steps.push(RollbackStep {
                         phase: RollbackPhase::Firewall,
-                        command: line,
+                        command,
                         resource_label,
                     });
                 }
             }
-            "user" => steps.extend(self.account_restore_command(&change.name)?.map(|line| {
-                RollbackStep { phase: RollbackPhase::System, command: line, resource_label }
+            "user" => steps.extend(self.account_restore_command(&change.name)?.map(|command| {
+                RollbackStep { phase: RollbackPhase::System, command, resource_label }
             })),
             _ => self.back_up_resource(change, directory, steps)?,
         }

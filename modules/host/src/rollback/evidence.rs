@@ -238,7 +238,7 @@ mod tests {
     #[test]
     fn credentials_are_never_rolled_back_without_the_controller() {
         use Lockout::{ConnectionCut, SshServerDown};
-        for (turn, what, expected) in [
+        for (phase, what, expected) in [
             (RollbackPhase::Path, "file /root/.ssh/authorized_keys", &[][..]),
             (RollbackPhase::Path, "file /etc/ssh/authorized_keys/bob", &[]),
             (RollbackPhase::Path, "file /etc/sudoers.d/bob", &[]),
@@ -252,11 +252,8 @@ mod tests {
             (RollbackPhase::Service, "unit wg-quick@wg0.service", &[ConnectionCut]),
             (RollbackPhase::System, "parameter net.ipv6.conf.all.disable_ipv6", &[ConnectionCut]),
         ] {
-            let put = RollbackStep {
-                phase: turn,
-                command: String::new(),
-                resource_label: what.to_owned(),
-            };
+            let put =
+                RollbackStep { phase, command: String::new(), resource_label: what.to_owned() };
             let lockouts: Vec<_> =
                 Lockout::ALL.into_iter().filter(|lockout| lockout.may_be_caused_by(&put)).collect();
             assert_eq!(lockouts, expected, "{what}");

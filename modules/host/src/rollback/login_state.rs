@@ -188,7 +188,7 @@ impl LoginState {
             }
             needs_sshd_restart |= path.starts_with("/etc/ssh");
             let name = path.display().to_string();
-            let line = match before {
+            let command = match before {
                 None if after.is_some_and(|after| after.is_directory) => {
                     format!("rmdir -- {}", quoted(&name))
                 }
@@ -207,11 +207,7 @@ impl LoginState {
             if !steps.iter().any(|step| {
                 step.phase == RollbackPhase::Path && step.resource_label == resource_label
             }) {
-                steps.push(RollbackStep {
-                    phase: RollbackPhase::Path,
-                    command: line,
-                    resource_label,
-                });
+                steps.push(RollbackStep { phase: RollbackPhase::Path, command, resource_label });
             }
         }
         let changed_accounts =

@@ -113,11 +113,11 @@ impl Host {
     ) -> Result<(), ModuleError> {
         let resource_label = format!("{} {}", change.kind, change.name);
         if let Some(backend) = self.firewall_affected_by(change)?
-            && let Some(line) = self.back_up_firewall(backend, directory, steps)?
+            && let Some(command) = self.back_up_firewall(backend, directory, steps)?
         {
             steps.push(RollbackStep {
                 phase: RollbackPhase::Firewall,
-                command: line,
+                command,
                 resource_label: resource_label.clone(),
             });
         }
@@ -152,8 +152,8 @@ impl Host {
             "mount" => (RollbackPhase::System, undo_mount_command(change)),
             _ => return Ok(()),
         };
-        if let Some(line) = line.filter(|line| !steps.iter().any(|step| step.command == *line)) {
-            steps.push(RollbackStep { phase, command: line, resource_label });
+        if let Some(command) = line.filter(|line| !steps.iter().any(|step| step.command == *line)) {
+            steps.push(RollbackStep { phase, command, resource_label });
         }
         Ok(())
     }

@@ -75,8 +75,10 @@ pub fn find(plan: &str) -> Result<Option<AppliedPlanRecord>, String> {
     let Some(file) = store::state_file_path("plans.json") else { return Ok(None) };
     let plans: Vec<AppliedPlan> = store::read(&file)?;
     let found = plans.into_iter().find(|applied| applied.plan == plan);
-    Ok(found.map(|AppliedPlan { applied_at: when, applied_by: by, is_complete: whole, .. }| {
-        AppliedPlanRecord { when, by, whole }
+    Ok(found.map(|AppliedPlan { applied_at, applied_by, is_complete, .. }| AppliedPlanRecord {
+        when: applied_at,
+        by: applied_by,
+        whole: is_complete,
     }))
 }
 

@@ -215,13 +215,13 @@ fn acquire_in(
     processes: ProcFs<'_>,
 ) -> Result<Option<LockHolder>, String> {
     let own_pid = std::process::id();
-    let boot = boot_id();
+    let boot_id = boot_id();
     let mut blocker = None;
     bind_liveness_socket(&identity.run);
     update_lock_file(file, |holders| {
         // Either process may have been unable to read the boot ID.
         holders.retain(|holder| {
-            (holder.boot_id == boot || holder.boot_id.is_empty() || boot.is_empty())
+            (holder.boot_id == boot_id || holder.boot_id.is_empty() || boot_id.is_empty())
                 && processes.is_alive(holder)
         });
         // A task may apply playbooks itself. A nested run does not wait for the outer one.
@@ -238,7 +238,7 @@ fn acquire_in(
                 identity: identity.clone(),
                 pid: own_pid,
                 start_ticks: start_time,
-                boot_id: boot,
+                boot_id,
                 last_heartbeat: monotonic_secs(),
                 running_program: None,
                 agent: 0,
@@ -360,10 +360,10 @@ mod tests {
         }
     }
 
-    fn held(run: &str, process: u32, start_time: u64, boot: &str) -> LockHolder {
+    fn held(run: &str, pid: u32, start_time: u64, boot: &str) -> LockHolder {
         LockHolder {
             identity: claim(run),
-            pid: process,
+            pid,
             start_ticks: start_time,
             boot_id: boot.into(),
             last_heartbeat: monotonic_secs(),

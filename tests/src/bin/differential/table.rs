@@ -195,7 +195,7 @@ impl Case {
         };
         let mut text =
             |name: &str| args.shift_remove(name).and_then(|v| v.as_str().map(str::to_owned));
-        let (before, look) = (text("_before"), text("_look"));
+        let (before, state_command) = (text("_before"), text("_look"));
         let module = text("_module").unwrap_or_else(|| module.to_owned());
         let keywords = args
             .shift_remove("_task")
@@ -209,7 +209,7 @@ impl Case {
             }
         }
         let args = args.shift_remove("_raw").unwrap_or(Value::Object(args));
-        Case { module, args, setup: before, state_command: look, keywords }
+        Case { module, args, setup: before, state_command, keywords }
     }
 }
 

@@ -52,7 +52,7 @@ impl ControlPlane {
     }
 
     fn start() -> Result<ControlPlane, Failure> {
-        let programs =
+        let bin_dir =
             conda::ensure_installed("kubernetes-1.34", &["kubernetes-server=1.34", "etcd"])?;
         let mut random = [0_u8; 16];
         File::open("/dev/urandom")?.read_exact(&mut random)?;
@@ -60,7 +60,7 @@ impl ControlPlane {
         let mut plane = ControlPlane {
             url: format!("https://127.0.0.1:{api_port}"),
             token: hex(&random[..]),
-            bin_dir: programs,
+            bin_dir,
             directory: tempfile::tempdir()?,
             processes: Vec::new(),
         };

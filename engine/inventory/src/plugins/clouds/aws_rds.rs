@@ -140,7 +140,7 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
         ];
         vars.extend(extra_vars.map(|(name, value)| (Value::str(name), value)));
         // Expressions can use the names both with and without the prefix and suffix.
-        let facts = vars.clone();
+        let expression_vars = vars.clone();
         let vars: Map = vars
             .into_iter()
             .map(|(name, value)| (Value::from(format!("{prefix}{name}{suffix}")), value))
@@ -148,7 +148,7 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
         found.push(FoundHost {
             names: vec![text(["db_instance_identifier", "db_cluster_identifier"])],
             vars,
-            expression_vars: facts,
+            expression_vars,
             ..FoundHost::default()
         });
     }

@@ -259,9 +259,12 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
     for project_data in response.as_list().unwrap_or_default() {
         let list = |name: &str| project_data.get(name).and_then(Value::as_list).unwrap_or_default();
         for instance in list("instances") {
-            let facts = instance_vars(instance, project_data.get("project"), list("disks"));
+            let expression_vars =
+                instance_vars(instance, project_data.get("project"), list("disks"));
             if !zones.is_empty()
-                && !facts.get("zone").is_some_and(|zone| zones.contains(&zone.to_string()))
+                && !expression_vars
+                    .get("zone")
+                    .is_some_and(|zone| zones.contains(&zone.to_string()))
             {
                 continue;
             }
@@ -273,14 +276,14 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
                 ));
                 continue;
             };
-            let vars = facts
+            let vars = expression_vars
                 .iter()
                 .map(|(name, value)| (Value::from(format!("{prefix}{name}")), value.clone()))
                 .collect();
             found.push(FoundHost {
                 names: vec![name],
                 vars,
-                expression_vars: facts,
+                expression_vars,
                 ..FoundHost::default()
             });
         }

@@ -200,7 +200,7 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
         }
         // For example, `HostConfig` becomes `docker_hostconfig`.
         let attributes = container.as_map().into_iter().flatten();
-        let mut facts: Map = attributes
+        let mut expression_vars: Map = attributes
             .map(|(key, value)| {
                 (Value::from(format!("docker_{}", key.to_string().to_lowercase())), value.clone())
             })
@@ -211,23 +211,24 @@ fn hosts(response: &Value, options: &Options<'_>) -> Result<DiscoveredInventory>
         ] {
             if let Some(label) = label {
                 groups.extend(legacy.then(|| format!("{variable}_{label}")));
-                facts.insert(Value::from(format!("docker_{variable}")), Value::from(label));
+                expression_vars
+                    .insert(Value::from(format!("docker_{variable}")), Value::from(label));
             }
         }
         vars.extend(connection_variables(&name, container, &connection, options)?);
         if verbose {
-            vars.extend(facts.clone());
+            vars.extend(expression_vars.clone());
         }
         let names = [("inventory_hostname", Value::str(&name))]
             .map(|(key, value)| (Value::str(key), value));
         let filter_vars: Map = vars
             .iter()
-            .chain(&facts)
+            .chain(&expression_vars)
             .map(|(key, value)| (key.clone(), value.clone()))
             .chain(names)
             .collect();
         if passes_filters(&filter_vars, options)? {
-            found.push(FoundHost { names: vec![name], vars, expression_vars: facts, groups });
+            found.push(FoundHost { names: vec![name], vars, expression_vars, groups });
         }
     }
     Ok(DiscoveredInventory { hosts: found, ..DiscoveredInventory::default() })

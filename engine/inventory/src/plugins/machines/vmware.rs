@@ -422,24 +422,26 @@ fn hosts(
         .unwrap_or_default();
     let mut children: indexmap::IndexMap<String, Vec<String>> = indexmap::IndexMap::new();
     for object in response.as_list().unwrap_or_default() {
-        let mut facts = nested_properties(object, profile);
-        facts.extend(
+        let mut expression_vars = nested_properties(object, profile);
+        expression_vars.extend(
             tag_variables(object, profile)
                 .into_iter()
                 .map(|(name, value)| (Value::str(name), value)),
         );
         for name in ["moid", "path", "cluster", "esxi_host"] {
-            facts.extend(
+            expression_vars.extend(
                 object
                     .get(name)
                     .filter(|_| !profile.is_legacy)
                     .map(|value| (Value::str(name), value.clone())),
             );
         }
-        if is_disconnected(&facts, profile) || is_excluded(&facts, options, profile)? {
+        if is_disconnected(&expression_vars, profile)
+            || is_excluded(&expression_vars, options, profile)?
+        {
             continue;
         }
-        let Some(name) = host_name(&facts, options, profile)? else {
+        let Some(name) = host_name(&expression_vars, options, profile)? else {
             let id = object.get("moid").map(ToString::to_string).unwrap_or_default();
             options.warn(format!("`{id}` is skipped: every entry in `hostnames` is empty for it"));
             continue;
@@ -458,7 +460,8 @@ fn hosts(
             continue;
         }
         let fact = |path: &str| {
-            path.split('.').try_fold(Value::from(facts.clone()), |at, name| at.get(name).cloned())
+            path.split('.')
+                .try_fold(Value::from(expression_vars.clone()), |at, name| at.get(name).cloned())
         };
         let mut groups: Vec<String> = match has_keyed_groups {
             true => Vec::new(),
@@ -487,18 +490,13 @@ fn hosts(
             }
             groups.extend(path_groups.last().cloned());
         }
-        let mut vars = variables(&facts, options, profile)?;
+        let mut vars = variables(&expression_vars, options, profile)?;
         if !profile.is_legacy && options.flag("set_ansible_host", true)? {
             let address =
                 fact(if profile.is_esxi_host() { "management_ip" } else { "guest.ipAddress" });
             vars.insert(Value::str("ansible_host"), address.unwrap_or_else(|| Value::str("")));
         }
-        discovered.hosts.push(FoundHost {
-            names: vec![name],
-            vars,
-            expression_vars: facts,
-            groups,
-        });
+        discovered.hosts.push(FoundHost { names: vec![name], vars, expression_vars, groups });
     }
     discovered.groups = children
         .into_iter()

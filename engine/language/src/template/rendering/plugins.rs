@@ -23,7 +23,7 @@ use std::sync::Arc;
 
 /// Namespaces for which the engine has many built-in filters, tests and lookups. The built-ins take
 /// precedence over installed collections.
-const NATIVE_COLLECTIONS: [&str; 4] = ["amazon", "ansible", "community", "kubernetes"];
+const BUILTIN_NAMESPACES: [&str; 4] = ["amazon", "ansible", "community", "kubernetes"];
 
 /// Returns the names of the built-in filters, tests or lookups, according to the current frame.
 pub(crate) fn native_names(kind: Kind) -> &'static [&'static str] {
@@ -104,7 +104,7 @@ pub(crate) fn installed_lookup(name: &str) -> Result<Option<Plugin>, Error> {
 fn is_in_native_collection(name: &str) -> bool {
     let collection = name.split('.').next().unwrap_or_default();
     name.split('.').count() > 2
-        && NATIVE_COLLECTIONS.contains(&collection)
+        && BUILTIN_NAMESPACES.contains(&collection)
         && !name.starts_with("ansible.legacy.")
 }
 

@@ -220,8 +220,8 @@ impl Run {
 
     /// Reports the drift of one recorded task as a task result. A failed comparison fails the host.
     fn report_task_drift(&self, host: &str, drift: TaskDrift, redactor: &Redactor) {
-        let TaskDrift { task, project, last_applied: applied, changes, failure, .. } = drift;
-        let applied = applied
+        let TaskDrift { task, project, last_applied, changes, failure, .. } = drift;
+        let applied = last_applied
             .map(|(applied_at, applied_by)| format!("applied {applied_at} by {applied_by}, "))
             .unwrap_or_default();
         let name = recorded_task_info(

@@ -134,9 +134,9 @@ fn error_message(error: &Diagnostic) -> String {
 /// delegated to.
 pub(crate) fn result_from_response(response: Response, delegate: Option<String>) -> ActionResult {
     // With `--resume`, this is the result that the step had in the interrupted run.
-    let earlier = response.earlier;
+    let resumed_step = response.earlier;
     let changed = match response.changes.as_slice() {
-        [] if !earlier.is_some_and(|earlier| earlier.changed) => Changed::No,
+        [] if !resumed_step.is_some_and(|earlier| earlier.changed) => Changed::No,
         [_, ..] if !response.changes.iter().any(Change::is_certain) => Changed::Unknown,
         _ => Changed::Yes,
     };
@@ -146,7 +146,7 @@ pub(crate) fn result_from_response(response: Response, delegate: Option<String>)
         changes,
         warnings,
         delegate,
-        resumed_step: earlier,
+        resumed_step,
         ..ActionResult::ok(returns)
     };
     match response.status {

@@ -64,13 +64,13 @@ pub(crate) async fn request_include(
         }
         Ok(IncludeDecision::Skipped(condition)) => ctx.skipped_by_condition(condition),
         Ok(IncludeDecision::Unknown(reason)) => {
-            let may_set = if !ctx.run.live && ctx.start().await {
+            let possibly_set_variables = if !ctx.run.live && ctx.start().await {
                 plan_uncertain_include(ctx, step).await
             } else {
                 Vec::new()
             };
             TaskOutcome {
-                possibly_set_variables: may_set,
+                possibly_set_variables,
                 ..TaskOutcome::unknown(&ctx.task_info.name, reason)
             }
         }
@@ -165,8 +165,8 @@ fn evaluate_include(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecisio
     };
     let control = ctx.read_loop_control()?;
     let (mut include_requests, mut skipped, mut ignored_error) = (Vec::new(), None, None);
-    for number in 0..items.len() {
-        let locals = control.loop_variables(&items, number);
+    for item_index in 0..items.len() {
+        let locals = control.loop_variables(&items, item_index);
         let scope = ctx.scope.with_locals(locals.clone());
         let decision = match evaluate_item(ctx, step, &scope, locals) {
             Err(error)
@@ -181,12 +181,12 @@ fn evaluate_include(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecisio
         match decision {
             IncludeDecision::Requested(item_requests) => {
                 let label = if control.is_labelled() {
-                    Some(ctx.item_label(&control, &items[number], &scope)?)
+                    Some(ctx.item_label(&control, &items[item_index], &scope)?)
                 } else {
                     None
                 };
                 include_requests.extend(item_requests.into_iter().map(|request| IncludeRequest {
-                    item_index: number,
+                    item_index,
                     label: label.clone(),
                     ..request
                 }));

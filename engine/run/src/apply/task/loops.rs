@@ -566,9 +566,9 @@ pub(super) fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -
     for item_facts in outcomes.iter().filter_map(|o| o.facts.as_ref()) {
         facts.get_or_insert_default().extend(item_facts.clone());
     }
-    let mut notifies: Option<Vec<(String, Node)>> = None;
+    let mut notified_handlers: Option<Vec<(String, Node)>> = None;
     for (name, node) in outcomes.iter().filter_map(|o| o.notified_handlers.as_ref()).flatten() {
-        let names = notifies.get_or_insert_default();
+        let names = notified_handlers.get_or_insert_default();
         if !names.iter().any(|(existing, _)| existing == name) {
             names.push((name.clone(), node.clone()));
         }
@@ -579,7 +579,7 @@ pub(super) fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -
         ignored,
         cannot_be_ignored: false,
         is_loop_result: true,
-        notified_handlers: notifies,
+        notified_handlers,
         quiet: false,
         hidden: !outcomes.is_empty() && outcomes.iter().all(|o| o.hidden),
         is_task_error: outcomes.iter().any(|o| o.is_task_error),

@@ -181,7 +181,7 @@ impl DeclarationGroup {
         let first = self.first();
         let is_removal = first.action == Action::Delete;
         let kind = old.filter(|_| is_removal).map(|old| old.first().kind.clone());
-        let verdict = self.certainty(old);
+        let certainty = self.certainty(old);
         let home = self.removed_home(old);
         // The attributes of a resource that was absent, or becomes so, are not worth comparing.
         let old = old.filter(|old| (old.first().action == Action::Delete) == is_removal);
@@ -223,7 +223,7 @@ impl DeclarationGroup {
             position: parts[0].0,
             declaration: parts[0].1.clone(),
             change,
-            certainty: verdict,
+            certainty,
             notifies: parts.iter().flat_map(|(_, part)| notified_handlers(&part.origin)).collect(),
             is_recurring: self.is_recurring(),
         }
@@ -263,7 +263,7 @@ impl DeclarationGroup {
             old_causes().all(|(other, _)| other != *digest)
                 && old_causes().any(|(_, other)| other == *description)
         };
-        let changed = join_causes(self.causes().filter(has_changed));
+        let changed = describe_unknown_inputs(self.causes().filter(has_changed));
         if !changed.is_empty() {
             return Certainty::Unknown(format!("depends on {changed}, which has changed"));
         }
@@ -283,7 +283,7 @@ impl DeclarationGroup {
         if has_hidden_change {
             return Certainty::Unknown(format!(
                 "depends on {}",
-                join_causes(self.causes().chain(old.causes()))
+                describe_unknown_inputs(self.causes().chain(old.causes()))
             ));
         }
         match &old.first().unknown_reason {
@@ -296,7 +296,9 @@ impl DeclarationGroup {
 }
 
 /// Joins the descriptions of unknown inputs.
-pub(crate) fn join_causes<'a>(causes: impl Iterator<Item = (&'a String, &'a String)>) -> String {
+pub(crate) fn describe_unknown_inputs<'a>(
+    causes: impl Iterator<Item = (&'a String, &'a String)>,
+) -> String {
     const MAX_LISTED_CAUSES: usize = 3;
     let descriptions: BTreeSet<&str> = causes.map(|(_, text)| text.as_str()).collect();
     let mut shown: Vec<&str> = descriptions.iter().copied().take(MAX_LISTED_CAUSES).collect();

@@ -147,13 +147,13 @@ impl ContainerTask<'_> {
         };
         let status = Status::of(&container);
         let target_status = self.target_status(&reused_container, status);
-        let mode = context.network_mode.as_ref().map(|mode| mode.mode.as_str());
+        let network_mode = context.network_mode.as_ref().map(|mode| mode.mode.as_str());
         let old = if must_recreate { &container } else { &Json::Null };
         let carried_over = CarriedOver::of(
             args,
             old,
             &wanted_networks,
-            mode,
+            network_mode,
             &self.comparisons,
             &self.engine,
             host,
@@ -232,7 +232,7 @@ impl ContainerTask<'_> {
             let creation = CreationInputs {
                 desired: &desired,
                 carried_over: &carried_over,
-                network_mode: mode,
+                network_mode,
                 image: image.as_ref(),
                 old: &container,
             };

@@ -106,7 +106,7 @@ impl Kubeconfig {
         name: &str,
         supported_fields: &[&str],
     ) -> Result<Entry, ModuleError> {
-        let title = format!("{section} {name:?}");
+        let display_name = format!("{section} {name:?}");
         for (file, directory) in &self.files {
             let mut found = file[format!("{section}s")]
                 .as_array()
@@ -116,7 +116,7 @@ impl Kubeconfig {
             let Some(entry) = found.next() else { continue };
             if found.next().is_some() {
                 return Err(ModuleError::failed(format!(
-                    "the kubeconfig has more than one {title}"
+                    "the kubeconfig has more than one {display_name}"
                 )));
             }
             let fields = entry[section].clone();
@@ -127,13 +127,13 @@ impl Kubeconfig {
                 .find(|(field, _)| !supported_fields.contains(&field.as_str()));
             if let Some((field, _)) = unknown {
                 let failure = Failure::new(format!(
-                    "the kubeconfig's {title} has a field `{field}`, which engine does not support"
+                    "the kubeconfig's {display_name} has a field `{field}`, which engine does not support"
                 ));
                 return Err(failure
                     .hint(format!("supported fields: {}", supported_fields.join(", ")))
                     .into());
             }
-            return Ok(Entry { display_name: title, fields, directory: directory.clone() });
+            return Ok(Entry { display_name, fields, directory: directory.clone() });
         }
         Err(ModuleError::failed(format!("the kubeconfig has no {section} named {name:?}")))
     }

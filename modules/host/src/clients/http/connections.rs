@@ -115,13 +115,13 @@ impl PooledClient {
                 .chain(UnixConnector(socket.clone()))
                 .chain(TcpConnector::default())
                 .chain(tls::TlsConnector::of(request));
-        let phrase = ReasonPhraseRecorder::with_timeout(request.patience);
-        let connector = connector.chain(phrase.clone()).chain(target_connector);
+        let reason_phrase = ReasonPhraseRecorder::with_timeout(request.patience);
+        let connector = connector.chain(reason_phrase.clone()).chain(target_connector);
         let agent = match socket {
             Some(_) => ureq::Agent::with_parts(config, connector, NoResolver),
             None => ureq::Agent::with_parts(config, connector, DefaultResolver::default()),
         };
-        PooledClient { agent, reason_phrase: phrase }
+        PooledClient { agent, reason_phrase }
     }
 
     /// Sends `http_request` with the body and timeouts of `request`.

@@ -58,7 +58,7 @@ impl FromValue for ChattrFlags {
 
     fn from_value(value: &Value) -> Result<Self, String> {
         let text = value.reveal().to_string();
-        let (sign, letters) = match text.chars().next() {
+        let (operator, letters) = match text.chars().next() {
             None => ('+', ""),
             Some(sign @ ('+' | '-' | '=')) => (sign, &text[1..]),
             Some(_) => ('=', text.as_str()),
@@ -73,7 +73,7 @@ impl FromValue for ChattrFlags {
         let bits = bits.ok_or_else(|| {
             format!("must be letters that `chattr` sets, such as \"+i\", not {text:?}")
         })?;
-        Ok(ChattrFlags { operator: sign, bits })
+        Ok(ChattrFlags { operator, bits })
     }
     fn blank() -> Self {
         ChattrFlags { operator: '+', bits: 0 }

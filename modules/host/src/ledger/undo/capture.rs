@@ -358,13 +358,13 @@ impl Recorder<'_> {
     /// Logs a change whose old and new states are both known already.
     fn add_transition(&mut self, resource: Resource, before: State, after: State) {
         if self.check_no_secrets(&resource, &after) {
-            let (is_secret, unsaved) = (false, None);
+            let (is_secret, unsaved_reason) = (false, None);
             let owned_resource = resource.clone();
             self.append(&Record::Before {
                 resource: owned_resource,
                 state: before,
                 is_secret,
-                unsaved_reason: unsaved,
+                unsaved_reason,
             });
             self.append(&Record::After { resource, state: after });
         }
@@ -409,7 +409,7 @@ impl Recorder<'_> {
         }
         let hash = state.as_ref().and_then(|state| state.get(CONTENT_FIELD));
         let is_secret = hash.is_some() && self.is_secret(&resource, content.as_deref());
-        let unsaved = match (hash, content) {
+        let unsaved_reason = match (hash, content) {
             (None, _) => None,
             _ if is_secret && !self.writer.recording.limits.keeps_secrets => {
                 Some(SECRET_REASON.to_owned())
@@ -432,7 +432,7 @@ impl Recorder<'_> {
             resource: resource.clone(),
             state,
             is_secret,
-            unsaved_reason: unsaved,
+            unsaved_reason,
         });
         self.capture.watched.push(Watched { resource, options, before, must_differ: false });
     }

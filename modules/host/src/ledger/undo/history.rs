@@ -111,11 +111,11 @@ impl History {
     /// Merges one log record into the history. `run` is the index of its run, oldest first.
     fn add_record(&mut self, run: usize, is_unfinished_undo: bool, record: Record) {
         match record {
-            Record::Before { resource, state, is_secret, unsaved_reason: unsaved } => {
+            Record::Before { resource, state, is_secret, unsaved_reason } => {
                 let resource_history = self.resources.entry(resource).or_default();
                 resource_history.is_secret |= is_secret;
                 resource_history.unsaved_reason =
-                    resource_history.unsaved_reason.take().or(unsaved);
+                    resource_history.unsaved_reason.take().or(unsaved_reason);
                 match resource_history.transitions.last_mut().filter(|last| last.run_index == run) {
                     Some(last) => last.add_earlier_fields(state),
                     None => resource_history.transitions.push(Transition {
@@ -267,13 +267,9 @@ mod tests {
     fn target(changes: &[(usize, State, State)], current: State) -> (State, bool) {
         let (mut history, resource) = (History::default(), Resource::Path("/a".into()));
         for (run, state, after) in changes.iter().cloned() {
-            let (is_secret, unsaved) = (false, None);
-            let before = Record::Before {
-                resource: resource.clone(),
-                state,
-                is_secret,
-                unsaved_reason: unsaved,
-            };
+            let (is_secret, unsaved_reason) = (false, None);
+            let before =
+                Record::Before { resource: resource.clone(), state, is_secret, unsaved_reason };
             history.add_record(run, false, before);
             history.add_record(
                 run,

@@ -53,14 +53,11 @@ impl Relation {
         let (name, bound) = text
             .split_once('(')
             .map_or((text, None), |(name, rest)| (name, rest.split(')').next()));
-        let bound = bound.map(str::trim).map(|bound| {
+        let constraint = bound.map(str::trim).map(|bound| {
             let version = bound.trim_start_matches(['<', '=', '>']);
             (bound[..bound.len() - version.len()].to_owned(), version.trim().to_owned())
         });
-        Relation {
-            name: name.trim().split(':').next().unwrap_or_default().to_owned(),
-            constraint: bound,
-        }
+        Relation { name: name.trim().split(':').next().unwrap_or_default().to_owned(), constraint }
     }
 
     /// Returns true if this version of the named package satisfies the constraint.
@@ -111,9 +108,9 @@ impl PackageMetadata {
         }
         control.provides = relations("Provides");
         control.conflicts = [relations("Conflicts"), relations("Breaks")].concat();
-        if let Some(Relation { name, constraint: bound }) = relations("Source").pop() {
+        if let Some(Relation { name, constraint }) = relations("Source").pop() {
             control.source =
-                (name, bound.map_or_else(|| control.version.clone(), |(_, version)| version));
+                (name, constraint.map_or_else(|| control.version.clone(), |(_, version)| version));
         }
         control.is_metapackage =
             METAPACKAGE_SECTIONS.contains(&field("Section").rsplit('/').next().unwrap_or_default());

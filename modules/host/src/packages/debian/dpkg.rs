@@ -84,8 +84,9 @@ impl DpkgDatabase {
         let dpkg = records
             .iter()
             .find(|record| record.name == "dpkg" && !record.status.ends_with(" config-files"));
-        let native = dpkg.map(|dpkg| dpkg.arch.to_owned()).filter(|native| !native.is_empty());
-        let mut database = DpkgDatabase { native_architecture: native, ..DpkgDatabase::default() };
+        let native_architecture =
+            dpkg.map(|dpkg| dpkg.arch.to_owned()).filter(|native| !native.is_empty());
+        let mut database = DpkgDatabase { native_architecture, ..DpkgDatabase::default() };
         records.into_iter().for_each(|record| database.add_record(record, false));
         database
     }
@@ -213,7 +214,7 @@ pub(crate) struct CachedDpkgDatabase {
 impl Packages<'_> {
     /// Returns dpkg's parsed status with its journal applied, cached until dpkg's files change.
     pub(in crate::packages) fn dpkg_database(&mut self) -> Result<Arc<DpkgDatabase>, ModuleError> {
-        let files = [DPKG_STATUS_FILE, DPKG_JOURNAL_DIR].map(|path| {
+        let file_stats = [DPKG_STATUS_FILE, DPKG_JOURNAL_DIR].map(|path| {
             let found = std::fs::metadata(path).ok();
             found.map_or((None, 0, 0), |found| (found.modified().ok(), found.len(), found.ino()))
         });
@@ -222,7 +223,7 @@ impl Packages<'_> {
             .memory
             .agent
             .get::<CachedDpkgDatabase>()
-            .filter(|cached| cached.file_stats == files)
+            .filter(|cached| cached.file_stats == file_stats)
         {
             return Ok(Arc::clone(&cached.installed));
         }
@@ -244,7 +245,7 @@ impl Packages<'_> {
                 .host
                 .memory
                 .agent
-                .set(CachedDpkgDatabase { file_stats: files, installed: Arc::clone(&installed) }),
+                .set(CachedDpkgDatabase { file_stats, installed: Arc::clone(&installed) }),
             false => drop(self.host.memory.agent.take::<CachedDpkgDatabase>()),
         }
         Ok(installed)

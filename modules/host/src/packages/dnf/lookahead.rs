@@ -343,10 +343,10 @@ impl Packages<'_> {
         ) else {
             return Ok(None);
         };
-        let recommends = dnf_output.contains("\nInstalling weak dependencies:");
+        let installs_recommends = dnf_output.contains("\nInstalling weak dependencies:");
         let mut resolved = BatchResolution {
             incoming,
-            installs_recommends: recommends,
+            installs_recommends,
             requested: found.into_iter().collect(),
             ..BatchResolution::default()
         };

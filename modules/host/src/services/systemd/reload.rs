@@ -320,14 +320,9 @@ mod tests {
         let mut other = std::process::Command::new("sleep").arg("60").spawn().unwrap();
         let pause = || std::thread::sleep(Duration::from_millis(30));
         let proc_device = Path::new("/proc").metadata().unwrap().dev();
-        let look = |time, left| {
-            ChangeSearch {
-                cutoff: time,
-                proc_device,
-                skipped_directories: Vec::new(),
-                entries_left: left,
-            }
-            .is_older(&units)
+        let look = |cutoff, entries_left| {
+            ChangeSearch { cutoff, proc_device, skipped_directories: Vec::new(), entries_left }
+                .is_older(&units)
         };
         let unchanged = |time| look(time, 100);
         pause();

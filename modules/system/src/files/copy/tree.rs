@@ -226,14 +226,14 @@ pub(super) fn walk(
             continue;
         };
         let mode = Some(Mode::Bits(host.files().mode_without_acl(&path, &stat)?));
-        let entry = match stat.kind {
+        let kind = match stat.kind {
             FileKind::Directory => ItemKind::Directory,
             FileKind::Link => ItemKind::Link(stat.target.unwrap_or_default()),
             FileKind::File => ItemKind::CopyOf(path),
             _ => continue,
         };
-        let descend = matches!(entry, ItemKind::Directory);
-        items.push(Item { path: relative.clone(), kind: entry, mode, digest_only_size: None });
+        let descend = matches!(kind, ItemKind::Directory);
+        items.push(Item { path: relative.clone(), kind, mode, digest_only_size: None });
         if descend {
             walk(host, base, &relative, follow, items)?;
         }

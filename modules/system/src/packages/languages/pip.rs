@@ -268,11 +268,11 @@ impl Spec {
             let at = part.find(|c: char| !"<>=!~".contains(c))?;
             (at > 0).then(|| (part[..at].to_string(), part[at..].trim().to_string()))
         };
-        let versions = rest.split(',').filter_map(parse_specifier).collect();
+        let specifiers = rest.split(',').filter_map(parse_specifier).collect();
         Spec {
             requirement: text.into(),
             name: Some(normalize_name(name)).filter(|n| !n.is_empty()),
-            specifiers: versions,
+            specifiers,
         }
     }
 

@@ -100,7 +100,7 @@ fn initial_state(start: &StartOptions) -> Result<State, String> {
 impl Raft {
     pub(crate) fn open(start: StartOptions, storage: Storage) -> Result<Raft, String> {
         let to_message = |e: crate::Error| e.to_string();
-        let (state, log) = match storage.read().map_err(to_message)? {
+        let (persistent, log) = match storage.read().map_err(to_message)? {
             Some((state, _)) if start.join_as.is_some_and(|id| id != state.raft_id) => {
                 return Err(format!(
                     "this node is {} already: --raftjoinexisting names another id",
@@ -111,19 +111,19 @@ impl Raft {
             None => (initial_state(&start)?, Vec::new()),
         };
         storage
-            .save(&state)
+            .save(&persistent)
             .and_then(|()| storage.write_from(&log, 0, true))
             .map_err(to_message)?;
-        let mut agreed = ReplicatedState::new(&state.initial, &start.genesis)?;
-        log.iter().take(state.commit).for_each(|entry| agreed.apply(&entry.change));
-        if agreed.removed.contains(&state.raft_id) {
+        let mut replicated = ReplicatedState::new(&persistent.initial, &start.genesis)?;
+        log.iter().take(persistent.commit).for_each(|entry| replicated.apply(&entry.change));
+        if replicated.removed.contains(&persistent.raft_id) {
             return Err(format!(
                 "raft id {} was removed from the cluster; ids are never used again",
-                state.raft_id
+                persistent.raft_id
             ));
         }
         let raft_state = RaftState {
-            replicated: agreed,
+            replicated,
             role: Role::Follower,
             leader: None,
             pending_transactions: Vec::new(),
@@ -136,7 +136,7 @@ impl Raft {
             leaving: BTreeMap::new(),
             refused_by: BTreeSet::new(),
             last_block_at: Instant::now(),
-            persistent: state,
+            persistent,
         };
         let id = raft_state.persistent.raft_id;
         Ok(Raft {

@@ -25,16 +25,10 @@ impl PasswordManagerCli<'_> {
     /// Runs the program and returns its stdout, which is cached for the run. A failure's note is
     /// its stderr.
     pub(super) fn run_cached(&self, args: &[&str]) -> Result<StoreResponse, Error> {
-        let PasswordManagerCli {
-            request,
-            name,
-            env_vars: variables,
-            install_hint,
-            cache_version: state,
-        } = self;
-        cached_response(request, &format!("{name} {args:?} {variables:?} {state}"), || {
+        let PasswordManagerCli { request, name, env_vars, install_hint, cache_version } = self;
+        cached_response(request, &format!("{name} {args:?} {env_vars:?} {cache_version}"), || {
             let mut command = Command::new(name);
-            command.args(args).envs(variables.iter().cloned()).stdin(Stdio::null());
+            command.args(args).envs(env_vars.iter().cloned()).stdin(Stdio::null());
             let output = command.output().map_err(|e| {
                 Failure::new(format!("cannot start `{name}`"))
                     .note(e.to_string())

@@ -91,10 +91,8 @@ impl Run {
             .filter(is_available)
             .collect();
         let mut results = Vec::new();
-        for (
-            login,
-            Inspection { mut orphans, managed_count: managed, secrets, other_names, roles, .. },
-        ) in ledgers
+        for (login, Inspection { mut orphans, managed_count, secrets, other_names, roles, .. }) in
+            ledgers
         {
             for other in logins.iter().filter(|other| **other != login) {
                 if !orphans.is_empty() {
@@ -125,7 +123,7 @@ impl Run {
             results.push(LedgerOrphans {
                 login,
                 orphans,
-                managed_count: managed,
+                managed_count,
                 redactor,
                 other_names,
                 roles,

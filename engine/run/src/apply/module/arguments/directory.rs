@@ -23,18 +23,18 @@ struct Walk<'a, 'b> {
     listing: ListingBuilder,
 }
 
-/// Lists a directory's contents under `prefix`. Symlinks are followed if `follow` is true, and
-/// otherwise kept as links. Dangling and cyclic links are always kept.
+/// Lists a directory's contents under `prefix`. Symlinks are followed if `follow_symlinks` is true,
+/// and otherwise kept as links. Dangling and cyclic links are always kept.
 pub(super) fn listing(
     uploader: &mut Uploader<'_>,
     directory: &Path,
     prefix: &Path,
-    follow: bool,
+    follow_symlinks: bool,
 ) -> Result<Listing> {
     let mut walk = Walk {
         uploader,
         root: directory,
-        follow_symlinks: follow,
+        follow_symlinks,
         ancestors: Vec::new(),
         listing: ListingBuilder::default(),
     };

@@ -45,7 +45,7 @@ impl UndoScope {
         }
     }
 
-    /// Returns what the last plan or apply has selected and left undone, and clears those lists.
+    /// Returns the runs selected for undo and what was not restored, and clears those lists.
     pub fn take_summary(&self) -> UndoSummary {
         let lines = |warnings: &GroupedWarnings| -> Vec<String> {
             warnings.take().into_iter().map(|warning| warning.summary).collect()

@@ -61,7 +61,7 @@ impl RenderedArgument {
     /// Adds the argument to a declaration as an attribute.
     pub(super) fn add_to(&self, declaration: &mut Declaration) {
         let (text, digest) = (self.text(), self.digest(declaration));
-        let shown = if text.len() > MAX_SHOWN_BYTES {
+        let display_value = if text.len() > MAX_SHOWN_BYTES {
             format!("({} bytes)", text.len()).into()
         } else {
             text
@@ -69,7 +69,7 @@ impl RenderedArgument {
         let is_unknown = self.value.first_unknown().is_some();
         declaration.attributes.push(Attribute {
             name: self.name.clone(),
-            display_value: shown,
+            display_value,
             digest,
             is_unknown,
         });

@@ -4,7 +4,7 @@ use crate::apply::context::TaskContext;
 use crate::apply::module::arguments::render_arguments;
 use crate::apply::run::batch::includes::IncludeRequest;
 use crate::apply::task::loops::LoopItems;
-use crate::declarations::{Declaration, join_causes};
+use crate::declarations::{Declaration, describe_unknown_inputs};
 use crate::graph::SectionKind;
 use crate::vars::HostScope;
 use language::confinement::{Identity, IdentityBuilder};
@@ -70,9 +70,9 @@ impl UnknownConditions {
         declaration
             .unknown_inputs
             .extend(causes().map(|(digest, text)| (digest.clone(), text.clone())));
-        declaration
-            .unknown_reason
-            .get_or_insert_with(|| format!("may run, depending on {}", join_causes(causes())));
+        declaration.unknown_reason.get_or_insert_with(|| {
+            format!("may run, depending on {}", describe_unknown_inputs(causes()))
+        });
     }
 }
 

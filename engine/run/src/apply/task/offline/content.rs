@@ -64,7 +64,7 @@ pub(super) fn file_content(ctx: &TaskContext<'_>, path: &Path) -> RenderedArgume
     let cache =
         ctx.run.more_settings.offline.collector.as_ref().map(|collector| &collector.file_cache);
     let cached = cache.and_then(|cache| lock(cache).get(path).cloned());
-    let (value, shown) = cached.unwrap_or_else(|| {
+    let (value, display_text) = cached.unwrap_or_else(|| {
         let content =
             read(ctx, path).unwrap_or_else(|error| (Value::unknown(&error.summary), None));
         if let Some(cache) = cache {
@@ -72,7 +72,7 @@ pub(super) fn file_content(ctx: &TaskContext<'_>, path: &Path) -> RenderedArgume
         }
         content
     });
-    RenderedArgument { name: "content".into(), value, display_text: shown }
+    RenderedArgument { name: "content".into(), value, display_text }
 }
 
 /// Reads a file for comparison. Large and binary files are represented by their digest, and a file
@@ -119,8 +119,8 @@ pub(super) fn template_content(
     match render_template_file(ctx, scope, &name, path, args) {
         Ok((value, partial)) => {
             let is_safe = |text: &String| !value.has_secret() || text.contains(REDACTED);
-            let shown = partial.filter(is_safe).map(Into::into);
-            RenderedArgument { name: "content".into(), value, display_text: shown }
+            let display_text = partial.filter(is_safe).map(Into::into);
+            RenderedArgument { name: "content".into(), value, display_text }
         }
         Err(problem) => {
             error.get_or_insert(problem);

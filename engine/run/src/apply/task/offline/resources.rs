@@ -6,7 +6,7 @@ use super::{content, redacted_message};
 use crate::apply::action::recording::reports_facts;
 use crate::apply::context::TaskContext;
 use crate::apply::module::target::delegate_host;
-use crate::declarations::{BECOME_USER, Category, Declaration, join_causes};
+use crate::declarations::{BECOME_USER, Category, Declaration, describe_unknown_inputs};
 use crate::vars::HostScope;
 use contract::module::Foresight;
 use language::diagnostic::Diagnostic;
@@ -62,15 +62,9 @@ pub(super) fn declare(
             Err(unknown) => RenderedArgument::new("content", unknown),
         });
     }
-    let settings = attributes::normalize(ctx, scope, module, args);
-    let mut task = DeclarationBuilder {
-        ctx,
-        scope,
-        module,
-        arguments: settings,
-        error,
-        declarations: Vec::new(),
-    };
+    let arguments = attributes::normalize(ctx, scope, module, args);
+    let mut task =
+        DeclarationBuilder { ctx, scope, module, arguments, error, declarations: Vec::new() };
     let definition = modules::registry::find(module);
     if reports_facts(module) || modules::registry::is_read_only(module) {
         task.declare_query();
@@ -182,7 +176,7 @@ impl DeclarationBuilder<'_> {
         declaration.action = action;
         let identity = name.digest(&mut declaration);
         if name.value.first_unknown().is_some() {
-            let causes = join_causes(declaration.unknown_inputs.iter());
+            let causes = describe_unknown_inputs(declaration.unknown_inputs.iter());
             declaration.unknown_reason =
                 Some(format!("acts on something that depends on {causes}"));
         }

@@ -57,8 +57,8 @@ pub(super) fn evaluate(
         _ => {}
     }
     // The next loop item may use them.
-    let may_set = ctx.mark_variables_unknown(may_set);
-    Some(TaskOutcome { possibly_set_variables: may_set, ..unknown_outcome(ctx, Changed::No, 0) })
+    let possibly_set_variables = ctx.mark_variables_unknown(may_set);
+    Some(TaskOutcome { possibly_set_variables, ..unknown_outcome(ctx, Changed::No, 0) })
 }
 
 /// Declares a task that decides which other tasks run.
