@@ -533,6 +533,7 @@ impl Hosts {
         let mut ssh = Command::new("ssh");
         ssh.arg("-F")
             .arg(self.ssh_config())
+            .arg(format!("-oIPQoS={}", partition::HARNESS_DSCP))
             .arg(self.machines[index].node())
             .arg("--")
             .arg(command);

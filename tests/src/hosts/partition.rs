@@ -3,12 +3,17 @@
 
 use super::{Error, Hosts, io_error, run_program};
 
+/// The DSCP class that marks the harness's own SSH connections, so that a partition can let them
+/// through. OpenSSH never uses this class by default.
+pub(super) const HARNESS_DSCP: &str = "af11";
+
 /// A network partition, removed on drop.
 pub struct Partition<'a>(&'a Hosts);
 
 impl Hosts {
     /// Puts the first `count` hosts in one network and the rest in another. Only `open_ports` are
-    /// reachable between the two, and this machine cannot open new ssh connections to either.
+    /// reachable between the two, and this machine cannot open new ssh connections to either,
+    /// except with [`Hosts::run`] and [`Hosts::sh`].
     ///
     /// # Errors
     /// If the filter cannot be installed.
@@ -24,7 +29,7 @@ impl Hosts {
         };
         let rules = format!(
             "table bridge {} {{\n  chain between {{\n    type filter hook forward priority 0\n{}{}  }}\n  chain here {{\n    \
-             type filter hook output priority 0\n    ip daddr {{ {first_network}, {second_network} }} tcp flags & (syn | ack) == syn tcp dport 22 drop\n  }}\n}}\n",
+             type filter hook output priority 0\n    ip daddr {{ {first_network}, {second_network} }} ip dscp != {HARNESS_DSCP} tcp flags & (syn | ack) == syn tcp dport 22 drop\n  }}\n}}\n",
             self.nft_table_name(),
             drop_rule(&first_network, &second_network),
             drop_rule(&second_network, &first_network)

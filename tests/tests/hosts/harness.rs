@@ -1,6 +1,7 @@
 //! The test hosts themselves, on which all other tests on real hosts rely.
 
 use std::path::Path;
+use std::process::Command;
 use tests::Hosts;
 use tests::host_state::HostState;
 use tests::hosts::CAROLS_PASSWORD;
@@ -82,4 +83,19 @@ fn host_sets_are_isolated_and_cleaned_up() {
     let set = directory.file_name().unwrap().to_string_lossy().into_owned();
     assert!(!Path::new(&format!("/sys/class/net/et{set}")).exists());
     assert!(!Path::new(&format!("/sys/class/net/vb-e{set}-0")).exists());
+}
+
+#[test]
+fn only_the_harness_connects_through_a_partition() {
+    let Some(hosts) = Hosts::for_test(2, &[]) else { return };
+    let ssh = |args: &[&str]| {
+        Command::new("ssh").arg("-F").arg(hosts.ssh_config()).args(args).output().unwrap()
+    };
+    let _partition = hosts.partition(1, "9999").unwrap();
+    // The control connection also closes by itself if a slow test leaves it idle.
+    ssh(&["-O", "exit", "node-0"]);
+
+    let blocked = ssh(&["node-0", "true"]);
+    assert!(String::from_utf8_lossy(&blocked.stderr).contains("timed out"), "{blocked:?}");
+    assert_eq!(hosts.sh(0, "hostname"), "node-0\n");
 }
