@@ -5,9 +5,9 @@ use tests::poll_until;
 use tests::tasks::HostFixture;
 
 /// Returns the response of a container's web server.
-fn fetch_page(bench: &HostFixture, port: u16) -> String {
+fn fetch_page(fixture: &HostFixture, port: u16) -> String {
     let try_fetch = || {
-        Some(bench.sh(&format!("curl -s --max-time 2 localhost:{port}/word || true")))
+        Some(fixture.sh(&format!("curl -s --max-time 2 localhost:{port}/word || true")))
             .filter(|output| !output.is_empty())
     };
     poll_until(try_fetch).unwrap_or_default()
@@ -15,8 +15,8 @@ fn fetch_page(bench: &HostFixture, port: u16) -> String {
 
 #[test]
 fn containers_and_services_are_created_changed_and_removed() {
-    let Some(bench) = HostFixture::new(&SERVICE_PACKAGES) else { return };
-    bench.sh(include_str!("swarm/image.sh"));
+    let Some(fixture) = HostFixture::new(&SERVICE_PACKAGES) else { return };
+    fixture.sh(include_str!("swarm/image.sh"));
     let container = |word: &str| {
         format!(
             r#"
@@ -37,28 +37,28 @@ fn containers_and_services_are_created_changed_and_removed() {
 "#
         )
     };
-    bench.converge(&container("one"));
-    assert_eq!(fetch_page(&bench, 8000), "one");
+    fixture.converge(&container("one"));
+    assert_eq!(fetch_page(&fixture, 8000), "one");
     let limits = "docker inspect -f '{{.HostConfig.Memory}} {{.HostConfig.RestartPolicy.Name}} {{.NetworkSettings.Networks.back.IPAddress}}' web";
-    assert_eq!(bench.sh(limits), "67108864 always 172.40.0.9");
+    assert_eq!(fixture.sh(limits), "67108864 always 172.40.0.9");
     // A new environment recreates the container; the volume keeps its content.
-    let before = bench.sh("docker inspect -f '{{.Id}}' web");
-    assert!(bench.converge(&container("two")).out.contains("WORD"));
-    assert_ne!(bench.sh("docker inspect -f '{{.Id}}' web"), before);
-    assert_eq!(fetch_page(&bench, 8000), "one");
-    bench
+    let before = fixture.sh("docker inspect -f '{{.Id}}' web");
+    assert!(fixture.converge(&container("two")).out.contains("WORD"));
+    assert_ne!(fixture.sh("docker inspect -f '{{.Id}}' web"), before);
+    assert_eq!(fetch_page(&fixture, 8000), "one");
+    fixture
         .engine(
             &["apply", "--yes"],
             "- docker_container_exec: {container: web, command: sh -c 'echo three >/data/word'}\n",
         )
         .expect_exit(0);
-    assert_eq!(fetch_page(&bench, 8000), "three");
-    bench.converge("- docker_container: {name: web, state: stopped}\n");
-    bench.converge(
+    assert_eq!(fetch_page(&fixture, 8000), "three");
+    fixture.converge("- docker_container: {name: web, state: stopped}\n");
+    fixture.converge(
         "- docker_container: {name: web, state: absent}\n- docker_network: {name: back, state: absent}\n- docker_volume: {name: data, state: absent}\n",
     );
     assert_eq!(
-        bench.sh("docker ps -aq; docker volume ls -q; docker network ls -q -f name=back"),
+        fixture.sh("docker ps -aq; docker volume ls -q; docker network ls -q -f name=back"),
         ""
     );
 
@@ -85,14 +85,14 @@ fn containers_and_services_are_created_changed_and_removed() {
             port = 8000 + u16::from(replicas)
         )
     };
-    bench.converge(&swarm("one", 1));
-    assert_eq!(fetch_page(&bench, 8001), "one");
-    bench.converge(&swarm("two", 1));
+    fixture.converge(&swarm("one", 1));
+    assert_eq!(fetch_page(&fixture, 8001), "one");
+    fixture.converge(&swarm("two", 1));
     assert!(
-        poll_until(|| (fetch_page(&bench, 8001) == "two").then_some(())).is_some(),
+        poll_until(|| (fetch_page(&fixture, 8001) == "two").then_some(())).is_some(),
         "the service has the old configuration"
     );
-    bench.converge("- docker_swarm_service: {name: web, state: absent}\n- docker_secret: {name: key, state: absent}\n");
+    fixture.converge("- docker_swarm_service: {name: web, state: absent}\n- docker_secret: {name: key, state: absent}\n");
 
     let stack = |replicas: u8| {
         format!(
@@ -108,12 +108,12 @@ fn containers_and_services_are_created_changed_and_removed() {
 "#
         )
     };
-    bench.converge(&stack(1));
-    let plan = bench.converge(&stack(2));
+    fixture.converge(&stack(1));
+    let plan = fixture.converge(&stack(2));
     assert!(plan.out.contains("service shop_web Mode Replicated Replicas 1 -> 2"), "{}", plan.out);
-    bench.converge("- docker_stack: {name: shop, state: absent, absent_retries: 60}\n");
-    bench.converge("- docker_swarm: {state: absent, force: true}\n");
-    assert_eq!(bench.sh("docker info -f '{{.Swarm.LocalNodeState}}'"), "inactive");
+    fixture.converge("- docker_stack: {name: shop, state: absent, absent_retries: 60}\n");
+    fixture.converge("- docker_swarm: {state: absent, force: true}\n");
+    assert_eq!(fixture.sh("docker info -f '{{.Swarm.LocalNodeState}}'"), "inactive");
 }
 
 /// Configures a Docker Engine that requires client certificates and whose own certificate does not
@@ -135,9 +135,9 @@ systemctl restart docker
 
 #[test]
 fn an_engine_is_reached_with_certificates() {
-    let Some(bench) = HostFixture::new(&SERVICE_PACKAGES) else { return };
-    bench.sh(TLS_SETUP);
-    bench.sh(include_str!("swarm/image.sh"));
+    let Some(fixture) = HostFixture::new(&SERVICE_PACKAGES) else { return };
+    fixture.sh(TLS_SETUP);
+    fixture.sh(include_str!("swarm/image.sh"));
     let tasks = |more: &str| {
         let login = format!(
             "docker_host: \"tcp://127.0.0.1:2376\", ca_path: /etc/docker/ca.pem, client_cert: /etc/docker/client.pem, client_key: /etc/docker/client.key, {more}"
@@ -150,8 +150,8 @@ fn an_engine_is_reached_with_certificates() {
         )
     };
     let named = "validate_certs: true, tls_hostname: engine.example";
-    bench.converge(&tasks(named));
-    assert_eq!(bench.sh("docker ps --format '{{.Names}} {{.Status}}' | cut -c1-6"), "web Up");
+    fixture.converge(&tasks(named));
+    assert_eq!(fixture.sh("docker ps --format '{{.Names}} {{.Status}}' | cut -c1-6"), "web Up");
     // The command's stdin is sent over the same connection, up to EOF.
     let exec_tasks = |more: &str| {
         format!(
@@ -162,22 +162,24 @@ fn an_engine_is_reached_with_certificates() {
 "#
         )
     };
-    bench.engine(&["apply", "--yes"], &exec_tasks(named)).expect_exit(0);
-    assert_eq!(bench.sh("cat /root/said"), "in and out");
-    bench.engine(&["apply", "--yes"], &exec_tasks("tls: true, api_version: '1.41'")).expect_exit(0);
+    fixture.engine(&["apply", "--yes"], &exec_tasks(named)).expect_exit(0);
+    assert_eq!(fixture.sh("cat /root/said"), "in and out");
+    fixture
+        .engine(&["apply", "--yes"], &exec_tasks("tls: true, api_version: '1.41'"))
+        .expect_exit(0);
     for (more, why) in [
         ("validate_certs: true", "certificate verify failed"),
         ("validate_certs: true, tls_hostname: other.example", "Hostname mismatch"),
         ("tls: true, api_version: '1.99'", "too new"),
         ("tls: false", "HTTP request to an HTTPS server"),
     ] {
-        let run = bench.engine(&["apply", "--yes"], &exec_tasks(more)).expect_exit(3);
+        let run = fixture.engine(&["apply", "--yes"], &exec_tasks(more)).expect_exit(3);
         assert!(format!("{}{}", run.out, run.err).contains(why), "{more}: {}{}", run.out, run.err);
     }
     // The Docker CLI connects with the same options or through a context. It can verify only the
     // address, not another host name.
     let endpoint = "host=tcp://127.0.0.1:2376,skip-tls-verify=true,ca=/etc/docker/ca.pem,cert=/etc/docker/client.pem,key=/etc/docker/client.key";
-    bench.sh(&format!(
+    fixture.sh(&format!(
         "docker swarm init --advertise-addr 127.0.0.1; docker context create far --docker '{endpoint}'"
     ));
     let stack = |replicas: u8, connection_options: &str| {
@@ -192,22 +194,22 @@ fn an_engine_is_reached_with_certificates() {
         )
     };
     let login = "{docker_host: \"tcp://127.0.0.1:2376\", tls: true, ca_path: /etc/docker/ca.pem, client_cert: /etc/docker/client.pem, client_key: /etc/docker/client.key}";
-    bench.converge(&stack(1, &format!("<<: {login}")));
-    bench.converge(&stack(2, "cli_context: far"));
+    fixture.converge(&stack(1, &format!("<<: {login}")));
+    fixture.converge(&stack(2, "cli_context: far"));
     assert_eq!(
-        bench.sh("docker service inspect -f '{{.Spec.Mode.Replicated.Replicas}}' shop_web"),
+        fixture.sh("docker service inspect -f '{{.Spec.Mode.Replicated.Replicas}}' shop_web"),
         "2"
     );
 }
 
 #[test]
 fn compose_projects_are_planned_from_planned_files() {
-    let Some(bench) = HostFixture::new(&SERVICE_PACKAGES) else { return };
+    let Some(fixture) = HostFixture::new(&SERVICE_PACKAGES) else { return };
     let compose = tests::conda::ensure_installed("docker-compose", &["docker-compose"]).unwrap();
-    let plugins = bench.hosts.root(0).join("usr/local/lib/docker/cli-plugins");
+    let plugins = fixture.hosts.root(0).join("usr/local/lib/docker/cli-plugins");
     std::fs::create_dir_all(&plugins).unwrap();
     std::fs::copy(compose.join("docker-compose"), plugins.join("docker-compose")).unwrap();
-    bench.sh("tar -C / -ch bin/busybox | docker import - app:1");
+    fixture.sh("tar -C / -ch bin/busybox | docker import - app:1");
     let project = |word: &str, state: &str| {
         format!(
             r#"
@@ -225,23 +227,23 @@ fn compose_projects_are_planned_from_planned_files() {
 "#
         )
     };
-    let plan = bench.converge(&project("one", "present")).out;
+    let plan = fixture.converge(&project("one", "present")).out;
     assert!(
         plan.contains("+ container shop-db-1, shop-web-1") && plan.contains("+ volume shop_data"),
         "{plan}"
     );
-    let plan = bench.converge(&project("two", "present")).out;
+    let plan = fixture.converge(&project("two", "present")).out;
     assert!(plan.contains("env.WORD") && !plan.contains("shop-db-1"), "{plan}");
-    assert_eq!(bench.sh("docker inspect -f '{{index .Config.Env 0}}' shop-web-1"), "WORD=two");
-    assert!(!bench.converge(&project("two", "stopped")).out.contains("no longer declared"));
-    assert_eq!(bench.sh("docker ps -q"), "");
-    assert!(bench.converge(&project("two", "absent")).out.contains("- volume shop_data"));
-    assert_eq!(bench.sh("docker ps -aq; docker volume ls -q"), "");
+    assert_eq!(fixture.sh("docker inspect -f '{{index .Config.Env 0}}' shop-web-1"), "WORD=two");
+    assert!(!fixture.converge(&project("two", "stopped")).out.contains("no longer declared"));
+    assert_eq!(fixture.sh("docker ps -q"), "");
+    assert!(fixture.converge(&project("two", "absent")).out.contains("- volume shop_data"));
+    assert_eq!(fixture.sh("docker ps -aq; docker volume ls -q"), "");
 }
 
 #[test]
 fn databases_admit_the_declared_users() {
-    let Some(bench) = HostFixture::new(&SERVICE_PACKAGES) else { return };
+    let Some(fixture) = HostFixture::new(&SERVICE_PACKAGES) else { return };
     let tasks = |password: &str, privileges: &str| {
         format!(
             r#"
@@ -259,9 +261,9 @@ fn databases_admit_the_declared_users() {
 "#
         )
     };
-    bench.converge(&tasks("first", "SELECT"));
+    fixture.converge(&tasks("first", "SELECT"));
     let query_as = |user: &str, password: &str, sql: &str| {
-        bench.sh(&format!(
+        fixture.sh(&format!(
             "PGPASSWORD={password} psql -h 127.0.0.1 -U {user} shop -Atqc \"{sql}\" 2>&1 || true"
         ))
     };
@@ -275,7 +277,7 @@ fn databases_admit_the_declared_users() {
       - CREATE TABLE IF NOT EXISTS sales.things (id int PRIMARY KEY, name text)
       - INSERT INTO sales.things VALUES (1, 'thing') ON CONFLICT DO NOTHING
 "#;
-    bench.engine(&["apply", "--yes"], table).expect_exit(0);
+    fixture.engine(&["apply", "--yes"], table).expect_exit(0);
     assert_eq!(
         query_as("reader", "first", "SELECT name, current_setting('work_mem') FROM sales.things"),
         "thing|8MB"
@@ -283,11 +285,11 @@ fn databases_admit_the_declared_users() {
     assert!(query_as("reader", "first", "DELETE FROM sales.things").contains("permission denied"));
 
     // Change the password, and grant more privileges on existing tables.
-    let plan = bench.converge(&tasks("second", "SELECT"));
+    let plan = fixture.converge(&tasks("second", "SELECT"));
     assert!(!plan.out.contains("second") && plan.out.contains("(sensitive)"), "{}", plan.out);
     assert!(query_as("reader", "first", "SELECT 1").contains("password authentication failed"));
     let more = "- postgresql_privs: {login_db: shop, schema: sales, objs: ALL_IN_SCHEMA, privs: \"SELECT,DELETE\", roles: reader}\n  become: true\n  become_user: postgres\n";
-    bench.converge(more);
+    fixture.converge(more);
     assert_eq!(query_as("reader", "second", "DELETE FROM sales.things RETURNING name"), "thing");
 
     let gone = r#"
@@ -298,6 +300,6 @@ fn databases_admit_the_declared_users() {
     - postgresql_user: {name: "{{ item }}", state: absent}
       loop: [reader, owner]
 "#;
-    bench.converge(gone);
+    fixture.converge(gone);
     assert!(query_as("reader", "second", "SELECT 1").contains("failed"));
 }

@@ -4,30 +4,30 @@ use tests::tasks::HostFixture;
 
 #[test]
 fn root_password_does_not_lock_users_out_of_mariadb() {
-    let Some(bench) = HostFixture::new(&["mariadb-server"]) else { return };
-    bench.sh("systemctl start mariadb");
+    let Some(fixture) = HostFixture::new(&["mariadb-server"]) else { return };
+    fixture.sh("systemctl start mariadb");
     let task = |more: &str| {
         format!(
             "- mysql_user: {{name: root, login_unix_socket: /run/mysqld/mysqld.sock, {more}}}\n"
         )
     };
-    bench.converge(&task("password: first"));
-    bench.converge(&task("password: second, priv: '*.*:ALL,GRANT'"));
+    fixture.converge(&task("password: first"));
+    fixture.converge(&task("password: second, priv: '*.*:ALL,GRANT'"));
     assert_eq!(
-        bench.sh("mariadb -Ne 'select 1'; mariadb -h127.0.0.1 -psecond -Ne 'select 2'"),
+        fixture.sh("mariadb -Ne 'select 1'; mariadb -h127.0.0.1 -psecond -Ne 'select 2'"),
         "1\n2"
     );
     // A task can change the password of its own login.
-    bench.sh("mariadb -e \"create user admin identified by 'old'; grant all on *.* to admin with grant option\"");
+    fixture.sh("mariadb -e \"create user admin identified by 'old'; grant all on *.* to admin with grant option\"");
     let own = "- mysql_user: {name: admin, host: '%', password: new, login_host: 127.0.0.1, login_user: admin, login_password: old}\n";
-    bench.engine(&["apply", "--yes"], own).expect_exit(0);
-    assert_eq!(bench.sh("mariadb -h127.0.0.1 -uadmin -pnew -Ne 'select 3'"), "3");
+    fixture.engine(&["apply", "--yes"], own).expect_exit(0);
+    assert_eq!(fixture.sh("mariadb -h127.0.0.1 -uadmin -pnew -Ne 'select 3'"), "3");
 
     // At least one account that can manage the others must remain.
-    bench.sh("mariadb -e \"drop user admin; drop user if exists mysql@localhost\"");
+    fixture.sh("mariadb -e \"drop user admin; drop user if exists mysql@localhost\"");
     for last in ["state: absent", "locked: true", "priv: 'shop.*:SELECT'"] {
         for verb in [&["plan"][..], &["apply", "--yes"]] {
-            let run = bench.engine(verb, &task(last)).expect_exit(3);
+            let run = fixture.engine(verb, &task(last)).expect_exit(3);
             assert!(
                 format!("{}{}", run.out, run.err)
                     .contains("is the last account that may manage others"),
@@ -39,17 +39,17 @@ fn root_password_does_not_lock_users_out_of_mariadb() {
     }
 
     // An incomplete dump is not imported.
-    bench.sh("mariadb -e 'create database shop; create table shop.t select seq id from mysql.seq_1_to_9' 2>/dev/null || mariadb -e 'create table shop.t (id int); insert into shop.t values (1),(2)'");
-    bench.converge("- mysql_db: {name: copy}\n");
-    bench
+    fixture.sh("mariadb -e 'create database shop; create table shop.t select seq id from mysql.seq_1_to_9' 2>/dev/null || mariadb -e 'create table shop.t (id int); insert into shop.t values (1),(2)'");
+    fixture.converge("- mysql_db: {name: copy}\n");
+    fixture
         .engine(
             &["apply", "--yes"],
             "- mysql_db: {name: shop, state: dump, target: /root/shop.sql.gz}\n",
         )
         .expect_exit(0);
-    bench.sh("gzip -dc /root/shop.sql.gz | head -n -3 | gzip >/root/half.sql.gz; head -c 200 /root/shop.sql.gz >/root/cut.sql.gz");
+    fixture.sh("gzip -dc /root/shop.sql.gz | head -n -3 | gzip >/root/half.sql.gz; head -c 200 /root/shop.sql.gz >/root/cut.sql.gz");
     for (file, why) in [("half", "is incomplete"), ("cut", "cannot be decompressed")] {
-        let run = bench
+        let run = fixture
             .engine(
                 &["apply", "--yes"],
                 &format!(
@@ -59,30 +59,30 @@ fn root_password_does_not_lock_users_out_of_mariadb() {
             .expect_exit(3);
         assert!(format!("{}{}", run.out, run.err).contains(why), "{}{}", run.out, run.err);
     }
-    assert_eq!(bench.sh("mariadb -Ne 'show tables from copy'"), "");
-    bench
+    assert_eq!(fixture.sh("mariadb -Ne 'show tables from copy'"), "");
+    fixture
         .engine(
             &["apply", "--yes"],
             "- mysql_db: {name: copy, state: import, target: /root/shop.sql.gz}\n",
         )
         .expect_exit(0);
-    assert_eq!(bench.sh("mariadb -Ne 'show tables from copy'"), "t");
+    assert_eq!(fixture.sh("mariadb -Ne 'show tables from copy'"), "t");
 }
 
 #[test]
 fn postgresql_restores_are_atomic() {
-    let Some(bench) = HostFixture::new(&tests::hosts::SERVICE_PACKAGES) else { return };
+    let Some(fixture) = HostFixture::new(&tests::hosts::SERVICE_PACKAGES) else { return };
     let psql =
-        |sql: &str| bench.sh(&format!("cd /; su postgres -c \"psql -Atqc \\\"{sql}\\\" shop\""));
-    bench.sh("cd /; su postgres -c 'createdb shop'");
+        |sql: &str| fixture.sh(&format!("cd /; su postgres -c \"psql -Atqc \\\"{sql}\\\" shop\""));
+    fixture.sh("cd /; su postgres -c 'createdb shop'");
     let dump = "create table customers (id int);\ninsert into customers values (1);\ncreate table orders (id int, owner citext);\n";
-    bench.sh(&format!("printf '%s' '{dump}' >/var/tmp/shop.sql"));
+    fixture.sh(&format!("printf '%s' '{dump}' >/var/tmp/shop.sql"));
     let restore = |more: &str| {
         format!(
             "- postgresql_db: {{name: shop, state: restore, target: /var/tmp/shop.sql, {more}}}\n  become: true\n  become_user: postgres\n"
         )
     };
-    let run = bench.engine(&["apply", "--yes"], &restore("")).expect_exit(3);
+    let run = fixture.engine(&["apply", "--yes"], &restore("")).expect_exit(3);
     assert!(
         format!("{}{}", run.out, run.err).contains(r#"type "citext" does not exist"#),
         "{}{}",
@@ -91,7 +91,7 @@ fn postgresql_restores_are_atomic() {
     );
     assert_eq!(psql("select count(*) from pg_stat_user_tables"), "0");
     // A best-effort restore must be requested explicitly, and its errors are reported.
-    let run = bench
+    let run = fixture
         .engine(&["apply", "--yes"], &restore("target_opts: '--set=ON_ERROR_STOP=0'"))
         .expect_exit(0);
     assert!(
@@ -102,20 +102,20 @@ fn postgresql_restores_are_atomic() {
     );
     assert_eq!(psql("select count(*) from customers"), "1");
     // After changing its own password, the task does not log in with the old one again.
-    bench.sh(
+    fixture.sh(
         "cd /; su postgres -c \"psql -c \\\"create role admin superuser login password 'old'\\\"\"",
     );
     let own = "- postgresql_user: {name: admin, password: new, login_host: 127.0.0.1, login_user: admin, login_password: old}\n";
-    bench.engine(&["apply", "--yes"], own).expect_exit(0);
+    fixture.engine(&["apply", "--yes"], own).expect_exit(0);
     // At least one superuser who can log in must remain.
     let user_task = |user: &str, more: &str| {
         format!(
             "- postgresql_user: {{name: {user}, {more}}}\n  become: true\n  become_user: postgres\n"
         )
     };
-    bench.engine(&["apply", "--yes"], &user_task("admin", "state: absent")).expect_exit(0);
+    fixture.engine(&["apply", "--yes"], &user_task("admin", "state: absent")).expect_exit(0);
     for last in ["role_attr_flags: NOLOGIN", "role_attr_flags: NOSUPERUSER", "state: absent"] {
-        let run = bench.engine(&["apply", "--yes"], &user_task("postgres", last)).expect_exit(3);
+        let run = fixture.engine(&["apply", "--yes"], &user_task("postgres", last)).expect_exit(3);
         assert!(
             format!("{}{}", run.out, run.err).contains("is the last superuser who may log in"),
             "{last}: {}{}",
@@ -124,8 +124,8 @@ fn postgresql_restores_are_atomic() {
         );
     }
     // A dump that creates its own database cannot be restored in a single transaction.
-    bench.sh("cd /; su postgres -c 'pg_dump -C --clean shop >/var/tmp/whole.sql; dropdb shop; createdb shop; createdb start'");
+    fixture.sh("cd /; su postgres -c 'pg_dump -C --clean shop >/var/tmp/whole.sql; dropdb shop; createdb shop; createdb start'");
     let task = restore("").replace("name: shop", "name: start").replace("shop.sql", "whole.sql");
-    bench.engine(&["apply", "--yes"], &task).expect_exit(0);
+    fixture.engine(&["apply", "--yes"], &task).expect_exit(0);
     assert_eq!(psql("select count(*) from customers"), "1");
 }

@@ -5,9 +5,9 @@ use tests::tasks::HostFixture;
 
 /// Asserts that both plan and apply refuse the tasks with this message.
 #[track_caller]
-fn assert_refused(bench: &HostFixture, tasks: &str, message: &str) {
+fn assert_refused(fixture: &HostFixture, tasks: &str, message: &str) {
     for run in [["plan", "--verbose"], ["apply", "--yes"]] {
-        let run = bench.engine(&run, tasks).expect_exit(3);
+        let run = fixture.engine(&run, tasks).expect_exit(3);
         let output = format!("{}{}", run.out, run.err);
         assert!(output.contains(message), "{message}: {output}");
     }
@@ -15,96 +15,101 @@ fn assert_refused(bench: &HostFixture, tasks: &str, message: &str) {
 
 #[test]
 fn devices_with_data_are_used_only_with_force() {
-    let Some(bench) = HostFixture::new(&["lvm2", "parted", "e2fsprogs"]) else { return };
+    let Some(fixture) = HostFixture::new(&["lvm2", "parted", "e2fsprogs"]) else { return };
     // Loop devices are shared with this machine, so an interrupted test may have left one attached.
-    bench.sh("losetup -d /dev/loop7 2>/dev/null || true");
-    bench.sh("truncate -s 64M /var/a.img /var/b.img; mkfs.ext4 -q /var/a.img; losetup /dev/loop7 /var/a.img; ln -s loop7 /dev/second");
+    fixture.sh("losetup -d /dev/loop7 2>/dev/null || true");
+    fixture.sh("truncate -s 64M /var/a.img /var/b.img; mkfs.ext4 -q /var/a.img; losetup /dev/loop7 /var/a.img; ln -s loop7 /dev/second");
     let group =
         |more: &str| format!("- community.general.lvg: {{vg: data, pvs: [/dev/second]{more}}}\n");
-    assert_refused(&bench, &group(""), "/dev/loop7 is not empty: it contains ext4");
+    assert_refused(&fixture, &group(""), "/dev/loop7 is not empty: it contains ext4");
     assert_refused(
-        &bench,
+        &fixture,
         "- filesystem: {dev: /dev/second, fstype: xfs}\n",
         "already used as ext4",
     );
     assert_refused(
-        &bench,
+        &fixture,
         "- parted: {device: /dev/second, number: 1, state: present}\n",
         "is not empty",
     );
-    bench.sh("mkdir -p /mnt/a; mount /dev/loop7 /mnt/a");
-    assert_refused(&bench, &group(", force: true"), "it is mounted at /mnt/a");
+    fixture.sh("mkdir -p /mnt/a; mount /dev/loop7 /mnt/a");
+    assert_refused(&fixture, &group(", force: true"), "it is mounted at /mnt/a");
     assert_refused(
-        &bench,
+        &fixture,
         "- filesystem: {dev: /var/a.img, fstype: ext4, force: true}\n",
         "it is mounted at /mnt/a",
     );
-    bench.sh("umount /mnt/a");
-    let plan = bench.converge(&group(", force: true"));
+    fixture.sh("umount /mnt/a");
+    let plan = fixture.converge(&group(", force: true"));
     assert!(plan.out.contains("ext4"), "{}", plan.out);
-    assert_eq!(bench.sh("pvs --noheadings -o vg_name"), "data");
+    assert_eq!(fixture.sh("pvs --noheadings -o vg_name"), "data");
     // LVM may report the device under either name.
-    bench.converge(&group(""));
+    fixture.converge(&group(""));
     assert_refused(
-        &bench,
+        &fixture,
         "- filesystem: {dev: /dev/loop7, fstype: ext4}\n",
         "already used as LVM2_member",
     );
-    bench.converge("- community.general.lvg: {vg: data, state: absent}\n");
-    bench.sh("losetup -d /dev/loop7; parted -s /var/b.img mklabel gpt mkpart x 1MiB 100%");
+    fixture.converge("- community.general.lvg: {vg: data, state: absent}\n");
+    fixture.sh("losetup -d /dev/loop7; parted -s /var/b.img mklabel gpt mkpart x 1MiB 100%");
     assert_refused(
-        &bench,
+        &fixture,
         "- filesystem: {dev: /var/b.img, fstype: ext4}\n",
         "a table of partitions (gpt)",
     );
     assert_refused(
-        &bench,
+        &fixture,
         "- parted: {device: /var/b.img, number: 1, state: present, label: msdos}\n",
         "with 1 partition",
     );
-    bench.converge(
+    fixture.converge(
         "- parted: {device: /var/b.img, number: 1, state: present, label: msdos, force: true}\n",
     );
-    assert_eq!(bench.sh("blkid -p -o value -s PTTYPE /var/b.img"), "dos");
+    assert_eq!(fixture.sh("blkid -p -o value -s PTTYPE /var/b.img"), "dos");
 }
 
 #[test]
 fn mounts_match_their_declarations() {
-    let Some(bench) = HostFixture::new(&["e2fsprogs"]) else { return };
-    bench.sh("mkdir -p /mnt/data /srv/old /srv/new/in; touch /srv/old/old /srv/new/new");
+    let Some(fixture) = HostFixture::new(&["e2fsprogs"]) else { return };
+    fixture.sh("mkdir -p /mnt/data /srv/old /srv/new/in; touch /srv/old/old /srv/new/new");
     let data = |source: &str| {
         format!(
             "- mount: {{path: /mnt/data, src: {source}, fstype: none, opts: bind, state: mounted}}\n"
         )
     };
-    bench.converge(&data("/srv/old"));
-    assert_refused(&bench, &data("/srv/none"), "it does not exist");
-    bench.converge(&data("/srv/new"));
-    assert_eq!(bench.sh("ls -m /mnt/data; grep -c /mnt/data /etc/fstab"), "in, new\n1");
-    bench.sh("mount -t tmpfs none /mnt/data");
-    bench.engine(&["apply", "--yes"], &data("/srv/new")).expect_exit(0);
+    fixture.converge(&data("/srv/old"));
+    assert_refused(&fixture, &data("/srv/none"), "it does not exist");
+    fixture.converge(&data("/srv/new"));
+    assert_eq!(fixture.sh("ls -m /mnt/data; grep -c /mnt/data /etc/fstab"), "in, new\n1");
+    fixture.sh("mount -t tmpfs none /mnt/data");
+    fixture.engine(&["apply", "--yes"], &data("/srv/new")).expect_exit(0);
     // A busy mount cannot be replaced, and fstab keeps the entry that matches it.
-    bench.sh("cd /mnt/data && { setsid sleep 600 >/dev/null 2>&1 & echo $! >/run/user-of-data; }");
-    bench.engine(&["apply", "--yes"], &data("/srv/old")).expect_exit(3);
-    assert_eq!(bench.sh("grep -c '^/srv/new /mnt/data' /etc/fstab"), "1");
-    bench.sh("kill $(cat /run/user-of-data)");
-    bench.sh("truncate -s 32M /var/d.img; mkfs.ext4 -q -U 11111111-2222-3333-4444-555555555555 /var/d.img; losetup /dev/loop6 /var/d.img");
+    fixture
+        .sh("cd /mnt/data && { setsid sleep 600 >/dev/null 2>&1 & echo $! >/run/user-of-data; }");
+    fixture.engine(&["apply", "--yes"], &data("/srv/old")).expect_exit(3);
+    assert_eq!(fixture.sh("grep -c '^/srv/new /mnt/data' /etc/fstab"), "1");
+    fixture.sh("kill $(cat /run/user-of-data)");
+    fixture.sh("truncate -s 32M /var/d.img; mkfs.ext4 -q -U 11111111-2222-3333-4444-555555555555 /var/d.img; losetup /dev/loop6 /var/d.img");
     let disk = |source: &str| {
         format!("- mount: {{path: /mnt/disk, src: {source}, fstype: ext4, state: mounted}}\n")
     };
-    bench.converge(&disk("/dev/loop6"));
-    let before = bench.sh("findmnt -no ID /mnt/disk");
-    bench.converge(&disk("UUID=11111111-2222-3333-4444-555555555555"));
-    assert_eq!(bench.sh("findmnt -no ID /mnt/disk"), before, "two names refer to the same device");
-    bench.sh("umount /mnt/disk; losetup -d /dev/loop6");
+    fixture.converge(&disk("/dev/loop6"));
+    let before = fixture.sh("findmnt -no ID /mnt/disk");
+    fixture.converge(&disk("UUID=11111111-2222-3333-4444-555555555555"));
+    assert_eq!(
+        fixture.sh("findmnt -no ID /mnt/disk"),
+        before,
+        "two names refer to the same device"
+    );
+    fixture.sh("umount /mnt/disk; losetup -d /dev/loop6");
 }
 
 #[test]
 fn trees_are_removed_without_their_nested_mounts() {
-    let Some(bench) = HostFixture::new(&["rsync"]) else { return };
-    bench.sh("mkdir -p /srv/app/releases/1/uploads /srv/share /srv/from; echo precious >/srv/share/photo; useradd -m dora");
-    bench.sh("mkdir -p /home/dora/share; chown dora: /home/dora/share");
-    bench.sh("mount --bind /srv/share /srv/app/releases/1/uploads; mount --bind /srv/share /home/dora/share");
+    let Some(fixture) = HostFixture::new(&["rsync"]) else { return };
+    fixture.sh("mkdir -p /srv/app/releases/1/uploads /srv/share /srv/from; echo precious >/srv/share/photo; useradd -m dora");
+    fixture.sh("mkdir -p /home/dora/share; chown dora: /home/dora/share");
+    fixture.sh("mount --bind /srv/share /srv/app/releases/1/uploads; mount --bind /srv/share /home/dora/share");
     for (tasks, message) in [
         (
             "- file: {path: /srv/app, state: absent}\n",
@@ -123,24 +128,24 @@ fn trees_are_removed_without_their_nested_mounts() {
             "is mounted below it",
         ),
     ] {
-        assert_refused(&bench, tasks, message);
+        assert_refused(&fixture, tasks, message);
     }
     assert_eq!(
-        bench.sh("cat /srv/share/photo; id -un dora; ls /srv/a.tgz 2>&1 | grep -c 'No such'"),
+        fixture.sh("cat /srv/share/photo; id -un dora; ls /srv/a.tgz 2>&1 | grep -c 'No such'"),
         "precious\ndora\n1"
     );
-    bench.sh("umount /srv/app/releases/1/uploads; umount /home/dora/share; mount -t tmpfs none /srv/app; echo x >/srv/app/file");
-    bench.sh("mkdir -p /srv/all; mkdir /srv/all/in; mount -t tmpfs none /srv/all/in; echo kept >/srv/all/in/file; echo old >/srv/all/old");
+    fixture.sh("umount /srv/app/releases/1/uploads; umount /home/dora/share; mount -t tmpfs none /srv/app; echo x >/srv/app/file");
+    fixture.sh("mkdir -p /srv/all; mkdir /srv/all/in; mount -t tmpfs none /srv/all/in; echo kept >/srv/all/in/file; echo old >/srv/all/old");
     let synchronize_task = |more: &str| {
         format!(
             "- synchronize: {{src: /srv/from/, dest: /srv/all, delete: true{more}}}\n  delegate_to: \"{{{{ inventory_hostname }}}}\"\n"
         )
     };
-    assert_refused(&bench, &synchronize_task(""), "something is mounted at /srv/all/in");
-    bench
+    assert_refused(&fixture, &synchronize_task(""), "something is mounted at /srv/all/in");
+    fixture
         .engine(&["apply", "--yes"], &synchronize_task(", rsync_opts: [--exclude=/in]"))
         .expect_exit(0);
-    assert_eq!(bench.sh("cat /srv/all/in/file; ls /srv/all"), "kept\nin");
-    bench.converge("- user: {name: dora, state: absent, remove: true}\n");
-    assert_eq!(bench.sh("ls -d /home/dora 2>/dev/null; cat /srv/share/photo"), "precious");
+    assert_eq!(fixture.sh("cat /srv/all/in/file; ls /srv/all"), "kept\nin");
+    fixture.converge("- user: {name: dora, state: absent, remove: true}\n");
+    assert_eq!(fixture.sh("ls -d /home/dora 2>/dev/null; cat /srv/share/photo"), "precious");
 }

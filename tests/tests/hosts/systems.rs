@@ -11,53 +11,53 @@ use tests::program::binary_path;
 use tests::tasks::HostFixture;
 
 /// Whether the host accepts connections to a port.
-fn accepts(bench: &HostFixture, port: u16) -> bool {
-    let address: SocketAddr = format!("{}:{port}", bench.hosts.address(0)).parse().unwrap();
+fn accepts(fixture: &HostFixture, port: u16) -> bool {
+    let address: SocketAddr = format!("{}:{port}", fixture.hosts.address(0)).parse().unwrap();
     TcpStream::connect_timeout(&address, Duration::from_secs(1)).is_ok()
 }
 
 /// Starts a service that listens on `port`.
-fn listen(bench: &HostFixture, port: u16) {
+fn listen(fixture: &HostFixture, port: u16) {
     let unit = "[Socket]\\nListenStream=%s\\nAccept=yes\\n";
-    bench.sh(&format!("printf '{unit}' {port} >/etc/systemd/system/greet.socket"));
-    bench.sh("printf '[Service]\\nExecStart=/bin/echo hello\\nStandardOutput=socket\\n' >/etc/systemd/system/greet@.service");
-    bench.sh("systemctl daemon-reload; systemctl start greet.socket");
+    fixture.sh(&format!("printf '{unit}' {port} >/etc/systemd/system/greet.socket"));
+    fixture.sh("printf '[Service]\\nExecStart=/bin/echo hello\\nStandardOutput=socket\\n' >/etc/systemd/system/greet@.service");
+    fixture.sh("systemctl daemon-reload; systemctl start greet.socket");
 }
 
 #[test]
 fn packet_filters_filter() {
-    let Some(bench) = HostFixture::new(&["firewalld", "ufw"]) else { return };
-    listen(&bench, 8080);
-    bench.converge("- service: {name: firewalld, state: started, enabled: true}\n");
-    assert!(!accepts(&bench, 8080), "firewalld allows a port that should be blocked");
-    bench.converge(
+    let Some(fixture) = HostFixture::new(&["firewalld", "ufw"]) else { return };
+    listen(&fixture, 8080);
+    fixture.converge("- service: {name: firewalld, state: started, enabled: true}\n");
+    assert!(!accepts(&fixture, 8080), "firewalld allows a port that should be blocked");
+    fixture.converge(
         "- firewalld: {port: 8080/tcp, state: enabled, permanent: true, immediate: true}\n",
     );
-    assert!(accepts(&bench, 8080), "firewalld blocks an enabled port");
-    bench.converge(
+    assert!(accepts(&fixture, 8080), "firewalld blocks an enabled port");
+    fixture.converge(
         "- firewalld: {port: 8080/tcp, state: disabled, permanent: true, immediate: true}\n",
     );
-    assert!(!accepts(&bench, 8080));
-    bench.converge("- service: {name: firewalld, state: stopped, enabled: false}\n");
-    assert!(accepts(&bench, 8080), "nothing filters any more");
+    assert!(!accepts(&fixture, 8080));
+    fixture.converge("- service: {name: firewalld, state: stopped, enabled: false}\n");
+    assert!(accepts(&fixture, 8080), "nothing filters any more");
 
-    bench.converge(
+    fixture.converge(
         "- ufw: {rule: allow, port: '22', proto: tcp}\n- ufw: {state: enabled, policy: deny}\n",
     );
-    assert!(!accepts(&bench, 8080), "ufw allows a port that should be blocked");
-    bench.converge("- ufw: {rule: allow, port: '8080', proto: tcp}\n");
-    assert!(accepts(&bench, 8080), "ufw blocks an allowed port");
-    bench.converge("- ufw: {rule: allow, port: '8080', proto: tcp, delete: true}\n");
-    assert!(!accepts(&bench, 8080));
-    bench.converge("- ufw: {state: disabled}\n");
-    assert!(accepts(&bench, 8080));
+    assert!(!accepts(&fixture, 8080), "ufw allows a port that should be blocked");
+    fixture.converge("- ufw: {rule: allow, port: '8080', proto: tcp}\n");
+    assert!(accepts(&fixture, 8080), "ufw blocks an allowed port");
+    fixture.converge("- ufw: {rule: allow, port: '8080', proto: tcp, delete: true}\n");
+    assert!(!accepts(&fixture, 8080));
+    fixture.converge("- ufw: {state: disabled}\n");
+    assert!(accepts(&fixture, 8080));
 
     let reject =
         "iptables: {chain: INPUT, protocol: tcp, destination_port: '8080', jump: REJECT, state: ";
-    bench.converge(&format!("- {reject}present}}\n"));
-    assert!(!accepts(&bench, 8080), "iptables allows a port that should be blocked");
-    bench.converge(&format!("- {reject}absent}}\n"));
-    assert!(accepts(&bench, 8080));
+    fixture.converge(&format!("- {reject}present}}\n"));
+    assert!(!accepts(&fixture, 8080), "iptables allows a port that should be blocked");
+    fixture.converge(&format!("- {reject}absent}}\n"));
+    assert!(accepts(&fixture, 8080));
 
     let rules = r#"
 - copy:
@@ -75,17 +75,17 @@ fn packet_filters_filter() {
     validate: nft -c -f %s
 - systemd: {name: nftables, state: STATE, enabled: true}
 "#;
-    bench.converge(&rules.replace("PORT", "").replace("STATE", "started"));
-    assert!(!accepts(&bench, 8080), "nftables allows a port that should be blocked");
-    bench
+    fixture.converge(&rules.replace("PORT", "").replace("STATE", "started"));
+    assert!(!accepts(&fixture, 8080), "nftables allows a port that should be blocked");
+    fixture
         .engine(&["apply", "--yes"], &rules.replace("PORT", ", 8080").replace("STATE", "reloaded"))
         .expect_exit(0);
-    assert!(accepts(&bench, 8080), "nftables blocks an added port");
+    assert!(accepts(&fixture, 8080), "nftables blocks an added port");
 }
 
 #[test]
 fn file_systems_are_made_and_mounted() {
-    let Some(bench) = HostFixture::new(&["xfsprogs", "e2fsprogs"]) else { return };
+    let Some(fixture) = HostFixture::new(&["xfsprogs", "e2fsprogs"]) else { return };
     let tasks = r#"
 - command: truncate -s 400M /var/{{ item }}.img
   args: {creates: "/var/{{ item }}.img"}
@@ -97,35 +97,35 @@ fn file_systems_are_made_and_mounted() {
 - copy: {dest: "/mnt/{{ item }}/kept", content: "on {{ item }}\n"}
   loop: [ext4, xfs]
 "#;
-    bench.converge(tasks);
+    fixture.converge(tasks);
     for kind in ["ext4", "xfs"] {
-        assert_eq!(bench.sh(&format!("findmnt -no FSTYPE /mnt/{kind}")), kind);
-        assert!(bench.sh(&format!("findmnt -no OPTIONS /mnt/{kind}")).contains("noatime"));
+        assert_eq!(fixture.sh(&format!("findmnt -no FSTYPE /mnt/{kind}")), kind);
+        assert!(fixture.sh(&format!("findmnt -no OPTIONS /mnt/{kind}")).contains("noatime"));
     }
     // After a reboot, the file systems must be mounted from fstab.
     let reboot = "- reboot: {reboot_timeout: 120}\n- command: cat /mnt/{{ item }}/kept\n  loop: [ext4, xfs]\n";
-    let boot = bench.sh("cat /proc/sys/kernel/random/boot_id");
-    bench.engine(&["apply", "--yes"], reboot).expect_exit(0);
-    assert_ne!(bench.sh("cat /proc/sys/kernel/random/boot_id"), boot, "the host did not reboot");
-    assert_eq!(bench.sh("cat /mnt/ext4/kept /mnt/xfs/kept"), "on ext4\non xfs");
-    bench.converge(
+    let boot = fixture.sh("cat /proc/sys/kernel/random/boot_id");
+    fixture.engine(&["apply", "--yes"], reboot).expect_exit(0);
+    assert_ne!(fixture.sh("cat /proc/sys/kernel/random/boot_id"), boot, "the host did not reboot");
+    assert_eq!(fixture.sh("cat /mnt/ext4/kept /mnt/xfs/kept"), "on ext4\non xfs");
+    fixture.converge(
         "- mount: {path: /mnt/xfs, state: absent}\n- mount: {path: /mnt/ext4, state: unmounted}\n",
     );
-    assert_eq!(bench.sh("findmnt -no TARGET /mnt/xfs /mnt/ext4 || echo none"), "none");
-    assert_eq!(bench.sh("grep -c /mnt /etc/fstab"), "1");
-    bench.sh("truncate -s 600M /var/ext4.img; e2fsck -fy /var/ext4.img 2>&1");
-    bench.converge("- filesystem: {dev: /var/ext4.img, fstype: ext4, resizefs: true}\n");
+    assert_eq!(fixture.sh("findmnt -no TARGET /mnt/xfs /mnt/ext4 || echo none"), "none");
+    assert_eq!(fixture.sh("grep -c /mnt /etc/fstab"), "1");
+    fixture.sh("truncate -s 600M /var/ext4.img; e2fsck -fy /var/ext4.img 2>&1");
+    fixture.converge("- filesystem: {dev: /var/ext4.img, fstype: ext4, resizefs: true}\n");
     assert_eq!(
-        bench.sh("dumpe2fs -h /var/ext4.img 2>/dev/null | awk '/^Block count/ {c = $3} /^Block size/ {s = $3} END {print c * s}'"),
+        fixture.sh("dumpe2fs -h /var/ext4.img 2>/dev/null | awk '/^Block count/ {c = $3} /^Block size/ {s = $3} END {print c * s}'"),
         "629145600"
     );
 }
 
 #[test]
 fn users_log_in_and_their_jobs_run() {
-    let Some(bench) = HostFixture::new(&["supervisor", "git"]) else { return };
+    let Some(fixture) = HostFixture::new(&["supervisor", "git"]) else { return };
     let started = Instant::now();
-    let key = bench.path().join("id");
+    let key = fixture.path().join("id");
     let made = Command::new("ssh-keygen")
         .args(["-q", "-t", "ed25519", "-N", "", "-f"])
         .arg(&key)
@@ -145,11 +145,11 @@ fn users_log_in_and_their_jobs_run() {
 - cron: {name: tell, user: dora, job: "id -un >/tmp/told"}
 - copy: {dest: /etc/sudoers.d/dora, content: "dora ALL=(ALL) ALL\n", mode: "0440", validate: "visudo -cf %s"}
 "#;
-    bench.converge(tasks);
+    fixture.converge(tasks);
     let login = |line: &str| {
         let mut ssh = Command::new("ssh");
         ssh.arg("-F")
-            .arg(bench.hosts.ssh_config())
+            .arg(fixture.hosts.ssh_config())
             .args(["-o", "ControlPath=none", "-o", "IdentitiesOnly=yes", "-i"])
             .arg(&key);
         ssh.args(["-l", "dora", "node-0", line]).stdin(Stdio::null());
@@ -159,7 +159,7 @@ fn users_log_in_and_their_jobs_run() {
     assert_eq!(login("id -un; id -gn; id -Gn; echo $SHELL"), "dora\nmakers\nmakers adm\n/bin/bash");
     assert_eq!(login("echo 'open sesame' | sudo -S -p '' id -u"), "0");
 
-    bench.converge(
+    fixture.converge(
         r##"
 - copy: {dest: "/usr/local/lib/tool-{{ item }}", content: "#!/bin/sh\necho {{ item }}\n", mode: "0755"}
   loop: [one, two]
@@ -167,62 +167,62 @@ fn users_log_in_and_their_jobs_run() {
 - alternatives: {name: tool, link: /usr/local/bin/tool, path: /usr/local/lib/tool-two, priority: 20, state: present}
 "##,
     );
-    assert_eq!(bench.sh("tool"), "two");
-    bench.converge("- alternatives: {name: tool, path: /usr/local/lib/tool-one}\n");
-    assert_eq!(bench.sh("tool"), "one");
+    assert_eq!(fixture.sh("tool"), "two");
+    fixture.converge("- alternatives: {name: tool, path: /usr/local/lib/tool-one}\n");
+    assert_eq!(fixture.sh("tool"), "one");
 
-    bench.converge(
+    fixture.converge(
         r#"
 - copy: {dest: /etc/supervisor/conf.d/nap.conf, content: "[program:nap]\ncommand=/bin/sleep 1000\nautostart=false\n"}
 - service: {name: supervisor, state: started}
 "#,
     );
-    bench
+    fixture
         .engine(&["apply", "--yes"], "- supervisorctl: {name: nap, state: present}\n")
         .expect_exit(0);
-    bench.converge("- supervisorctl: {name: nap, state: started}\n");
-    assert!(bench.sh("supervisorctl status nap").contains("RUNNING"));
-    bench.converge("- supervisorctl: {name: nap, state: stopped}\n");
-    assert!(bench.sh("supervisorctl status nap || true").contains("STOPPED"));
+    fixture.converge("- supervisorctl: {name: nap, state: started}\n");
+    assert!(fixture.sh("supervisorctl status nap").contains("RUNNING"));
+    fixture.converge("- supervisorctl: {name: nap, state: stopped}\n");
+    assert!(fixture.sh("supervisorctl status nap || true").contains("STOPPED"));
 
-    bench.sh("git init -q --bare -b main /srv/git/app.git; git clone -q /srv/git/app.git /root/app 2>/dev/null; cd /root/app; \
+    fixture.sh("git init -q --bare -b main /srv/git/app.git; git clone -q /srv/git/app.git /root/app 2>/dev/null; cd /root/app; \
          git config user.email a@example.com; git config user.name a; echo 1 >f; git add f; git commit -qm 1; git tag v1; \
          echo 2 >f; git commit -qam 2; git push -q origin HEAD:main v1; \
          systemd-run -q -u gitd git daemon --export-all --base-path=/srv/git");
     let clone = |version: &str| {
         format!("- git: {{repo: 'git://127.0.0.1/app.git', dest: /srv/app, version: {version}}}\n")
     };
-    bench.converge(&clone("v1"));
-    assert_eq!(bench.sh("cat /srv/app/f"), "1");
-    bench.converge(&clone("main"));
-    assert_eq!(bench.sh("cat /srv/app/f"), "2");
+    fixture.converge(&clone("v1"));
+    assert_eq!(fixture.sh("cat /srv/app/f"), "1");
+    fixture.converge(&clone("main"));
+    assert_eq!(fixture.sh("cat /srv/app/f"), "2");
 
     // Cron starts jobs on the minute.
     while started.elapsed() < Duration::from_secs(75)
-        && bench.sh("cat /tmp/told 2>/dev/null || true").is_empty()
+        && fixture.sh("cat /tmp/told 2>/dev/null || true").is_empty()
     {
         std::thread::sleep(Duration::from_secs(1));
     }
-    assert_eq!(bench.sh("cat /tmp/told"), "dora", "the job did not run");
+    assert_eq!(fixture.sh("cat /tmp/told"), "dora", "the job did not run");
     // A user with running processes cannot be removed.
-    poll_until(|| bench.sh("pgrep -u dora || true").is_empty().then_some(()));
-    bench.converge("- cron: {name: tell, user: dora, state: absent}\n- user: {name: dora, state: absent, remove: true}\n");
+    poll_until(|| fixture.sh("pgrep -u dora || true").is_empty().then_some(()));
+    fixture.converge("- cron: {name: tell, user: dora, state: absent}\n- user: {name: dora, state: absent, remove: true}\n");
     assert_eq!(login("id -un"), "");
 }
 
 #[test]
 fn packages_come_and_go() {
-    let Some(bench) = HostFixture::new(&["gpg", "gpg-agent"]) else { return };
+    let Some(fixture) = HostFixture::new(&["gpg", "gpg-agent"]) else { return };
     let script = include_str!("../../differential/modules/files/repository.sh");
-    std::fs::write(bench.hosts.root(0).join("root/repository.sh"), script).unwrap();
-    bench.sh("sh /root/repository.sh >/dev/null; rm /etc/apt/sources.list.d/*; cd /root/repo; \
+    std::fs::write(fixture.hosts.root(0).join("root/repository.sh"), script).unwrap();
+    fixture.sh("sh /root/repository.sh >/dev/null; rm /etc/apt/sources.list.d/*; cd /root/repo; \
          gpg -q --batch --passphrase '' --quick-gen-key tests@example.com ed25519 sign never 2>/dev/null; \
          gpg -q --batch --yes --clearsign -o InRelease Release; gpg --armor --export tests@example.com >/root/key.asc; apt-get -q update 2>&1");
     let refused = "- apt_repository: {repo: 'deb file:/root/repo ./', filename: tests, update_cache_retries: 0}\n";
-    let run = bench.engine(&["apply", "--yes"], refused).expect_exit(3);
+    let run = fixture.engine(&["apply", "--yes"], refused).expect_exit(3);
     assert!(run.err.contains("Failed to update apt cache"), "{}", run.err);
-    assert_eq!(bench.sh("ls /etc/apt/sources.list.d"), "", "an unsigned repository stayed");
-    bench.sh("cd /root/repo; gpg -q --batch --yes --clearsign -o InRelease Release");
+    assert_eq!(fixture.sh("ls /etc/apt/sources.list.d"), "", "an unsigned repository stayed");
+    fixture.sh("cd /root/repo; gpg -q --batch --yes --clearsign -o InRelease Release");
     let tasks = r#"
 - slurp: {src: /root/key.asc}
   register: key
@@ -232,62 +232,62 @@ fn packages_come_and_go() {
   when: source is changed
 - apt: {name: one=1.0}
 "#;
-    bench.converge(tasks);
+    fixture.converge(tasks);
     let version =
-        || bench.sh("dpkg-query -W -f '${Version} ${db:Status-Status}' one 2>/dev/null || true");
+        || fixture.sh("dpkg-query -W -f '${Version} ${db:Status-Status}' one 2>/dev/null || true");
     assert_eq!(version(), "1.0 installed");
-    bench.converge("- apt: {name: one, state: present}\n");
+    fixture.converge("- apt: {name: one, state: present}\n");
     assert_eq!(version(), "1.0 installed");
-    bench.converge("- apt: {name: [one, two], state: latest}\n");
+    fixture.converge("- apt: {name: [one, two], state: latest}\n");
     assert_eq!(version(), "2.0 installed");
-    bench.engine(&["apply", "--yes"], "- apt: {name: one=1.0}\n").expect_exit(3);
-    bench.converge("- apt: {name: one=1.0, allow_downgrade: true}\n- dpkg_selections: {name: one, selection: hold}\n");
+    fixture.engine(&["apply", "--yes"], "- apt: {name: one=1.0}\n").expect_exit(3);
+    fixture.converge("- apt: {name: one=1.0, allow_downgrade: true}\n- dpkg_selections: {name: one, selection: hold}\n");
     assert_eq!(
-        (version(), bench.sh("apt-mark showhold")),
+        (version(), fixture.sh("apt-mark showhold")),
         ("1.0 installed".to_owned(), "one".to_owned())
     );
     let gone = "- dpkg_selections: {name: one, selection: install}\n- apt: {name: [one, two], state: absent}\n";
     // A current hold does not fail the plan. Removing a package changes its selection again.
-    bench.engine(&["plan"], gone).expect_exit(0);
-    bench.engine(&["apply", "--yes"], gone).expect_exit(0);
+    fixture.engine(&["plan"], gone).expect_exit(0);
+    fixture.engine(&["apply", "--yes"], gone).expect_exit(0);
     assert_eq!(
-        (version(), bench.sh("ls /etc/one.conf")),
+        (version(), fixture.sh("ls /etc/one.conf")),
         ("1.0 config-files".to_owned(), "/etc/one.conf".to_owned())
     );
-    bench.converge("- apt: {name: one, state: absent, purge: true}\n");
-    assert_eq!(bench.sh("ls /etc/one.conf 2>/dev/null || echo gone"), "gone");
-    bench.converge("- apt: {name: 'one=?.*0'}\n");
+    fixture.converge("- apt: {name: one, state: absent, purge: true}\n");
+    assert_eq!(fixture.sh("ls /etc/one.conf 2>/dev/null || echo gone"), "gone");
+    fixture.converge("- apt: {name: 'one=?.*0'}\n");
     assert_eq!(version(), "2.0 installed");
-    let older = bench
+    let older = fixture
         .engine(&["apply", "--yes"], "- apt: {deb: /root/repo/one_1.0_all.deb}\n")
         .expect_exit(3);
     assert!(older.err.contains("A later version is already installed"), "{}", older.err);
-    bench.converge("- apt: {deb: /root/repo/one_1.0_all.deb, allow_downgrade: true}\n");
+    fixture.converge("- apt: {deb: /root/repo/one_1.0_all.deb, allow_downgrade: true}\n");
     assert_eq!(version(), "1.0 installed");
-    bench.converge("- apt: {deb: /root/repo/three_1.0_all.deb}\n");
-    assert_eq!(bench.sh("cat /usr/share/three/version"), "1.0");
+    fixture.converge("- apt: {deb: /root/repo/three_1.0_all.deb}\n");
+    assert_eq!(fixture.sh("cat /usr/share/three/version"), "1.0");
 }
 
 #[test]
 fn a_masked_unit_is_disabled_and_mount_options_are_restored() {
-    let Some(bench) = HostFixture::new(&[]) else { return };
-    let links = || bench.sh("find /etc/systemd/system/*.wants -name cron.service");
+    let Some(fixture) = HostFixture::new(&[]) else { return };
+    let links = || fixture.sh("find /etc/systemd/system/*.wants -name cron.service");
     for before in ["true", "systemctl unmask cron; systemctl enable cron; systemctl mask cron"] {
-        bench.sh(before);
+        fixture.sh(before);
         assert_ne!(links(), "");
-        bench.converge("- systemd: {name: cron, enabled: false, masked: true}\n");
+        fixture.converge("- systemd: {name: cron, enabled: false, masked: true}\n");
         assert_eq!(links(), "");
     }
     let mount = "- mount: {src: tmpfs, path: /srv/scratch, fstype: tmpfs, opts: 'noexec,size=8m', state: mounted}\n";
-    bench.converge(mount);
-    bench.sh("mount -o remount,exec,size=16m /srv/scratch");
-    assert!(bench.converge(mount).out.contains("without noexec,size=8m"));
-    assert!(bench.sh("findmnt -no OPTIONS /srv/scratch").contains("noexec"));
+    fixture.converge(mount);
+    fixture.sh("mount -o remount,exec,size=16m /srv/scratch");
+    assert!(fixture.converge(mount).out.contains("without noexec,size=8m"));
+    assert!(fixture.sh("findmnt -no OPTIONS /srv/scratch").contains("noexec"));
 }
 
 #[test]
 fn detached_work_survives_a_lost_connection() {
-    let Some(bench) = HostFixture::new(&[]) else { return };
+    let Some(fixture) = HostFixture::new(&[]) else { return };
     let start = r#"
 - shell: sleep 6; echo done >/root/late
   async: 60
@@ -296,20 +296,20 @@ fn detached_work_survives_a_lost_connection() {
 - copy: {content: "{{ job.ansible_job_id }}", dest: "{{ playbook_dir }}/job"}
   delegate_to: localhost
 "#;
-    bench.engine(&["apply", "--yes"], start).expect_exit(0);
-    let config = bench.hosts.ssh_config();
+    fixture.engine(&["apply", "--yes"], start).expect_exit(0);
+    let config = fixture.hosts.ssh_config();
     // End the connection's processes on both sides.
     let _ = Command::new("ssh").arg("-F").arg(&config).args(["-O", "exit", "node-0"]).output();
-    bench.hosts.unplug(0).unwrap();
+    fixture.hosts.unplug(0).unwrap();
     std::thread::sleep(Duration::from_secs(1));
-    bench.hosts.plug(0).unwrap();
-    assert_eq!(bench.sh("ls /root/late 2>/dev/null || echo not yet"), "not yet");
-    let job = std::fs::read_to_string(bench.path().join("job")).unwrap();
+    fixture.hosts.plug(0).unwrap();
+    assert_eq!(fixture.sh("ls /root/late 2>/dev/null || echo not yet"), "not yet");
+    let job = std::fs::read_to_string(fixture.path().join("job")).unwrap();
     let wait = format!(
         "- async_status: {{jid: '{job}'}}\n  register: job\n  until: job.finished\n  retries: 20\n  delay: 1\n- assert: {{that: job.rc == 0}}\n"
     );
-    bench.engine(&["apply", "--yes"], &wait).expect_exit(0);
-    assert_eq!(bench.sh("cat /root/late"), "done");
+    fixture.engine(&["apply", "--yes"], &wait).expect_exit(0);
+    assert_eq!(fixture.sh("cat /root/late"), "done");
 }
 
 #[test]
