@@ -32,7 +32,7 @@ arguments! {
         update_cache_retries: u64 = 5,
         /// The maximum delay between retries, in seconds.
         update_cache_retry_max_delay: u64 = 12,
-        /// Accepted but ignored: apt verifies certificates itself.
+        /// Accepted but ignored: certificates are always verified when a PPA's key is downloaded.
         validate_certs: bool = true,
         /// Accepted but ignored: no Python libraries are needed.
         install_python_apt: bool = true,

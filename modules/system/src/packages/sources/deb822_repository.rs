@@ -2,6 +2,7 @@
 
 use contract::{arguments, module};
 use host::Host;
+use host::clients::http::without_credentials;
 use host::files::edit::lines::require_single_line;
 use host::files::{Content, DesiredPath, Entry, Mode};
 use host::formats::openpgp;
@@ -146,7 +147,8 @@ fn resolve_signed_by(
     let content = host.download(signed_by)?;
     if openpgp::parse_keyring(&content).is_none() {
         return Err(ModuleError::failed(format!(
-            "the content of {signed_by} is not an OpenPGP key"
+            "the content of {} is not an OpenPGP key",
+            without_credentials(signed_by)
         )));
     }
     let extension = if openpgp::is_armored(&content) { "asc" } else { "gpg" };
@@ -219,6 +221,7 @@ fn render_sources_file(args: &Args, signed_by: Option<&str>) -> Result<String, M
 #[cfg(test)]
 mod tests {
     use super::*;
+    use contract::test_support::{ModuleHarness, Server};
     use protocol::arguments::Arguments;
     use protocol::value::Value;
     use serde_json::json;
@@ -251,5 +254,17 @@ mod tests {
         let (signed_by, _) = resolve_signed_by(&args, given, "key", &mut harness.host).unwrap();
         let expected = "X-Repolib-Name: key\nSigned-By:\n    -----BEGIN PGP PUBLIC KEY BLOCK-----\n    .\n    mDMEYCQj\n    -----END PGP PUBLIC KEY BLOCK-----\nTypes: deb\n";
         assert_eq!(render_sources_file(&args, signed_by.as_deref()).unwrap(), expected);
+    }
+
+    #[test]
+    fn an_invalid_key_is_reported_without_the_password_in_its_url() {
+        let server = Server::start(&[("/key", "200 OK", "Please log in")]);
+        let url = format!("{}/key", server.url);
+        let signed_by = url.replace("://", "://ann:hunter2@");
+        let mut harness = ModuleHarness::new();
+        let result =
+            resolve_signed_by(&args(json!({"name": "a"})), &signed_by, "a", &mut harness.host);
+        let Err(ModuleError::Failed(failure)) = result else { panic!("{result:?}") };
+        assert_eq!(failure.message, format!("the content of {url} is not an OpenPGP key"));
     }
 }

@@ -1,6 +1,7 @@
 //! The `zypper_repository` module: manages SUSE and openSUSE repositories.
 
 use contract::{arguments, module};
+use host::clients::http::without_credentials;
 use host::formats::xml::tree::{NodeId, ParseOptions, Tree};
 use host::system::settings::Setting;
 use host::{Command, Host};
@@ -168,6 +169,7 @@ fn desired_repository(args: &Args, host: &mut Host) -> Result<Repository, Module
             })?,
         };
         let (alias, url) = parse_repo_file(&String::from_utf8_lossy(&text)).ok_or_else(|| {
+            let repo = without_credentials(repo);
             Failure::new(format!("Invalid format, .repo file {repo} could not be parsed"))
         })?;
         wanted.alias = args.name.clone().unwrap_or(alias);
@@ -278,7 +280,7 @@ fn repository_commands(args: &Args, wanted: &Repository, existing: &[&Repository
 #[cfg(test)]
 mod tests {
     use super::*;
-    use contract::test_support::{ModuleHarness, merge_arguments};
+    use contract::test_support::{ModuleHarness, Server, merge_arguments};
     use protocol::arguments::Arguments;
     use serde_json::json;
 
@@ -389,6 +391,20 @@ mod tests {
         assert_eq!(
             run_task(&mut harness, json!({"repo": "*"}), json!({"runrefresh": true})),
             "refresh\n"
+        );
+    }
+
+    #[test]
+    fn an_invalid_repo_file_is_reported_without_the_password_in_its_url() {
+        let server = Server::start(&[("/a.repo", "200 OK", "Please log in")]);
+        let url = format!("{}/a.repo", server.url);
+        let given = Value::from_json(&json!({"repo": url.replace("://", "://ann:hunter2@")}));
+        let args = Args::parse("zypper_repository", given.as_map().unwrap()).unwrap();
+        let result = desired_repository(&args, &mut ModuleHarness::new().host);
+        let Err(ModuleError::Failed(failure)) = result else { panic!("the file was accepted") };
+        assert_eq!(
+            failure.message,
+            format!("Invalid format, .repo file {url} could not be parsed")
         );
     }
 }
