@@ -14,6 +14,7 @@ use serde_json::{Value as Json, json};
 use std::time::Duration;
 
 const API_URL: &str = "https://api.cloudflare.com/client/v4";
+const PAGE_SIZE: usize = 100;
 const KIND: &str = "dns record";
 
 choices! { pub enum State { Present = "present", Absent = "absent" } }
@@ -123,6 +124,17 @@ impl ApiClient<'_> {
         Ok(response.as_array().cloned().unwrap_or_default())
     }
 
+    /// Returns the items of every page of `path`, whose query must set `per_page` to `PAGE_SIZE`.
+    fn get_all_pages(&self, path: &str, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
+        let mut items = self.get_items(path, host)?;
+        let mut page = 1;
+        while items.len() == page * PAGE_SIZE {
+            page += 1;
+            items.extend(self.get_items(&format!("{path}&page={page}"), host)?);
+        }
+        Ok(items)
+    }
+
     /// Sends a modifying request to the API and returns its `result`; in a plan sends nothing and
     /// returns null.
     fn send_change(
@@ -185,8 +197,8 @@ fn converge_record(args: &Args, base_url: &str, host: &mut Host) -> Result<Outco
     let (records_path, name) = (format!("/zones/{id}/dns_records"), full_name(args)?);
     let kind = args.kind.map(Type::word);
     let query = kind.map(|kind| format!("&type={kind}")).unwrap_or_default();
-    let existing_records = client.get_items(
-        &format!("{records_path}?per_page=100&name={}{query}", url_encode(&name)),
+    let existing_records = client.get_all_pages(
+        &format!("{records_path}?per_page={PAGE_SIZE}&name={}{query}", url_encode(&name)),
         host,
     )?;
     let record_label = |record: &Json| {
@@ -582,6 +594,27 @@ mod tests {
             seen.iter().all(|head| head.contains("x-auth-key: k\r\n")
                 && head.contains("x-auth-email: me@example.net\r\n")),
             "{seen:?}"
+        );
+    }
+
+    #[test]
+    fn records_on_later_pages_are_found() {
+        let page = |numbers: std::ops::RangeInclusive<u8>| {
+            let record = |n| json!({"id": "r", "type": "A", "content": format!("192.0.2.{n}")});
+            json!({"success": true, "result": numbers.map(record).collect::<Vec<_>>()}).to_string()
+        };
+        let path = "/zones/z/dns_records?per_page=100&name=www.example.net&type=A";
+        let server = Server::start(&[
+            ("/zones?name=example.net", "200 OK", r#"{"success": true, "result": [{"id": "z"}]}"#),
+            (path, "200 OK", &page(1..=100)),
+            (&format!("{path}&page=2"), "200 OK", &page(101..=101)),
+        ]);
+        let (result, changes) =
+            run(&server, false, json!({"value": "192.0.2.101", "state": "absent"}));
+        result.unwrap();
+        assert_eq!(
+            changes.iter().map(|change| change.action).collect::<Vec<_>>(),
+            [Action::Delete]
         );
     }
 }
