@@ -67,6 +67,12 @@ fn root_password_does_not_lock_users_out_of_mariadb() {
         )
         .expect_exit(0);
     assert_eq!(fixture.sh("mariadb -Ne 'show tables from copy'"), "t");
+
+    // The dump's path is relative to `chdir`, and MariaDB 11 may have no client named `mysql`.
+    fixture.sh("mv /root/shop.sql.gz /srv && rm /usr/bin/mysql");
+    let import = "- mysql_db: {name: other, state: import, target: shop.sql.gz, chdir: /srv}\n";
+    fixture.engine(&["apply", "--yes"], import).expect_exit(0);
+    assert_eq!(fixture.sh("mariadb -Ne 'show tables from other'"), "t");
 }
 
 #[test]

@@ -179,6 +179,11 @@ fn compression_commands(target: &Path) -> Option<(&'static str, &'static str)> {
     }
 }
 
+/// Returns the path of the dump file, which is relative to `chdir` if that is set.
+fn resolve_target(args: &Args, target: &Path) -> PathBuf {
+    args.chdir.as_ref().map_or(target.to_path_buf(), |directory| directory.join(target))
+}
+
 /// Imports the dump `target`, creating the database if it is missing. Appends the commands to
 /// `executed`.
 fn import(
@@ -190,15 +195,18 @@ fn import(
     host: &mut Host,
     executed: &mut Vec<String>,
 ) -> Result<(), ModuleError> {
-    if host.files().stat_followed(target)?.is_none() {
-        return Err(match host.pending_creator(HostObject::Path(target)) {
+    let dump_path = resolve_target(args, target);
+    if host.files().stat_followed(&dump_path)?.is_none() {
+        return Err(match host.pending_creator(HostObject::Path(&dump_path)) {
             Some(why) => ModuleError::Unknown(format!("the file {} ({why})", target.display())),
             None => Failure::new(format!("target {} does not exist on the host", target.display()))
                 .into(),
         });
     }
     let name = args.name.first().map(String::as_str).unwrap_or_default();
-    let mut argv = vec!["mysql".to_string()];
+    // Packages of MariaDB 11 may omit the `mysql` symlink.
+    let program = if host.has_program("mysql") { "mysql" } else { client.program };
+    let mut argv = vec![program.to_string()];
     argv.extend(args.force.then(|| "-f".to_string()));
     if !args.encoding.is_empty() {
         argv.push(format!("--default-character-set={}", args.encoding));
@@ -294,8 +302,7 @@ fn run_dump_or_import(
     let description = format!("{operation} {} {}", args.name.join(" "), target.display());
     host.record_unpredictable(Change::new(Action::Run, "command", description));
     executed.push(client_argv.join(" "));
-    let dump_path =
-        args.chdir.as_ref().map_or(target.to_path_buf(), |directory| directory.join(target));
+    let dump_path = resolve_target(args, target);
     let dump_path = if host.is_live() { host.follow_symlink(&dump_path)? } else { dump_path };
     if host.is_live() && args.state == State::Import {
         // The server would not roll back the statements that ran before a truncated dump ends.
