@@ -96,3 +96,20 @@ fn only_secrets_are_redacted() {
     );
     engine(directory.path(), "Canary-48", 0, &["apply", "plan.json"]);
 }
+
+#[test]
+fn a_failed_lookup_warns_without_revealing_its_arguments() {
+    const SITE: &str = r#"
+- hosts: localhost
+  gather_facts: false
+  tasks:
+    - debug: {msg: "{{ lookup('file', lookup('env', 'PIN'), errors='warn') }}"}
+      no_log: true
+    - debug: {msg: "{{ lookup('template', 'missing', errors='ignore') }}"}
+"#;
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("site.yaml"), SITE).unwrap();
+    let output = engine(directory.path(), "Canary-47", 0, &["apply", "--yes", "site.yaml"]);
+    assert!(output.contains("the lookup `file` failed"), "{output}");
+    assert!(!output.contains("`template`"), "{output}");
+}

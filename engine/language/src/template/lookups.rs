@@ -213,7 +213,13 @@ pub(crate) fn lookup_function(
         results => results.flatten(),
     };
     let results = match (results, errors.as_deref()) {
-        (Err(_), Some("ignore" | "warn")) if !taint::is_unknown() => {
+        (Err(_), Some(policy @ ("ignore" | "warn"))) if !taint::is_unknown() => {
+            if policy == "warn" {
+                // The error may quote the lookup's arguments, and `no_log` does not hide warnings.
+                frame.engine().warn(format!(
+                    "the lookup `{name}` failed; to see the error, remove `errors='warn'`"
+                ));
+            }
             return Ok(to_jinja(if wants_list { Value::list([]) } else { Value::Null }));
         }
         // A placeholder lets partial rendering show the rest of the template.

@@ -314,3 +314,17 @@ fn addresses_are_looked_up() {
     );
     assert_eq!(served.join().unwrap(), ["mine", "other", "mine"]);
 }
+
+#[test]
+fn invalid_filter_arguments_are_named_in_the_error() {
+    for (filter, expected) in [
+        ("ansible.utils.remove_keys(['('], 'regex')", "\"(\" is not a regular expression"),
+        ("ansible.utils.keep_keys(['('], 'regex')", "\"(\" is not a regular expression"),
+        ("json_query('a b')", "json_query: unexpected `b` in a b"),
+        ("json_query('a || ]')", "json_query: unexpected `]`"),
+    ] {
+        let result = render_template(&format!("{{{{ data | {filter} }}}}"), &scope("data: {a: 1}"));
+        let error = format_error(&result.unwrap_err());
+        assert!(error.contains(expected), "{filter}: {error}");
+    }
+}

@@ -11,7 +11,7 @@ use protocol::value::{Map, Value};
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("keep_keys", |v, c| KeyMatcher::from_call(c)?.keep_keys(v).map(Option::unwrap_or_default)),
-    ("remove_keys", |v, c| Ok(KeyMatcher::from_call(c)?.remove_keys(v))),
+    ("remove_keys", |v, c| KeyMatcher::from_call(c)?.remove_keys(v)),
     ("replace_keys", |v, c| KeyReplacements::from_call(c)?.replace_keys(v)),
     ("community.general.keep_keys", |v, c| select_top_level_keys(v, c, true)),
     ("community.general.remove_keys", |v, c| select_top_level_keys(v, c, false)),
@@ -148,15 +148,22 @@ impl KeyMatcher {
     }
 
     /// Implements `remove_keys`: returns the value without the matching keys, at any depth.
-    fn remove_keys(&self, value: &Value) -> Value {
-        match value {
-            Value::List(items) => Value::list(items.iter().map(|v| self.remove_keys(v))),
+    fn remove_keys(&self, value: &Value) -> Result<Value, Error> {
+        Ok(match value {
+            Value::List(items) => Value::list(
+                items.iter().map(|item| self.remove_keys(item)).collect::<Result<Vec<_>, _>>()?,
+            ),
             Value::Map(map) => {
-                let kept = map.iter().filter(|(key, _)| !self.matches_key(key).unwrap_or(false));
-                Value::from(kept.map(|(k, v)| (k.clone(), self.remove_keys(v))).collect::<Map>())
+                let mut kept = Map::default();
+                for (key, item) in map.iter() {
+                    if !self.matches_key(key)? {
+                        kept.insert(key.clone(), self.remove_keys(item)?);
+                    }
+                }
+                Value::from(kept)
             }
             other => other.clone(),
-        }
+        })
     }
 }
 

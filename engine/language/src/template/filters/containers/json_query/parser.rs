@@ -4,13 +4,25 @@ use super::Query;
 use crate::template::values::errors::template_error;
 use minijinja::Error;
 use protocol::value::Value;
+use std::fmt;
 
 #[derive(Debug, Clone, PartialEq)]
 enum Token {
     Name(String),
     Number(i64),
     Literal(Value),
-    Mark(&'static str),
+    Symbol(&'static str),
+}
+
+impl fmt::Display for Token {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Token::Name(name) => f.write_str(name),
+            Token::Number(number) => write!(f, "{number}"),
+            Token::Literal(value) => write!(f, "{value}"),
+            Token::Symbol(symbol) => f.write_str(symbol),
+        }
+    }
 }
 
 const PUNCTUATION: [&str; 25] = [
@@ -66,7 +78,7 @@ fn tokenize(text: &str) -> Result<Vec<Token>, Error> {
                     PUNCTUATION.iter().find(|m| rest.starts_with(**m)).ok_or_else(|| {
                         template_error(format!("json_query cannot parse `{other}` in {text}"))
                     })?;
-                out.push(Token::Mark(symbol));
+                out.push(Token::Symbol(symbol));
                 &rest[symbol.len()..]
             }
         };
@@ -85,16 +97,14 @@ pub(super) fn parse(text: &str) -> Result<Query, Error> {
     let query = parser.parse_pipe()?;
     match parser.tokens.get(parser.cursor) {
         None => Ok(query),
-        Some(token) => {
-            Err(template_error(format!("json_query cannot parse {text} after {token:?}")))
-        }
+        Some(token) => Err(template_error(format!("json_query: unexpected `{token}` in {text}"))),
     }
 }
 
 impl Parser {
     /// Consumes the next token if it is this punctuation, and returns whether it was.
     fn consume(&mut self, symbol: &str) -> bool {
-        let found = matches!(self.tokens.get(self.cursor), Some(Token::Mark(m)) if *m == symbol);
+        let found = matches!(self.tokens.get(self.cursor), Some(Token::Symbol(m)) if *m == symbol);
         self.cursor += usize::from(found);
         found
     }
@@ -156,9 +166,9 @@ impl Parser {
     }
 
     fn parse_primary(&mut self) -> Result<Query, Error> {
-        if matches!(self.tokens.get(self.cursor), Some(Token::Mark("[" | "[?" | "[]")))
+        if matches!(self.tokens.get(self.cursor), Some(Token::Symbol("[" | "[?" | "[]")))
             && !matches!(self.tokens.get(self.cursor + 1), Some(Token::Name(_) | Token::Literal(_)))
-            || matches!(self.tokens.get(self.cursor), Some(Token::Mark("[?" | "[]")))
+            || matches!(self.tokens.get(self.cursor), Some(Token::Symbol("[?" | "[]")))
         {
             return Ok(Query::Current);
         }
@@ -179,19 +189,19 @@ impl Parser {
             }
             Token::Name(name) => Ok(Query::Field(name)),
             Token::Literal(v) => Ok(Query::Literal(v)),
-            Token::Mark("@") => Ok(Query::Current),
-            Token::Mark("*") => {
+            Token::Symbol("@") => Ok(Query::Current),
+            Token::Symbol("*") => {
                 self.cursor -= 1;
                 self.object_projection(Query::Current)
             }
-            Token::Mark("(") => {
+            Token::Symbol("(") => {
                 let inner = self.parse_pipe()?;
                 self.expect(")")?;
                 Ok(inner)
             }
-            Token::Mark("[") => self.parse_list(),
-            Token::Mark("{") => self.parse_dict(),
-            other => Err(template_error(format!("json_query cannot parse {other:?} here"))),
+            Token::Symbol("[") => self.parse_list(),
+            Token::Symbol("{") => self.parse_dict(),
+            other => Err(template_error(format!("json_query: unexpected `{other}`"))),
         }
     }
 
@@ -236,7 +246,7 @@ impl Parser {
     fn parse_postfix(&mut self, mut left: Query, in_projection: bool) -> Result<Query, Error> {
         loop {
             if self.consume(".") {
-                if matches!(self.tokens.get(self.cursor), Some(Token::Mark("*"))) {
+                if matches!(self.tokens.get(self.cursor), Some(Token::Symbol("*"))) {
                     left = self.object_projection(left)?;
                     continue;
                 }
