@@ -1,5 +1,6 @@
 //! Failure cases for database accounts and dumps, with real servers.
 
+use tests::program::Program;
 use tests::tasks::HostFixture;
 
 #[test]
@@ -73,6 +74,23 @@ fn root_password_does_not_lock_users_out_of_mariadb() {
     let import = "- mysql_db: {name: other, state: import, target: shop.sql.gz, chdir: /srv}\n";
     fixture.engine(&["apply", "--yes"], import).expect_exit(0);
     assert_eq!(fixture.sh("mariadb -Ne 'show tables from other'"), "t");
+
+    // A saved plan does not import a dump of the same name from another directory.
+    fixture.sh("mkdir /root/dumps && cp /srv/shop.sql.gz /root/dumps");
+    fixture.engine(&["plan", "--out", "plan.json"], import).expect_exit(0);
+    let playbook = fixture.path().join("site.yaml");
+    let edited = std::fs::read_to_string(&playbook).unwrap().replace("/srv", "/root/dumps");
+    std::fs::write(playbook, edited).unwrap();
+    Program::engine(["apply", "plan.json"], fixture.path(), fixture.path()).run().expect_exit(5);
+
+    // `chdir` may itself be relative.
+    let round_trip = "- mysql_db: {name: shop, state: dump, target: a.sql, chdir: dumps}\n\
+                      - mysql_db: {name: third, state: import, target: a.sql, chdir: dumps}\n";
+    fixture.engine(&["apply", "--yes"], round_trip).expect_exit(0);
+    assert_eq!(
+        fixture.sh("test -s /root/dumps/a.sql && mariadb -Ne 'show tables from third'"),
+        "t"
+    );
 }
 
 #[test]

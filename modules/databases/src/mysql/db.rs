@@ -179,9 +179,13 @@ fn compression_commands(target: &Path) -> Option<(&'static str, &'static str)> {
     }
 }
 
-/// Returns the path of the dump file, which is relative to `chdir` if that is set.
-fn resolve_target(args: &Args, target: &Path) -> PathBuf {
-    args.chdir.as_ref().map_or(target.to_path_buf(), |directory| directory.join(target))
+/// Resolves `target` against `chdir`. The result is absolute if `chdir` is set, because the client
+/// runs in that directory and the agent does not.
+fn resolve_target(args: &Args, target: &Path) -> Result<PathBuf, ModuleError> {
+    let Some(directory) = &args.chdir else { return Ok(target.to_path_buf()) };
+    let path = directory.join(target);
+    std::path::absolute(&path)
+        .map_err(|error| ModuleError::failed(format!("cannot resolve {}: {error}", path.display())))
 }
 
 /// Imports the dump `target`, creating the database if it is missing. Appends the commands to
@@ -195,7 +199,7 @@ fn import(
     host: &mut Host,
     executed: &mut Vec<String>,
 ) -> Result<(), ModuleError> {
-    let dump_path = resolve_target(args, target);
+    let dump_path = resolve_target(args, target)?;
     if host.files().stat_followed(&dump_path)?.is_none() {
         return Err(match host.pending_creator(HostObject::Path(&dump_path)) {
             Some(why) => ModuleError::Unknown(format!("the file {} ({why})", target.display())),
@@ -302,7 +306,7 @@ fn run_dump_or_import(
     let description = format!("{operation} {} {}", args.name.join(" "), target.display());
     host.record_unpredictable(Change::new(Action::Run, "command", description));
     executed.push(client_argv.join(" "));
-    let dump_path = resolve_target(args, target);
+    let dump_path = resolve_target(args, target)?;
     let dump_path = if host.is_live() { host.follow_symlink(&dump_path)? } else { dump_path };
     if host.is_live() && args.state == State::Import {
         // The server would not roll back the statements that ran before a truncated dump ends.
