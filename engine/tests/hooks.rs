@@ -98,11 +98,13 @@ fn test_against_mock(module: &str) {
 }
 
 #[test]
+#[ignore = "needs curl, gh, jq and unzip"]
 fn the_action_works_with_github() {
     test_against_mock("test_github");
 }
 
 #[test]
+#[ignore = "needs curl, jq and unzip"]
 fn the_template_works_with_gitlab() {
     test_against_mock("test_gitlab");
 }

@@ -34,8 +34,7 @@ pub fn ensure_installed(name: &str, packages: &[&str]) -> Result<PathBuf, Failur
         .status();
     match created {
         Err(error) if error.kind() == ErrorKind::NotFound => Err(format!(
-            "this test installs {list} from conda-forge, but `micromamba` is not on PATH; install \
-             micromamba, or set ENGINE_TESTS=local to run only the tests that need no real servers"
+            "this test installs {list} from conda-forge, but `micromamba` is not on PATH"
         )
         .into()),
         Err(error) => Err(format!("cannot run micromamba: {error}").into()),

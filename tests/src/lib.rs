@@ -12,18 +12,28 @@ pub mod python;
 pub mod readme;
 pub mod roles;
 pub mod sandbox;
+mod shard;
 pub mod system;
 pub mod tasks;
 
 pub use clusters::{bus, ethereum, kubernetes};
 pub use hosts::Hosts;
 pub use program::{Program, Run};
+pub use shard::Shard;
 pub use stand_ins::{http, links};
 pub use system::System;
 
 /// Polls `probe` until it returns `Some`, for up to a minute, because machines may be busy.
-pub fn poll_until<T>(mut probe: impl FnMut() -> Option<T>) -> Option<T> {
-    let deadline = std::time::Instant::now() + std::time::Duration::from_secs(60);
+pub fn poll_until<T>(probe: impl FnMut() -> Option<T>) -> Option<T> {
+    poll_for(std::time::Duration::from_secs(60), probe)
+}
+
+/// Polls `probe` until it returns `Some`, or until the timeout.
+pub fn poll_for<T>(
+    timeout: std::time::Duration,
+    mut probe: impl FnMut() -> Option<T>,
+) -> Option<T> {
+    let deadline = std::time::Instant::now() + timeout;
     loop {
         let result = probe();
         if result.is_some() || std::time::Instant::now() > deadline {
@@ -31,21 +41,6 @@ pub fn poll_until<T>(mut probe: impl FnMut() -> Option<T>) -> Option<T> {
         }
         std::thread::sleep(std::time::Duration::from_millis(200));
     }
-}
-
-/// Returns which shard of a long test to run, and the number of shards. `ENGINE_PART=2/4` selects
-/// the second of four; by default, the whole test runs.
-///
-/// # Panics
-/// If `ENGINE_PART` is not a valid shard.
-pub fn shard() -> (usize, usize) {
-    let Ok(requested) = std::env::var("ENGINE_PART") else { return (1, 1) };
-    let numbers = requested
-        .split_once('/')
-        .and_then(|(part, count)| Some((part.parse().ok()?, count.parse().ok()?)));
-    numbers
-        .filter(|(part, count)| (1..=*count).contains(part))
-        .unwrap_or_else(|| panic!("ENGINE_PART must be a shard such as 2/4, not `{requested}`"))
 }
 
 /// An error that prevents one of this crate's tools from reaching a verdict.

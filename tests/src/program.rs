@@ -22,28 +22,29 @@ pub fn repository_root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap_or(Path::new("/")).to_owned()
 }
 
-/// Returns the path of a built program: in `$ENGINE_BIN_DIR` if that is set, otherwise the newest
-/// among the target directory's profiles.
+/// Returns the path of a built program: in `$ENGINE_BIN_DIR` if that is set, otherwise in the
+/// directory of the Cargo profile that built the running test or tool.
 ///
 /// # Panics
 /// If the program has not been built.
 pub fn binary_path(name: &str) -> PathBuf {
-    if let Some(directory) = std::env::var_os("ENGINE_BIN_DIR") {
-        return Path::new(&directory).join(name);
+    let directory = std::env::var_os("ENGINE_BIN_DIR").map_or_else(profile_dir, PathBuf::from);
+    let path = directory.join(name);
+    assert!(
+        path.is_file(),
+        "{} is not built: build the whole workspace, without `-p`",
+        path.display()
+    );
+    path
+}
+
+fn profile_dir() -> PathBuf {
+    let mut path = std::env::current_exe().expect("the path of this program");
+    path.pop();
+    if path.ends_with("deps") {
+        path.pop();
     }
-    let target = std::env::var_os("CARGO_TARGET_DIR")
-        .map_or_else(|| repository_root().join("target"), PathBuf::from);
-    let triples = std::fs::read_dir(&target).into_iter().flatten().flatten().map(|e| e.path());
-    let programs = triples.flat_map(|t| {
-        ["quick", "release", "dist", "debug"].map(|profile| t.join(profile).join(name))
-    });
-    let dated = programs.filter_map(|p| Some((std::fs::metadata(&p).ok()?.modified().ok()?, p)));
-    let newest = dated.max().map(|(_, path)| path);
-    newest.unwrap_or_else(|| {
-        panic!(
-            "`{name}` is not built: run tests/run, or cargo build --profile quick --workspace first"
-        )
-    })
+    path
 }
 
 /// Returns the full and core agent binaries next to `engine`. Empty if `engine` embeds them.

@@ -1,8 +1,9 @@
-//! Programs from PyPI that engine is compared with.
+//! Programs from PyPI.
 
-use crate::Failure;
 use crate::hosts::cache_dir;
-use std::path::PathBuf;
+use crate::{Failure, conda};
+use std::fs::File;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The release of Ansible that engine is compared with, along with its collections.
@@ -13,7 +14,7 @@ pub const ANSIBLE: [&str; 2] = ["ansible-core==2.21.5", "ansible==14.5.0"];
 /// # Errors
 /// See [`ensure_venv`].
 pub fn ansible_bin_dir() -> Result<PathBuf, Failure> {
-    Ok(ensure_venv("ansible-14.5.0", &ANSIBLE)?.join("bin"))
+    Ok(ensure_ansible_venv("ansible-14.5.0", &ANSIBLE)?.join("bin"))
 }
 
 /// Returns a cached virtual environment with these packages, creating it on first use.
@@ -21,25 +22,33 @@ pub fn ansible_bin_dir() -> Result<PathBuf, Failure> {
 /// # Errors
 /// If there is no Python with `venv`, or PyPI does not have the packages for that version.
 pub fn ensure_venv(name: &str, packages: &[&str]) -> Result<PathBuf, Failure> {
+    ensure_venv_with(Path::new("python3"), name, packages)
+}
+
+/// Like [`ensure_venv`], with a Python that current versions of ansible-core support. Debian 12
+/// has none.
+///
+/// # Errors
+/// If Python or the packages cannot be installed.
+pub fn ensure_ansible_venv(name: &str, packages: &[&str]) -> Result<PathBuf, Failure> {
+    let programs = conda::ensure_installed("python-3.13", &["python=3.13"])?;
+    ensure_venv_with(&programs.join("python3"), name, packages)
+}
+
+fn ensure_venv_with(python: &Path, name: &str, packages: &[&str]) -> Result<PathBuf, Failure> {
+    std::fs::create_dir_all(cache_dir())?;
+    let lock = File::create(cache_dir().join(format!("{name}.lock")))?;
+    lock.lock()?;
     let environment = cache_dir().join(name);
     let marker = environment.join("installed");
     if marker.exists() {
         return Ok(environment);
     }
-    // Prefer the newest Python, because current versions of ansible-core need 3.12.
-    let has_venv = |python: &&str| {
-        Command::new(python)
-            .args(["-c", "import venv"])
-            .output()
-            .is_ok_and(|output| output.status.success())
-    };
-    let python = ["python3.14", "python3.13", "python3.12", "python3"].into_iter().find(has_venv);
-    let python = python.ok_or("no Python with the `venv` module was found")?;
     eprintln!("installing {} (first use only)", packages.join(" and "));
     let created =
         Command::new(python).args(["-m", "venv", "--clear"]).arg(&environment).status()?;
     let installed = Command::new(environment.join("bin/pip"))
-        .args(["install", "-q"])
+        .args(["install", "-q", "--no-compile"])
         .args(packages)
         .status()?;
     if !created.success() || !installed.success() {

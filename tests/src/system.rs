@@ -16,9 +16,9 @@ pub struct System {
 }
 
 impl System {
-    /// Boots hosts with these packages. Returns `None` if tests on real hosts are skipped.
-    pub fn new(name: &'static str, count: usize, packages: &[&str]) -> Option<System> {
-        Some(System { name, hosts: Hosts::for_test(count, packages)?, checkout: Checkout::new() })
+    /// Boots hosts with these packages.
+    pub fn new(name: &'static str, count: usize, packages: &[&str]) -> System {
+        System { name, hosts: Hosts::for_test(count, packages), checkout: Checkout::new() }
     }
 
     /// Returns the sample inventory up to its first list of hosts.

@@ -13,13 +13,12 @@ pub struct HostFixture {
 }
 
 impl HostFixture {
-    /// Boots a host with these Debian packages. Returns `None` in the same cases as
-    /// [`Hosts::for_test`].
-    pub fn new(packages: &[&str]) -> Option<HostFixture> {
-        let hosts = Hosts::for_test(1, packages)?;
+    /// Boots a host with these Debian packages.
+    pub fn new(packages: &[&str]) -> HostFixture {
+        let hosts = Hosts::for_test(1, packages);
         let directory = tempfile::tempdir().unwrap();
         std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
-        Some(HostFixture { hosts, directory })
+        HostFixture { hosts, directory }
     }
 
     /// The working directory.

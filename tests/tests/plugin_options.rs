@@ -5,11 +5,8 @@ use tests::program::{binary_path, repository_root};
 use tests::python::ensure_venv;
 
 #[test]
+#[ignore = "needs Ansible from PyPI"]
 fn every_option_is_honoured_or_refused() {
-    if std::env::var_os("ENGINE_TESTS").is_some_and(|value| value == "local") {
-        eprintln!("not run: ENGINE_TESTS=local skips tests that install Ansible");
-        return;
-    }
     // Only `ansible-doc` is needed, and this release still runs on Python 3.11.
     let ansible = ensure_venv("ansible-core-2.19.3", &["ansible-core==2.19.3"]).unwrap();
     let output = Command::new("python3")

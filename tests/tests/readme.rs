@@ -44,8 +44,9 @@ fn every_command_is_run_by_a_test() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn first_plan_matches_two_real_hosts() {
-    let Some(hosts) = Hosts::for_test(2, &[]) else { return };
+    let hosts = Hosts::for_test(2, &[]);
     let project = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| {
         let path = project.path().join(name);
@@ -120,6 +121,7 @@ fn playbooks_document_all_their_variables() {
 }
 
 #[test]
+#[ignore = "needs network namespaces, iproute2 and curl"]
 fn the_local_cluster_comes_up_stays_and_goes() {
     let (sandbox, checkout) = (Sandbox::new(), Checkout::new());
     let engine = |args: &[&str]| {

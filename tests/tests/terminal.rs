@@ -59,6 +59,7 @@ fn run_in_terminal(directory: &Path, code: i32, command: &str, typed: &str) -> S
 }
 
 #[test]
+#[ignore = "needs script, from util-linux"]
 fn the_help_of_every_command_is_clean() {
     let directory = directory_with_programs();
     let mut pending: Vec<String> =
@@ -85,6 +86,7 @@ fn the_help_of_every_command_is_clean() {
 }
 
 #[test]
+#[ignore = "needs script, from util-linux"]
 fn an_interactive_apply_asks_about_a_change_that_was_not_in_its_plan() {
     let site = "- hosts: localhost
   gather_facts: false
@@ -106,6 +108,7 @@ fn an_interactive_apply_asks_about_a_change_that_was_not_in_its_plan() {
 }
 
 #[test]
+#[ignore = "needs script, from util-linux"]
 fn errors_plans_and_applies_are_clean() {
     let directory = directory_with_programs();
     let site = "- hosts: localhost

@@ -6,9 +6,9 @@ use rpm::{BuildConfig, CompressionWithLevel, Dependency, FileOptions, PackageBui
 
 pub(crate) fn build(architecture: &str, contents: &Contents) -> Result<Vec<u8>> {
     let mut package = PackageBuilder::new("engine", VERSION, LICENCE, architecture, SUMMARY);
-    // Every version of rpm supports gzip.
+    // Unlike zstd, xz works on RHEL 7.
     package.using_config(
-        BuildConfig::v4().compression(CompressionWithLevel::Gzip(9)).source_date(contents.date),
+        BuildConfig::v4().compression(CompressionWithLevel::Xz(6)).source_date(contents.date),
     );
     package.build_host("localhost");
     package.description(

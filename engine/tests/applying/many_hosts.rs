@@ -41,6 +41,7 @@ fn engine(args: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "needs ssh"]
 fn hosts_with_the_same_result_share_lines() {
     insta::assert_snapshot!("crowd_plan", engine(&["plan"]));
     insta::assert_snapshot!("crowd_apply", engine(&["apply", "--yes"]));

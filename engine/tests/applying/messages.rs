@@ -42,6 +42,7 @@ fn a_log_has_no_line_for_each_retry() {
 }
 
 #[test]
+#[ignore = "needs script, from util-linux"]
 fn a_terminal_gets_lines_that_break_between_words() {
     let sentence = "These words do not fit. ".repeat(8);
     let tasks = format!("\n    - name: {sentence}\n      fail: {{msg: {sentence}}}\n");

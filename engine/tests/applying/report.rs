@@ -30,8 +30,9 @@ const SITE: &str = r#"
 "#;
 
 #[test]
+#[ignore = "needs chromedriver"]
 fn a_page_is_read_filtered_and_clicked() {
-    let Some(browser) = Browser::start() else { return };
+    let browser = Browser::start();
     let directory = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
     write("site.yaml", SITE);
@@ -164,8 +165,9 @@ fn write_large_report(directory: &Path, hosts: usize, changes: usize) {
 }
 
 #[test]
+#[ignore = "needs chromedriver"]
 fn large_page_is_rendered_incrementally() {
-    let Some(browser) = Browser::start() else { return };
+    let browser = Browser::start();
     let directory = tempfile::tempdir().unwrap();
     write_large_report(directory.path(), 500, 200);
     // Take the best of several attempts, because other processes compete for the CPU.

@@ -49,7 +49,7 @@ impl Site {
             .stdout(Stdio::null())
             .spawn()
             .unwrap();
-        let was_created = (0..1000).any(|_| {
+        let was_created = (0..6000).any(|_| {
             std::thread::sleep(Duration::from_millis(10));
             self.path(file).exists()
         });
@@ -192,7 +192,7 @@ fn interrupted_run_stops_its_programs_and_resumes() {
     let site = Site::new(SLOW_PLAYBOOK);
     site.write("hosts", "a ansible_connection=local pin=c4nary\n");
     let run = site.start_apply_until("out/waits");
-    Command::new("kill").args(["-INT", &run.id().to_string()]).status().unwrap();
+    launcher::send_signal("-INT", run.id());
     let output = run.wait_with_output().unwrap();
     let printed = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(130), "{printed}");
@@ -235,11 +235,10 @@ fn reads_ahead_of_an_interrupted_task_are_repeated() {
 fn second_interrupt_exits_immediately_and_killed_run_resumes() {
     let site = Site::new(&SLOW_PLAYBOOK.replace("sleep 2", "sleep 60"));
     site.write("hosts", "a ansible_connection=local pin=1\n");
-    let run = site.start_apply_until("out/waits");
-    let interrupt = || Command::new("kill").args(["-INT", &run.id().to_string()]).status().unwrap();
-    interrupt();
-    std::thread::sleep(Duration::from_millis(300));
-    interrupt();
+    let mut run = site.start_apply_until("out/waits");
+    launcher::send_signal("-INT", run.id());
+    launcher::wait_for_stderr(&mut run, "Interrupt again");
+    launcher::send_signal("-INT", run.id());
     let output = run.wait_with_output().unwrap();
     assert_eq!(output.status.code(), Some(130));
     assert!(String::from_utf8_lossy(&output.stderr).contains("`--resume` continues"), "{output:?}");

@@ -1,6 +1,6 @@
 //! SSH connections to a private sshd on loopback, with the real binary as the agent.
 
-use crate::support::{SshServer, launcher, skip_or_fail};
+use crate::support::{SshServer, launcher};
 use engine::remote::{ContentStore, Remotes};
 use engine::transport::{Become, Connection, ConnectionKind, Ssh};
 use language::diagnostic::Kind;
@@ -66,8 +66,9 @@ fn can_sudo_to_nobody() -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn raw_commands_run_and_the_master_is_reused() {
-    let Some(server) = SshServer::start() else { return };
+    let server = SshServer::start();
     let connection = server.valid_connection();
     let remotes_one = remotes();
     let line = "echo \"it's $((20 + 1))\"; echo odd >&2; exit 3";
@@ -98,8 +99,9 @@ async fn raw_commands_run_and_the_master_is_reused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn refusals_state_the_cause() {
-    let Some(server) = SshServer::start() else { return };
+    let server = SshServer::start();
     let remotes = remotes();
     let closed_port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     let table = [
@@ -141,8 +143,9 @@ async fn refusals_state_the_cause() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_jump_host_is_passed_through() {
-    let Some(server) = SshServer::start() else { return };
+    let server = SshServer::start();
     let mut ssh = server.ssh("user", "known");
     // `-J` ignores `-i` and `-o`, so reach the jump host through a `ProxyCommand` with the same
     // options. The first attempt fails, as if the jump host were overloaded.
@@ -162,8 +165,9 @@ async fn a_jump_host_is_passed_through() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn hosts_share_the_connection_to_their_jump_host() {
-    let Some(server) = SshServer::start() else { return };
+    let server = SshServer::start();
     let directory = server.dir.path().display();
     let (program, output) = (server.path("ssh"), server.path("said"));
     std::fs::write(
@@ -197,8 +201,9 @@ async fn hosts_share_the_connection_to_their_jump_host() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn agents_are_sent_once_and_respond() {
-    let Some(server) = SshServer::start() else { return };
+    let server = SshServer::start();
     let (connection, remotes) = (server.valid_connection(), remotes());
     let pings = (0..20).map(|_| remotes.run(&connection, None, ping(true)));
     for response in futures::future::join_all(pings).await {
@@ -224,11 +229,10 @@ async fn agents_are_sent_once_and_respond() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd and passwordless sudo"]
 async fn users_have_agents_of_their_own_and_share_the_plan() {
-    let Some(server) = SshServer::start() else { return };
-    if !can_sudo_to_nobody() {
-        return skip_or_fail("this user may not become `nobody` by sudo");
-    }
+    let server = SshServer::start();
+    assert!(can_sudo_to_nobody(), "this user may not become `nobody` with sudo");
     let (connection, remotes) = (server.valid_connection(), remotes());
     let group = || Request {
         module: "group".into(),
@@ -251,8 +255,9 @@ async fn users_have_agents_of_their_own_and_share_the_plan() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn killed_connection_is_reported_and_reopened() {
-    let Some(server) = SshServer::start() else { return };
+    let server = SshServer::start();
     let (connection, remotes) = (server.valid_connection(), remotes());
     remotes.run(&connection, None, ping(true)).await.unwrap();
     let sleep = Request {

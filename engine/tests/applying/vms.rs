@@ -100,6 +100,7 @@ fn a_plan_lists_machines_and_creates_nothing() {
 }
 
 #[test]
+#[ignore = "needs ssh"]
 fn a_machine_that_was_never_started_is_reported_with_a_hint() {
     let project = project_with_machines("[{name: web}]");
     for command in ["drift -i vms.yaml", "run -i vms.yaml web true"] {

@@ -59,6 +59,7 @@ fn table(scenarios: &[PathBuf]) -> String {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn plans_predict_what_check_mode_cannot() {
     let mut scenarios: Vec<PathBuf> = std::fs::read_dir(directory())
         .unwrap()

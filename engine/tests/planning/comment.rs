@@ -51,8 +51,9 @@ Inventory `hosts` · Playbook `site.yaml`
 }
 
 #[test]
+#[ignore = "needs chromedriver"]
 fn the_page_shows_destructive_changes_before_the_details() {
-    let Some(browser) = Browser::start() else { return };
+    let browser = Browser::start();
     let project = saved_plan();
     project.write("plan.html", project.run(0, "show plan.json --format html"));
     browser.open(&project.path("plan.html"));

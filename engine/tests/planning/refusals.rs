@@ -139,6 +139,7 @@ fn the_apply_of_a_failed_plan_ends_where_the_plan_did() {
 }
 
 #[test]
+#[ignore = "needs ssh"]
 fn plan_that_reached_no_host_reports_it() {
     let project = Project::new(&[
         ("site.yaml", "- hosts: all\n  tasks: [ping: ]"),

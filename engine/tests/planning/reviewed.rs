@@ -51,16 +51,6 @@ impl Site {
     }
 }
 
-/// Returns true if the tests run as root. Otherwise prints that `what` is skipped.
-fn is_root(what: &str) -> bool {
-    let root = std::fs::metadata("/proc/self")
-        .is_ok_and(|metadata| std::os::unix::fs::MetadataExt::uid(&metadata) == 0);
-    if !root {
-        eprintln!("not run: {what} needs root");
-    }
-    root
-}
-
 const SSHD_PLAYBOOK: &str = r#"
 - name: Lock up
   hosts: all
@@ -111,10 +101,8 @@ fn edited_plan_is_refused_before_any_change() {
 
 /// `tests/released` contains a plan written by the first release.
 #[test]
+#[ignore = "needs root"]
 fn released_plans_are_applied() {
-    if !is_root("a plan that names root as the owner") {
-        return;
-    }
     let site = Site::new("");
     let from = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released");
     for name in ["out", "templates"] {
@@ -148,10 +136,8 @@ fn released_plans_are_applied() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn files_of_other_users_are_not_trusted() {
-    if !is_root("a file of another user") {
-        return;
-    }
     let site = Site::new(
         "- hosts: all\n  gather_facts: false\n  tasks: [{command: 'touch {{ playbook_dir }}/ran'}]\n",
     );
@@ -236,6 +222,7 @@ fn lost_output_does_not_stop_an_apply_and_is_reported() {
 }
 
 #[test]
+#[ignore = "needs script, from util-linux"]
 fn closed_terminal_does_not_stop_an_apply() {
     let site = Site::new(
         r#"
@@ -254,6 +241,7 @@ fn closed_terminal_does_not_stop_an_apply() {
 }
 
 #[test]
+#[ignore = "needs script, from util-linux"]
 fn user_is_prompted_even_if_output_is_redirected() {
     let site = Site::new(
         "- hosts: all\n  gather_facts: false\n  tasks: [{command: 'touch {{ playbook_dir }}/ran'}]\n",
@@ -262,7 +250,9 @@ fn user_is_prompted_even_if_output_is_redirected() {
         let _ = std::fs::remove_file(site.path().join("ran"));
         // `script` runs the command in its own terminal.
         let (_, output) = site
-            .shell(&format!("(sleep 1; echo {answer}; sleep 4) | script -qec '{line}' /dev/null"));
+            .shell(&format!("rm -f screen ended; (until grep -qs 'is accepted' screen || [ -e ended ]; do sleep 0.1; done; echo {answer}; \
+             until [ -e ended ]; do sleep 0.1; done) \
+             | script -qfec '{line}; touch ended' screen"));
         (output.contains("Apply these changes? Only `yes`"), site.path().join("ran").exists())
     };
     for line in [
@@ -278,6 +268,7 @@ fn user_is_prompted_even_if_output_is_redirected() {
 }
 
 #[test]
+#[ignore = "needs script, from util-linux"]
 fn pause_input_without_echo_is_not_shown() {
     let site = Site::new(
         r#"
@@ -374,10 +365,8 @@ fn changes_left_by_an_ignored_failure_are_planned() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn failed_task_counts_only_for_its_changes() {
-    if !is_root("mount") {
-        return;
-    }
     let site = Site::new(
         r#"
 - hosts: all

@@ -247,6 +247,7 @@ fn a_host_that_requires_a_plan_refuses_every_unplanned_command() {
 }
 
 #[test]
+#[ignore = "needs script, from util-linux"]
 fn a_host_that_requires_a_plan_accepts_saved_and_confirmed_plans() {
     let project = project("engine_require_plan: true", &[CREATE_MARKER]);
     project.run(0, "plan -i hosts.yaml --out plan.json");

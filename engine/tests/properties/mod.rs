@@ -2,8 +2,8 @@
 //! apply has nothing to do. A saved plan gives the same result, as does a run that is killed at any
 //! moment and resumed.
 //!
-//! By default, the seeds are fixed and the test runs for a limited time. Set `ENGINE_SEEDS=N` to
-//! try N new seeds, or `ENGINE_SEED=N` to rerun one.
+//! By default, the seeds are fixed. Set `ENGINE_SEEDS=N` to try N new seeds, or
+//! `ENGINE_SEED=N` to rerun one.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -19,10 +19,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-/// How long to generate and test playbooks if `ENGINE_SEEDS` is not set.
-const TIME_BUDGET: Duration = Duration::from_secs(30);
+/// How many playbooks are tested if `ENGINE_SEEDS` is not set.
+const DEFAULT_SEED_COUNT: u64 = 18;
 const HOSTS: [&str; 2] = ["a", "b"];
 
 /// A directory with a playbook and a subdirectory for each host. It is kept if the test fails.
@@ -283,25 +283,21 @@ fn assert_same_after_resume(
 
 #[test]
 fn random_playbooks_keep_all_guarantees() {
-    check_seeds(check_seed, TIME_BUDGET);
+    check_seeds(check_seed, DEFAULT_SEED_COUNT);
 }
 
-/// Checks the seeds that the environment selects, or else fixed seeds for the time `budget`.
-fn check_seeds(check_seed: fn(u64), budget: Duration) {
+/// Checks the seeds that the environment selects, or else `default_count` fixed seeds.
+fn check_seeds(check_seed: fn(u64), default_count: u64) {
     let number = |name: &str| std::env::var(name).ok().map(|text| text.parse::<u64>().unwrap());
     if let Some(seed) = number("ENGINE_SEED") {
         return check_seed(seed);
     }
-    let (began, seed_count) = (Instant::now(), number("ENGINE_SEEDS"));
+    let seed_count = number("ENGINE_SEEDS");
     let first = seed_count.map_or(0, |_| std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() * 1000);
-    let mut tried = 0;
-    while seed_count.map_or(began.elapsed() < budget, |count| tried < count) {
-        let seed = first + tried;
+    for seed in first..first + seed_count.unwrap_or(default_count) {
         if let Err(why) = std::panic::catch_unwind(|| check_seed(seed)) {
             eprintln!("again with ENGINE_SEED={seed}");
             std::panic::resume_unwind(why);
         }
-        tried += 1;
     }
-    eprintln!("{tried} playbooks");
 }

@@ -2,7 +2,7 @@
 //! undo. Whatever differs from the expected state must be something that the undo has listed.
 
 use super::playbook::Rng;
-use super::{Site, TIME_BUDGET};
+use super::{DEFAULT_SEED_COUNT, Site};
 use crate::support::launcher::output_text;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -81,5 +81,5 @@ fn check_seed(seed: u64) {
 
 #[test]
 fn random_playbooks_are_undone() {
-    super::check_seeds(check_seed, TIME_BUDGET / 3);
+    super::check_seeds(check_seed, DEFAULT_SEED_COUNT / 3);
 }

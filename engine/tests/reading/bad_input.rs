@@ -416,6 +416,7 @@ fn play_keywords() {
 }
 
 #[test]
+#[ignore = "needs ssh"]
 fn connections() {
     let mut page = Transcript::default();
     let directory = Directory::with_file(
@@ -461,6 +462,7 @@ fn names_that_look_like_options() {
 }
 
 #[test]
+#[ignore = "needs ssh"]
 fn unreachable_hosts() {
     let mut page = Transcript::default();
     let directory = Directory::with_file(
@@ -478,8 +480,9 @@ fn unreachable_hosts() {
 }
 
 #[test]
+#[ignore = "needs sshd"]
 fn logins_that_are_refused() {
-    let Some(server) = SshServer::start() else { return };
+    let server = SshServer::start();
     let mut page = Transcript::default();
     let directory = Directory::with_file(
         "site.yaml",

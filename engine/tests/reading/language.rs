@@ -9,6 +9,7 @@
 //! - `expect`: `HOST|STATUS|TASK` lines, each followed by any `debug` output as `HOST|>|LINE`, and
 //!   finally `exit CODE`.
 //! - `here`: marks a case whose hosts write files that the playbook reads.
+//! - `ssh`: marks a case that needs the SSH client.
 //!
 //! Cases without `here` run a second time as if their hosts were remote, which pipelines the tasks.
 
@@ -50,7 +51,7 @@ fn write_files(dir: &Path, files: &BTreeMap<String, String>) {
     use std::os::unix::fs::PermissionsExt;
     std::fs::write(dir.join("hosts"), INVENTORY).unwrap();
     for (name, text) in
-        files.iter().filter(|(name, _)| !["expect", "args", "here"].contains(&name.as_str()))
+        files.iter().filter(|(name, _)| !["expect", "args", "here", "ssh"].contains(&name.as_str()))
     {
         let path = dir.join(name);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
@@ -198,12 +199,25 @@ fn read_stdout(dir: &Path) -> String {
 
 #[test]
 fn playbook_results_match_ansible() {
+    check_cases(false);
+}
+
+#[test]
+#[ignore = "needs ssh"]
+fn results_of_unreachable_hosts_match_ansible() {
+    check_cases(true);
+}
+
+fn check_cases(with_ssh: bool) {
     let only = std::env::var("CASE").ok();
     let mut runs = Vec::new();
     for path in fixture_files("case") {
         let name = path.file_stem().unwrap().to_string_lossy().into_owned();
         if only.as_ref().is_none_or(|o| name.contains(o.as_str())) {
             let files = Arc::new(sections(&std::fs::read_to_string(&path).unwrap()));
+            if files.contains_key("ssh") != with_ssh {
+                continue;
+            }
             if !files.contains_key("here") {
                 runs.push((name.clone(), files.clone(), true));
             }

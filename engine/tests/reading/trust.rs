@@ -74,6 +74,7 @@ const FACTS: &str = r#"{"ansible_connection": "ssh", "ansible_host": "127.0.0.1"
     "omit": "theirs", "groups": {"all": ["theirs"]}, "ansible_ssh_host_key_rsa_public": "AAAA", "ansible_kernel": "theirs"}"#;
 
 #[test]
+#[ignore = "needs sudo"]
 fn facts_cannot_redirect_tasks() {
     let site = "- hosts: web
   gather_facts: false

@@ -1,7 +1,8 @@
 //! Interrupted runs: what they print, what keeps running, and the state that the next run finds.
 
-use super::local::{LocalProject, children_of, send_signal, wait_for_exit};
+use super::local::{LocalProject, children_of, wait_for_exit};
 use crate::support::launcher;
+use crate::support::launcher::send_signal;
 use std::time::Duration;
 
 /// A slow fake package manager.
@@ -154,6 +155,7 @@ fn temporary_files_of_a_killed_run_are_removed() {
 }
 
 #[test]
+#[ignore = "needs ssh"]
 fn unreachable_host_is_not_assumed_complete() {
     let site = "- hosts: all\n  gather_facts: false\n  tasks:\n    - shell: echo once >>$HOME/log\n    - shell: test -e $HOME/open\n";
     let directory = LocalProject::new("web", &[("site.yaml", site)]);

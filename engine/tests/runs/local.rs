@@ -3,7 +3,7 @@
 
 use crate::support::launcher;
 use std::path::PathBuf;
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Child, Output, Stdio};
 use std::time::{Duration, Instant};
 
 pub(crate) struct LocalProject(pub(crate) tempfile::TempDir);
@@ -82,11 +82,6 @@ pub(crate) fn children_of(process: u32) -> Vec<u32> {
         .flat_map(|list| list.split_whitespace())
         .filter_map(|child| child.parse().ok())
         .collect()
-}
-
-/// Sends a signal.
-pub(crate) fn send_signal(signal: &str, process: u32) {
-    assert!(Command::new("kill").args([signal, &process.to_string()]).status().unwrap().success());
 }
 
 #[test]

@@ -1,8 +1,8 @@
 //! Only one run at a time changes a host. Other runs wait and report who holds the lock.
 
-use super::local::{LocalProject, children_of, send_signal, wait_for_exit};
+use super::local::{LocalProject, children_of, wait_for_exit};
+use crate::support::launcher::{send_signal, wait_for_stderr};
 use std::process::Child;
-use std::time::Duration;
 
 /// Both hosts are the same machine, so this also checks that a run does not wait for itself. The
 /// run blocks until its `gate` file exists.
@@ -46,12 +46,11 @@ fn a_second_run_waits_for_the_first() {
     let (code, output) = wait_for_exit(directory.start(&[&["plan"], &second[..]].concat()));
     assert_eq!(code, Some(0), "read-only commands do not wait for the lock:\n{output}");
 
-    let waiting = directory.start(&[&["apply", "--yes"], &second[..]].concat());
-    std::thread::sleep(Duration::from_millis(800));
+    let mut waiting = directory.start(&[&["apply", "--yes"], &second[..]].concat());
+    wait_for_stderr(&mut waiting, "waiting for web: me@");
     directory.write("open", "");
     let (code, output) = wait_for_exit(waiting);
     assert_eq!(code, Some(0), "{output}");
-    assert!(output.contains("waiting for web: me@"), "{output}");
     assert_eq!(wait_for_exit(first).0, Some(0));
     assert_eq!(directory.read("log"), "first begins\nfirst ends\nsecond begins\nsecond ends\n");
     assert!(!directory.path("state/engine/lock.json").exists(), "nothing is left behind");

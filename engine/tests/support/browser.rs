@@ -24,26 +24,17 @@ impl Drop for Browser {
 }
 
 impl Browser {
-    /// Returns `None` if chromedriver is missing and `ENGINE_TESTS=local` allows skipping the test.
-    pub(crate) fn start() -> Option<Browser> {
-        let driver = Command::new("chromedriver")
+    pub(crate) fn start() -> Browser {
+        let mut driver = Command::new("chromedriver")
             .arg("--port=0")
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
-            .spawn();
-        let Ok(mut driver) = driver else {
-            let local = std::env::var_os("ENGINE_TESTS").is_some_and(|v| v == "local");
-            assert!(
-                local,
-                "chromedriver not found: install chromium-driver, or set ENGINE_TESTS=local to skip this test"
-            );
-            eprintln!("not run: there is no chromedriver");
-            return None;
-        };
+            .spawn()
+            .expect("this test needs chromedriver");
         let output = BufReader::new(driver.stdout.take().unwrap()).lines().map_while(Result::ok);
         let port = output
-            .filter_map(|line| line.split("on port ").nth(1)?.trim_end_matches('.').parse().ok())
+            .filter_map(|line| line.split("on port ").nth(1).trim_end_matches('.').parse().ok())
             .find(|port| *port > 0)
             .unwrap();
         let profile = tempfile::tempdir().unwrap();
@@ -59,7 +50,7 @@ impl Browser {
             .as_str()
             .unwrap()
             .to_string();
-        Some(Browser { driver, port, session: format!("/session/{session}"), _profile: profile })
+        Browser { driver, port, session: format!("/session/{session}"), _profile: profile }
     }
 
     fn post(&self, endpoint: &str, body: &Value) -> Value {

@@ -10,6 +10,7 @@ use std::fmt::Write as _;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -29,6 +30,10 @@ pub(crate) struct GalaxyConfig {
     pub(crate) failures: usize,
     /// The delay before each response.
     pub(crate) delay: Duration,
+    /// How many requests are waiting for the delay.
+    delayed: AtomicUsize,
+    /// The most requests that have waited at the same time.
+    pub(crate) peak_concurrency: Arc<AtomicUsize>,
     /// Another server to which downloads are redirected.
     pub(crate) download_redirect: Option<String>,
     /// Overrides the archive URL reported for every collection.
@@ -147,7 +152,10 @@ impl GalaxyConfig {
         reader.read_exact(&mut body)?;
         let target = request_line.split(' ').nth(1).unwrap_or_default().to_owned();
         request_log.lock().unwrap().push(format!("{target} {authorization}").trim().to_owned());
+        let delayed = self.delayed.fetch_add(1, Ordering::Relaxed) + 1;
+        self.peak_concurrency.fetch_max(delayed, Ordering::Relaxed);
         std::thread::sleep(self.delay);
+        self.delayed.fetch_sub(1, Ordering::Relaxed);
         let fails = {
             let mut attempts = attempts.lock().unwrap();
             let times = attempts.entry(target.clone()).or_insert(0);

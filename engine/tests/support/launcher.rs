@@ -1,8 +1,8 @@
 //! Launches the `engine` binary under test.
 
-use std::io::ErrorKind;
+use std::io::{ErrorKind, Read};
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::{Child, Command, Output};
 
 /// The path of the binary, for tests that start it through another program.
 pub(crate) const ENGINE: &str = env!("CARGO_BIN_EXE_engine");
@@ -60,4 +60,23 @@ pub(crate) fn run(command: &mut Command, code: i32) -> String {
 /// Returns the standard output followed by the standard error.
 pub(crate) fn output_text(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
+}
+
+/// Reads a running process's standard error until it contains `text`, and returns what was read.
+#[track_caller]
+pub(crate) fn wait_for_stderr(child: &mut Child, text: &str) -> String {
+    let (stderr, mut received) = (child.stderr.as_mut().unwrap(), Vec::new());
+    // Reading single bytes leaves the rest for the caller.
+    while !received.ends_with(text.as_bytes()) {
+        let mut byte = [0];
+        let count = stderr.read(&mut byte).unwrap();
+        assert_eq!(count, 1, "no `{text}` in:\n{}", String::from_utf8_lossy(&received));
+        received.extend(byte);
+    }
+    String::from_utf8_lossy(&received).into_owned()
+}
+
+/// Sends a signal, such as `-INT`. This uses the shell's builtin, since `kill` may not be installed.
+pub(crate) fn send_signal(signal: &str, process: u32) {
+    run(Command::new("sh").args(["-c", &format!("kill {signal} {process}")]), 0);
 }

@@ -4,6 +4,7 @@ pub(crate) mod browser;
 pub(crate) mod galaxy;
 pub(crate) mod launcher;
 pub(crate) mod project;
+pub(crate) mod source;
 
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
@@ -49,23 +50,12 @@ pub(crate) fn replace_owner(owner: &str, output: &str) -> String {
     )
 }
 
-/// Reports that a test cannot run here. Panics unless `ENGINE_TESTS=local` allows skipping it.
-pub(crate) fn skip_or_fail(why: &str) {
-    let local = std::env::var_os("ENGINE_TESTS").is_some_and(|v| v == "local");
-    assert!(local, "{why}: install it, or set ENGINE_TESTS=local to skip this test");
-    eprintln!("not run: {why}");
-}
-
 impl SshServer {
-    /// Returns `None` if sshd is missing and `ENGINE_TESTS=local` allows skipping the test.
-    pub(crate) fn start() -> Option<SshServer> {
+    pub(crate) fn start() -> SshServer {
         let sshd = ["/usr/sbin/sshd", "/usr/bin/sshd", "/usr/lib/ssh/sshd"]
             .into_iter()
-            .find(|path| Path::new(path).exists());
-        let Some(sshd) = sshd else {
-            skip_or_fail("there is no sshd");
-            return None;
-        };
+            .find(|path| Path::new(path).exists())
+            .expect("this test needs sshd");
         let dir = tempfile::tempdir().unwrap();
         let at = |name: &str| dir.path().join(name);
         for name in ["host", "user", "stranger", "other_host"] {
@@ -96,9 +86,9 @@ impl SshServer {
             .spawn()
             .unwrap();
         let server = SshServer { dir, port, sshd };
-        for _ in 0..100 {
+        for _ in 0..1200 {
             if std::net::TcpStream::connect(("127.0.0.1", port)).is_ok() {
-                return Some(server);
+                return server;
             }
             std::thread::sleep(Duration::from_millis(50));
         }

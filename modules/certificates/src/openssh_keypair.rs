@@ -370,6 +370,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
+    #[ignore = "needs ssh-keygen"]
     fn matching_key_pairs_are_kept() {
         let mut harness = ModuleHarness::new();
         let key = |more: serde_json::Value| {
@@ -426,6 +427,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs ssh-keygen"]
     fn passphrases_round_trip() {
         let mut harness = ModuleHarness::new();
         let key = |passphrase: &str| json!({"path": "/scratch/id", "type": "ed25519", "passphrase": passphrase});

@@ -172,6 +172,9 @@ pub fn result_mismatches(planned: &Value, applied: &Value, path: &str) -> Vec<St
                 planned.keys().chain(applied.keys().filter(|name| !planned.contains_key(*name)));
             let names = names
                 .filter(|name| !IGNORED_RETURN_VALUES.contains(&name.as_str().unwrap_or_default()));
+            // On tmpfs, XFS and Btrfs, each new entry changes the size of its directory.
+            let is_directory = applied.get("state").and_then(Value::as_str) == Some("directory");
+            let names = names.filter(|name| !is_directory || name.as_str() != Some("size"));
             let each = |name: &Value| match (planned.get(name), applied.get(name)) {
                 (Some(planned), Some(applied)) => {
                     result_mismatches(planned, applied, &format!("{path}.{name}"))

@@ -128,6 +128,7 @@ fn known_lines_of_a_future_file_are_shown() {
 
 /// A plan must not fail on paths under a directory that an earlier task fills with unknown content.
 #[test]
+#[ignore = "needs root and openssl"]
 fn paths_below_a_future_directory_do_not_fail_the_plan() {
     let repository = std::path::Path::new(env!("CARGO_MANIFEST_DIR"))
         .parent()
@@ -242,6 +243,7 @@ fn paths_below_a_future_directory_do_not_fail_the_plan() {
 
 /// Mounting over a directory hides its previous content.
 #[test]
+#[ignore = "needs root"]
 fn mount_hides_existing_content() {
     let mut harness = ModuleHarness::new();
     harness.write("new/old.conf", "a\n");

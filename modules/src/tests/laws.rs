@@ -178,6 +178,7 @@ const NEED_INPUT_FILES: [&str; 11] = [
 ];
 
 #[test]
+#[ignore = "needs openssl and ssh-keygen"]
 fn apply_matches_the_plan_and_is_idempotent() {
     let mut changing_examples = 0;
     for (module, text) in examples().filter(|(module, text)| can_run(module, text)) {

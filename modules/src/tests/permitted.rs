@@ -5,14 +5,12 @@ use protocol::outcome::ModuleError;
 use serde_json::json;
 
 #[test]
+#[ignore = "needs root"]
 fn a_plan_fails_for_an_immutable_file_as_its_apply_does() {
     let mut harness = ModuleHarness::new();
     harness.write("fixed", "old");
     let flags = |letters: &str| json!({"path": "/scratch/fixed", "attributes": letters});
-    if harness.run(true, &system::files::file::MODULE, flags("+i")).result.is_err() {
-        // Setting the immutable flag needs privileges and file system support.
-        return;
-    }
+    harness.apply(&system::files::file::MODULE, flags("+i"));
     for (module, given) in [
         (&system::files::copy::MODULE, json!({"dest": "/scratch/fixed", "content": "new"})),
         (&system::files::file::MODULE, json!({"path": "/scratch/fixed", "state": "absent"})),

@@ -9,6 +9,7 @@ use std::os::unix::ffi::OsStrExt;
 fn tree_is_removed_regardless_of_file_names() {
     let mut harness = ModuleHarness::new();
     harness.write("other/kept", "x");
+    let kept = harness.tree();
     harness.write("d/a/b/c", "x");
     std::fs::write(harness.path("d/a").join(std::ffi::OsStr::from_bytes(b"caf\xe9")), "x")
         .expect("written");
@@ -17,11 +18,11 @@ fn tree_is_removed_regardless_of_file_names() {
         &system::files::file::MODULE,
         json!({"path": "/scratch/d", "state": "absent"}),
     );
-    assert_eq!(harness.tree(), ["other/ 755", "other/kept 644 x"]);
+    assert_eq!(harness.tree(), kept);
 }
 
-/// Moves this thread into a private mount namespace, and returns whether that was permitted.
-fn enter_mount_namespace() -> bool {
+/// Moves this thread into a private mount namespace.
+fn enter_mount_namespace() {
     // SAFETY: only this test's thread gets its own mount table and file system context; nothing
     // else is unshared.
     let unshared = unsafe {
@@ -29,20 +30,18 @@ fn enter_mount_namespace() -> bool {
             rustix::thread::UnshareFlags::NEWNS | rustix::thread::UnshareFlags::FS,
         )
     };
-    unshared.is_ok()
-        && mount_change(
-            "/",
-            rustix::mount::MountPropagationFlags::PRIVATE
-                | rustix::mount::MountPropagationFlags::REC,
-        )
-        .is_ok()
+    unshared.expect("a mount namespace");
+    mount_change(
+        "/",
+        rustix::mount::MountPropagationFlags::PRIVATE | rustix::mount::MountPropagationFlags::REC,
+    )
+    .expect("private mounts");
 }
 
 #[test]
+#[ignore = "needs root"]
 fn nested_mounts_are_preserved() {
-    if !enter_mount_namespace() {
-        return;
-    }
+    enter_mount_namespace();
     let mut harness = ModuleHarness::new();
     harness.write("share/photo", "precious");
     harness.write("app/program", "x");

@@ -19,10 +19,8 @@ fn bench_with_symlink(mode: u32, owner: u32) -> ModuleHarness {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn only_own_links_are_followed_in_world_writable_directories() {
-    if !rustix::process::geteuid().is_root() {
-        return;
-    }
     let line = json!({"path": "/scratch/d/l", "line": "two"});
     let mut shared = bench_with_symlink(0o1777, 0);
     let message = shared.expect_failure(&system::files::edit::lineinfile::MODULE, line.clone());
@@ -39,10 +37,8 @@ fn only_own_links_are_followed_in_world_writable_directories() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn unsafe_links_are_reported_or_refused() {
-    if !rustix::process::geteuid().is_root() {
-        return;
-    }
     let mut home = bench_with_symlink(0o755, ANN);
     home.apply(
         &system::files::edit::lineinfile::MODULE,
@@ -70,10 +66,8 @@ fn unsafe_links_are_reported_or_refused() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn link_targets_are_not_given_to_the_link_owner() {
-    if !rustix::process::geteuid().is_root() {
-        return;
-    }
     let mut home = bench_with_symlink(0o755, ANN);
     std::fs::create_dir(home.path("root")).expect("made");
     symlink("../root", home.path("d/f")).expect("made");

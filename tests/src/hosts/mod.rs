@@ -46,9 +46,7 @@ pub const SERVICE_PACKAGES: [&str; 10] = [
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// nspawn, overlays and bridges require root.
-    #[error(
-        "test hosts need root; as another user set ENGINE_TESTS=local to run only the tests that need no hosts"
-    )]
+    #[error("test hosts need root; `tests/run` without arguments runs the tests that need none")]
     NotRoot,
     /// A program is missing.
     #[error(
@@ -288,20 +286,15 @@ impl Hosts {
         Ok(hosts)
     }
 
-    /// Boots the hosts for a test. Returns `None` if `ENGINE_TESTS=local` is set to skip such
-    /// tests.
+    /// Boots the hosts for a test, which must be marked `#[ignore = "needs test hosts"]`.
     ///
     /// # Panics
     /// If the hosts cannot be started, because a test that did not run must not appear to pass.
-    pub fn for_test(count: usize, packages: &[&str]) -> Option<Hosts> {
-        if std::env::var_os("ENGINE_TESTS").is_some_and(|v| v == "local") {
-            eprintln!("not run: ENGINE_TESTS=local skips tests on real hosts");
-            return None;
-        }
+    pub fn for_test(count: usize, packages: &[&str]) -> Hosts {
         match Hosts::start_with(count, packages) {
             Ok(mut hosts) => {
                 hosts.transport = BusTransport::start_if_selected(&hosts);
-                Some(hosts)
+                hosts
             }
             Err(error) => panic!("{error}"),
         }

@@ -1,15 +1,15 @@
 //! Runs a host test over a message bus instead of SSH, so that differences between the transports
 //! show up in tests that were not written for the bus.
 //!
-//! `ENGINE_TRANSPORT` selects `ssh`, `worker` or `outbound` for every test, with the exceptions in
-//! `tests/transports`.
+//! `ENGINE_TRANSPORT` selects `ssh`, `worker` or `outbound` for every test. The nextest profile of
+//! the same name leaves out the tests that cannot use that transport.
 
 #![expect(clippy::unwrap_used, reason = "a failed setup fails the test")]
 
 use super::Hosts;
 use crate::bus::{Bus, RunningProcess};
 use crate::poll_until;
-use crate::program::{binary_path, repository_root, set_shared_environment};
+use crate::program::{binary_path, set_shared_environment};
 use std::sync::{Arc, Mutex};
 
 /// The directory of bus keys, relative to a home directory.
@@ -34,13 +34,7 @@ fn selected_transport() -> Option<String> {
         std::env::args().any(|argument| argument == test),
         "ENGINE_TRANSPORT needs a separate process for each test: use cargo-nextest"
     );
-    let exceptions = std::fs::read_to_string(repository_root().join("tests/transports")).unwrap();
-    let is_exception = exceptions.lines().any(|line| {
-        let mut words = line.split_whitespace();
-        words.next().is_some_and(|prefix| test.starts_with(prefix))
-            && words.any(|word| word == transport)
-    });
-    (!is_exception).then_some(transport)
+    Some(transport)
 }
 
 impl Hosts {
@@ -73,7 +67,7 @@ impl BusTransport {
     pub(super) fn start_if_selected(hosts: &Hosts) -> Option<BusTransport> {
         let name = selected_transport()?;
         eprintln!("this test runs with ENGINE_TRANSPORT={name}");
-        let bus = Bus::cluster(&hosts.gateway(), 1).expect("a NATS server");
+        let bus = Bus::cluster(&hosts.gateway(), 1);
         let worker = if name == "worker" {
             bus.trust(&["worker"]);
             Some(bus.start_worker("worker", &["worker"]))
@@ -141,7 +135,7 @@ impl Drop for BusTransport {
             String::from_utf8_lossy(&self.first_handshake.lock().unwrap()).contains("MSG ");
         assert!(
             was_used || std::thread::panicking(),
-            "this test never used the bus; if it cannot, list it in tests/transports"
+            "this test never used the bus; if it cannot, exclude it in .config/nextest.toml"
         );
     }
 }

@@ -50,9 +50,9 @@ struct Cluster {
 }
 
 impl Cluster {
-    fn new(count: usize) -> Option<Cluster> {
-        let hosts = Hosts::for_test(count, &[])?;
-        Some(Cluster { hosts, checkout: Checkout::new() })
+    fn new(count: usize) -> Cluster {
+        let hosts = Hosts::for_test(count, &[]);
+        Cluster { hosts, checkout: Checkout::new() }
     }
 
     /// Writes the guide's inventory with the addresses of the first `count` hosts.
@@ -170,8 +170,9 @@ impl Cluster {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn four_hosts_become_a_cluster_and_are_repaired() {
-    let Some(cluster) = Cluster::new(5) else { return };
+    let cluster = Cluster::new(5);
     cluster.write_inventory(4);
     (0..5).for_each(|index| cluster.close_ports(index));
 
@@ -301,8 +302,9 @@ fn four_hosts_become_a_cluster_and_are_repaired() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn a_cluster_between_private_addresses_gets_another_build() {
-    let Some(cluster) = Cluster::new(3) else { return };
+    let cluster = Cluster::new(3);
     let private = |index: usize| format!("10.99.0.{}", 10 + index);
     for index in 0..3 {
         cluster.hosts.sh(index, &format!("ip address add {}/24 dev host0", private(index)));
@@ -422,6 +424,7 @@ fn engine_with_recent_build(sandbox: &Sandbox, checkout: &Checkout, args: &[&str
 }
 
 #[test]
+#[ignore = "needs network namespaces, iproute2 and curl"]
 fn a_recent_build_forms_a_cluster_whose_chain_is_protected() {
     let (sandbox, checkout) = (Sandbox::new(), Checkout::new());
     let engine = |command: &[&str], more: &[&str]| {
@@ -450,6 +453,7 @@ fn a_recent_build_forms_a_cluster_whose_chain_is_protected() {
 }
 
 #[test]
+#[ignore = "needs network namespaces, iproute2 and curl"]
 fn an_inventory_for_loom_playbooks_keeps_its_working_directory() {
     let (sandbox, checkout) = (Sandbox::new(), Checkout::new());
     let home = checkout.home();
@@ -475,10 +479,11 @@ const WORKERS: [(usize, &str, &str); 4] =
     [(0, "west-1", "west"), (1, "west-2", "west"), (4, "east-1", "east"), (5, "east-2", "east")];
 
 #[test]
+#[ignore = "needs test hosts"]
 fn a_cluster_that_only_workers_reach_is_applied_as_by_ssh() {
-    let Some(cluster) = Cluster::new(8) else { return };
+    let cluster = Cluster::new(8);
     let hosts = &cluster.hosts;
-    let Some(bus) = Bus::cluster(&hosts.gateway(), 3) else { return };
+    let bus = Bus::cluster(&hosts.gateway(), 3);
     bus.exchange_keys(&["desk"], &WORKERS.map(|(_, name, _)| name));
     cluster.write_inventory(8);
     let mut inventory = std::fs::read_to_string(cluster.inventory()).unwrap();

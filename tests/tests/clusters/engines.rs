@@ -14,8 +14,9 @@ fn fetch_page(fixture: &HostFixture, port: u16) -> String {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn containers_and_services_are_created_changed_and_removed() {
-    let Some(fixture) = HostFixture::new(&SERVICE_PACKAGES) else { return };
+    let fixture = HostFixture::new(&SERVICE_PACKAGES);
     fixture.sh(include_str!("swarm/image.sh"));
     let container = |word: &str| {
         format!(
@@ -134,8 +135,9 @@ systemctl restart docker
 "#;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn an_engine_is_reached_with_certificates() {
-    let Some(fixture) = HostFixture::new(&SERVICE_PACKAGES) else { return };
+    let fixture = HostFixture::new(&SERVICE_PACKAGES);
     fixture.sh(TLS_SETUP);
     fixture.sh(include_str!("swarm/image.sh"));
     let tasks = |more: &str| {
@@ -203,8 +205,9 @@ fn an_engine_is_reached_with_certificates() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn compose_projects_are_planned_from_planned_files() {
-    let Some(fixture) = HostFixture::new(&SERVICE_PACKAGES) else { return };
+    let fixture = HostFixture::new(&SERVICE_PACKAGES);
     let compose = tests::conda::ensure_installed("docker-compose", &["docker-compose"]).unwrap();
     let plugins = fixture.hosts.root(0).join("usr/local/lib/docker/cli-plugins");
     std::fs::create_dir_all(&plugins).unwrap();
@@ -242,8 +245,9 @@ fn compose_projects_are_planned_from_planned_files() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn databases_admit_the_declared_users() {
-    let Some(fixture) = HostFixture::new(&SERVICE_PACKAGES) else { return };
+    let fixture = HostFixture::new(&SERVICE_PACKAGES);
     let tasks = |password: &str, privileges: &str| {
         format!(
             r#"

@@ -5,8 +5,12 @@
 use super::cluster::{expect_refused, unreachable_inventory};
 use serde_json::{Value, json};
 use std::path::PathBuf;
+use std::time::Duration;
 use tests::ethereum::client_archive;
-use tests::{System, poll_until};
+use tests::{System, poll_for, poll_until};
+
+/// A node that starts or catches up on a busy machine can be unresponsive for minutes.
+const TIMEOUT: Duration = Duration::from_secs(480);
 
 /// The key of the first host's account.
 const ACCOUNT_KEY: &str = "4c0883a69102937d6231471b5dbb6204fe5129617082792ae468d01a3f362318";
@@ -17,11 +21,8 @@ struct Chain {
 }
 
 impl Chain {
-    fn new(count: usize) -> Option<Chain> {
-        Some(Chain {
-            system: System::new("ethereum", count, &["nodejs"])?,
-            client: client_archive(),
-        })
+    fn new(count: usize) -> Chain {
+        Chain { system: System::new("ethereum", count, &["nodejs"]), client: client_archive() }
     }
 
     fn write_inventory(&self, count: usize) {
@@ -44,7 +45,11 @@ impl Chain {
         let line = format!(
             "curl -sS --max-time 8 -H 'Content-Type: application/json' -d '{body}' http://127.0.0.1:8545"
         );
-        serde_json::from_str::<Value>(&self.system.hosts.sh(index, &line)).unwrap()["result"]
+        let response = poll_for(TIMEOUT, || {
+            serde_json::from_slice::<Value>(&self.system.hosts.run(index, &line).unwrap().stdout)
+                .ok()
+        });
+        response.unwrap_or_else(|| panic!("node {index} does not answer {method}"))["result"]
             .clone()
     }
 
@@ -52,7 +57,6 @@ impl Chain {
     /// newest block that all of them have.
     #[track_caller]
     fn expect_one_chain(&self, count: usize) {
-        self.system.check(&[]);
         let expected_peers = format!("{:#x}", count - 1);
         let query_all = |method: &str, params: &Value| {
             (0..count).map(|index| self.rpc(index, method, params)).collect::<Vec<Value>>()
@@ -76,19 +80,22 @@ impl Chain {
             (common > 0 && agree_on_block(0) && agree_on_block(common) && fully_connected)
                 .then_some(())
         };
-        let agreed = (0..9).any(|_| poll_until(agree).is_some());
+        let agreed = poll_for(TIMEOUT, agree).is_some();
         assert!(
             agreed,
             "{:?} {:?}",
             query_all("eth_blockNumber", &json!([])),
             query_all("net_peerCount", &json!([]))
         );
+        // The check compares blocks only once, so it would fail while a fork is being resolved.
+        self.system.check(&[]);
     }
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn three_hosts_seal_one_chain() {
-    let Some(chain) = Chain::new(4) else { return };
+    let chain = Chain::new(4);
     let hosts = &chain.system.hosts;
     chain.write_inventory(3);
     chain.system.plan(&[], 2);
@@ -109,10 +116,7 @@ fn three_hosts_seal_one_chain() {
             != "0"
     };
     let all_sealed = || (0..3).all(sealed).then_some(());
-    assert!(
-        poll_until(all_sealed).or_else(|| poll_until(all_sealed)).is_some(),
-        "a node never seals"
-    );
+    assert!(poll_for(TIMEOUT, all_sealed).is_some(), "a node never seals");
     hosts.unplug(2).unwrap();
     let height = || {
         chain
@@ -124,7 +128,7 @@ fn three_hosts_seal_one_chain() {
     let before = height();
     let chain_advanced = || (height() > before + 2).then_some(());
     assert!(
-        (0..6).any(|_| poll_until(chain_advanced).is_some()),
+        poll_for(TIMEOUT, chain_advanced).is_some(),
         "the chain stalls if one of three nodes is down"
     );
     hosts.plug(2).unwrap();

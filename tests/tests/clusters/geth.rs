@@ -1,8 +1,8 @@
 //! geth on Kubernetes: five environments from one playbook are planned with server-side dry runs,
 //! applied, pruned and removed.
 //!
-//! Each test starts a real API server, or a mock with `ENGINE_TESTS=local`. To use another server,
-//! set `ENGINE_KUBERNETES` to `URL TOKEN`. No pods run, so the test itself marks the nodes as ready.
+//! Each test runs against a mock and against a real API server. To use an existing server, set
+//! `ENGINE_KUBERNETES` to `URL TOKEN`. No pods run, so the test itself marks the nodes as ready.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -110,14 +110,21 @@ struct Environments {
 }
 
 impl Environments {
-    fn new() -> Environments {
-        let given = std::env::var("ENGINE_KUBERNETES").ok();
-        let control_plane = if given.is_some() { None } else { ControlPlane::for_test() };
-        let given = given.unwrap_or_else(|| match &control_plane {
-            Some(real) => format!("{} {}", real.url(), real.token()),
-            None => format!("{} t0ken", kubernetes::start()),
-        });
-        let (url, token) = given.split_once(' ').expect("ENGINE_KUBERNETES is `URL TOKEN`");
+    fn on_mock() -> Environments {
+        Environments::new(&kubernetes::start(), "t0ken", None)
+    }
+
+    fn on_real_server() -> Environments {
+        if let Ok(given) = std::env::var("ENGINE_KUBERNETES") {
+            let (url, token) = given.split_once(' ').expect("ENGINE_KUBERNETES is `URL TOKEN`");
+            return Environments::new(url, token, None);
+        }
+        let real = ControlPlane::for_test();
+        let (url, token) = (real.url().to_owned(), real.token().to_owned());
+        Environments::new(&url, &token, Some(real))
+    }
+
+    fn new(url: &str, token: &str, control_plane: Option<ControlPlane>) -> Environments {
         let (api, checkout) =
             (Api { url: url.to_owned(), token: token.to_owned() }, Checkout::new());
         let contexts = ["test", "production"]
@@ -178,9 +185,7 @@ impl Drop for Environments {
     }
 }
 
-#[test]
-fn five_environments_from_one_playbook() {
-    let environments = Environments::new();
+fn five_environments_from_one_playbook(environments: Environments) {
     for (environment, count, disk, service, objects) in ENVIRONMENTS {
         let plan = environments.plan(environment, &[], 2);
         assert_eq!(plan.resources(environment).len(), objects, "{}", plan.out);
@@ -277,9 +282,9 @@ fn five_environments_from_one_playbook() {
     }
 }
 
-#[test]
-fn a_consensus_client_and_a_snapshot_are_deployed_with_exec_credentials() {
-    let environments = Environments::new();
+fn a_consensus_client_and_a_snapshot_are_deployed_with_exec_credentials(
+    environments: Environments,
+) {
     let path = environments.checkout.home().join(".kube/config");
     let mut config: Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
     let version = "client.authentication.k8s.io/v1beta1";
@@ -323,9 +328,7 @@ const PLAYBOOK_WITH_SECRET: &str = "- hosts: here
       k8s: {context: test, namespace: own, definition: {apiVersion: v1, kind: ConfigMap, metadata: {name: solo}, data: {b: '2'}}}
 ";
 
-#[test]
-fn secrets_are_not_stored_and_drift_queries_the_server() {
-    let environments = Environments::new();
+fn secrets_are_not_stored_and_drift_queries_the_server(environments: Environments) {
     let (home, root) = (environments.checkout.home(), environments.checkout.root());
     std::fs::create_dir_all(environments.checkout.path("own")).unwrap();
     std::fs::write(environments.checkout.path("own/site.yaml"), PLAYBOOK_WITH_SECRET).unwrap();
@@ -377,9 +380,7 @@ fn secrets_are_not_stored_and_drift_queries_the_server() {
     engine(&["plan", "own/site.yaml"]).expect_exit(3);
 }
 
-#[test]
-fn templates_of_the_controller_become_objects() {
-    let environments = Environments::new();
+fn templates_of_the_controller_become_objects(environments: Environments) {
     let directory = environments.checkout.path("own");
     std::fs::create_dir_all(directory.join("templates")).unwrap();
     let template = "{% for name in names %}\n---\n{apiVersion: v1, kind: Namespace, metadata: {name: {{ name }}}}\n{% endfor %}\n";
@@ -409,4 +410,29 @@ fn templates_of_the_controller_become_objects() {
             environments.api.request("GET", &format!("/api/v1/namespaces/{name}"), &Value::Null);
         assert_eq!(namespace["metadata"]["name"], json!(name), "{}", run.out);
     }
+}
+
+macro_rules! test_on_both_servers {
+    ($($name:ident,)*) => {$(
+        mod $name {
+            #[test]
+            #[ignore = "needs curl"]
+            fn on_a_mock() {
+                super::$name(super::Environments::on_mock());
+            }
+
+            #[test]
+            #[ignore = "needs Kubernetes from conda-forge"]
+            fn on_a_real_server() {
+                super::$name(super::Environments::on_real_server());
+            }
+        }
+    )*};
+}
+
+test_on_both_servers! {
+    five_environments_from_one_playbook,
+    a_consensus_client_and_a_snapshot_are_deployed_with_exec_credentials,
+    secrets_are_not_stored_and_drift_queries_the_server,
+    templates_of_the_controller_become_objects,
 }

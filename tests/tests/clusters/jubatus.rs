@@ -19,14 +19,14 @@ struct Cluster {
 }
 
 impl Cluster {
-    fn new(count: usize) -> Option<Cluster> {
-        let hosts = Hosts::for_test(count, &["zookeeper"])?;
+    fn new(count: usize) -> Cluster {
+        let hosts = Hosts::for_test(count, &["zookeeper"]);
         let cluster = Cluster { hosts, checkout: Checkout::new() };
         std::fs::create_dir_all(cluster.programs()).unwrap();
         for name in PROGRAMS {
             std::fs::copy(binary_path("jubatus"), cluster.programs().join(name)).unwrap();
         }
-        Some(cluster)
+        cluster
     }
 
     fn programs(&self) -> PathBuf {
@@ -132,8 +132,9 @@ impl Cluster {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
-    let Some(cluster) = Cluster::new(4) else { return };
+    let cluster = Cluster::new(4);
     cluster.write_inventory(3, "");
     cluster.plan(&[], 2);
     cluster.converge(&[]);
@@ -245,8 +246,9 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn one_machine_runs_three_servers() {
-    let Some(cluster) = Cluster::new(1) else { return };
+    let cluster = Cluster::new(1);
     cluster.write_inventory(1, "    jubatus_ports: [9180, 9181, 9182]\n");
     cluster.converge(&[]);
     cluster.check();
@@ -260,8 +262,9 @@ fn one_machine_runs_three_servers() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn jubactl_starts_servers_on_a_host_with_two_addresses() {
-    let Some(cluster) = Cluster::new(1) else { return };
+    let cluster = Cluster::new(1);
     // The supervisor registers under the first address, whereas the inventory names the second.
     cluster.hosts.sh(0, "ip address add 10.99.0.10/24 dev host0");
     cluster.write_inventory(

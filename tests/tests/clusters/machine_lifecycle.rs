@@ -32,12 +32,8 @@ struct Project {
 }
 
 impl Project {
-    /// Declares the machines `vm-0` and `vm-1`. Returns `None` if tests on real hosts are skipped.
-    fn new(boot_timeout: u32) -> Option<Project> {
-        if std::env::var_os("ENGINE_TESTS").is_some_and(|value| value == "local") {
-            eprintln!("not run: ENGINE_TESTS=local skips tests that need QEMU");
-            return None;
-        }
+    /// Declares the machines `vm-0` and `vm-1`.
+    fn new(boot_timeout: u32) -> Project {
         let project = Project { sandbox: Sandbox::new(), checkout: Checkout::new() };
         let digest = Sha256::digest(boot_disk());
         let inventory = format!(
@@ -46,7 +42,7 @@ impl Project {
         );
         project.write("disk.img", boot_disk());
         project.write("vms.yaml", inventory);
-        Some(project)
+        project
     }
 
     /// Writes an executable file. Programs in the project's directory are found first.
@@ -92,8 +88,9 @@ impl Project {
 }
 
 #[test]
+#[ignore = "needs root and QEMU"]
 fn a_boot_timeout_shows_the_console_and_stops_the_machine() {
-    let Some(project) = Project::new(15) else { return };
+    let project = Project::new(15);
     let error = project.run(4, "machines up --limit vm-0");
     assert!(error.contains("did not accept a login within 15 seconds"), "{error}");
     assert!(error.contains(GREETING), "{error}");
@@ -103,8 +100,9 @@ fn a_boot_timeout_shows_the_console_and_stops_the_machine() {
 }
 
 #[test]
+#[ignore = "needs root and QEMU"]
 fn reset_replaces_only_the_selected_machine() {
-    let Some(project) = Project::new(60) else { return };
+    let project = Project::new(60);
     project.accept_logins();
     project.run(0, "machines up");
     let keys = ["vm-0", "vm-1"].map(|machine| project.host_key(machine));
@@ -123,8 +121,9 @@ fn reset_replaces_only_the_selected_machine() {
 }
 
 #[test]
+#[ignore = "needs root and QEMU"]
 fn a_test_removes_only_the_machines_that_it_created() {
-    let Some(project) = Project::new(60) else { return };
+    let project = Project::new(60);
     project.accept_logins();
     project.run(0, "machines up --limit vm-0");
     let key = project.host_key("vm-0");
@@ -141,8 +140,9 @@ fn a_test_removes_only_the_machines_that_it_created() {
 }
 
 #[test]
+#[ignore = "needs root and QEMU"]
 fn a_hypervisor_that_does_not_work_falls_back_to_emulation() {
-    let Some(project) = Project::new(60) else { return };
+    let project = Project::new(60);
     project.accept_logins();
     // The device can be opened, but QEMU cannot use it.
     let mock_kvm = r#"[ ! -e /dev/kvm ] || mount --bind /dev/null /dev/kvm && exec "$@""#;
@@ -156,8 +156,9 @@ fn a_hypervisor_that_does_not_work_falls_back_to_emulation() {
 }
 
 #[test]
+#[ignore = "needs root and QEMU"]
 fn the_debug_log_names_the_accelerator() {
-    let Some(project) = Project::new(60) else { return };
+    let project = Project::new(60);
     project.accept_logins();
     let up = project.engine("machines up").with_env("ENGINE_ACCELERATOR", "tcg");
     let log = up.with_env("ENGINE_LOG", "machines=debug").run().expect_exit(0).err;

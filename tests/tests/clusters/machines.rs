@@ -48,11 +48,8 @@ fn serve(image: &Path, sandbox: &Sandbox) -> String {
 }
 
 #[test]
+#[ignore = "needs root and QEMU"]
 fn virtual_machines_run_loom_and_leave_nothing_behind() {
-    if std::env::var_os("ENGINE_TESTS").is_some_and(|value| value == "local") {
-        eprintln!("not run: ENGINE_TESTS=local skips tests on real hosts");
-        return;
-    }
     let image = cloud_image().unwrap();
     // The sandbox keeps the guests off the network, and kills QEMU if the test fails.
     let (checkout, sandbox) = (Checkout::new(), Sandbox::new());

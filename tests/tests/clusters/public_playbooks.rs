@@ -1,10 +1,15 @@
-//! Loom's public playbooks, unmodified, from the checkout named by `ENGINE_LOOM_PLAYBOOKS`. They
-//! may not be included in this repository.
+//! Loom's public playbooks, unmodified, which may not be included in this repository. They are
+//! cloned from GitHub, or from the repository that `ENGINE_LOOM_PLAYBOOKS` names.
 
 use serde_json::Value;
 use std::process::Command;
-use tests::program::binary_path;
-use tests::{Hosts, Program};
+use tests::program::{agents, binary_path};
+use tests::{Hosts, poll_until};
+
+const REPOSITORY: &str = "https://github.com/loomnetwork/loom-playbooks";
+const COMMIT: &str = "19382cedf0311049b7097f0c2bfa390cc2a2c6ff";
+/// The host that runs `engine`, because the playbooks have tasks for their controller.
+const CONTROLLER: usize = 4;
 
 /// Sets only addresses and keys in the inventory.
 fn with_addresses(inventory: &str, hosts: &Hosts) -> String {
@@ -18,11 +23,6 @@ fn with_addresses(inventory: &str, hosts: &Hosts) -> String {
             lines.push(format!("{indent}private_ip: {}", hosts.address(index)));
             index += 1;
         } else if line.trim_start().starts_with("ansible_ssh_common_args:") {
-            lines.push(format!(
-                "{indent}ansible_ssh_common_args: -o UserKnownHostsFile={}",
-                hosts.known_hosts().display()
-            ));
-            lines.push(format!("{indent}ansible_ssh_private_key_file: {}", hosts.key().display()));
             lines.push(format!("{indent}ansible_user: ubuntu"));
         } else {
             lines.push(line.to_owned());
@@ -32,29 +32,32 @@ fn with_addresses(inventory: &str, hosts: &Hosts) -> String {
 }
 
 #[test]
-#[ignore = "needs a checkout of loomnetwork/loom-playbooks in ENGINE_LOOM_PLAYBOOKS"]
+#[ignore = "needs test hosts and a repository from GitHub"]
 fn loom_playbooks_run_unmodified() {
-    let source = std::env::var("ENGINE_LOOM_PLAYBOOKS")
-        .expect("ENGINE_LOOM_PLAYBOOKS names a checkout of loomnetwork/loom-playbooks");
-    let Some(hosts) = Hosts::for_test(4, &[]) else { return };
-    let directory = tempfile::tempdir().unwrap();
-    let work = directory.path().join("playbooks");
-    assert!(Command::new("cp").arg("-r").arg(&source).arg(&work).status().unwrap().success());
+    let source = std::env::var("ENGINE_LOOM_PLAYBOOKS").unwrap_or_else(|_| REPOSITORY.to_owned());
+    let hosts = Hosts::for_test(5, &[]);
+    let root = hosts.root(CONTROLLER);
+    let work = root.join("root/playbooks");
+    let run = |command: &mut Command| assert!(command.status().unwrap().success(), "{command:?}");
+    run(Command::new("git").args(["clone", "-q", &source]).arg(&work));
+    run(Command::new("git").args(["checkout", "-q", COMMIT]).current_dir(&work));
+    run(Command::new("cp").arg(binary_path("engine")).args(agents()).arg(root.join("usr/bin")));
+    run(Command::new("cp").args([hosts.key(), hosts.known_hosts(), root.join("root/.ssh")]));
     let inventory = std::fs::read_to_string(work.join("inventory.yml")).unwrap();
     std::fs::write(work.join("inventory.yml"), with_addresses(&inventory, &hosts)).unwrap();
-    // The playbooks' first task expects the binary at this path on the controller.
-    let build = format!("loom_build=case{}", std::process::id());
-    let binary = format!("/tmp/loom-case{}", std::process::id());
-    std::fs::copy(binary_path("loom"), &binary).unwrap();
-    let args = ["apply", "--yes", "-i", "inventory.yml", "loom-playbook.yml", "-e", &build];
-    let run = Program::engine(args, directory.path(), &work).run();
-    std::fs::remove_file(&binary).unwrap();
-    run.expect_exit(0);
-    std::thread::sleep(std::time::Duration::from_secs(5));
+    // The playbooks' first task downloads the binary unless it exists.
+    std::fs::copy(binary_path("loom"), root.join("root/loom")).unwrap();
+    hosts.sh(CONTROLLER, "cp loom /tmp/loom-test");
+    hosts.sh(
+        CONTROLLER,
+        "cd playbooks && engine apply --yes -i inventory.yml loom-playbook.yml -e loom_build=test",
+    );
     for index in 0..4 {
-        let output = hosts.sh(index, "curl -sS --max-time 5 http://127.0.0.1:9999/status");
-        let status: Value = serde_json::from_str(&output).unwrap();
-        assert_eq!(status["peers"].as_array().unwrap().len(), 3, "node-{index}: {status}");
-        assert_eq!(status["validators"], 4);
+        let status = poll_until(|| {
+            let output = hosts.run(index, "curl -sS --max-time 5 http://127.0.0.1:9999/status");
+            let status: Value = serde_json::from_slice(&output.unwrap().stdout).ok()?;
+            (status["peers"].as_array()?.len() == 3).then_some(status)
+        });
+        assert_eq!(status.expect("three peers")["validators"], 4);
     }
 }

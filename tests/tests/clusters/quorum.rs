@@ -46,8 +46,8 @@ struct Cluster {
 }
 
 impl Cluster {
-    fn new(count: usize) -> Option<Cluster> {
-        let hosts = Hosts::for_test(count, &[])?;
+    fn new(count: usize) -> Cluster {
+        let hosts = Hosts::for_test(count, &[]);
         let listener = TcpListener::bind((hosts.gateway(), 0)).unwrap();
         let (catalog_url, entries) =
             (format!("http://{}", listener.local_addr().unwrap()), Entries::default());
@@ -55,7 +55,7 @@ impl Cluster {
         std::thread::spawn(move || {
             serve(&listener, move |request| handle_catalog_request(&shared, request))
         });
-        Some(Cluster { hosts, checkout: Checkout::new(), catalog: catalog_url, entries })
+        Cluster { hosts, checkout: Checkout::new(), catalog: catalog_url, entries }
     }
 
     /// Asserts that the catalog and every load balancer's backend list name exactly these hosts.
@@ -161,8 +161,9 @@ impl Cluster {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
-    let Some(cluster) = Cluster::new(4) else { return };
+    let cluster = Cluster::new(4);
     cluster.write_inventory(3, &[]);
     cluster.plan(2);
     expect_refused(
@@ -328,8 +329,9 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn version_2_2_5_forms_a_cluster_that_grows_and_shrinks() {
-    let Some(cluster) = Cluster::new(3) else { return };
+    let cluster = Cluster::new(3);
     let geth = cluster.checkout.path("geth-2.2.5");
     copy_as("2.2.5", &binary_path("geth"), &geth).unwrap();
     let binary = format!("quorum_binary={}", geth.display());

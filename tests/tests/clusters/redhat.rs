@@ -11,12 +11,10 @@ const LIST_LEFTOVERS: &str = "rpm -q docker-ce glusterfs-server postgresql15-ser
     ls -d /mnt/shared /var/lib/shared /var/lib/glusterd /var/lib/pgsql/15 /etc/pgpool-II /etc/yum.repos.d/own.repo 2>/dev/null; true";
 
 #[test]
+#[ignore = "needs test hosts"]
 fn swarm_cluster_is_installed_from_red_hat_packages_and_removed() {
-    let Some(system) =
-        System::new("swarm", 3, &[&SERVICE_PACKAGES[..], &["dnf", "rpm", "createrepo-c"]].concat())
-    else {
-        return;
-    };
+    let system =
+        System::new("swarm", 3, &[&SERVICE_PACKAGES[..], &["dnf", "rpm", "createrepo-c"]].concat());
     let hosts = &system.hosts;
     hosts.sh(0, include_str!("swarm/image.sh"));
     let image = system.checkout.path("app.tar.gz");

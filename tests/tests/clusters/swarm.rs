@@ -27,14 +27,14 @@ struct Cluster {
 }
 
 impl Cluster {
-    fn new(count: usize) -> Option<Cluster> {
-        let hosts = Hosts::for_test(count, &SERVICE_PACKAGES)?;
+    fn new(count: usize) -> Cluster {
+        let hosts = Hosts::for_test(count, &SERVICE_PACKAGES);
         (0..count).for_each(|index| close_ports(&hosts, index));
         hosts.sh(0, include_str!("swarm/image.sh"));
         let checkout = Checkout::new();
         std::fs::copy(hosts.root(0).join("root/app.tar.gz"), checkout.path("app.tar.gz")).unwrap();
         std::fs::write(checkout.home().join("password"), "vault\n").unwrap();
-        Some(Cluster { hosts, checkout })
+        Cluster { hosts, checkout }
     }
 
     fn virtual_ip(&self) -> String {
@@ -215,8 +215,9 @@ fn deploy_compose_files(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn three_servers_become_a_cluster_that_survives_one() {
-    let Some(cluster) = Cluster::new(4) else { return };
+    let cluster = Cluster::new(4);
     cluster.write_inventory(3, "");
     cluster.plan(2, &[]);
     cluster.converge_and_check();
@@ -366,8 +367,9 @@ fn three_servers_become_a_cluster_that_survives_one() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn hosts_without_anything_installed_are_planned() {
-    let Some(hosts) = Hosts::for_test(3, &[]) else { return };
+    let hosts = Hosts::for_test(3, &[]);
     let cluster = Cluster { hosts, checkout: Checkout::new() };
     std::fs::write(cluster.checkout.home().join("password"), "vault\n").unwrap();
     cluster.write_inventory(3, "");

@@ -36,8 +36,8 @@ impl Workstation {
         packages: &[&str],
         image: &str,
         image_packages: &[&str],
-    ) -> Option<Workstation> {
-        let hosts = Hosts::for_test(1, packages)?;
+    ) -> Workstation {
+        let hosts = Hosts::for_test(1, packages);
         let script = r#"set -e
             release=$2/root/project/target/$(uname -m)-unknown-linux-gnu/release
             mkdir -p "$release"
@@ -52,11 +52,11 @@ impl Workstation {
         copy.args(agents());
         assert!(copy.status().unwrap().success());
         hosts.pipe_image_to(0, image_packages, image).unwrap();
-        Some(Workstation { hosts, provider })
+        Workstation { hosts, provider }
     }
 
     /// Uses the Docker provider, with these packages on each machine.
-    fn with_docker(packages: &[&str]) -> Option<Workstation> {
+    fn with_docker(packages: &[&str]) -> Workstation {
         Workstation::new("docker", &SERVICE_PACKAGES, "docker import - debian:bookworm", packages)
     }
 
@@ -97,8 +97,9 @@ impl Workstation {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn vagrant_up_gives_the_cluster() {
-    let Some(workstation) = Workstation::with_docker(&[]) else { return };
+    let workstation = Workstation::with_docker(&[]);
     let readme_commands = commands();
     let up = readme_commands
         .iter()
@@ -145,8 +146,9 @@ fn vagrant_up_gives_the_cluster() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn a_playbook_is_tried_on_fresh_machines() {
-    let Some(workstation) = Workstation::with_docker(&[]) else { return };
+    let workstation = Workstation::with_docker(&[]);
     let readme_commands = commands();
     let line = readme_commands
         .iter()
@@ -172,20 +174,23 @@ fn a_playbook_is_tried_on_fresh_machines() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn quorum_is_tried() {
-    let Some(workstation) = Workstation::with_docker(&[]) else { return };
+    let workstation = Workstation::with_docker(&[]);
     workstation.assert_try_succeeds("NODES=2 vagrant/try quorum");
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn jubatus_is_tried() {
-    let Some(workstation) = Workstation::with_docker(&["zookeeper"]) else { return };
+    let workstation = Workstation::with_docker(&["zookeeper"]);
     workstation.assert_try_succeeds("NODES=3 vagrant/try jubatus");
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn ethereum_is_tried() {
-    let Some(workstation) = Workstation::with_docker(&["nodejs"]) else { return };
+    let workstation = Workstation::with_docker(&["nodejs"]);
     std::fs::copy(client_archive(), workstation.hosts.root(0).join("root/ethereumjs.tar.gz"))
         .unwrap();
     workstation.assert_try_succeeds(
@@ -195,8 +200,9 @@ fn ethereum_is_tried() {
 
 /// These machines run their own containers, mount GlusterFS and host a database.
 #[test]
+#[ignore = "needs test hosts"]
 fn swarm_is_tried() {
-    let Some(workstation) = Workstation::with_docker(&SERVICE_PACKAGES) else { return };
+    let workstation = Workstation::with_docker(&SERVICE_PACKAGES);
     let image = "zcat /root/app.tar.gz | docker load && docker tag app:1 nginx:stable && docker save nginx:stable >/root/nginx.tar";
     workstation.hosts.sh(0, &format!("{}\n{image}", include_str!("swarm/image.sh")));
     // The machine image already has nginx on port 80.
@@ -206,13 +212,10 @@ fn swarm_is_tried() {
 }
 
 #[test]
-#[ignore = "takes ten minutes: processors are emulated"]
+#[ignore = "needs test hosts"]
 fn virtual_machines_become_the_cluster() {
-    let Some(workstation) =
-        Workstation::new("libvirt", &LIBVIRT_PACKAGES, include_str!("vagrant/box.sh"), &[])
-    else {
-        return;
-    };
+    let workstation =
+        Workstation::new("libvirt", &LIBVIRT_PACKAGES, include_str!("vagrant/box.sh"), &[]);
     println!("{}", workstation.sh("BOX=debian/bookworm64 NODES=2 vagrant/try loom"));
 }
 

@@ -77,8 +77,9 @@ fn assert_rolled_back(output: &str, resource: &str) {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn ssh_logins_stay_possible() {
-    let Some(hosts) = Hosts::for_test(1, &["ufw", "iptables"]) else { return };
+    let hosts = Hosts::for_test(1, &["ufw", "iptables"]);
     let apply = applier(&hosts);
 
     assert!(!apply(0, "nothing").contains("open"));
@@ -107,8 +108,9 @@ fn ssh_logins_stay_possible() {
 
 /// These changes would lock the controller out over any transport.
 #[test]
+#[ignore = "needs test hosts"]
 fn the_login_user_keeps_its_account_privileges_and_network() {
-    let Some(hosts) = Hosts::for_test(1, &["ufw", "iptables"]) else { return };
+    let hosts = Hosts::for_test(1, &["ufw", "iptables"]);
     let apply = applier(&hosts);
     let sh = |line: &str| hosts.sh(0, line);
 

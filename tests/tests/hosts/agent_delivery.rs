@@ -28,8 +28,8 @@ const CONTAINER_CLIENTS: [(&str, &str, &str); 6] = [
 ];
 
 /// Boots a host with the programs under test and the playbook in `/srv`.
-fn boot_host() -> Option<Hosts> {
-    let hosts = Hosts::for_test(1, &["opendoas", "systemd-container", "xz-utils"])?;
+fn boot_host() -> Hosts {
+    let hosts = Hosts::for_test(1, &["opendoas", "systemd-container", "xz-utils"]);
     let srv = hosts.root(0).join("srv");
     for program in agents().into_iter().chain([binary_path("engine")]) {
         std::fs::copy(&program, srv.join(program.file_name().unwrap())).unwrap();
@@ -40,7 +40,7 @@ fn boot_host() -> Option<Hosts> {
     )
     .unwrap();
     hosts.sh(0, "echo 'permit nopass root' >/etc/doas.conf");
-    Some(hosts)
+    hosts
 }
 
 fn apply(hosts: &Hosts, inventory: &str, arguments: &[&str]) {
@@ -68,8 +68,9 @@ fn check_and_reset(hosts: &Hosts, case: &str, user: &str, expects_upload: bool) 
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn ssh_with_every_become_method_and_compression() {
-    let Some(hosts) = boot_host() else { return };
+    let hosts = boot_host();
     let inventory = hosts.inventory("root");
     for method in BECOME_METHODS {
         apply(&hosts, &inventory, &["-b", "--become-user", "carol", "--become-method", method]);
@@ -85,8 +86,9 @@ fn ssh_with_every_become_method_and_compression() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn local_with_every_become_method() {
-    let Some(hosts) = boot_host() else { return };
+    let hosts = boot_host();
     let apply = "cd /srv && ./engine apply --yes -c local -i localhost, site.yaml";
     hosts.sh(0, apply);
     check_and_reset(&hosts, "local", "root", false);
@@ -108,8 +110,9 @@ fn write_client(path: &Path, arguments: &str, root: &Path) {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn containers_and_sockets() {
-    let Some(hosts) = boot_host() else { return };
+    let hosts = boot_host();
     let root = hosts.root(0);
     let inventory = |connection: &str, address: &Path| {
         format!(
@@ -131,9 +134,10 @@ fn containers_and_sockets() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn workers_and_hosts_on_a_bus() {
-    let Some(hosts) = boot_host() else { return };
-    let Some(bus) = Bus::new() else { return };
+    let hosts = boot_host();
+    let bus = Bus::new();
     bus.trust(&["worker", "edge"]);
     let _running = [bus.start_worker("worker", &["worker"]), bus.start_worker("edge", &["agent"])];
     bus.apply(&hosts.inventory("root"), TASKS, &["-b", "--become-user", "carol"]).expect_exit(0);

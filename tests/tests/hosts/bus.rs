@@ -17,8 +17,9 @@ const OUTBOUND_INVENTORY: &str =
     "all:\n  hosts:\n    edge:\n      ansible_connection: bus\n      ansible_user: root\n";
 
 #[test]
+#[ignore = "needs a NATS server from PyPI"]
 fn outbound_host_is_applied_to_and_traffic_is_private() {
-    let Some(bus) = Bus::new() else { return };
+    let bus = Bus::new();
     bus.trust(&["edge"]);
     let edge = bus.start_worker("edge", &["agent"]);
     let received = bus.tap();
@@ -65,8 +66,9 @@ fn outbound_host_is_applied_to_and_traffic_is_private() {
 }
 
 #[test]
+#[ignore = "needs a NATS server from PyPI"]
 fn stderr_is_complete_although_the_exit_code_arrives_first() {
-    let Some(bus) = Bus::new() else { return };
+    let bus = Bus::new();
     bus.trust(&["edge"]);
     let _edge = bus.start_worker("edge", &["agent"]);
     let tasks = "
@@ -78,8 +80,9 @@ fn stderr_is_complete_although_the_exit_code_arrives_first() {
 }
 
 #[test]
+#[ignore = "needs a NATS server from PyPI"]
 fn offline_hosts_share_one_search() {
-    let Some(bus) = Bus::new() else { return };
+    let bus = Bus::new();
     let names: Vec<String> = (0..10).map(|number| format!("edge-{number}")).collect();
     bus.trust(&names.iter().map(String::as_str).collect::<Vec<_>>());
     let _online = bus.start_worker("edge-9", &["agent"]);
@@ -93,8 +96,9 @@ fn offline_hosts_share_one_search() {
 }
 
 #[test]
+#[ignore = "needs a NATS server from PyPI"]
 fn run_survives_a_broker_restart() {
-    let Some(bus) = Bus::new() else { return };
+    let bus = Bus::new();
     bus.trust(&["edge"]);
     let _edge = bus.start_worker("edge", &["agent"]);
     let mark = bus.path("mark");
@@ -119,8 +123,9 @@ fn run_survives_a_broker_restart() {
 }
 
 #[test]
+#[ignore = "needs a NATS server from PyPI"]
 fn run_continues_elsewhere_if_its_controller_dies() {
-    let Some(bus) = Bus::with_permissions(&["edge"]) else { return };
+    let bus = Bus::with_permissions(&["edge"]);
     bus.exchange_keys(&["desk", "spare"], &["edge"]);
     let _edge = bus.start_worker("edge", &["agent"]);
     let mark = bus.path("mark");
@@ -214,8 +219,9 @@ fn run_continues_elsewhere_if_its_controller_dies() {
 }
 
 #[test]
+#[ignore = "needs a NATS server from PyPI"]
 fn a_standby_resumes_only_with_the_original_environment() {
-    let Some(bus) = Bus::new() else { return };
+    let bus = Bus::new();
     bus.exchange_keys(&["desk", "spare"], &["unused"]);
     let shop = bus.path("shop");
     std::fs::create_dir(&shop).unwrap();
@@ -270,8 +276,9 @@ fn a_standby_resumes_only_with_the_original_environment() {
 }
 
 #[test]
+#[ignore = "needs a NATS server from PyPI"]
 fn task_that_kills_an_outbound_host_is_not_repeated() {
-    let Some(bus) = Bus::new() else { return };
+    let bus = Bus::new();
     bus.trust(&["edge"]);
     let edge = bus.start_worker("edge", &["agent"]);
     let mark = bus.path("mark");
@@ -288,9 +295,10 @@ fn task_that_kills_an_outbound_host_is_not_repeated() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn workers_reach_the_hosts_of_their_site() {
-    let Some(hosts) = Hosts::for_test(2, &[]) else { return };
-    let Some(bus) = Bus::new() else { return };
+    let hosts = Hosts::for_test(2, &[]);
+    let bus = Bus::new();
     bus.trust(&["west-1", "west-2", "east-1", "edge"]);
     let west = ["west-1", "west-2"].map(|name| bus.start_worker(name, &["worker"]));
     let inventory = hosts.inventory("ubuntu");
@@ -332,9 +340,10 @@ fn workers_reach_the_hosts_of_their_site() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn an_enrolled_host_needs_no_login() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
-    let Some(bus) = Bus::cluster(&hosts.gateway(), 1) else { return };
+    let hosts = Hosts::for_test(1, &[]);
+    let bus = Bus::cluster(&hosts.gateway(), 1);
     bus.public_key_line("desk");
     let (desk, url) = (bus.path("desk"), bus.url());
     std::fs::write(desk.join("hosts.yaml"), hosts.inventory("ubuntu")).unwrap();
@@ -355,9 +364,10 @@ fn an_enrolled_host_needs_no_login() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn an_enrolled_host_behaves_like_one_with_ssh() {
-    let Some(hosts) = Hosts::for_test(1, &["iptables"]) else { return };
-    let Some(bus) = Bus::cluster(&hosts.gateway(), 1) else { return };
+    let hosts = Hosts::for_test(1, &["iptables"]);
+    let bus = Bus::cluster(&hosts.gateway(), 1);
     bus.public_key_line("desk");
     let (desk, url) = (bus.path("desk"), bus.url());
     // `other` matches the limit but not the pattern, and could not be reached.

@@ -13,7 +13,7 @@ const NKEY: &str = "UCREI5JE6YKOAPLBAVTHGE2ED4V5QJLQBRYKLITZADSZSWX3JYERJNF4";
 
 /// Checks that a server with this configuration refuses a controller until it has these files.
 fn assert_login_needs(configuration: &str, files: &[(&str, String)]) {
-    let Some(bus) = Bus::with_configuration(configuration) else { return };
+    let bus = Bus::with_configuration(configuration);
     bus.trust(&["edge"]);
     let install = |machine: &str| {
         for (name, text) in files {
@@ -29,6 +29,7 @@ fn assert_login_needs(configuration: &str, files: &[(&str, String)]) {
 }
 
 #[test]
+#[ignore = "needs a NATS server from PyPI"]
 fn a_password_or_token_is_read_from_a_file() {
     let login = "\u{feff}shop\r\nopen: sesame%40\r\n".to_owned();
     assert_login_needs(
@@ -39,12 +40,14 @@ fn a_password_or_token_is_read_from_a_file() {
 }
 
 #[test]
+#[ignore = "needs a NATS server from PyPI"]
 fn an_nkey_signs_the_login() {
     let configuration = format!("authorization {{users = [{{nkey: {NKEY}}}]}}");
     assert_login_needs(&configuration, &[("nkey", format!("{NKEY_SEED}\r\n{NKEY}\r\n"))]);
 }
 
 #[test]
+#[ignore = "needs a NATS server from PyPI"]
 fn a_client_certificate_is_presented() {
     let directory = tempfile::tempdir().unwrap();
     let at: &Path = directory.path();

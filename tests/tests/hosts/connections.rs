@@ -14,9 +14,9 @@ struct Fixture {
 }
 
 impl Fixture {
-    fn new(count: usize) -> Option<Fixture> {
-        let hosts = Hosts::for_test(count, &[])?;
-        Some(Fixture { hosts, directory: tempfile::tempdir().unwrap() })
+    fn new(count: usize) -> Fixture {
+        let hosts = Hosts::for_test(count, &[]);
+        Fixture { hosts, directory: tempfile::tempdir().unwrap() }
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -48,8 +48,9 @@ impl Fixture {
 const RECORD_USER_TASK: &str = "    - shell: id -un >~/who-i-am\n";
 
 #[test]
+#[ignore = "needs test hosts"]
 fn users_become_root_or_stay_themselves() {
-    let Some(case) = Fixture::new(1) else { return };
+    let case = Fixture::new(1);
     assert_eq!(case.hosts.sh(0, "command -v python3 python || echo none").trim(), "none");
 
     case.apply(&case.hosts.inventory("ubuntu"), RECORD_USER_TASK, &[]).expect_exit(0);
@@ -97,8 +98,9 @@ fn users_become_root_or_stay_themselves() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn a_host_behind_another_is_reached_and_a_second_run_reuses_the_connection() {
-    let Some(case) = Fixture::new(2) else { return };
+    let case = Fixture::new(2);
     let direct = case.hosts.inventory("ubuntu");
     case.apply(&direct, RECORD_USER_TASK, &[]).expect_exit(0);
     let before = case.login_count(1);
@@ -127,8 +129,9 @@ fn a_host_behind_another_is_reached_and_a_second_run_reuses_the_connection() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn errors_are_reported() {
-    let Some(case) = Fixture::new(1) else { return };
+    let case = Fixture::new(1);
     let good = case.hosts.inventory("root");
     let mut settings = insta::Settings::clone_current();
     settings.set_omit_expression(true);
@@ -185,8 +188,9 @@ fn errors_are_reported() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn other_hosts_continue_if_an_agent_or_connection_dies() {
-    let Some(case) = Fixture::new(2) else { return };
+    let case = Fixture::new(2);
     let inventory = case.hosts.inventory("ubuntu");
     let slow = "    - shell: sleep 8\n    - copy: {dest: ~/after, content: after}\n";
     let last_task_ran = |index: usize| case.hosts.root(index).join("home/ubuntu/after").exists();
@@ -220,8 +224,9 @@ fn other_hosts_continue_if_an_agent_or_connection_dies() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn chroots_and_containers_are_hosts_too() {
-    let Some(case) = Fixture::new(1) else { return };
+    let case = Fixture::new(1);
     // The fake `docker` enters the same tree and logs its arguments.
     let root = case.hosts.root(0).display();
     let docker = format!(
@@ -264,8 +269,9 @@ printf '[Service]\\nExecStart=/srv/engine agent\\nStandardInput=socket\\nStandar
 systemctl daemon-reload && systemctl start agent.socket";
 
 #[test]
+#[ignore = "needs test hosts"]
 fn agent_serves_a_socket() {
-    let Some(case) = Fixture::new(1) else { return };
+    let case = Fixture::new(1);
     let root = case.hosts.root(0).to_path_buf();
     std::fs::copy(tests::program::binary_path("engine"), root.join("srv/engine")).unwrap();
     case.hosts.sh(0, SOCKET_SETUP);
@@ -310,8 +316,9 @@ const TWO_USERS: &str = r#"
 "#;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn plan_continues_across_connections_of_other_users() {
-    let Some(case) = Fixture::new(1) else { return };
+    let case = Fixture::new(1);
     // An `ansible_user` in the inventory would override `remote_user` in every play.
     std::fs::write(
         case.path("hosts.yaml"),
@@ -365,8 +372,9 @@ const EXTRA_KEY_AND_PORT: &str = r#"
 "#;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn plan_continues_if_it_creates_the_access_itself() {
-    let Some(case) = Fixture::new(1) else { return };
+    let case = Fixture::new(1);
     std::fs::write(
         case.path("hosts.yaml"),
         case.hosts.inventory("root").replace("    ansible_user: root\n", ""),

@@ -15,8 +15,9 @@ for n in 1 2; do tar -C /tmp/box -c . | docker import -c "CMD [\"sleep\",\"10000
 const LIST_CONTAINERS: &str = "docker ps -a --format '{{.Names}} {{.State}} {{.Ports}}' | sort";
 
 #[test]
+#[ignore = "needs test hosts"]
 fn a_container_stays_until_its_successor_runs() {
-    let Some(fixture) = HostFixture::new(&SERVICE_PACKAGES) else { return };
+    let fixture = HostFixture::new(&SERVICE_PACKAGES);
     fixture.sh(IMAGES);
     fixture.sh("docker network create --subnet 172.40.1.0/24 front; docker network create --subnet 172.40.2.0/24 taken");
     fixture.sh("docker run -d --name web -p 8080:80 --network front --ip 172.40.1.9 --network-alias site box:1 httpd -f -p 80");
@@ -70,8 +71,9 @@ fn a_container_stays_until_its_successor_runs() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn container_data_is_carried_over_to_its_replacement() {
-    let Some(fixture) = HostFixture::new(&SERVICE_PACKAGES) else { return };
+    let fixture = HostFixture::new(&SERVICE_PACKAGES);
     fixture.sh(IMAGES);
     fixture.sh("docker run -d --name db box:1; docker exec db sh -c 'echo precious >/data/table'");
     fixture.sh("docker network create --subnet 172.40.1.0/24 back; docker network connect --ip 172.40.1.7 --alias store back db");
@@ -103,8 +105,9 @@ fn container_data_is_carried_over_to_its_replacement() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn dependent_containers_are_recreated_too() {
-    let Some(fixture) = HostFixture::new(&SERVICE_PACKAGES) else { return };
+    let fixture = HostFixture::new(&SERVICE_PACKAGES);
     fixture.sh(IMAGES);
     fixture.sh("docker run -d --name main --ipc shareable box:1");
     let id = fixture.sh("docker inspect -f '{{.Id}}' main");
@@ -126,8 +129,9 @@ fn dependent_containers_are_recreated_too() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn a_plan_names_what_is_pruned() {
-    let Some(fixture) = HostFixture::new(&SERVICE_PACKAGES) else { return };
+    let fixture = HostFixture::new(&SERVICE_PACKAGES);
     fixture.sh(IMAGES);
     fixture
         .sh("docker run -d --name web -v pages:/data box:1; docker run --name nightly -v sales:/data box:2 sh -c 'echo precious >/data/x'");

@@ -4,8 +4,9 @@ use tests::program::Program;
 use tests::tasks::HostFixture;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn root_password_does_not_lock_users_out_of_mariadb() {
-    let Some(fixture) = HostFixture::new(&["mariadb-server"]) else { return };
+    let fixture = HostFixture::new(&["mariadb-server"]);
     fixture.sh("systemctl start mariadb");
     let task = |more: &str| {
         format!(
@@ -94,8 +95,9 @@ fn root_password_does_not_lock_users_out_of_mariadb() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn postgresql_restores_are_atomic() {
-    let Some(fixture) = HostFixture::new(&tests::hosts::SERVICE_PACKAGES) else { return };
+    let fixture = HostFixture::new(&tests::hosts::SERVICE_PACKAGES);
     let psql =
         |sql: &str| fixture.sh(&format!("cd /; su postgres -c \"psql -Atqc \\\"{sql}\\\" shop\""));
     fixture.sh("cd /; su postgres -c 'createdb shop'");

@@ -14,8 +14,9 @@ fn assert_refused(fixture: &HostFixture, tasks: &str, message: &str) {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn devices_with_data_are_used_only_with_force() {
-    let Some(fixture) = HostFixture::new(&["lvm2", "parted", "e2fsprogs"]) else { return };
+    let fixture = HostFixture::new(&["lvm2", "parted", "e2fsprogs"]);
     // Loop devices are shared with this machine, so an interrupted test may have left one attached.
     fixture.sh("losetup -d /dev/loop7 2>/dev/null || true");
     fixture.sh("truncate -s 64M /var/a.img /var/b.img; mkfs.ext4 -q /var/a.img; losetup /dev/loop7 /var/a.img; ln -s loop7 /dev/second");
@@ -69,8 +70,9 @@ fn devices_with_data_are_used_only_with_force() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn mounts_match_their_declarations() {
-    let Some(fixture) = HostFixture::new(&["e2fsprogs"]) else { return };
+    let fixture = HostFixture::new(&["e2fsprogs"]);
     fixture.sh("mkdir -p /mnt/data /srv/old /srv/new/in; touch /srv/old/old /srv/new/new");
     let data = |source: &str| {
         format!(
@@ -105,8 +107,9 @@ fn mounts_match_their_declarations() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn trees_are_removed_without_their_nested_mounts() {
-    let Some(fixture) = HostFixture::new(&["rsync"]) else { return };
+    let fixture = HostFixture::new(&["rsync"]);
     fixture.sh("mkdir -p /srv/app/releases/1/uploads /srv/share /srv/from; echo precious >/srv/share/photo; useradd -m dora");
     fixture.sh("mkdir -p /home/dora/share; chown dora: /home/dora/share");
     fixture.sh("mount --bind /srv/share /srv/app/releases/1/uploads; mount --bind /srv/share /home/dora/share");

@@ -28,8 +28,9 @@ const SITE: &str = r#"
 "#;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn changes_that_block_ssh_are_rolled_back() {
-    let Some(hosts) = Hosts::for_test(1, &["iptables"]) else { return };
+    let hosts = Hosts::for_test(1, &["iptables"]);
     let directory = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));
@@ -130,8 +131,9 @@ const FIREWALLS: &str = r#"
 "#;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn every_firewall_rolls_back_a_lockout() {
-    let Some(hosts) = Hosts::for_test(1, &["firewalld", "ufw"]) else { return };
+    let hosts = Hosts::for_test(1, &["firewalld", "ufw"]);
     let directory = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));

@@ -7,8 +7,9 @@ use tests::host_state::HostState;
 use tests::hosts::CAROLS_PASSWORD;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn hosts_match_their_specification() {
-    let Some(hosts) = Hosts::for_test(2, &[]) else { return };
+    let hosts = Hosts::for_test(2, &[]);
     assert_eq!(hosts.sh(0, "systemctl is-system-running").trim(), "running");
     assert_eq!(hosts.sh(1, "hostname").trim(), "node-1");
     assert_ne!(hosts.sh(0, "cat /etc/machine-id"), hosts.sh(1, "cat /etc/machine-id"));
@@ -48,8 +49,9 @@ fn hosts_match_their_specification() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn state_diff_shows_only_actual_changes() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     let before = HostState::capture(&hosts, 0, &[]);
     hosts.sh(0, "cat /etc/passwd; systemctl list-units");
     std::thread::sleep(std::time::Duration::from_secs(2));
@@ -66,8 +68,9 @@ fn state_diff_shows_only_actual_changes() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn host_sets_are_isolated_and_cleaned_up() {
-    let Some(first) = Hosts::for_test(1, &[]) else { return };
+    let first = Hosts::for_test(1, &[]);
     let second = Hosts::for_test(1, &[]).unwrap();
     assert_ne!(first.address(0), second.address(0));
     assert_ne!(first.sh(0, "cat /etc/machine-id"), second.sh(0, "cat /etc/machine-id"));
@@ -86,8 +89,9 @@ fn host_sets_are_isolated_and_cleaned_up() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn only_the_harness_connects_through_a_partition() {
-    let Some(hosts) = Hosts::for_test(2, &[]) else { return };
+    let hosts = Hosts::for_test(2, &[]);
     let ssh = |args: &[&str]| {
         Command::new("ssh").arg("-F").arg(hosts.ssh_config()).args(args).output().unwrap()
     };

@@ -12,12 +12,11 @@ struct Site {
 }
 
 impl Site {
-    fn new() -> Option<Site> {
-        let site =
-            Site { hosts: Hosts::for_test(1, &[])?, directory: tempfile::tempdir().unwrap() };
+    fn new() -> Site {
+        let site = Site { hosts: Hosts::for_test(1, &[]), directory: tempfile::tempdir().unwrap() };
         std::fs::write(site.directory.path().join("hosts.yaml"), site.hosts.inventory("root"))
             .unwrap();
-        Some(site)
+        site
     }
 
     /// Writes the playbook, runs a command and returns all of its output.
@@ -41,8 +40,9 @@ impl Site {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn an_account_is_pruned_with_what_was_created_for_it() {
-    let Some(site) = Site::new() else { return };
+    let site = Site::new();
     let team = "
     - user: {name: '{{ item }}', password: '$6$salt$hash'}
       loop: [ann, bob, dora]
@@ -74,8 +74,9 @@ fn an_account_is_pruned_with_what_was_created_for_it() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn the_ledgers_of_all_users_count() {
-    let Some(site) = Site::new() else { return };
+    let site = Site::new();
     let as_user = |name: &str| {
         format!(
             "\n    - {{copy: {{dest: /home/ubuntu/{name}, content: x}}, become: true, become_user: ubuntu}}"
@@ -107,8 +108,9 @@ fn the_ledgers_of_all_users_count() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn a_service_that_a_later_task_stops_is_not_drift() {
-    let Some(site) = Site::new() else { return };
+    let site = Site::new();
     let tasks = "\n    - service: {name: cron, state: started, enabled: true}\n    - command: systemctl stop cron";
     site.engine(0, "apply --yes", tasks);
     site.engine(0, "drift", tasks);
@@ -117,8 +119,9 @@ fn a_service_that_a_later_task_stops_is_not_drift() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn root_login_can_be_closed_for_an_administrator_or_on_request() {
-    let Some(site) = Site::new() else { return };
+    let site = Site::new();
     let close = "
     - copy: {dest: /etc/ssh/sshd_config.d/00-root.conf, content: \"PermitRootLogin no\\n\"}
     - service: {name: ssh, state: reloaded}";

@@ -106,8 +106,9 @@ impl Drop for Apply<'_> {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn losing_the_controller_restores_nothing() {
-    let Some(hosts) = Hosts::for_test(4, &["ufw", "iptables"]) else { return };
+    let hosts = Hosts::for_test(4, &["ufw", "iptables"]);
     let signals =
         [&[Signal::TERM][..], &[Signal::INT, Signal::INT], &[Signal::KILL], &[Signal::STOP]];
     let interrupt = |(index, signals): (usize, &&[Signal])| {
@@ -140,8 +141,9 @@ fn losing_the_controller_restores_nothing() {
 
 /// The host detects this by itself, and undoes only the cause.
 #[test]
+#[ignore = "needs test hosts"]
 fn a_firewall_lockout_is_rolled_back_when_the_controller_is_killed() {
-    let Some(hosts) = Hosts::for_test(2, &["ufw", "iptables"]) else { return };
+    let hosts = Hosts::for_test(2, &["ufw", "iptables"]);
     let killed = [(0, "INPUT"), (1, "OUTPUT")].map(|(index, chain)| {
         let tasks =
             format!("{REVOKE}\n    - iptables: {{chain: {chain}, source: 192.0.2.2, jump: DROP}}");
@@ -154,8 +156,9 @@ fn a_firewall_lockout_is_rolled_back_when_the_controller_is_killed() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn an_ssh_lockout_is_rolled_back_when_the_controller_is_stopped() {
-    let Some(hosts) = Hosts::for_test(2, &["ufw", "iptables"]) else { return };
+    let hosts = Hosts::for_test(2, &["ufw", "iptables"]);
 
     // The host detects this by itself, and undoes only the cause.
     let broken_sshd = format!(

@@ -41,8 +41,9 @@ const SERVICE: &str = r#"
 "#;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn unit_files_are_read_when_they_changed_and_only_then() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     let site = Site::new(&hosts, SERVICE);
     let reload_count = || {
         hosts
@@ -79,8 +80,9 @@ const UNITS: &str = r#"
 "#;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn units_of_all_kinds() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     let site = Site::new(&hosts, UNITS);
     let apply = |seconds: &str| site.apply(&["-e", &format!("seconds={seconds}")]);
     apply("1000");
@@ -105,8 +107,9 @@ const PORTS: &str = r#"
 "#;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn ports_of_a_zone() {
-    let Some(hosts) = Hosts::for_test(1, &["firewalld"]) else { return };
+    let hosts = Hosts::for_test(1, &["firewalld"]);
     let site = Site::new(&hosts, PORTS);
     let ports = |wanted: &str| {
         site.apply(&["-e", &format!("wanted={wanted}")]);
@@ -118,8 +121,9 @@ fn ports_of_a_zone() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn systemd_is_asked_over_the_system_bus_which_is_not_started_for_that() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     let site = Site::new(&hosts, SERVICE);
     site.apply(&[]);
     hosts.sh(
@@ -151,8 +155,9 @@ const MASK: &str = r#"
 "#;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn a_mask_applies_to_the_alias_and_not_to_its_target() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     hosts.sh(
         0,
         r"cd /lib/systemd/system; printf '[Service]\nExecStart=/bin/sleep infinity\n' >app.service; ln -s app.service nickname.service",

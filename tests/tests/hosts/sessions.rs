@@ -36,8 +36,9 @@ fn wait_for_file(hosts: &Hosts, file: &str) {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn package_managers_outlive_the_session_and_the_service_that_began_them() {
-    let Some(hosts) = Hosts::for_test(1, &["libpam-systemd"]) else { return };
+    let hosts = Hosts::for_test(1, &["libpam-systemd"]);
     let directory = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));
@@ -90,8 +91,9 @@ fn package_managers_outlive_the_session_and_the_service_that_began_them() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn a_terminated_agent_exits_after_the_package_manager_although_its_connection_stays_open() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     std::fs::write(directory.path().join("site.yaml"), SITE).unwrap();

@@ -25,8 +25,9 @@ fn listen(fixture: &HostFixture, port: u16) {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn packet_filters_filter() {
-    let Some(fixture) = HostFixture::new(&["firewalld", "ufw"]) else { return };
+    let fixture = HostFixture::new(&["firewalld", "ufw"]);
     listen(&fixture, 8080);
     fixture.converge("- service: {name: firewalld, state: started, enabled: true}\n");
     assert!(!accepts(&fixture, 8080), "firewalld allows a port that should be blocked");
@@ -84,8 +85,9 @@ fn packet_filters_filter() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn file_systems_are_made_and_mounted() {
-    let Some(fixture) = HostFixture::new(&["xfsprogs", "e2fsprogs"]) else { return };
+    let fixture = HostFixture::new(&["xfsprogs", "e2fsprogs"]);
     let tasks = r#"
 - command: truncate -s 400M /var/{{ item }}.img
   args: {creates: "/var/{{ item }}.img"}
@@ -122,8 +124,9 @@ fn file_systems_are_made_and_mounted() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn users_log_in_and_their_jobs_run() {
-    let Some(fixture) = HostFixture::new(&["supervisor", "git"]) else { return };
+    let fixture = HostFixture::new(&["supervisor", "git"]);
     let started = Instant::now();
     let key = fixture.path().join("id");
     let made = Command::new("ssh-keygen")
@@ -211,8 +214,9 @@ fn users_log_in_and_their_jobs_run() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn packages_come_and_go() {
-    let Some(fixture) = HostFixture::new(&["gpg", "gpg-agent"]) else { return };
+    let fixture = HostFixture::new(&["gpg", "gpg-agent"]);
     let script = include_str!("../../differential/modules/files/repository.sh");
     std::fs::write(fixture.hosts.root(0).join("root/repository.sh"), script).unwrap();
     fixture.sh("sh /root/repository.sh >/dev/null; rm /etc/apt/sources.list.d/*; cd /root/repo; \
@@ -269,8 +273,9 @@ fn packages_come_and_go() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn a_masked_unit_is_disabled_and_mount_options_are_restored() {
-    let Some(fixture) = HostFixture::new(&[]) else { return };
+    let fixture = HostFixture::new(&[]);
     let links = || fixture.sh("find /etc/systemd/system/*.wants -name cron.service");
     for before in ["true", "systemctl unmask cron; systemctl enable cron; systemctl mask cron"] {
         fixture.sh(before);
@@ -286,11 +291,12 @@ fn a_masked_unit_is_disabled_and_mount_options_are_restored() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn detached_work_survives_a_lost_connection() {
-    let Some(fixture) = HostFixture::new(&[]) else { return };
+    let fixture = HostFixture::new(&[]);
     let start = r#"
-- shell: sleep 6; echo done >/root/late
-  async: 60
+- shell: until [ -e /root/reconnected ]; do sleep 0.2; done; echo done >/root/late
+  async: 300
   poll: 0
   register: job
 - copy: {content: "{{ job.ansible_job_id }}", dest: "{{ playbook_dir }}/job"}
@@ -304,6 +310,7 @@ fn detached_work_survives_a_lost_connection() {
     std::thread::sleep(Duration::from_secs(1));
     fixture.hosts.plug(0).unwrap();
     assert_eq!(fixture.sh("ls /root/late 2>/dev/null || echo not yet"), "not yet");
+    fixture.sh("touch /root/reconnected");
     let job = std::fs::read_to_string(fixture.path().join("job")).unwrap();
     let wait = format!(
         "- async_status: {{jid: '{job}'}}\n  register: job\n  until: job.finished\n  retries: 20\n  delay: 1\n- assert: {{that: job.rc == 0}}\n"
@@ -313,6 +320,7 @@ fn detached_work_survives_a_lost_connection() {
 }
 
 #[test]
+#[ignore = "needs script, from util-linux"]
 fn prompts_work_at_a_terminal() {
     let directory = tempfile::tempdir().unwrap();
     let site = "- hosts: localhost\n  connection: local\n  gather_facts: false\n  vars_prompt:\n    - {name: word, prompt: Which word, private: false}\n\
@@ -325,18 +333,19 @@ fn prompts_work_at_a_terminal() {
         .current_dir(directory.path())
         .env("HOME", directory.path())
         .env("NO_COLOR", "1");
-    let mut child =
-        script.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let screen = directory.path().join("screen");
+    let shown = || std::fs::read_to_string(&screen).unwrap();
+    script.stdin(Stdio::piped()).stdout(std::fs::File::create(&screen).unwrap());
+    let mut child = script.spawn().unwrap();
     let mut stdin = child.stdin.take().unwrap();
-    std::thread::sleep(Duration::from_millis(1500));
-    std::io::Write::write_all(&mut stdin, b"plain\n").unwrap();
-    std::thread::sleep(Duration::from_millis(500));
-    std::io::Write::write_all(&mut stdin, b"hidden\n").unwrap();
+    for (prompt, answer) in [("Which word", "plain\n"), ("And the secret", "hidden\n")] {
+        poll_until(|| shown().contains(prompt).then_some(())).expect(prompt);
+        std::io::Write::write_all(&mut stdin, answer.as_bytes()).unwrap();
+    }
     let answers = poll_until(|| std::fs::read_to_string(directory.path().join("said")).ok());
     drop(stdin);
-    let output = child.wait_with_output().unwrap();
-    let shown = String::from_utf8_lossy(&output.stdout).into_owned();
+    child.wait().unwrap();
+    let shown = shown();
     assert_eq!(answers.as_deref(), Some("plain hidden"), "{shown}");
-    assert!(shown.contains("Which word") && shown.contains("And the secret"), "{shown}");
     assert!(!shown.contains("hidden"), "a private answer is shown: {shown}");
 }

@@ -2,7 +2,7 @@
 //! controller resumes where the first stopped, automatically if the first died, and each task runs
 //! exactly once on every host.
 //!
-//! By default, the test picks a few fault points at random. Set `ENGINE_FAULTS` to `all` or to a
+//! By default, the test uses a fixed sample of fault points. Set `ENGINE_FAULTS` to `all` or to a
 //! comma-separated list such as `7,12`.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
@@ -14,7 +14,8 @@ use tests::program::engine_command;
 use tests::{Hosts, Program};
 
 const FAULT_POINTS: usize = 60;
-const DEFAULT_SAMPLE_SIZE: usize = 3;
+/// Spread over the run, with each of the `FAULTS`.
+const DEFAULT_SAMPLE: [usize; 5] = [5, 16, 27, 38, 49];
 const TASK_COUNT: usize = 10;
 const WORKERS: [(&str, &str); 4] =
     [("west-1", "west"), ("west-2", "west"), ("east-1", "east"), ("east-2", "east")];
@@ -41,9 +42,9 @@ struct Fleet {
 const JOBS: &str = "jobs:\n  - {name: others, every: 5s, take_over: true}\n";
 
 impl Fleet {
-    fn new() -> Option<Fleet> {
-        let hosts = Hosts::for_test(4, &[])?;
-        let bus = Bus::cluster("127.0.0.1", 3)?;
+    fn new() -> Fleet {
+        let hosts = Hosts::for_test(4, &[]);
+        let bus = Bus::cluster("127.0.0.1", 3);
         bus.exchange_keys(&CONTROLLERS, &WORKERS.map(|(name, _)| name));
         let mut inventory = hosts.inventory("root");
         for (index, (_, site)) in WORKERS.iter().enumerate() {
@@ -70,7 +71,7 @@ impl Fleet {
         let standby = bus.spawn_engine(CONTROLLERS[1], "shop", &["serve", "--listen", "off"]);
         let mut fleet = Fleet { hosts, bus, workers, _standby: standby };
         (0..WORKERS.len()).for_each(|number| fleet.start_worker(number));
-        Some(fleet)
+        fleet
     }
 
     fn start_worker(&mut self, number: usize) {
@@ -185,29 +186,11 @@ impl Fleet {
     }
 }
 
-fn selected_fault_points() -> Vec<usize> {
-    match std::env::var("ENGINE_FAULTS").unwrap_or_default().as_str() {
-        "all" => (0..FAULT_POINTS).collect(),
-        "" => {
-            let seed = std::time::SystemTime::now()
-                .duration_since(std::time::UNIX_EPOCH)
-                .unwrap()
-                .subsec_nanos() as usize
-                / 1000;
-            // Skip the faults that take a minute.
-            (0..DEFAULT_SAMPLE_SIZE)
-                .map(|at| (seed + at * (FAULT_POINTS / DEFAULT_SAMPLE_SIZE + 1)) % FAULT_POINTS)
-                .map(|fault_point| fault_point - usize::from(fault_point % 5 == 4))
-                .collect()
-        }
-        some => some.split(',').map(|number| number.parse().unwrap()).collect(),
-    }
-}
-
 #[test]
+#[ignore = "needs test hosts"]
 fn each_task_runs_once_despite_bus_faults() {
-    let Some(mut fleet) = Fleet::new() else { return };
-    let fault_points = selected_fault_points();
+    let mut fleet = Fleet::new();
+    let fault_points = super::fault_points("ENGINE_FAULTS", FAULT_POINTS, &DEFAULT_SAMPLE);
     eprintln!("fault points (ENGINE_FAULTS): {fault_points:?}");
     let failures: Vec<String> =
         fault_points.into_iter().filter_map(|fault_point| fleet.fail_at(fault_point)).collect();

@@ -145,7 +145,7 @@ fn check_contract(group: &str, inventory: &str) {
 }
 
 fn check_on_test_host(group: &str, packages: &[&str]) {
-    let Some(hosts) = Hosts::for_test(1, packages) else { return };
+    let hosts = Hosts::for_test(1, packages);
     check_contract(group, &hosts.inventory("root"));
 }
 
@@ -155,6 +155,7 @@ fn full_name(module: &Module) -> String {
 
 #[test]
 fn every_module_is_covered_or_listed() {
+    let test_names = crate::tiers::test_names();
     let mut covered = BTreeSet::new();
     for entry in std::fs::read_dir(contract_dir()).unwrap() {
         let file_name = entry.unwrap().file_name().into_string().unwrap();
@@ -163,7 +164,7 @@ fn every_module_is_covered_or_listed() {
             continue;
         };
         assert!(
-            include_str!("contract.rs").contains(&format!("#[test]\nfn {group}()")),
+            test_names.contains(&format!("runs::contract::{group}")),
             "no test runs {file_name}"
         );
         covered.extend(read_tasks(group).iter().map(|task| full_name(task.module)));
@@ -200,28 +201,33 @@ fn kubernetes() {
 }
 
 #[test]
+#[ignore = "needs Kubernetes from conda-forge"]
 fn kubernetes_with_a_real_api_server() {
-    let Some(real) = tests::kubernetes::ControlPlane::for_test() else { return };
+    let real = tests::kubernetes::ControlPlane::for_test();
     let host = json!({"ansible_connection": "local", "server": real.url(), "token": real.token(), "certificate": real.certificate()});
     check_contract("kubernetes", &json!({"all": {"hosts": {HOST: host}}}).to_string());
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn apt() {
     check_on_test_host("apt", &["gpg", "gpg-agent"]);
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn certificates() {
     check_on_test_host("certificates", &[]);
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn commands() {
     check_on_test_host("commands", &[]);
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn daemons() {
     check_on_test_host(
         "daemons",
@@ -238,76 +244,91 @@ fn daemons() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn disks() {
     check_on_test_host("disks", &["lvm2", "parted", "e2fsprogs"]);
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn dnf() {
     check_on_test_host("dnf", &["dnf", "rpm", "createrepo-c", "dnf-plugins-core"]);
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn docker() {
     check_on_test_host("docker", &SERVICE_PACKAGES);
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn files() {
     check_on_test_host("files", &[]);
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn firewalls() {
     check_on_test_host("firewalls", &["firewalld", "ufw"]);
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn gluster() {
     check_on_test_host("gluster", &SERVICE_PACKAGES);
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn languages() {
     check_on_test_host("languages", &["python3-venv", "ruby", "npm", "composer"]);
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn mariadb() {
     check_on_test_host("mariadb", &["mariadb-server"]);
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn pacman() {
     check_on_test_host("pacman", &["pacman-package-manager", "makepkg", "libarchive-tools"]);
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn podman() {
     check_on_test_host("podman", &["podman", "busybox-static", "flatpak"]);
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn postgresql() {
     check_on_test_host("postgresql", &SERVICE_PACKAGES);
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn rabbitmq() {
     check_on_test_host("rabbitmq", &["rabbitmq-server"]);
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn selinux() {
     check_on_test_host("selinux", &["policycoreutils-python-utils", "selinux-policy-default"]);
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn system() {
     check_on_test_host("system", &[]);
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn tools() {
     check_on_test_host(
         "tools",
@@ -327,11 +348,13 @@ fn tools() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn zookeeper() {
     check_on_test_host("zookeeper", &["zookeeper"]);
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn zypper() {
     check_on_test_host("zypper", &["dnf", "rpm", "createrepo-c", "zypper"]);
 }

@@ -39,8 +39,9 @@ fn lines_to_write(playbook: &Value) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn usual_playbooks_show_what_they_will_write() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     let directory = program::repository_root().join("tests/fresh");
     let home = tempfile::tempdir().unwrap();
     std::fs::write(home.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
@@ -196,8 +197,9 @@ const IGNORED_PATHS: [&str; 12] = [
 ];
 
 #[test]
+#[ignore = "needs test hosts"]
 fn what_a_plan_says_of_random_tasks_is_what_their_apply_does() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     let directory = tempfile::tempdir().unwrap();
     let write =
         |name: &str, text: String| std::fs::write(directory.path().join(name), text).unwrap();

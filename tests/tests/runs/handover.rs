@@ -15,8 +15,8 @@ struct Fixture {
 }
 
 impl Fixture {
-    fn new() -> Option<Fixture> {
-        let (hosts, directory) = (Hosts::for_test(1, &[])?, tempfile::tempdir().unwrap());
+    fn new() -> Fixture {
+        let (hosts, directory) = (Hosts::for_test(1, &[]), tempfile::tempdir().unwrap());
         std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
         for agent in ["engine-agent", "engine-core-agent"] {
             std::fs::copy(
@@ -25,7 +25,7 @@ impl Fixture {
             )
             .unwrap();
         }
-        Some(Fixture { hosts, directory })
+        Fixture { hosts, directory }
     }
 
     /// Writes the playbook and removes all agents from the host.
@@ -86,8 +86,9 @@ const TASKS: &str = r#"
 "#;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn full_agent_continues_plans_and_runs_of_the_core_agent() {
-    let Some(fixture) = Fixture::new() else { return };
+    let fixture = Fixture::new();
     fixture.prepare("\n    - stat: {path: /srv}");
     for _ in 0..2 {
         fixture.engine(&["plan"]).expect_exit(0);
@@ -129,8 +130,9 @@ fn full_agent_continues_plans_and_runs_of_the_core_agent() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn a_run_that_fails_before_and_after_a_handover_is_resumed() {
-    let Some(fixture) = Fixture::new() else { return };
+    let fixture = Fixture::new();
     let tasks = "
     - shell: echo once >>/srv/log
     - file: {path: /srv/first, state: file}
@@ -150,8 +152,9 @@ fn a_run_that_fails_before_and_after_a_handover_is_resumed() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn damaged_agent_is_not_started_after_tasks_alter_its_directory() {
-    let Some(fixture) = Fixture::new() else { return };
+    let fixture = Fixture::new();
     for break_cache in [
         "rm -r .cache/engine",
         "mount -B -o ro .cache/engine .cache/engine",
@@ -174,8 +177,9 @@ fn damaged_agent_is_not_started_after_tasks_alter_its_directory() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn lock_and_lockout_rollback_survive_a_handover() {
-    let Some(fixture) = Fixture::new() else { return };
+    let fixture = Fixture::new();
     fixture.prepare(
         "
     - copy: {dest: /etc/ssh/sshd_config.d/who.conf, content: AllowUsers nobody}

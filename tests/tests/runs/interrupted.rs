@@ -1,10 +1,8 @@
 //! Interrupts an apply of thirty varied tasks at forty points, with every kind of interruption. The
 //! next apply must leave the host in the same state as an undisturbed apply, with no leftovers.
 //!
-//! `tests/run` covers a quarter of the points, so four commits cover them all; `tests/run --all`
-//! covers all at once. Run directly, the test picks a few at random and prints them.
-//! `ENGINE_PART=2/4` selects a shard. `ENGINE_MOMENTS` takes `all`, a count, or a comma-separated
-//! list such as `7,12`.
+//! By default, the test uses a fixed sample of the points. `ENGINE_MOMENTS` takes `all`, as in
+//! `tests/run --all`, or a comma-separated list such as `7,12`.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -16,9 +14,9 @@ use tests::host_state::HostState;
 use tests::program::engine_command;
 use tests::{Hosts, Program, Run};
 
-/// The number of interruption points, and how many are picked at random by default.
 const FAULT_POINTS: usize = 40;
-const DEFAULT_SAMPLE_SIZE: usize = 3;
+/// Spread over the run, with each of the `FAULTS`.
+const DEFAULT_SAMPLE: [usize; 8] = [2, 7, 12, 17, 22, 27, 32, 37];
 
 /// How many hosts are tested in parallel. They spend most of their time waiting.
 const HOST_COUNT: usize = 4;
@@ -118,38 +116,6 @@ const IGNORED_PATHS: [&str; 13] = [
 
 /// The ways to interrupt a run.
 const FAULTS: [&str; 6] = ["KILL", "TERM", "INT twice", "HUP", "agent killed", "connection lost"];
-
-fn selected_fault_points() -> Vec<usize> {
-    let asked = std::env::var("ENGINE_MOMENTS").unwrap_or_default();
-    let seed =
-        std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap().subsec_nanos()
-            as usize;
-    let random_sample = |count: usize| {
-        (0..count)
-            .map(|at| (seed / 1000 + at * (FAULT_POINTS / count + 1)) % FAULT_POINTS)
-            .collect()
-    };
-    match asked.as_str() {
-        "" => match tests::shard() {
-            (1, 1) => random_sample(DEFAULT_SAMPLE_SIZE),
-            // Take one point from each group, at a shifting offset so that the faults vary.
-            (part, shard_count) => (0..FAULT_POINTS)
-                .filter(|fault_point| {
-                    (fault_point + fault_point / shard_count) % shard_count == part % shard_count
-                })
-                .collect(),
-        },
-        "all" => (0..FAULT_POINTS).collect(),
-        one if !one.contains(',') => {
-            random_sample(one.parse::<usize>().unwrap().clamp(1, FAULT_POINTS))
-        }
-        some => some
-            .split(',')
-            .filter(|number| !number.is_empty())
-            .map(|number| number.parse().unwrap())
-            .collect(),
-    }
-}
 
 /// A host and the working directory for its applies.
 struct Fixture<'a> {
@@ -279,10 +245,11 @@ impl Fixture<'_> {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn apply_converges_after_any_interruption() {
-    let fault_points = selected_fault_points();
+    let fault_points = super::fault_points("ENGINE_MOMENTS", FAULT_POINTS, &DEFAULT_SAMPLE);
     let count = HOST_COUNT.min(fault_points.len());
-    let Some(hosts) = Hosts::for_test(count, &["cron"]) else { return };
+    let hosts = Hosts::for_test(count, &["cron"]);
     eprintln!("fault points (ENGINE_MOMENTS): {fault_points:?}");
     let next = Mutex::new(fault_points.into_iter());
     let interrupt_apply = |index: usize| {

@@ -54,8 +54,9 @@ fn playbook_of_tasks(module: &str, args: &Value, report_path: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn python_packages_are_installed_one_after_another() {
-    let Some(hosts) = Hosts::for_test(2, &["python3-venv"]) else { return };
+    let hosts = Hosts::for_test(2, &["python3-venv"]);
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     let args =
@@ -159,11 +160,8 @@ fn start_registry(directory: &Path, names: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "needs npm"]
 fn node_libraries_are_installed_one_after_another() {
-    if std::env::var_os("ENGINE_TESTS").is_some_and(|v| v == "local") {
-        // This test needs npm.
-        return;
-    }
     let directory = tempfile::tempdir().unwrap();
     let path = |name: &str| directory.path().join(name).display().to_string();
     let served = directory.path().join("served");

@@ -16,3 +16,12 @@ mod rules;
 mod snapshots;
 mod tools;
 mod undo;
+
+/// Returns the points that an environment variable selects: `all` of `count`, or a list.
+fn fault_points(variable: &str, count: usize, default: &[usize]) -> Vec<usize> {
+    match std::env::var(variable).unwrap_or_default().as_str() {
+        "" => default.to_vec(),
+        "all" => (0..count).collect(),
+        list => list.split_terminator(',').map(|point| point.parse().expect(variable)).collect(),
+    }
+}

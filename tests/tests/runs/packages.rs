@@ -71,8 +71,9 @@ fn playbook(looped: bool, sequential: bool) -> String {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn package_tasks_that_are_sent_ahead_run_one_after_another() {
-    let Some(hosts) = Hosts::for_test(4, &[]) else { return };
+    let hosts = Hosts::for_test(4, &[]);
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     let mut results = Vec::new();
@@ -145,8 +146,9 @@ fn packages_by_task(plan: &str, host: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn a_plan_resolves_upgrades_removals_and_unknown_packages_together() {
-    let Some(hosts) = Hosts::for_test(2, &[]) else { return };
+    let hosts = Hosts::for_test(2, &[]);
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     let names =
@@ -197,8 +199,9 @@ fn a_plan_resolves_upgrades_removals_and_unknown_packages_together() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn a_saved_plan_installs_what_was_reviewed_and_nothing_else() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     hosts.remove_debian_sources(0);
@@ -255,8 +258,9 @@ echo 'deb [trusted=yes] file:/srv/repository ./' >/etc/apt/sources.list.d/own.li
 apt-get -qq -o Dir::Etc::sourcelist=sources.list.d/own.list -o Dir::Etc::sourceparts=- -o APT::Get::List-Cleanup=0 update"#;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn a_pin_that_one_task_installs_applies_to_the_next() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     std::fs::write(
@@ -273,8 +277,9 @@ fn a_pin_that_one_task_installs_applies_to_the_next() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn apt_installs_even_if_its_hook_fails() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     hosts.remove_debian_sources(0);
@@ -316,8 +321,9 @@ echo 'deb [trusted=yes] file:/srv/repository ./' >/etc/apt/sources.list.d/own.li
 apt-get -qq -o Dir::Etc::sourcelist=sources.list.d/own.list -o Dir::Etc::sourceparts=- -o APT::Get::List-Cleanup=0 update"#;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn host_with_a_package_provides_its_file_list_to_a_new_host() {
-    let Some(hosts) = Hosts::for_test(2, &[]) else { return };
+    let hosts = Hosts::for_test(2, &[]);
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     (0..2).for_each(|host| drop(hosts.sh(host, UNNAMED_REPOSITORY)));
@@ -367,8 +373,9 @@ createrepo_c -q /srv/rpms
 printf '[own]\nname=own\nbaseurl=file:///srv/rpms\ngpgcheck=0\n' >/etc/yum.repos.d/own.repo"#;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn dnf_tasks_that_are_sent_ahead_run_one_after_another() {
-    let Some(hosts) = Hosts::for_test(2, &RPM_TOOLS) else { return };
+    let hosts = Hosts::for_test(2, &RPM_TOOLS);
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     let playbook = |sequential: bool| {
@@ -452,8 +459,9 @@ fn package_playbook(module: &str, names: &[&str], sequential: bool) -> String {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn plan_resolves_all_dnf_packages_once_and_attributes_them_to_tasks() {
-    let Some(hosts) = Hosts::for_test(1, &RPM_TOOLS) else { return };
+    let hosts = Hosts::for_test(1, &RPM_TOOLS);
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     hosts.sh(0, &format!("{RPMS}{MORE_RPMS}"));
@@ -511,7 +519,7 @@ fn compare_pipelined_and_sequential(
     setup: &str,
     (installs, listing): (&str, &str),
 ) {
-    let Some(hosts) = Hosts::for_test(2, packages) else { return };
+    let hosts = Hosts::for_test(2, packages);
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     let [together, alone] = [false, true].map(|sequential| {
@@ -549,6 +557,7 @@ fn compare_pipelined_and_sequential(
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn zypper_tasks_that_are_sent_ahead_run_one_after_another() {
     compare_pipelined_and_sequential(
         "zypper",
@@ -559,6 +568,7 @@ fn zypper_tasks_that_are_sent_ahead_run_one_after_another() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn pacman_tasks_that_are_sent_ahead_run_one_after_another() {
     let listing = "pacman -Q; echo for their own sake; pacman -Qe";
     compare_pipelined_and_sequential(

@@ -196,8 +196,9 @@ fn assert_output_lacks(run: &Run, words: &str) {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn seventeen_days_of_a_small_team() {
-    let Some(hosts) = Hosts::for_test(3, &[]) else { return };
+    let hosts = Hosts::for_test(3, &[]);
     let mut team = Team::new(&hosts);
 
     // Day 1: everything is new.

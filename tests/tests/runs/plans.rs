@@ -50,8 +50,9 @@ const FRESH: &str = r#"
 "#;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn a_plan_of_a_fresh_host_shows_what_it_can_and_does_not_fail() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     let directory = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));
@@ -121,8 +122,9 @@ const SERVICE: &str = r#"
 "#;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn undeclared_service_is_removed() {
-    let Some(hosts) = Hosts::for_test(2, &[]) else { return };
+    let hosts = Hosts::for_test(2, &[]);
     let directory = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));
@@ -199,8 +201,9 @@ const ACCOUNTS: &str = r#"
 "#;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn a_plan_derives_new_accounts_from_the_settings_of_the_host() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     std::fs::write(directory.path().join("site.yaml"), ACCOUNTS).unwrap();
@@ -218,8 +221,9 @@ fn a_plan_derives_new_accounts_from_the_settings_of_the_host() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn a_plan_without_become_fails_as_its_apply_would() {
-    let Some(hosts) = Hosts::for_test(1, &["cron"]) else { return };
+    let hosts = Hosts::for_test(1, &["cron"]);
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("ubuntu")).unwrap();
     for task in [
@@ -273,8 +277,9 @@ const AFTER_UNCERTAIN_TASKS: &str = r#"
 "#;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn a_saved_plan_applies_after_tasks_with_uncertain_effects() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     hosts.remove_debian_sources(0);
     hosts.sh(0, PAM_PACKAGE_AND_SERVICE);
     let directory = tempfile::tempdir().unwrap();

@@ -30,8 +30,9 @@ const PLAYBOOK: &str = "
 ";
 
 #[test]
+#[ignore = "needs test hosts"]
 fn each_user_has_an_interpreter_that_ends_with_the_run() {
-    let Some(hosts) = Hosts::for_test(1, &["python3-venv"]) else { return };
+    let hosts = Hosts::for_test(1, &["python3-venv"]);
     let directory = tempfile::tempdir().unwrap();
     std::fs::create_dir(directory.path().join("library")).unwrap();
     for (name, text) in [

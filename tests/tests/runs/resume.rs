@@ -60,8 +60,9 @@ fn wait_until(what: &str, done: impl Fn() -> bool) {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn reboots_and_lost_connections_leave_no_trace() {
-    let Some(hosts) = Hosts::for_test(4, &[]) else { return };
+    let hosts = Hosts::for_test(4, &[]);
     let keepalive = "ansible_ssh_common_args: -o ServerAliveInterval=2 -o ServerAliveCountMax=2";
     let directory =
         directory(&hosts.inventory("ubuntu").replace("ansible_ssh_common_args:", keepalive), SITE);
@@ -143,8 +144,9 @@ const SLOW_PLAYBOOK: &str = r#"
 "#;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn live_run_is_not_resumed() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     let directory = directory(&hosts.inventory("ubuntu"), SLOW_PLAYBOOK);
     let apply = |more: &[&str]| {
         let args = ["apply", "--yes", "-i", "hosts.yaml"].iter().chain(more);
@@ -177,8 +179,9 @@ const SECRET_PLAYBOOK: &str = r#"
 "#;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn a_machine_with_the_same_key_repeats_no_command_with_secrets() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     let directory = directory(&hosts.inventory("root"), SECRET_PLAYBOOK);
     // Separate state directories simulate two controllers.
     let apply = |machine: &str| {

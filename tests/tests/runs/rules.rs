@@ -11,10 +11,8 @@ fn manual_block(start: &str) -> &'static str {
 }
 
 #[test]
+#[ignore = "needs conftest from conda-forge"]
 fn the_conftest_example_prints_what_the_manual_shows() {
-    if std::env::var_os("ENGINE_TESTS").is_some_and(|tests| tests == "local") {
-        return eprintln!("not run: conftest would have to be installed");
-    }
     let programs = conda::ensure_installed("conftest-0.68", &["conftest=0.68"]).unwrap();
     let directory = tempfile::tempdir().unwrap();
     let root = directory.path().display().to_string();
@@ -44,8 +42,9 @@ fn the_conftest_example_prints_what_the_manual_shows() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn protected_accounts_and_packages_are_not_removed_indirectly() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     let directory = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));

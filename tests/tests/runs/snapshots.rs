@@ -13,8 +13,9 @@ const PLAYBOOK: &str = "
 ";
 
 #[test]
+#[ignore = "needs test hosts"]
 fn a_snapshot_has_unit_aliases_and_versions() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("ubuntu")).unwrap();
     std::fs::write(directory.path().join("site.yaml"), PLAYBOOK).unwrap();

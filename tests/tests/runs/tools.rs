@@ -4,37 +4,14 @@
 
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use tests::{Program, program};
 
 const TOOLS: [&str; 4] =
     ["ansible-runner==2.4.3", "molecule==25.9.0", "pytest==8.4.2", "pytest-testinfra==10.2.2"];
 
-/// Returns the tools' directory, installing them on first use. Returns `None` if PyPI is
-/// unreachable.
-fn tools() -> Option<PathBuf> {
-    let venv = tests::hosts::cache_dir().join("tools-1");
-    let ready = venv.join("ready");
-    std::fs::create_dir_all(venv.parent()?).unwrap();
-    // Tests run in parallel, so take a lock and install only once.
-    let lock_file = std::fs::File::create(venv.with_extension("lock")).unwrap();
-    lock_file.lock().unwrap();
-    if !ready.exists() {
-        let made =
-            Command::new("python3").args(["-m", "venv", "--clear"]).arg(&venv).status().unwrap();
-        assert!(made.success(), "please install python3-venv");
-        let installed = Command::new(venv.join("bin/pip"))
-            .args(["install", "-q"])
-            .args(TOOLS)
-            .status()
-            .unwrap();
-        if !installed.success() {
-            eprintln!("not run: {} cannot be downloaded from PyPI", TOOLS.join(" "));
-            return None;
-        }
-        std::fs::write(ready, "").unwrap();
-    }
-    Some(venv.join("bin"))
+/// Returns the tools' directory, installing them on first use.
+fn tools() -> PathBuf {
+    tests::python::ensure_venv("tools-1", &TOOLS).unwrap().join("bin")
 }
 
 /// Creates a directory with these files, and with `engine` linked under Ansible's command names.
@@ -81,11 +58,9 @@ fn run_tool(
 }
 
 #[test]
+#[ignore = "needs programs from PyPI"]
 fn molecule_tests_a_role() {
-    if std::env::var("ENGINE_TESTS").is_ok_and(|value| value == "local") {
-        return;
-    }
-    let Some(tools) = tools() else { return };
+    let tools = tools();
     let workspace = workspace(&[
         (
             "roles/shop/tasks/main.yml",
@@ -119,11 +94,9 @@ fn molecule_tests_a_role() {
 }
 
 #[test]
+#[ignore = "needs programs from PyPI"]
 fn ansible_runner_receives_every_event() {
-    if std::env::var("ENGINE_TESTS").is_ok_and(|value| value == "local") {
-        return;
-    }
-    let Some(tools) = tools() else { return };
+    let tools = tools();
     let site = "- hosts: all\n  gather_facts: false\n  tasks: [{command: 'true'}, {command: 'false', ignore_errors: true}]\n";
     let workspace = workspace(&[
         ("job/inventory/hosts", "here ansible_connection=local\n"),
@@ -162,11 +135,9 @@ fn ansible_runner_receives_every_event() {
 }
 
 #[test]
+#[ignore = "needs programs from PyPI"]
 fn testinfra_inspects_hosts() {
-    if std::env::var("ENGINE_TESTS").is_ok_and(|value| value == "local") {
-        return;
-    }
-    let Some(tools) = tools() else { return };
+    let tools = tools();
     let test = "def test_host(host):\n    assert host.file('/etc/passwd').exists\n    assert host.ansible('command', 'echo hi', check=False)['stdout'] == 'hi'\n    \
                 assert host.ansible.get_variables()['colour'] == 'red'\n    assert host.ansible('setup')['ansible_facts']['ansible_system'] == 'Linux'\n";
     let workspace = workspace(&[

@@ -61,8 +61,9 @@ true
 ";
 
 #[test]
+#[ignore = "needs test hosts"]
 fn services_accounts_and_system_settings_are_restored() {
-    let Some(hosts) = Hosts::for_test(1, &["iptables"]) else { return };
+    let hosts = Hosts::for_test(1, &["iptables"]);
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("ubuntu")).unwrap();
     std::fs::write(directory.path().join("site.yaml"), SITE).unwrap();

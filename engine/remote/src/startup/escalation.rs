@@ -429,6 +429,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs script, from util-linux"]
     fn a_terminal_leaves_streams_alone() {
         let line = format!(
             "b=x; {}",

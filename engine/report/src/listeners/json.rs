@@ -107,7 +107,7 @@ mod tests {
     fn results_are_nested_under_their_tasks() {
         let output = JsonOutput::default();
         let send_event = |name: &str, data: Json| {
-            let Json::Object(data) = data else { return };
+            let Json::Object(data) = data else { panic!("not an object") };
             output.hear(&JobEvent { name: name.into(), data }, &mut || {
                 panic!("nothing else is printed")
             });

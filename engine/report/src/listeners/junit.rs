@@ -226,7 +226,7 @@ mod tests {
         let junit =
             Junit::new(JunitOptions { output_dir: directory.path().join("out"), ..options });
         let send_event = |name: &str, data: Json| {
-            let Json::Object(data) = data else { return };
+            let Json::Object(data) = data else { panic!("not an object") };
             junit.hear(&JobEvent { name: name.into(), data }, &mut || {});
         };
         let event = |task: &str, line: u8, res: Json| {

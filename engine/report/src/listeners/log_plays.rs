@@ -90,7 +90,7 @@ mod tests {
         for host in ["a", "../b"] {
             let Json::Object(data) = json!({"host": host, "playbook": "/x/p.yml", "task": "Say", "task_action": "command", "res": {"rc": 0, "changed": true}})
             else {
-                return;
+                panic!("not an object")
             };
             log.hear(&JobEvent { name: "runner_on_ok".into(), data }, &mut || {});
         }

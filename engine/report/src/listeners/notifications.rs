@@ -212,13 +212,13 @@ mod tests {
             let Json::Object(data) =
                 json!({"host": host, "task": "t", "role": "r", "res": {"msg": "no"}})
             else {
-                return;
+                panic!("not an object")
             };
             notices.hear(&JobEvent { name: "runner_on_failed".into(), data }, &mut || {});
         }
         let Json::Object(data) = json!({"playbook": "p", "processed": {"lost": 1, "rescued": 1}, "failures": {"lost": 1}, "rescued": {"rescued": 1}})
         else {
-            return;
+            panic!("not an object")
         };
         let document = notices.build_summary(&data);
         assert_eq!(

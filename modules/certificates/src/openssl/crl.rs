@@ -568,6 +568,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs openssl"]
     fn openssl_reads_the_generated_crl() {
         let mut harness = harness();
         let day = "20190331202428Z";
@@ -620,6 +621,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs openssl"]
     fn crls_grow_and_keep_their_dates() {
         let mut harness = harness();
         let dated = |all: Json, mode: &str| {
@@ -672,6 +674,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs openssl"]
     fn invalid_crls() {
         let mut harness = harness();
         for (more, why) in [

@@ -233,6 +233,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
+    #[ignore = "needs openssl"]
     fn keys_requests_and_certificates() {
         let mut harness = ModuleHarness::new();
         let key = json!({"path": "/scratch/key.pem", "type": "ECC", "curve": "secp256r1"});
@@ -293,6 +294,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs openssl"]
     fn content_can_replace_file_arguments() {
         let mut harness = ModuleHarness::new();
         let mut text = |module, args: serde_json::Value, what: &str| {
@@ -362,6 +364,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs openssl"]
     fn keys_in_other_formats() {
         let mut harness = ModuleHarness::new();
         let run = |command: &str| {
@@ -421,6 +424,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs openssl"]
     fn certificates_have_the_requested_validity() {
         let mut harness = ModuleHarness::new();
         harness.apply(
@@ -452,6 +456,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs openssl"]
     fn mismatched_keys() {
         let mut harness = ModuleHarness::new();
         let key = |more: serde_json::Value| {

@@ -122,6 +122,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
+    #[ignore = "needs openssl"]
     fn certificate_verifies_signatures_of_its_key() {
         let mut harness = ModuleHarness::new();
         harness.write("file", "content");

@@ -61,6 +61,7 @@ fn malformed_input_is_refused_safely() {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn validity_and_private_keys() {
     let mut harness = ModuleHarness::new();
     let mut converge = |module, args: Json| harness.assert_converges(module, args).0;

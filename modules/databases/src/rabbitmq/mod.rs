@@ -97,6 +97,7 @@ for who in server client; do
 done"#;
 
     #[test]
+    #[ignore = "needs openssl"]
     fn brokers_are_reached_by_tls_with_certificates() {
         let mut harness = ModuleHarness::new();
         harness

@@ -142,6 +142,7 @@ mod tests {
     use crate::test_support::TestHost;
 
     #[test]
+    #[ignore = "needs ssh-keygen"]
     fn passphrase_is_given_when_prompted() {
         let mut harness = TestHost::new();
         let file = harness.path("key");

@@ -29,12 +29,6 @@ fn host(live: bool) -> Host {
     host
 }
 
-/// Writes directly to stderr, bypassing the test harness, which hides the output of passing tests.
-fn print_notice(text: &str) {
-    use io::Write;
-    let _ = writeln!(io::stderr(), "{text}");
-}
-
 fn scratch() -> tempfile::TempDir {
     tempfile::tempdir().expect("a temporary directory")
 }
@@ -93,8 +87,8 @@ fn snapshot_tree(dir: &Path) -> Vec<String> {
     let mut all = Vec::new();
     for entry in fs::read_dir(dir).expect("a directory").map(|e| e.expect("an entry").path()) {
         let meta = fs::symlink_metadata(&entry).expect("there");
-        // This traversal itself updates the access times of directories.
-        let accessed = if meta.is_dir() { None } else { meta.accessed().ok() };
+        // Listing a directory or following a link updates its access time.
+        let accessed = if meta.is_file() { meta.accessed().ok() } else { None };
         all.push(format!(
             "{} {:o} {:?} {accessed:?}",
             entry.display(),
@@ -146,10 +140,10 @@ fn file_is_created_changed_and_removed() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_device_is_not_replaced() {
     let dir = scratch();
     let path = dir.path().join("null");
-    // Only root can create devices.
     let mode = rustix::fs::Mode::from_raw_mode(0o666);
     let made = rustix::fs::mknodat(
         rustix::fs::CWD,
@@ -158,9 +152,6 @@ fn a_device_is_not_replaced() {
         mode,
         rustix::fs::makedev(1, 3),
     );
-    if !rustix::process::geteuid().is_root() {
-        return assert!(made.is_err());
-    }
     made.expect("a device");
     for desired in [file("text"), entry(Entry::Link("elsewhere".into()))] {
         let why = failure_message(
@@ -254,15 +245,12 @@ fn directories_are_created_with_parents() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_directory_with_the_setgid_bit_gives_its_group() {
     let dir = scratch();
     let parent = dir.path().join("shared");
     fs::create_dir(&parent).expect("made");
-    if std::os::unix::fs::chown(&parent, None, Some(4711)).is_err() {
-        print_notice(
-            "a_directory_with_the_setgid_bit_gives_its_group runs without root: the group stays this user's own",
-        );
-    }
+    std::os::unix::fs::chown(&parent, None, Some(4711)).expect("a new group");
     fs::set_permissions(&parent, fs::Permissions::from_mode(0o2775)).expect("set");
     plan_and_apply(&parent.join("f"), &file("x"));
     plan_and_apply(&parent.join("d"), &entry(Entry::Directory));
@@ -376,9 +364,9 @@ fn missing_paths_are_unknown_after_a_command() {
     fs::write(&existing, "x").expect("written");
     let mut plan = host(false);
     assert_eq!(plan.files().stat(&missing).expect("known"), None);
-    assert!(plan.run_and_record(&Command::new(["make", "it"])).expect("planned").is_none());
+    assert!(plan.run_and_record(&Command::new(["sh", "build"])).expect("planned").is_none());
     let Err(ModuleError::Unknown(why)) = plan.files().stat(&missing) else { panic!("known") };
-    assert!(why.contains("may be created by `make it`"), "{why}");
+    assert!(why.contains("may be created by `sh build`"), "{why}");
     assert!(matches!(plan.files().converge(&missing, &file("x")), Err(ModuleError::Unknown(_))));
     assert!(plan.files().stat(&existing).expect("known").is_some());
     plan.files().converge(&existing, &entry(Entry::Absent)).expect("planned");
@@ -419,22 +407,14 @@ fn errors_state_the_cause() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_full_disk_keeps_the_old_file() {
     let dir = scratch();
     let mounted = std::process::Command::new("mount")
         .args(["-t", "tmpfs", "-o", "size=64k", "none"])
         .arg(dir.path())
         .output();
-    if !mounted.is_ok_and(|output| output.status.success()) {
-        let local = std::env::var_os("ENGINE_TESTS").is_some_and(|v| v == "local");
-        assert!(
-            local || !rustix::process::geteuid().is_root(),
-            "root cannot mount a small file system: ENGINE_TESTS=local leaves this out"
-        );
-        return print_notice(
-            "a_full_disk_keeps_the_old_file is skipped: mounting a small file system needs root",
-        );
-    }
+    assert!(mounted.as_ref().is_ok_and(|output| output.status.success()), "{mounted:?}");
     let path = dir.path().join("f");
     fs::write(&path, "old").expect("written");
     let found = failure_message(host(true).files().converge(&path, &file(&"x".repeat(1 << 20))));
@@ -449,7 +429,7 @@ fn a_full_disk_keeps_the_old_file() {
 const WRITER_PATH_VARIABLE: &str = "ENGINE_TEST_KILLED_WRITER";
 
 #[test]
-#[ignore = "it writes for ever: `a_write_killed_at_any_moment_leaves_old_or_new` runs and kills it"]
+#[ignore = "not a test: `a_write_killed_at_any_moment_leaves_old_or_new` runs and kills it"]
 fn writes_for_ever() {
     let path =
         PathBuf::from(std::env::var_os(WRITER_PATH_VARIABLE).expect("started by the other test"));

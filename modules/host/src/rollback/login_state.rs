@@ -350,7 +350,8 @@ mod tests {
             let client = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
             let served = listener.accept().unwrap();
             assert!(is_listening(port) && has_listener_in_proc(port), "{address}");
-            drop(listener);
+            // Closing is not enough while another test forks, as the child shares the socket.
+            rustix::net::shutdown(&listener, rustix::net::Shutdown::Both).unwrap();
             assert!(!is_listening(port) && !has_listener_in_proc(port), "{address}");
             drop((client, served));
         }

@@ -211,6 +211,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
+    #[ignore = "needs openssl"]
     fn users_and_passwords() {
         let mut harness = ModuleHarness::new();
         let given = |user: &str, password: &str, scheme: &str| json!({"path": "/scratch/p", "name": user, "password": password, "hash_scheme": scheme});

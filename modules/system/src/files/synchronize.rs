@@ -402,11 +402,9 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs rsync"]
     fn directories_are_synchronised() {
         let mut harness = contract::test_support::ModuleHarness::new();
-        if !harness.host.has_program("rsync") {
-            return;
-        }
         harness.write("from/a", "1");
         harness.write("from/sub/b", "2");
         harness.write("to/old", "3");
@@ -429,7 +427,7 @@ mod tests {
         assert_eq!(inode("today/a"), inode("to/a"));
         let within =
             json!({"src": "/scratch/from/", "dest": "/scratch/to/x", "link_dest": ["/scratch/to"]});
-        assert!(harness.expect_failure(&MODULE, within).contains("into itself"));
+        assert!(harness.expect_failure(&MODULE, within).contains("`link_dest` contains `dest`"));
         assert!(
             harness
                 .expect_failure(&MODULE, json!({"src": "/scratch/nothing", "dest": "/scratch/to"}))

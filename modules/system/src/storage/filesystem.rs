@@ -325,14 +325,9 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs e2fsprogs and util-linux"]
     fn image_is_overwritten_only_with_force() {
         let mut harness = contract::test_support::ModuleHarness::new();
-        if !["mkfs.ext4", "wipefs", "mkswap"]
-            .iter()
-            .all(|program| harness.host.has_program(program))
-        {
-            return;
-        }
         // A partition table with one Linux partition.
         let mut disk = vec![0; 8 << 20];
         disk[446..462].copy_from_slice(&[0, 0, 0, 0, 0x83, 0, 0, 0, 0, 8, 0, 0, 0, 16, 0, 0]);
@@ -363,12 +358,10 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs wipefs"]
     fn the_label_of_gfs2_is_its_lock_table() {
         for (opts, expected) in [("-j 2", "-O -j 2 -t web:data /"), ("-t a:b", "-O -t a:b /")] {
             let mut harness = contract::test_support::ModuleHarness::new();
-            if !harness.host.has_program("wipefs") {
-                return;
-            }
             harness.write("disk", vec![0; 1 << 20]);
             harness.install_program("mkfs.gfs2", "#!/bin/sh\necho \"$@\" >\"$0.said\"\n");
             let args = json!({"dev": "/scratch/disk", "fstype": "gfs2", "label": "web:data", "opts": opts});
@@ -400,14 +393,9 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs e2fsprogs and util-linux"]
     fn an_existing_file_system_gets_the_uuid() {
         let mut harness = contract::test_support::ModuleHarness::new();
-        if !["mkfs.ext4", "tune2fs", "blkid", "wipefs", "mkswap", "swaplabel"]
-            .iter()
-            .all(|program| harness.host.has_program(program))
-        {
-            return;
-        }
         let (old, new) =
             ("11111111-1111-4111-8111-111111111111", "AAAAAAAA-2222-4222-8222-222222222222");
         for fstype in ["ext4", "swap"] {

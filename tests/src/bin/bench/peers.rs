@@ -9,7 +9,7 @@ const PEERS: [&str; 2] = ["ansible-core==2.21.5", "pyinfra==3.10"];
 
 /// Returns the directory with the peers' executables, installing them on first use.
 pub(super) fn ensure_installed() -> Result<PathBuf, Failure> {
-    Ok(python::ensure_venv("peers-2.21", &PEERS)?.join("bin"))
+    Ok(python::ensure_ansible_venv("peers-2.21", &PEERS)?.join("bin"))
 }
 
 /// Returns the environment variables that make ansible-core use Mitogen, installing it on first

@@ -50,11 +50,9 @@ pub(crate) struct Sources {
 }
 
 impl Sources {
-    /// Downloads any that are not cached. Returns `None` if they are unavailable.
-    pub(crate) fn fetch() -> Result<Option<Sources>, Failure> {
-        Ok(fetch_source(CORE)?
-            .zip(fetch_source(COLLECTIONS)?)
-            .map(|(core, collections)| Sources { core, collections }))
+    /// Downloads any that are not cached.
+    pub(crate) fn fetch() -> Result<Sources, Failure> {
+        Ok(Sources { core: fetch_source(CORE)?, collections: fetch_source(COLLECTIONS)? })
     }
 }
 
@@ -98,23 +96,22 @@ impl Layers {
     }
 }
 
-/// Downloads and unpacks a distribution's integration targets on first use. Returns `None` if they
-/// are unavailable.
-fn fetch_source(distribution: &str) -> Result<Option<PathBuf>, Failure> {
+/// Downloads and unpacks a distribution's integration targets on first use.
+fn fetch_source(distribution: &str) -> Result<PathBuf, Failure> {
     let directory = cache_dir().join("conformance").join(distribution);
     let source_dir = directory.join("source");
     if source_dir.exists() {
-        return Ok(Some(source_dir));
+        return Ok(source_dir);
     }
     std::fs::create_dir_all(&directory)?;
     eprintln!("downloading {distribution} (first use only)");
     let archive = directory.join("source.tar.gz");
     let fetched = Command::new("python3")
-        .args(["-c", include_str!("fetch.py"), distribution])
+        .args(["-c", include_str!("../../../tools/fetch.py"), distribution])
         .arg(&archive)
         .status();
     if !fetched.is_ok_and(|status| status.success()) {
-        return Ok(None);
+        return Err(format!("{distribution} cannot be downloaded from PyPI").into());
     }
     let staging = directory.join("new");
     std::fs::create_dir_all(&staging)?;
@@ -131,7 +128,7 @@ fn fetch_source(distribution: &str) -> Result<Option<PathBuf>, Failure> {
     }
     std::fs::remove_file(&archive)?;
     std::fs::rename(&staging, &source_dir)?;
-    Ok(Some(source_dir))
+    Ok(source_dir)
 }
 
 /// Fills the hosts' `/conf` with a distribution's targets and the executables.

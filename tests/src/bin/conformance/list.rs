@@ -64,39 +64,9 @@ pub(crate) fn parse_list(text: &str) -> Vec<Target> {
         .collect()
 }
 
-/// A shard of the list: one in `every` targets, starting at the zero-based index `first`.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct Shard {
-    pub(crate) first: usize,
-    pub(crate) every: usize,
-}
-
-impl Shard {
-    /// Parses a shard such as `2/4`: every fourth target, starting with the second.
-    pub(crate) fn parse(text: &str) -> Result<Shard, String> {
-        let numbers = text.split_once('/').and_then(|(part, parts)| {
-            Some((part.parse::<usize>().ok()?, parts.parse::<usize>().ok()?))
-        });
-        match numbers {
-            Some((part, every)) if (1..=every).contains(&part) => {
-                Ok(Shard { first: part - 1, every })
-            }
-            _ => Err("expected a shard such as 2/4".into()),
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn parts_are_counted_from_one() {
-        assert_eq!(Shard::parse("2/4"), Ok(Shard { first: 1, every: 4 }));
-        for wrong in ["0/4", "5/4", "1", "a/b", "1/0"] {
-            assert!(Shard::parse(wrong).is_err(), "{wrong}");
-        }
-    }
 
     #[test]
     fn list_declares_expected_results() {

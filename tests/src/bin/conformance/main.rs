@@ -5,10 +5,10 @@ mod files;
 mod list;
 
 use ::tests::program::repository_root;
-use ::tests::{Failure, Hosts};
+use ::tests::{Failure, Hosts, Shard};
 use clap::Parser;
 use files::{Layers, Sources};
-use list::{Expected, Shard, Target, parse_list};
+use list::{Expected, Target, parse_list};
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Mutex;
@@ -111,12 +111,9 @@ struct Cli {
     /// fails the run
     #[arg(long, default_value_t = 100)]
     at_least: usize,
-    /// Start no more targets after this many minutes, and report how many were skipped
-    #[arg(long)]
-    minutes: Option<u64>,
     /// Run one shard of the list; `2/4` runs every fourth target, starting with the second
-    #[arg(long, value_name = "PART/PARTS", value_parser = Shard::parse)]
-    part: Option<Shard>,
+    #[arg(long, value_name = "PART/PARTS", default_value = "1/1")]
+    part: Shard,
 }
 
 fn main() -> ExitCode {
@@ -142,9 +139,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
             .partition(|target| !matches!(target.expected, Expected::Excluded(_))),
         false => (cli.targets.iter().map(resolve_target).collect(), Vec::new()),
     };
-    if let Some(part) = cli.part {
-        selected = selected.into_iter().skip(part.first).step_by(part.every).collect();
-    }
+    selected = cli.part.select(selected);
     // Group targets with the same packages, so that they can share a host.
     selected.sort_by(|a, b| a.host_kind().cmp(&b.host_kind()));
     // Prepare the hosts and download the sources in parallel, because both are slow the first time.
@@ -153,12 +148,6 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
         scope.spawn(|| drop(::tests::hosts::prepare()));
         Sources::fetch()
     })?;
-    let Some(sources) = sources else {
-        eprintln!(
-            "not run: conformance, since {CORE} and {COLLECTIONS} cannot be downloaded from PyPI"
-        );
-        return Ok(true);
-    };
     let layers = Layers::new(sources, cli.far)?;
     let start = Instant::now();
     let queue = Mutex::new(selected.iter());
@@ -166,12 +155,6 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
     let worker = || -> Result<(), String> {
         let mut current_host: Option<(&Target, Hosts)> = None;
         loop {
-            if cli
-                .minutes
-                .is_some_and(|minutes| start.elapsed() > Duration::from_secs(minutes * 60))
-            {
-                return Ok(());
-            }
             let Some(target) =
                 queue.lock().unwrap_or_else(std::sync::PoisonError::into_inner).next()
             else {
@@ -179,7 +162,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
             };
             let host = match current_host.take() {
                 Some((last, host)) if last.host_kind() == target.host_kind() => {
-                    reset_host(&host)?;
+                    host.reset().map_err(|e| e.to_string())?;
                     host
                 }
                 Some(other) => {
@@ -189,20 +172,12 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
                 None => {
                     let host = host_for(target, &layers)?;
                     check_canaries(&host).map_err(|e| e.to_string())?;
-                    reset_host(&host)?;
+                    host.reset().map_err(|e| e.to_string())?;
                     host
                 }
             };
-            let attempt =
-                || run_target(&host, target, cli).map_err(|e| format!("{}: {e}", target.name));
-            let mut result = attempt()?;
-            if !result.passed && target.expected == Expected::Passes {
-                // Some targets are inherently racy (short `async` limits, `wait_for` on ports), so
-                // report the failure and retry once.
-                println!("retrying  {}: {}", target.name, result.failure_summary);
-                reset_host(&host)?;
-                result = attempt()?;
-            }
+            let result =
+                run_target(&host, target, cli).map_err(|e| format!("{}: {e}", target.name))?;
             let as_listed = report_result(target, &result, cli.show);
             results
                 .lock()
@@ -217,10 +192,6 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
             .into_iter()
             .try_for_each(|w| w.join().unwrap_or_else(|_| Err("a worker thread panicked".into())))
     })?;
-    let not_started = queue.into_inner().unwrap_or_default().count();
-    if not_started > 0 {
-        println!("not run   {not_started} targets, because the time limit was reached");
-    }
     for target in &excluded {
         if let Expected::Excluded(why) = &target.expected {
             println!("left out  {}: {why}", target.name);
@@ -260,25 +231,6 @@ fn host_for(target: &Target, layers: &Layers) -> Result<Hosts, String> {
     let files = layers.for_collection(target.split_name().0).map_err(|e| e.to_string())?;
     Hosts::start_with_files(1, &[&PACKAGES, collection_packages, &target_packages], Some(&files))
         .map_err(|e| e.to_string())
-}
-
-/// Resets the host's file system. Retries, because booting can fail while many other hosts are
-/// running.
-fn reset_host(host: &Hosts) -> Result<(), String> {
-    let mut attempts = 0;
-    loop {
-        match host.reset() {
-            Err(error) if attempts < 3 => {
-                attempts += 1;
-                eprintln!(
-                    "retrying, because a host did not start: {}",
-                    error.to_string().lines().next().unwrap_or_default()
-                );
-                std::thread::sleep(Duration::from_secs(20));
-            }
-            done => return done.map_err(|e| e.to_string()),
-        }
-    }
 }
 
 /// Prints a target's result and returns whether it was the expected one.

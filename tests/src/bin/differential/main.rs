@@ -8,8 +8,7 @@ mod playbooks;
 mod roles;
 mod table;
 
-use ::tests::Failure;
-use ::tests::Hosts;
+use ::tests::{Failure, Hosts, Shard};
 use clap::Parser;
 use known::KnownDifferences;
 use std::process::ExitCode;
@@ -61,6 +60,9 @@ struct Cli {
     /// Run the roles in `tests/roles` instead
     #[arg(long)]
     roles: bool,
+    /// Run one shard; `2/4` runs every fourth playbook and table, starting with the second
+    #[arg(long, value_name = "PART/PARTS", default_value = "1/1", conflicts_with = "roles")]
+    part: Shard,
 }
 
 fn main() -> ExitCode {
@@ -74,7 +76,7 @@ fn run(cli: &Cli) -> Result<usize, Failure> {
     }
     let hosts = Hosts::start_with(2, &PACKAGES)?;
     let mut different = 0;
-    let playbooks = playbooks::list(&cli.names)?;
+    let playbooks = cli.part.select(playbooks::list(&cli.names)?);
     for playbook in &playbooks {
         let name = playbook.file_stem().unwrap_or_default().to_string_lossy();
         let lines = playbooks::compare(&hosts, playbook)?;
@@ -82,7 +84,7 @@ fn run(cli: &Cli) -> Result<usize, Failure> {
         print_result(&name, &lines, "");
     }
     let mut known = KnownDifferences::read()?;
-    let tables = table::load_all(&cli.names)?;
+    let tables = cli.part.select(table::load_all(&cli.names)?);
     let mut cases = 0;
     for table in &tables {
         let dedicated_hosts = match table.packages.is_empty() {
@@ -111,7 +113,7 @@ fn run(cli: &Cli) -> Result<usize, Failure> {
         playbooks.len(),
         tables.len()
     );
-    if cli.names.is_empty() {
+    if cli.names.is_empty() && cli.part.is_whole() {
         for stale in known.unused() {
             println!("no longer different: {stale}");
         }

@@ -9,7 +9,7 @@ use ::tests::Failure;
 use ::tests::program::{binary_path, repository_root};
 use clap::Parser;
 use regex::Regex;
-use scenarios::{Scenarios, scan_table, unit_test_uses_symlink};
+use scenarios::{Scenarios, scan_table};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -149,7 +149,7 @@ fn scan_tests(modules: &[Module]) -> Result<(TestedArguments, Scenarios), Failur
         modules.iter().map(|module| (module.name.clone(), module.examples.clone())).collect();
     let root = repository_root();
     for directory in ["engine/tests", "tests", "playbooks"] {
-        for file in files(&root.join(directory), &["yaml", "yml", "case", "plan", "rs"])? {
+        for file in files(&root.join(directory), &["yaml", "yml", "case", "plan"])? {
             let text = std::fs::read_to_string(&file)?;
             let name = file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
             match file.parent().is_some_and(|parent| parent.ends_with("differential/modules")) {
@@ -162,47 +162,10 @@ fn scan_tests(modules: &[Module]) -> Result<(TestedArguments, Scenarios), Failur
                         assigned_names(&text),
                     );
                 }
-                // Playbooks embedded in Rust strings have escaped newlines.
-                false => scan_tasks(&text.replace("\\n", "\n"), |module, names| {
+                false => scan_tasks(&text, |module, names| {
                     record_arguments(&mut tested_arguments, modules, module, names)
                 }),
             }
-        }
-    }
-    let declared = Regex::new(r#"name: "(\w+)",\s+collection:"#)?;
-    // `{"name": x}`, `args["name"] = x` and `with(args, "name", json!(x))`, however rustfmt wraps
-    // them.
-    let quoted = Regex::new(r#""([A-Za-z_]\w*)"(?::|\] =\s|,\s+json!\()"#)?;
-    for file in files(&root.join("modules"), &["rs"])? {
-        let text = std::fs::read_to_string(&file)?;
-        // A directory's tests are in its `mod.rs` or `tests.rs`.
-        let covers_directory =
-            file.file_stem().is_some_and(|stem| stem == "mod" || stem == "tests");
-        let (code, test) = text
-            .split_once("#[cfg(test)]")
-            .unwrap_or(if file.ends_with("tests.rs") { ("", &text) } else { (&text, "") });
-        let names: BTreeSet<String> =
-            quoted.captures_iter(test).map(|found| found[1].to_owned()).collect();
-        let declared_in_file: Vec<String> =
-            declared.captures_iter(code).map(|module| module[1].to_owned()).collect();
-        let mut code = code.to_owned();
-        if let Some(directory) = file.parent().filter(|_| covers_directory) {
-            for neighbour in files(directory, &["rs"])? {
-                code += &std::fs::read_to_string(neighbour)?;
-            }
-            code += &std::fs::read_to_string(directory.with_extension("rs")).unwrap_or_default();
-        }
-        let declared: Vec<String> =
-            declared.captures_iter(&code).map(|module| module[1].to_owned()).collect();
-        // A file's tests are attributed to the module that the file declares.
-        if let [module] =
-            if declared_in_file.is_empty() { &declared[..] } else { &declared_in_file[..] }
-            && unit_test_uses_symlink(test)
-        {
-            tested_scenarios.insert((module.clone(), scenarios::THROUGH_SYMLINK));
-        }
-        for module in declared {
-            record_arguments(&mut tested_arguments, modules, &module, names.clone());
         }
     }
     Ok((tested_arguments, tested_scenarios))

@@ -91,16 +91,6 @@ fn created_symlinks(lines: &str) -> BTreeSet<String> {
         .collect()
 }
 
-/// Whether a module's unit tests pass it a path that is, or goes through, a symlink.
-pub(crate) fn unit_test_uses_symlink(text: &str) -> bool {
-    static SYMLINK: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r#"symlink\([^;]*\.path\("([^"]+)"\)\)"#).expect("a valid regex")
-    });
-    SYMLINK.captures_iter(text).any(|captures| {
-        ['"', '/'].iter().any(|end| text.contains(&format!("/scratch/{}{end}", &captures[1])))
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -117,12 +107,5 @@ mod tests {
             reported,
             ["copy over a link", "find as another user", "find over a link", "replace over a link"]
         );
-    }
-
-    #[test]
-    fn links_in_unit_tests() {
-        let made = r#"std::os::unix::fs::symlink("f", bench.path("l")).unwrap();"#;
-        assert!(unit_test_uses_symlink(&format!("{made} law({{\"path\": \"/scratch/l\"}})")));
-        assert!(!unit_test_uses_symlink(&format!("{made} law({{\"path\": \"/scratch/lib\"}})")));
     }
 }

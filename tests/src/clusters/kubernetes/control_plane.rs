@@ -24,16 +24,12 @@ pub struct ControlPlane {
 }
 
 impl ControlPlane {
-    /// Starts a control plane for a test. Returns `None` if `ENGINE_TESTS=local` is set.
+    /// Starts a control plane for a test.
     ///
     /// # Panics
     /// If Kubernetes cannot be installed or does not start.
-    pub fn for_test() -> Option<ControlPlane> {
-        if std::env::var_os("ENGINE_TESTS").is_some_and(|value| value == "local") {
-            eprintln!("no real Kubernetes API server is started, because ENGINE_TESTS=local");
-            return None;
-        }
-        Some(ControlPlane::start().unwrap_or_else(|error| panic!("{error}")))
+    pub fn for_test() -> ControlPlane {
+        ControlPlane::start().unwrap_or_else(|error| panic!("{error}"))
     }
 
     /// The API server's URL.

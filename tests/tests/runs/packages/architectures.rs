@@ -25,11 +25,11 @@ for arch in x86_64 i686; do rpmbuild -bb --quiet --target $arch --define "_rpmdi
 createrepo_c -q /srv/rpms
 printf '[own]\nname=own\nbaseurl=file:///srv/rpms\ngpgcheck=0\n' >/etc/yum.repos.d/own.repo; dnf -q makecache"#;
 
-fn with_debs() -> Option<Site> {
-    let hosts = Hosts::for_test(1, &[])?;
+fn with_debs() -> Site {
+    let hosts = Hosts::for_test(1, &[]);
     hosts.remove_debian_sources(0);
     hosts.sh(0, DEBS);
-    Some(Site::on(hosts, "apt-get"))
+    Site::on(hosts, "apt-get")
 }
 
 /// Lists the installed packages by their apt names.
@@ -61,8 +61,9 @@ fn prune(site: &Site) {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn apt_distinguishes_architectures() {
-    let Some(site) = with_debs() else { return };
+    let site = with_debs();
     let tasks = ["x-one:i386", "x-two", "x-game", "x-game", "x-three:native"].map(install);
     assert_eq!(
         plan_and_apply(&site, &tasks),
@@ -94,8 +95,9 @@ fn apt_distinguishes_architectures() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn ledger_without_architectures_keeps_existing_packages() {
-    let Some(site) = with_debs() else { return };
+    let site = with_debs();
     site.hosts.sh(0, "apt-get -qq install x-three >/dev/null");
     plan_and_apply(&site, &["x-one:i386", "x-game"].map(install));
     // Rewrite the ledger in the format of 0.1.0.
@@ -126,12 +128,11 @@ fn ledger_without_architectures_keeps_existing_packages() {
     assert_eq!(installed_debs(&site), "x-one x-one:i386 x-three x-three:i386 x-two:i386");
 }
 
+#[cfg(target_arch = "x86_64")]
 #[test]
+#[ignore = "needs test hosts"]
 fn dnf_distinguishes_architectures() {
-    let Some(hosts) = Hosts::for_test(1, &RPM_TOOLS).filter(|_| cfg!(target_arch = "x86_64"))
-    else {
-        return;
-    };
+    let hosts = Hosts::for_test(1, &RPM_TOOLS);
     hosts.sh(0, RPMS);
     let site = Site::on(hosts, "dnf");
     let dnf = |name: &str, state: &str| json!({"dnf": {"name": name, "state": state, "disable_gpg_check": true}});

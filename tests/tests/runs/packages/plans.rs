@@ -33,11 +33,11 @@ pub(super) struct Site {
 
 impl Site {
     /// Boots a host with the repository [`MAIL_REPOSITORY`].
-    fn new() -> Option<Site> {
-        let hosts = Hosts::for_test(1, &[])?;
+    fn new() -> Site {
+        let hosts = Hosts::for_test(1, &[]);
         hosts.remove_debian_sources(0);
         hosts.sh(0, MAIL_REPOSITORY);
-        Some(Site::on(hosts, "apt-get"))
+        Site::on(hosts, "apt-get")
     }
 
     /// Uses this host, and counts the invocations of `manager` on it.
@@ -76,8 +76,9 @@ pub(super) fn install(name: &str) -> Value {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn plan_builds_on_packages_of_earlier_tasks() {
-    let Some(site) = Site::new() else { return };
+    let site = Site::new();
     let state = || {
         site.hosts
             .sh(0, "cat /var/lib/dpkg/status /var/lib/apt/extended_states; apt-cache policy x-exim")
@@ -126,8 +127,9 @@ fn plan_builds_on_packages_of_earlier_tasks() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn autoremove_leaves_what_a_planned_package_file_needs() {
-    let Some(site) = Site::new() else { return };
+    let site = Site::new();
     let tasks =
         [json!({"apt": {"deb": "/srv/x-local_1_all.deb"}}), json!({"apt": {"autoremove": true}})];
     assert_eq!(site.plan(&json!([play(&tasks)])).0, ["x-a x-local", "x-spare"]);
@@ -153,8 +155,9 @@ fn with_keyword(mut task: Value, keyword: &str, value: Value) -> Value {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn plan_queries_apt_once_for_all_plays() {
-    let Some(site) = Site::new() else { return };
+    let site = Site::new();
     let looped = with_keyword(install("x-{{ letter }}"), "with_items", json!("{{ letters }}"));
     let first = without_pipelining(&[
         install("x-a"),
@@ -188,8 +191,9 @@ fn plan_queries_apt_once_for_all_plays() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn plan_queries_dnf_once_for_all_tasks() {
-    let Some(hosts) = Hosts::for_test(1, &RPM_TOOLS) else { return };
+    let hosts = Hosts::for_test(1, &RPM_TOOLS);
     hosts.sh(0, &format!("{RPMS}{MORE_RPMS}"));
     let site = Site::on(hosts, "dnf");
     let install = |name: &str| json!({"dnf": {"name": name}});
@@ -208,8 +212,9 @@ fn plan_queries_dnf_once_for_all_tasks() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn packages_of_tasks_that_never_run_change_nothing_in_a_plan() {
-    let Some(site) = Site::new() else { return };
+    let site = Site::new();
     let never = |name: &str| with_keyword(install(name), "when", json!("late"));
     let late = json!({"set_fact": {"late": false}});
     let (requested, others) = (
@@ -247,8 +252,9 @@ fn packages_of_tasks_that_never_run_change_nothing_in_a_plan() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn package_lookahead_runs_nothing_and_leaks_no_secret() {
-    let Some(site) = Site::new() else { return };
+    let site = Site::new();
     let trace = site.directory.path().join("trace");
     std::fs::write(site.directory.path().join("name"), "x-d").unwrap();
     std::fs::create_dir(site.directory.path().join("host_vars")).unwrap();

@@ -99,11 +99,11 @@ mod tests {
         let Json::Object(mut doc) =
             json!({"options": {"a": {"type": "str"}}, "notes": "One.", "description": "Own."})
         else {
-            return;
+            panic!("not an object")
         };
         let Json::Object(more) = json!({"options": {"a": {"type": "int", "default": 1}, "b": {}}, "notes": ["Two."], "description": ["x"], "author": "n"})
         else {
-            return;
+            panic!("not an object")
         };
         merge(&mut doc, more);
         let merged = json!({"options": {"a": {"type": "str", "default": 1}, "b": {}}, "notes": ["One.", "Two."], "description": "Own.", "author": "n"});

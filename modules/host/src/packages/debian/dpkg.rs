@@ -451,15 +451,18 @@ mod tests {
             parse_file_list("/.\n/etc\n/etc/my shop\n/usr\n/usr/bin\n/usr/bin/shop\n"),
             ["/", "/etc", "/etc/my shop", "/usr"]
         );
+    }
+
+    #[test]
+    #[ignore = "needs dpkg"]
+    fn files_of_an_installed_package() {
         let found = installed_files(&["dpkg".into(), "no-such-package".into()]);
-        if std::path::Path::new(STATUS).exists() {
-            assert!(
-                found.len() == 1
-                    && found[0].name == "dpkg"
-                    && found[0].paths.iter().any(|path| path == "/etc/dpkg"),
-                "{found:?}"
-            );
-        }
+        assert!(
+            found.len() == 1
+                && found[0].name == "dpkg"
+                && found[0].paths.iter().any(|path| path == "/etc/dpkg"),
+            "{found:?}"
+        );
     }
 
     #[test]

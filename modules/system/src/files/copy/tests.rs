@@ -230,16 +230,20 @@ fn keeps_links_of_the_host_unless_following() {
     );
     harness.assert_converges(&MODULE, json!({"dest": "/scratch/b", "src": "/scratch/from/", "remote_src": true, "local_follow": true}));
     assert!(harness.path("a/l").is_symlink() && !harness.path("b/l").is_symlink());
+}
+
+#[test]
+#[ignore = "needs root"]
+fn links_of_the_host_get_the_owner() {
+    let mut harness = ModuleHarness::new();
+    harness.write("from/f", "x");
+    std::os::unix::fs::symlink("f", harness.path("from/l")).unwrap();
     let nobody = json!({"dest": "/scratch/c", "src": "/scratch/from/", "remote_src": true, "owner": "65534", "follow": true});
-    if rustix::process::geteuid().is_root() {
-        harness.assert_converges(&MODULE, nobody);
-        let owner = |name: &str| {
-            std::os::unix::fs::MetadataExt::uid(
-                &std::fs::symlink_metadata(harness.path(name)).unwrap(),
-            )
-        };
-        assert_eq!((owner("c/l"), owner("c/f")), (65534, 65534));
-    }
+    harness.assert_converges(&MODULE, nobody);
+    let owner = |name: &str| {
+        std::os::unix::fs::MetadataExt::uid(&std::fs::symlink_metadata(harness.path(name)).unwrap())
+    };
+    assert_eq!((owner("c/l"), owner("c/f")), (65534, 65534));
 }
 
 #[test]

@@ -211,10 +211,8 @@ fn versions_are_compared_as_commits() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn repository_of_another_user_is_reported() {
-    if !rustix::process::geteuid().is_root() {
-        return;
-    }
     let mut harness = ModuleHarness::new();
     let origin = create_origin(&harness);
     harness.apply(&MODULE, json!({"repo": "/scratch/origin", "dest": "/scratch/site"}));

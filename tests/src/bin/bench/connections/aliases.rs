@@ -95,7 +95,7 @@ fn controller_cpu_seconds(
     inventory: &Path,
     playbook: &Path,
 ) -> Result<(f64, f64), Failure> {
-    let bus = Bus::cluster("127.0.0.1", 1).ok_or("there is no NATS server")?;
+    let bus = Bus::cluster("127.0.0.1", 1);
     bus.exchange_keys(&["desk"], &["worker"]);
     let _worker = bus.start_worker("worker", &["worker"]);
     let url = bus.url();

@@ -76,7 +76,7 @@ fn start_workers(bus: &Bus, workers: usize) -> Vec<RunningProcess> {
 /// time. All connections stay open.
 fn measure_applies(rounds: usize) -> Result<Row, Failure> {
     let hosts = Hosts::start(4)?;
-    let bus = Bus::cluster("127.0.0.1", 1).ok_or("there is no NATS server")?;
+    let bus = Bus::cluster("127.0.0.1", 1);
     let _worker = start_workers(&bus, 1);
     let (inventory, url) = (hosts.directory().join("inventory.yaml"), bus.url());
     let mut samples = [const { Vec::new() }; 2];
@@ -112,7 +112,7 @@ fn measure_applies(rounds: usize) -> Result<Row, Failure> {
 
 /// Plans for simulated fleets, each ten times as large as the previous one.
 fn measure_fleets(hosts: usize, workers: usize) -> Result<Vec<Row>, Failure> {
-    let bus = Bus::cluster("127.0.0.1", 1).ok_or("there is no NATS server")?;
+    let bus = Bus::cluster("127.0.0.1", 1);
     let ssh = fake_ssh::write_script(&bus.path(""))?;
     drop(start_workers(&bus, workers));
     let _simulated = (0..workers)

@@ -1,0 +1,81 @@
+# shellcheck shell=bash
+# The stages that `tests/run` and `.ci/run` share. Source this file from the repository's root.
+
+target=${CARGO_TARGET_DIR:-$PWD/target}
+builds=$target/$(rustc -vV | sed -n 's/^host: //p')
+# Tests compare the modes of new files.
+umask 022
+# CI builds everything once.
+[ -z "${CI:-}" ] || export CARGO_INCREMENTAL=0
+
+summary='' reports=() failed=0
+
+die() {
+  echo "error: $*" >&2
+  exit 1
+}
+
+# Runs a command and records its duration. After a failure the run continues, and fails at the end.
+stage() { # NAME COMMAND...
+  local started=$SECONDS status result=''
+  printf '\n==> %s\n' "$1"
+  # `||` and `if` would turn off `set -e` inside a function.
+  set +e
+  (
+    set -e
+    "${@:2}"
+  )
+  status=$?
+  set -e
+  [ "$status" = 0 ] || failed=$status result='  FAILED'
+  summary+=$(printf '%6d s  %s%s' $((SECONDS - started)) "$1" "$result")$'\n'
+}
+
+# Like `stage`, but ends the run if anything has failed.
+required_stage() { # NAME COMMAND...
+  stage "$@"
+  [ "$failed" = 0 ] || finish
+}
+
+finish() {
+  [ ${#reports[@]} = 0 ] || python3 tests/tools/slowest.py "${reports[@]}"
+  printf '\nStages:\n%s%6d s  total\n' "$summary" "$SECONDS"
+  exit "$failed"
+}
+
+# Compiles with Clippy's driver, which also lints. `cargo clippy` would compile every crate a second time.
+linting_cargo() {
+  RUSTC_WORKSPACE_WRAPPER=$(rustc --print sysroot)/bin/clippy-driver CLIPPY_ARGS=-Dwarnings cargo "$@"
+}
+
+build_tests() {
+  # Tests contain the path of the checkout, but Cargo would accept a target directory from another checkout as fresh.
+  if [ "$(cat "$target/checkout" 2>/dev/null)" != "$PWD" ]; then
+    find engine modules tests -name '*.rs' -exec touch {} +
+    mkdir -p "$target"
+    printf '%s' "$PWD" >"$target/checkout"
+  fi
+  linting_cargo build --locked --profile quick --all-targets
+}
+
+build_packages() {
+  .ci/release "$target/packages"
+  # The packaged program must use its embedded agents, so the tests get a directory without other agents.
+  rm -rf "$builds/packaged"
+  mkdir "$builds/packaged"
+  cp "$builds/dist/engine" "$builds/quick/loom" "$builds/packaged"
+}
+
+check_api() {
+  CARGO_TARGET_DIR=$target/api tests/api/check.py
+}
+
+# Runs the tests that a profile in .config/nextest.toml selects, on the programs that one Cargo profile has built.
+nextest_stage() { # NAME NEXTEST_PROFILE CARGO_PROFILE OPTION...
+  local report=target/nextest/$2/junit.xml
+  rm -f "$report"
+  # Tests spend much of their time waiting.
+  NEXTEST_TEST_THREADS=${NEXTEST_TEST_THREADS:-$(($(nproc) + 1))} ENGINE_BIN_DIR=$builds/$3 \
+    stage "$1" linting_cargo nextest run --cargo-profile quick --profile "$2" "${@:4}"
+  [ ! -e "$report" ] || reports+=("$report")
+}
