@@ -1,6 +1,7 @@
 //! A store of file content that agents can request by hash.
 
 use host::formats::digest::{self, ContentHasher};
+use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::file_cache::FileCache;
 use protocol::byte_text;
@@ -24,19 +25,28 @@ pub struct ContentStore {
 const HASH_BUFFER_BYTES: usize = 64 << 10;
 /// The number of recent strings whose hashes are cached.
 const MAX_CACHED_TEXTS: usize = 8;
+/// A file up to this size is verified in memory, so that it cannot change while it is being sent.
+const MAX_SNAPSHOT_BYTES: u64 = 1 << 20;
+
+/// The size of some content, and a reader for it.
+type SizedReader = (u64, Box<dyn io::Read + Send>);
 
 /// Where content is stored.
-#[derive(Clone)]
 enum Storage {
     Memory(Arc<Vec<u8>>),
-    File(PathBuf),
+    /// All files that have had the content. A task may remove or rewrite its own file once its host
+    /// is done, while other hosts still need theirs.
+    Files(IndexSet<PathBuf>),
 }
 
 impl ContentStore {
     /// Stores bytes and returns their hash.
     pub fn store(&self, bytes: Vec<u8>) -> String {
         let hash = digest::content_hash(&bytes);
-        self.lock().entry(hash.clone()).or_insert_with(|| Storage::Memory(Arc::new(bytes)));
+        let mut storage = self.lock();
+        if !matches!(storage.get(&hash), Some(Storage::Memory(_))) {
+            storage.insert(hash.clone(), Storage::Memory(Arc::new(bytes)));
+        }
         hash
     }
     /// Like `store`, for a shared string. The hashes of recent strings are cached, since many hosts
@@ -57,7 +67,17 @@ impl ContentStore {
     /// # Errors
     /// Kind `Input` if the file cannot be read.
     pub fn store_file(&self, path: &Path) -> Result<String> {
-        let hash = self.files.get_or_compute(path, || {
+        let hash = self.hash_file(path)?;
+        language::files::inputs::record_digest(path, hash.clone());
+        if let Storage::Files(paths) =
+            self.lock().entry(hash.clone()).or_insert_with(|| Storage::Files(IndexSet::new()))
+        {
+            paths.insert(path.to_owned());
+        }
+        Ok(hash)
+    }
+    fn hash_file(&self, path: &Path) -> Result<String> {
+        self.files.get_or_compute(path, || {
             let mut hasher = ContentHasher::default();
             // Most files are small, and allocating a large buffer would take longer than reading
             // them.
@@ -71,14 +91,7 @@ impl ContentStore {
             });
             copied.map_err(|e| language::files::file_read_error(path, &e))?;
             Ok(hasher.hex_digest())
-        })?;
-        language::files::inputs::record_digest(path, hash.clone());
-        // The most recently seen file is the most likely to still exist.
-        let mut storage = self.lock();
-        if !matches!(storage.get(&hash), Some(Storage::Memory(_))) {
-            storage.insert(hash.clone(), Storage::File(path.to_owned()));
-        }
-        Ok(hash)
+        })
     }
     /// Returns whether content is stored under a hash.
     pub fn contains(&self, hash: &str) -> bool {
@@ -104,23 +117,38 @@ impl ContentStore {
     }
     /// Returns the size of the content under a hash and a reader for it. A file may have changed
     /// since, which the agent detects by its hash.
-    pub(crate) fn reader(&self, hash: &str) -> Result<(u64, Box<dyn io::Read + Send>), String> {
-        let storage = self
-            .lock()
-            .get(hash)
-            .cloned()
-            .ok_or_else(|| format!("no content is stored under {hash}"))?;
-        match storage {
-            Storage::Memory(bytes) => {
-                Ok((bytes.len() as u64, Box::new(MemoryReader { bytes, position: 0 })))
-            }
-            Storage::File(path) => {
-                match File::open(&path).and_then(|file| Ok((file.metadata()?.len(), file))) {
-                    Ok((size, file)) => Ok((size, Box::new(file))),
-                    Err(e) => Err(format!("cannot read `{}`: {e}", path.display())),
+    pub(crate) fn reader(&self, hash: &str) -> Result<SizedReader, String> {
+        let mut untried_count = usize::MAX;
+        loop {
+            let path = match self.lock().get(hash) {
+                None => return Err(format!("no content is stored under {hash}")),
+                Some(Storage::Memory(bytes)) => return Ok(memory_reader(bytes.clone())),
+                // The newest file is the most likely to still exist.
+                Some(Storage::Files(paths)) => {
+                    untried_count = untried_count.min(paths.len()) - 1;
+                    paths[untried_count].clone()
                 }
+            };
+            if untried_count == 0 {
+                // There is no alternative, so verifying the file here would only cost time.
+                return file_reader(&path)
+                    .map_err(|e| format!("cannot read `{}`: {e}", path.display()));
+            }
+            match self.verified_reader(&path, hash) {
+                Some(reader) => return Ok(reader),
+                None => tracing::debug!(?path, hash, "the file no longer has this content"),
             }
         }
+    }
+    /// Opens a file if it is readable and still has this hash.
+    fn verified_reader(&self, path: &Path, hash: &str) -> Option<SizedReader> {
+        let (size, mut reader) = file_reader(path).ok()?;
+        if size > MAX_SNAPSHOT_BYTES {
+            return (self.hash_file(path).ok()? == hash).then_some((size, reader));
+        }
+        let mut bytes = Vec::new();
+        reader.read_to_end(&mut bytes).ok()?;
+        (digest::content_hash(&bytes) == hash).then(|| memory_reader(Arc::new(bytes)))
     }
     /// Reads the contents under these hashes for one batch. Omits those that are unreadable or
     /// exceed `MAX_BATCHED_BLOB_BYTES`; the agent then requests them individually.
@@ -136,6 +164,15 @@ impl ContentStore {
     fn lock(&self) -> std::sync::MutexGuard<'_, HashMap<String, Storage>> {
         self.storage.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+fn file_reader(path: &Path) -> io::Result<SizedReader> {
+    let file = File::open(path)?;
+    Ok((file.metadata()?.len(), Box::new(file)))
+}
+
+fn memory_reader(bytes: Arc<Vec<u8>>) -> SizedReader {
+    (bytes.len() as u64, Box::new(MemoryReader { bytes, position: 0 }))
 }
 
 /// A reader over shared bytes.
@@ -191,6 +228,32 @@ mod tests {
             (hash, b"two".to_vec()),
             "the same content elsewhere"
         );
+    }
+
+    #[test]
+    fn removed_and_rewritten_files_of_other_hosts_are_skipped() {
+        for size in [1, MAX_SNAPSHOT_BYTES as usize + 1] {
+            let (dir, contents) = (tempfile::tempdir().unwrap(), ContentStore::default());
+            let paths = ["first", "kept", "removed", "rewritten"].map(|name| dir.path().join(name));
+            let content = vec![1; size];
+            for path in &paths {
+                std::fs::write(path, &content).unwrap();
+                contents.store_file(path).unwrap();
+            }
+            std::fs::remove_file(&paths[0]).unwrap();
+            std::fs::remove_file(&paths[2]).unwrap();
+            std::fs::write(&paths[3], vec![2; size]).unwrap();
+            assert!(contents.bytes(&digest::content_hash(&content)).unwrap() == content);
+        }
+    }
+
+    #[test]
+    fn stored_bytes_do_not_depend_on_an_earlier_file() {
+        let (file, contents) = (tempfile::NamedTempFile::new().unwrap(), ContentStore::default());
+        std::fs::write(&file, "same").unwrap();
+        contents.store_file(file.path()).unwrap();
+        drop(file);
+        assert_eq!(contents.bytes(&contents.store(b"same".to_vec())).unwrap(), b"same");
     }
 
     #[test]
