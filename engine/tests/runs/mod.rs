@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod control_flow;
+mod copied_modes;
 mod destroy;
 mod drift;
 mod generated;

@@ -27,6 +27,7 @@ enum State {
     File {
         content: ContentLoader,
         secret: bool,
+        mode: Option<u32>,
     },
     Directory,
     /// Removed. Holds the length of `creators` at the time of removal.
@@ -94,9 +95,27 @@ pub fn record_lazy_file(
     content: impl Fn() -> io::Result<Vec<u8>> + Send + Sync + 'static,
     secret: bool,
 ) {
-    write_planned()
-        .paths
-        .insert(absolute_path(path), State::File { content: Box::new(content), secret });
+    write_planned().paths.insert(
+        absolute_path(path),
+        State::File { content: Box::new(content), secret, mode: None },
+    );
+}
+
+/// Sets the mode of a file that [`record_file`] has recorded.
+#[doc(hidden)]
+pub fn record_mode(path: &Path, new_mode: u32) {
+    if let Some(State::File { mode, .. }) = write_planned().paths.get_mut(&absolute_path(path)) {
+        *mode = Some(new_mode);
+    }
+}
+
+/// Returns the mode of a planned file, if it was recorded.
+#[doc(hidden)]
+pub fn mode(path: &Path) -> Option<u32> {
+    match read_planned().paths.get(&absolute_path(path))? {
+        State::File { mode, .. } => *mode,
+        _ => None,
+    }
 }
 
 /// Records that a task creates a directory.
@@ -246,7 +265,7 @@ pub fn content(path: &Path) -> io::Result<Option<(Vec<u8>, bool)>> {
         return Ok(None);
     }
     match planned.nearest_planned_state(&absolute_path(path)) {
-        Some((true, State::File { content, secret })) => Ok(Some((content()?, *secret))),
+        Some((true, State::File { content, secret, .. })) => Ok(Some((content()?, *secret))),
         Some((_, State::Removed(_))) => Err(io::ErrorKind::NotFound.into()),
         _ => Ok(None),
     }

@@ -17,6 +17,8 @@ mod view;
 
 #[doc(hidden)]
 pub use crate::compat::files::*;
+#[doc(hidden)]
+pub use system::umask;
 
 #[cfg(test)]
 mod tests;

@@ -120,7 +120,7 @@ pub(super) fn list(path: &Path) -> io::Result<Vec<OsString>> {
 }
 
 /// Returns this process's umask. It is cached, since the process never changes it.
-pub(super) fn umask() -> u32 {
+pub fn umask() -> u32 {
     static UMASK: OnceLock<u32> = OnceLock::new();
     *UMASK.get_or_init(|| {
         let status = fs::read_to_string("/proc/self/status").unwrap_or_default();

@@ -64,7 +64,9 @@ contract::arguments! {
         /// A command that validates the new content before it is installed. `%s` is replaced with
         /// the path of the file to check.
         validate: Option<String>,
-        /// The permissions of created directories.
+        /// The permissions of created directories. An existing directory keeps its mode and owner,
+        /// unless its counterpart in `src` contains no files. With `remote_src`, the copy of `src`
+        /// itself always gets this mode, and all copied directories get `owner` and `group`.
         directory_mode: Option<Mode>,
         /// If true and `dest` is a symlink, write to its target instead of replacing the link.
         follow: bool = false,
@@ -74,7 +76,8 @@ contract::arguments! {
         /// If true, decrypt a Vault-encrypted `src`.
         decrypt: bool = true,
         /// The permissions: an octal string (`"0644"`), a symbolic mode (`u+rwx,g-w`), or
-        /// `preserve` to use the source's.
+        /// `preserve` to use the source's. With `remote_src`, the new files of a copied directory
+        /// keep the source's permissions by default.
         mode: Option<CopyMode>,
         /// The owner, as a name or UID.
         owner: Option<String>,
@@ -148,7 +151,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(tree) = &args.tree {
         let items =
             tree.iter().map(tree::Item::from_legacy_entry).collect::<Result<Vec<_>, _>>()?;
-        return tree::copy_items(args, host, &args.dest, items);
+        return tree::copy_legacy_items(args, host, items);
     }
     if let Some(content) = &args.content {
         return copy_one_file(
@@ -303,6 +306,28 @@ fn file_attributes(args: &Args, source_mode: Option<Mode>) -> DesiredPath {
     }
 }
 
+/// Returns the mode for an existing file whose content a file on the host replaces, if the group or
+/// others would otherwise gain access to that content. An explicit `mode` takes precedence.
+fn restricted_mode(
+    args: &Args,
+    host: &mut Host,
+    dest: &Path,
+    content: &Content,
+    source_mode: Option<&Mode>,
+) -> Result<Option<Mode>, ModuleError> {
+    let (true, None, Some(Mode::Bits(source_mode)), Content::Bytes(bytes)) =
+        (args.remote_src, &args.mode, source_mode, content)
+    else {
+        return Ok(None);
+    };
+    let Some(stat) = host.files().stat(dest)?.filter(|stat| stat.kind == FileKind::File) else {
+        return Ok(None);
+    };
+    let mode = stat.mode & (source_mode | !0o066);
+    let is_needed = mode != stat.mode && host.files().read_large(dest)?.as_ref() != Some(bytes);
+    Ok(is_needed.then_some(Mode::Bits(mode)))
+}
+
 /// Writes one file, honouring `checksum`, `force`, `backup` and `validate`. `name` and
 /// `source_mode` are the source's file name and mode.
 fn copy_one_file(
@@ -347,8 +372,10 @@ fn copy_one_file(
     if !host.unseen {
         let _ = host.files().digests(&dest, &[digest::CONTENT_ALGORITHM, "sha1"]);
     }
+    let restricted = restricted_mode(args, host, &dest, &content, source_mode.as_ref())?;
     // `dest` has already been resolved if `follow` is set.
-    let desired = DesiredPath { follow: false, ..file_attributes(args, source_mode) };
+    let mut desired = DesiredPath { follow: false, ..file_attributes(args, source_mode) };
+    desired.mode = desired.mode.or(restricted);
     let backup_path =
         host.write_file(&dest, content, desired, args.backup, args.validate.as_deref())?;
     outcome = host.with_backup_file(outcome, backup_path);
@@ -425,9 +452,8 @@ fn copy_remote_src(args: &Args, host: &mut Host, src: &str) -> Result<Outcome, M
         Some(name) if !src.ends_with('/') => args.dest.join(name),
         _ => args.dest.clone(),
     };
-    let mut items = Vec::new();
-    tree::walk(host, &path, Path::new(""), args.local_follow.unwrap_or(false), &mut items)?;
-    tree::copy_items(args, host, &dest, items)
+    let mode = Mode::Bits(host.files().mode_without_acl(&path, &stat)?);
+    tree::copy_host_directory(args, host, &path, &mode, &dest)
 }
 
 #[cfg(test)]

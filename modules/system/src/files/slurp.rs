@@ -99,11 +99,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         None => outcome.with("content", STANDARD.encode(part)),
     };
-    // Return the size and checksum only with the first chunk.
+    // Return the size, mode and checksum only with the first chunk.
     if args.from > 0 {
         return Ok(outcome);
     }
-    let size = host.files().stat_followed(&args.src)?.map(|stat| stat.size);
+    let stat = host.files().stat_followed(&args.src)?;
+    let size = stat.as_ref().map(|stat| stat.size);
+    let mode = stat.map(|stat| host.files().mode_without_acl(&args.src, &stat)).transpose()?;
+    let outcome = outcome.with("mode", mode.map(i64::from));
     Ok(outcome.with("size", size).with("checksum", host.files().digest(&args.src, "sha1")?))
 }
 

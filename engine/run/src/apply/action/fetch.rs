@@ -19,7 +19,7 @@ use protocol::value::{Map, Value};
 use std::fs::File;
 use std::io;
 use std::io::{Read, Write};
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
 use std::path::{Component, Path, PathBuf};
 use transport::ConnectionKind;
 
@@ -110,6 +110,8 @@ pub(crate) async fn fetch(
     returns.insert("remote_md5sum".into(), Value::Null);
     let action = if local_digests.is_some() { Action::Update } else { Action::Create };
     let change = Change::new(action, "fetched file", path.display().to_string());
+    let source_mode = first_response.returns.get("mode").and_then(Value::as_int);
+    let mode = mode_of_copy(&path, source_mode.map_or(0o600, |mode| (mode & 0o777) as u32));
     if applies_all_changes(ctx, scope)? {
         if let Some(refusal) = ctx.review_controller_change(scope, &change).await {
             return Ok(refusal);
@@ -122,7 +124,7 @@ pub(crate) async fn fetch(
         };
         // Keep a symlink and write to its target.
         let resolved_path = path.canonicalize().unwrap_or_else(|_| path.clone());
-        let mut file = temp_file_next_to(&resolved_path).map_err(write_error)?;
+        let mut file = temp_file_next_to(&resolved_path, mode).map_err(write_error)?;
         // The remaining chunks probably compress as well as the first.
         let (mut bytes_written, compress) = (0, is_compressed(&first_response));
         loop {
@@ -147,6 +149,7 @@ pub(crate) async fn fetch(
     } else if size <= CHUNK_BYTES {
         returns.insert("md5sum".into(), digest::hex("md5", &chunk).into());
         planned::record_file(&path, chunk, scope.hidden);
+        planned::record_mode(&path, mode);
     } else {
         planned::mark_content_unknown(&path, &format!("the task `{}`", ctx.task_info.name));
     }
@@ -174,18 +177,34 @@ fn decoded_content(response: &ActionResult) -> Option<Vec<u8>> {
     Some(decompressed)
 }
 
-/// Creates a temporary file in the directory of `path`, creating the directory if needed. The file
-/// gets the permissions of `path` if that exists, and default permissions otherwise.
-fn temp_file_next_to(path: &Path) -> io::Result<tempfile::NamedTempFile> {
+/// Returns the mode for the copy at `path`. A new file gets the source's mode, as with `sftp`. An
+/// existing file keeps its mode, unless that would let everybody read a private file.
+fn mode_of_copy(path: &Path, source_mode: u32) -> u32 {
+    match path.metadata().map(|existing| existing.mode() & 0o7777) {
+        Ok(mode) if mode & !source_mode & 0o004 != 0 => mode & (source_mode | 0o700),
+        Ok(mode) => mode,
+        Err(_) => (source_mode | 0o600) & !host::files::umask(),
+    }
+}
+
+/// Creates a temporary file with `mode` in the directory of `path`, creating the directory if
+/// needed. The file gets the group of `path` if that exists.
+fn temp_file_next_to(path: &Path, mut mode: u32) -> io::Result<tempfile::NamedTempFile> {
     let directory = path.parent().unwrap_or(Path::new("."));
     std::fs::create_dir_all(directory)?;
-    let default_mode = std::fs::Permissions::from_mode(0o666);
+    let existing = path.metadata().ok();
+    // Whoever opens the file before its mode is final can still read it afterwards.
+    let initial_mode = if existing.is_some() { 0o600 } else { mode };
     let file = tempfile::Builder::new()
         .prefix(".fetched-")
-        .permissions(default_mode)
+        .permissions(std::fs::Permissions::from_mode(initial_mode))
         .tempfile_in(directory)?;
-    if let Ok(before) = path.metadata() {
-        file.as_file().set_permissions(before.permissions())?;
+    if let Some(existing) = existing {
+        if fchown(file.as_file(), None, Some(existing.gid())).is_err() {
+            // The file has another group now, which gets no more access than others.
+            mode &= !0o070 | (mode & 0o007) << 3;
+        }
+        file.as_file().set_permissions(std::fs::Permissions::from_mode(mode))?;
     }
     Ok(file)
 }

@@ -13,6 +13,7 @@ use host::files::{Content, DesiredPath, Entry, FileKind, Mode};
 use options::Options;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -118,6 +119,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     )?;
     let names: Vec<Value> =
         members.iter().map(|member| Value::str(listed_member_name(member))).collect();
+    // Unlike tar, unzip does not apply the archive's mode to an existing directory.
+    let mut existing_directories = HashSet::new();
+    for member in members.iter().filter(|member| is_zip && member.kind == Kind::Directory) {
+        if host.files().stat_followed(&args.dest.join(&member.path))?.is_some() {
+            existing_directories.insert(member.path.clone());
+        }
+    }
     for member in members {
         if member.kind == Kind::Directory
             && !is_zip
@@ -126,7 +134,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         {
             remove_blocking_link(&args.dest.join(&member.path), host)?;
         }
-        extract_member(args, host, member, &options)?;
+        let ignores_archive_mode = existing_directories.contains(&member.path);
+        extract_member(args, host, member, &options, ignores_archive_mode)?;
     }
     let outcome = Outcome::new()
         .with("handler", archive.handler)
@@ -203,6 +212,7 @@ fn extract_member(
     host: &mut Host,
     member: Member,
     options: &Options,
+    ignores_archive_mode: bool,
 ) -> Result<(), ModuleError> {
     let path = args.dest.join(&member.path);
     let keeps_existing = options.skip_existing
@@ -227,7 +237,7 @@ fn extract_member(
     {
         inherit_owner(host, &mut desired, owner, options.numeric_owner)?;
     }
-    if !matches!(member.kind, Kind::Link(_)) {
+    if !ignores_archive_mode && !matches!(member.kind, Kind::Link(_)) {
         // A symbolic mode is applied on top of the mode in the archive.
         let archive_mode = if options.apply_umask { member.mode & 0o755 } else { member.mode };
         let bits = desired

@@ -1,6 +1,6 @@
 //! Copies a directory tree, entry by entry.
 
-use super::{Args, directory_attributes, file_attributes};
+use super::{Args, directory_attributes, file_attributes, restricted_mode};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use host::Host;
@@ -9,6 +9,7 @@ use protocol::arguments::FromValue;
 use protocol::listing::{Listing, ListingEntry, ListingEntryKind, is_safe_relative_path};
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
+use std::collections::HashSet;
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt;
 use std::path::{Path, PathBuf};
@@ -28,7 +29,10 @@ pub(super) struct Item {
 }
 
 enum ItemKind {
+    /// A directory on the controller.
     Directory,
+    /// A directory on the host.
+    HostDirectory,
     Link(PathBuf),
     File(Content),
     /// A file with the same content as this other file on the host.
@@ -103,7 +107,7 @@ pub(super) fn copy_listing(
     host: &mut Host,
     listing: &Listing,
 ) -> Result<Outcome, ModuleError> {
-    host.files().converge(&args.dest, &directory_attributes(args))?;
+    create_missing_directory(args, host, &args.dest)?;
     host.with_traversal_cache(|host| copy_listing_entries(args, host, listing))?;
     // For a directory with a single file, Ansible returns that file's attributes if it was written.
     let mut files = listing
@@ -124,6 +128,13 @@ fn copy_listing_entries(
     host: &mut Host,
     listing: &Listing,
 ) -> Result<(), ModuleError> {
+    let parents = parent_directories(
+        listing
+            .entries()
+            .flatten()
+            .filter(|listed| matches!(listed.kind, ListingEntryKind::File { .. }))
+            .map(|listed| listed.path),
+    );
     let (mut entries, mut files, mut bytes) = (listing.entries(), 0, 0);
     loop {
         let remaining = entries.bytes_left();
@@ -143,23 +154,98 @@ fn copy_listing_entries(
             item.digest_only_size = show_digest_only.then_some(size);
             host.announce_listing(listing, remaining);
         }
-        copy_item(args, host, &args.dest, item)?;
+        copy_item(args, host, &args.dest, item, &parents)?;
         host.stream_changes();
     }
     Ok(())
 }
 
-/// Creates `dest`, copies all `items` into it and returns the task's result.
-pub(super) fn copy_items(
+/// Returns the top of a tree and all directories that contain one of `files`, at any depth.
+fn parent_directories(files: impl Iterator<Item = impl AsRef<Path>>) -> HashSet<PathBuf> {
+    let mut parents = HashSet::from([PathBuf::new()]);
+    for file in files {
+        for parent in file.as_ref().ancestors().skip(1) {
+            if !parents.insert(parent.to_owned()) {
+                break;
+            }
+        }
+    }
+    parents
+}
+
+/// Creates a directory with the task's attributes. An existing directory, such as `/etc`, keeps its
+/// own, but is still declared so that it is not pruned.
+fn create_missing_directory(args: &Args, host: &mut Host, path: &Path) -> Result<(), ModuleError> {
+    let mut desired = directory_attributes(args);
+    if host.files().stat_followed(path)?.is_some() {
+        (desired.owner, desired.group, desired.mode) = (None, None, None);
+    }
+    host.files().converge(path, &desired).map(|_| ())
+}
+
+/// Returns the attributes for the copy of a directory on the host. Only a new directory gets a
+/// mode, which defaults to the source's.
+fn host_directory_attributes(
+    args: &Args,
+    host: &mut Host,
+    path: &Path,
+    source_mode: Option<&Mode>,
+) -> Result<DesiredPath, ModuleError> {
+    let mut desired = directory_attributes(args);
+    if host.files().stat_followed(path)?.is_some() {
+        desired.mode = None;
+    } else if let Some(Mode::Bits(bits)) = source_mode {
+        // The owner must be able to fill it.
+        desired.mode.get_or_insert(Mode::Bits(bits | 0o700));
+    }
+    Ok(desired)
+}
+
+/// Makes `dest` a copy of the host's directory `source`, and returns the task's result.
+pub(super) fn copy_host_directory(
+    args: &Args,
+    host: &mut Host,
+    source: &Path,
+    source_mode: &Mode,
+    dest: &Path,
+) -> Result<Outcome, ModuleError> {
+    let mut items = Vec::new();
+    walk(host, source, Path::new(""), args.local_follow.unwrap_or(false), &mut items)?;
+    // Missing parents must not get the source's mode.
+    if let Some(parent) = dest.parent().filter(|parent| !parent.as_os_str().is_empty())
+        && host.files().stat_followed(parent)?.is_none()
+    {
+        host.files().converge(parent, &directory_attributes(args))?;
+    }
+    let mut desired = host_directory_attributes(args, host, dest, Some(source_mode))?;
+    // As in Ansible, the top directory gets `directory_mode` even if it exists.
+    desired.mode = args.directory_mode.clone().or(desired.mode);
+    host.files().converge(dest, &desired)?;
+    copy_items(args, host, dest, items)
+}
+
+/// Copies the entries of `_tree` to `dest` and returns the task's result.
+pub(super) fn copy_legacy_items(
+    args: &Args,
+    host: &mut Host,
+    items: Vec<Item>,
+) -> Result<Outcome, ModuleError> {
+    create_missing_directory(args, host, &args.dest)?;
+    copy_items(args, host, &args.dest, items)
+}
+
+/// Copies all `items` into the directory `dest` and returns the task's result.
+fn copy_items(
     args: &Args,
     host: &mut Host,
     dest: &Path,
     items: Vec<Item>,
 ) -> Result<Outcome, ModuleError> {
-    host.files().converge(dest, &directory_attributes(args))?;
+    let files = items.iter().filter(|item| matches!(item.kind, ItemKind::File(_)));
+    let parents = parent_directories(files.map(|item| &item.path));
     host.with_traversal_cache(|host| {
         items.into_iter().try_for_each(|item| {
-            copy_item(args, host, dest, item)?;
+            copy_item(args, host, dest, item, &parents)?;
             host.stream_changes();
             Ok::<_, ModuleError>(())
         })
@@ -176,13 +262,28 @@ fn copy_outcome(args: &Args, host: &mut Host, dest: &Path) -> Result<Outcome, Mo
 }
 
 /// Creates or updates one directory, symlink or file beneath `dest`. Without `force`, an existing
-/// one is left alone.
-fn copy_item(args: &Args, host: &mut Host, dest: &Path, item: Item) -> Result<(), ModuleError> {
+/// one is left alone. `parents` are the tree's directories that contain files.
+fn copy_item(
+    args: &Args,
+    host: &mut Host,
+    dest: &Path,
+    item: Item,
+    parents: &HashSet<PathBuf>,
+) -> Result<(), ModuleError> {
     let path = dest.join(&item.path);
     if !args.force && host.files().stat(&path)?.is_some() {
         return host.declare_path(&path);
     }
+    let mut default_mode = None;
     let content = match item.kind {
+        ItemKind::HostDirectory => {
+            let desired = host_directory_attributes(args, host, &path, item.mode.as_ref())?;
+            return host.files().converge(&path, &desired).map(|_| ());
+        }
+        ItemKind::Directory if parents.contains(&item.path) => {
+            return create_missing_directory(args, host, &path);
+        }
+        // As in Ansible, a directory without files is managed like a file.
         ItemKind::Directory => {
             return host.files().converge(&path, &directory_attributes(args)).map(|_| ());
         }
@@ -201,16 +302,30 @@ fn copy_item(args: &Args, host: &mut Host, dest: &Path, item: Item) -> Result<()
         ItemKind::File(content) => content,
         ItemKind::CopyOf(source) => {
             host.inherit_secrecy(&source);
-            Content::of(host.files().read_large(&source)?.unwrap_or_default())
+            let content = Content::of(host.files().read_large(&source)?.unwrap_or_default());
+            let existing = if args.follow {
+                host.files().stat_followed(&path)?
+            } else {
+                host.files().stat(&path)?
+            };
+            let exists = existing.is_some_and(|stat| stat.kind == FileKind::File);
+            default_mode = match &item.mode {
+                // The copy may have another owner, so setuid and setgid are dropped.
+                Some(Mode::Bits(bits)) if !exists => Some(Mode::Bits(bits & 0o777)),
+                mode => restricted_mode(args, host, &path, &content, mode.as_ref())?,
+            };
+            content
         }
     };
-    let desired = DesiredPath { brief: item.digest_only_size, ..file_attributes(args, item.mode) };
+    let mut desired =
+        DesiredPath { brief: item.digest_only_size, ..file_attributes(args, item.mode) };
+    desired.mode = desired.mode.or(default_mode);
     host.write_file(&path, content, desired, args.backup, args.validate.as_deref()).map(|_| ())
 }
 
 /// Appends all directories, symlinks and files under `base/subdir` to `items`, recursively, with
 /// paths relative to `base`.
-pub(super) fn walk(
+fn walk(
     host: &mut Host,
     base: &Path,
     subdir: &Path,
@@ -227,12 +342,12 @@ pub(super) fn walk(
         };
         let mode = Some(Mode::Bits(host.files().mode_without_acl(&path, &stat)?));
         let kind = match stat.kind {
-            FileKind::Directory => ItemKind::Directory,
+            FileKind::Directory => ItemKind::HostDirectory,
             FileKind::Link => ItemKind::Link(stat.target.unwrap_or_default()),
             FileKind::File => ItemKind::CopyOf(path),
             _ => continue,
         };
-        let descend = matches!(kind, ItemKind::Directory);
+        let descend = matches!(kind, ItemKind::HostDirectory);
         items.push(Item { path: relative.clone(), kind, mode, digest_only_size: None });
         if descend {
             walk(host, base, &relative, follow, items)?;

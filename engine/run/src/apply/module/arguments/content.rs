@@ -267,7 +267,7 @@ impl FileMetadata {
     fn of(path: &Path) -> Result<FileMetadata> {
         match std::fs::metadata(path) {
             Ok(metadata) => Ok(FileMetadata {
-                mode: metadata.permissions().mode() & 0o7777,
+                mode: planned::mode(path).unwrap_or(metadata.permissions().mode() & 0o7777),
                 uid: metadata.uid(),
                 mtime: metadata.mtime(),
             }),
@@ -277,7 +277,7 @@ impl FileMetadata {
                     .duration_since(std::time::UNIX_EPOCH)
                     .map_or(0, |d| d.as_secs());
                 Ok(FileMetadata {
-                    mode: 0o644,
+                    mode: planned::mode(path).unwrap_or(0o644),
                     uid: rustix::process::geteuid().as_raw(),
                     mtime: now.cast_signed(),
                 })
