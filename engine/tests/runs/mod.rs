@@ -16,6 +16,7 @@ mod logging;
 mod orphans;
 mod pipelining;
 mod prune;
+mod prune_selection;
 mod python_library;
 mod schedule;
 mod stored_secrets;

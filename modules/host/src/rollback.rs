@@ -24,9 +24,8 @@ use protocol::messages::RollbackTimer;
 use protocol::outcome::{Failure, ModuleError};
 use restore_commands::RollbackStep;
 use sha2::{Digest, Sha256};
-use std::fs::{self, DirBuilder, File};
+use std::fs::{self, File};
 use std::io;
-use std::os::unix::fs::DirBuilderExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -100,7 +99,7 @@ impl Host {
                 io_error_message(&e)
             ))
         };
-        DirBuilder::new().recursive(true).mode(0o700).create(&directory).map_err(backup_error)?;
+        store::create_directory(&directory).map_err(backup_error)?;
         let steps_file = directory.join(STEPS_FILE);
         let mut steps: Vec<RollbackStep> = store::read(&steps_file).map_err(|why| {
             ModuleError::failed(format!("`revert_after` cannot back up the current state: {why}"))

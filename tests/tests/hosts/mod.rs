@@ -15,3 +15,4 @@ mod revocation;
 mod services;
 mod sessions;
 mod systems;
+mod unreadable_ledgers;

@@ -155,7 +155,14 @@ pub(crate) async fn run(
     run.package_tasks.begin_play();
     check_pattern_matches(run, &pattern, &occurrence.play.hosts)?;
     offline::begin_play(run, &name, &hosts, dir, &occurrence.play.place);
+    let is_partial = run.tracks_skipped_tasks()
+        && run.is_partial_selection(&occurrence.play.hosts, &pattern, &hosts);
     if hosts.is_empty() {
+        if is_partial {
+            // An error in a play without hosts does not fail the run.
+            let steps = prepare_without_running(run, occurrence, dir).ok().map(|(_, steps)| steps);
+            run.records.partial_plays.record(&name, &hosts, steps);
+        }
         run.warn(no_hosts_warning(run, &name, &pattern, &occurrence.play.hosts));
         run.observer.observe(&Event::PlayEmpty { play: name, pattern });
         return Ok(());
@@ -195,6 +202,9 @@ pub(crate) async fn run(
             batch_hosts,
         )?;
         let (batch, steps) = compile(run, occurrence, instance, failed_earlier, &scope)?;
+        if is_partial && number == 0 {
+            run.records.partial_plays.record(&name, &hosts, Some(steps.clone()));
+        }
         run.observer.observe(&Event::PlayStarted {
             play: name.clone(),
             hosts: batch.instance.batch.clone(),

@@ -47,9 +47,16 @@ impl History {
             ledgers
         });
         let (mut histories, mut errors) = (Vec::new(), Vec::new());
+        let mut is_incomplete = false;
         for (host, user_ledgers) in ledgers {
             match user_ledgers {
-                Ok(user_ledgers) => histories.push((host, user_ledgers.users)),
+                Ok(ledgers) => {
+                    is_incomplete |= ledgers.is_incomplete();
+                    // An empty history would claim that nothing was applied.
+                    if !ledgers.is_incomplete() || !runs_on_host(&host, &ledgers.users).is_empty() {
+                        histories.push((host, ledgers.users));
+                    }
+                }
                 Err(error) => errors.push(*error),
             }
         }
@@ -60,7 +67,7 @@ impl History {
         }
         eprint(&render_all(&errors, Paint::stderr().colour));
         Ok(match errors.iter().map(|error| error.kind).collect::<Vec<_>>().as_slice() {
-            [] => EXIT_DONE,
+            [] if !is_incomplete => EXIT_DONE,
             kinds if kinds.iter().all(|kind| *kind == Kind::Failed) => EXIT_FAILED,
             _ => EXIT_UNREACHABLE,
         })

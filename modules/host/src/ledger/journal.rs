@@ -623,7 +623,7 @@ impl Journal {
             return Ok(());
         }
         let directory = file.parent().unwrap_or(Path::new("/"));
-        fs::create_dir_all(directory)?;
+        store::create_directory(directory)?;
         fs::set_permissions(directory, Permissions::from_mode(0o755))?;
         if !self.is_continued {
             self.record_interrupted_steps();

@@ -15,10 +15,10 @@ pub fn read() -> Result<Ledger, String> {
     storage::read().map(|ledger| ledger.to_version1())
 }
 
-/// Returns true if this process is not root and root has a ledger on this host.
+/// Returns true if this process is not root and root has a ledger on this host, or may have one in
+/// a directory that this user cannot search.
 pub fn is_kept_by_root() -> bool {
-    !rustix::process::geteuid().is_root()
-        && std::fs::exists("/var/lib/engine/ledger.json").unwrap_or(false)
+    crate::state_files::store::root_may_have("ledger.json")
 }
 
 /// Records a finished run and its tasks (`seen`) in the ledger, and drops the resources that were

@@ -120,7 +120,7 @@ impl RunLog {
                 &self.declared_accounts(&storage::read().unwrap_or_default()),
             )),
             Query::UndoHistory(owner) => {
-                Ok(with_answer(response, &storage::read()?.undo_history(host, &owner)))
+                Ok(with_answer(response, &storage::read()?.undo_history(host, &owner)?))
             }
             Query::Undo(step) => Ok(undo_step(host, modules, request, step)),
             Query::Finish(report) => {
@@ -481,7 +481,7 @@ impl Ledger {
         }
     }
 
-    fn undo_history(&self, host: &mut Host, owner: &TaskOwner) -> UndoHistory {
+    fn undo_history(&self, host: &mut Host, owner: &TaskOwner) -> Result<UndoHistory, String> {
         let project_runs =
             self.runs.iter().filter(|recorded| recorded.run.project == owner.project);
         let recorded = project_runs.filter_map(|RecordedRun { run, is_undo, .. }| {
@@ -496,14 +496,13 @@ impl Ledger {
             deployment.project == owner.project && deployment.host == owner.host
         });
         let user = rustix::process::geteuid();
-        UndoHistory {
+        Ok(UndoHistory {
             user: host.account_lookup().user_name(user.as_raw()).unwrap_or_default(),
-            stored: undo::stored_runs(owner),
+            stored: undo::stored_runs(owner)?,
             recorded: recorded.collect(),
             users: deployments.flat_map(|deployment| deployment.users.iter().cloned()).collect(),
-            root_has_data: !user.is_root()
-                && std::fs::exists("/var/lib/engine/undo").unwrap_or(false),
-        }
+            root_has_data: store::root_may_have("undo"),
+        })
     }
 
     fn last_run(&self, owner: &TaskOwner) -> Option<&RecordedRun> {

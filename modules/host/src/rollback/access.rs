@@ -22,8 +22,7 @@ use crate::state_files::run_lock::{ancestor_pids, monotonic_secs, process_start_
 use crate::state_files::store;
 use protocol::change::Change;
 use protocol::outcome::ModuleError;
-use std::fs::{self, DirBuilder, File};
-use std::os::unix::fs::DirBuilderExt;
+use std::fs::{self, File};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -293,7 +292,7 @@ impl Host {
 
 /// Creates a rollback's directory and records the time of its latest change.
 fn mark_changed(directory: &Path) -> std::io::Result<()> {
-    DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
+    store::create_directory(directory)?;
     fs::write(directory.join(LOCKOUT_BACKUP_MARKER), uptime_ticks().unwrap_or(u64::MAX).to_string())
 }
 

@@ -90,7 +90,7 @@ pub(crate) fn register_temp_file(path: &Path) -> TempFileRegistration {
     let create_link = || std::os::unix::fs::symlink(&path, &link);
     // If the link cannot be created, the file is left behind only if this process is killed.
     let created =
-        create_link().or_else(|_| fs::create_dir_all(directory).and_then(|()| create_link()));
+        create_link().or_else(|_| store::create_directory(directory).and_then(|()| create_link()));
     TempFileRegistration(created.ok().map(|()| link))
 }
 

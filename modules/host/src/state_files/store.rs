@@ -9,7 +9,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use std::cell::RefCell;
 use std::fs::{self, DirBuilder, File, Permissions};
 use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::SystemTime;
@@ -49,6 +49,30 @@ fn state_path(root_directory: &str, name: &str) -> Option<PathBuf> {
 /// `www-data` often belong to root or do not exist, and no state is stored for such users.
 fn owns_home(home: &Path) -> bool {
     fs::metadata(home).is_ok_and(|home| home.uid() == rustix::process::geteuid().as_raw())
+}
+
+/// Creates a state directory, or a private directory inside one, with its missing parents.
+///
+/// Root's state directory gets mode 0755 whatever the umask, so that a login user can see whether
+/// root has a ledger. An existing directory keeps its mode.
+pub(crate) fn create_directory(path: &Path) -> io::Result<()> {
+    if path.is_dir() {
+        return Ok(());
+    }
+    let mut state_directories = state_file_path("").into_iter().chain(volatile_state_file_path(""));
+    if let Some(top) = state_directories.find(|top| path.starts_with(top) && !top.is_dir()) {
+        let mode = if rustix::process::geteuid().is_root() { 0o755 } else { 0o700 };
+        DirBuilder::new().recursive(true).mode(0o755).create(&top)?;
+        fs::set_permissions(&top, Permissions::from_mode(mode))?;
+    }
+    DirBuilder::new().recursive(true).mode(0o700).create(path)
+}
+
+/// Returns true if this process is not root, and root's state file `name` exists or cannot be
+/// examined.
+pub(crate) fn root_may_have(name: &str) -> bool {
+    !rustix::process::geteuid().is_root()
+        && fs::exists(Path::new("/var/lib/engine").join(name)).unwrap_or(true)
 }
 
 /// Reads a JSON state file; returns the default value if it is missing.
@@ -175,7 +199,7 @@ pub(super) fn with_directory_lock(
 ) -> Result<(), String> {
     let lock_and_work = || -> io::Result<()> {
         let path = file.parent().unwrap_or(Path::new("/"));
-        DirBuilder::new().recursive(true).mode(0o755).create(path)?;
+        create_directory(path)?;
         let directory = File::open(path)?;
         if !LOCKED.with_borrow(|locked| locked.iter().any(|other| other == path)) {
             rustix::fs::flock(&directory, FlockOperation::LockExclusive)?;
@@ -218,7 +242,7 @@ where
         };
     }
     let new = file.with_extension("new");
-    let mut out = File::create(&new)?;
+    let mut out = File::options().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
     out.set_permissions(Permissions::from_mode(0o600))?;
     out.write_all(&serde_json::to_vec(&state)?)?;
     if sync {

@@ -33,7 +33,7 @@ pub struct UnknownDrift {
 pub enum UnknownDriftReason {
     /// No ledger mentions the host.
     NothingApplied,
-    /// Root's ledger was not read.
+    /// The ledger of root or of another `become` user was not read.
     Unread,
     /// The host could not be queried, or its ledger is corrupt. This is also reported as a failure.
     Failed,
@@ -65,7 +65,7 @@ struct HostDrift {
     reports: Vec<DriftReport>,
     /// The `become` users of recorded tasks for whom no record was found.
     unrecorded_users: Vec<String>,
-    is_root_ledger_unread: bool,
+    has_unread_ledger: bool,
 }
 
 impl Run {
@@ -104,7 +104,7 @@ impl Run {
                     .map_or(true, |drift| drift.reports.iter().any(|report| report.has_records));
                 let reason = match result {
                     Err(_) => Some(UnknownDriftReason::Failed),
-                    Ok(drift) if drift.is_root_ledger_unread => Some(UnknownDriftReason::Unread),
+                    Ok(drift) if drift.has_unread_ledger => Some(UnknownDriftReason::Unread),
                     Ok(_) => (!should_report).then_some(UnknownDriftReason::NothingApplied),
                 };
                 gaps.unknown_hosts
@@ -146,7 +146,8 @@ impl Run {
             .flat_map(|(_, users)| users)
             .collect();
         let mut drift = HostDrift {
-            is_root_ledger_unread: ledgers.is_root_ledger_unread(),
+            has_unread_ledger: ledgers.is_root_ledger_unread()
+                || ledgers.unread_users.iter().any(|user| users.contains(&user)),
             ..HostDrift::default()
         };
         drift

@@ -1,6 +1,7 @@
 //! Reads the ledgers on hosts, one per user.
 
 use crate::apply::run::Run;
+use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::records::former_names::apply_host_rename;
 use crate::apply::run::records::queries::Login;
 use futures::future::BoxFuture;
@@ -30,10 +31,25 @@ pub struct HostLedgers {
 }
 
 impl HostLedgers {
-    /// Returns true if root has a ledger on the host that could not be read.
+    /// Returns true if the host has, or may have, a ledger that could not be read.
+    #[doc(hidden)]
+    pub fn is_incomplete(&self) -> bool {
+        self.is_root_ledger_unread() || !self.unread_users.is_empty()
+    }
+
+    /// Returns true if root may have a ledger on the host that could not be read.
     pub(super) fn is_root_ledger_unread(&self) -> bool {
         // `roots` is set on another user's ledger if root has a ledger of its own.
         self.users.iter().all(|user| user.content.roots)
+    }
+
+    /// Returns a user whose ledger is still to be read. Each ledger may name further users.
+    fn next_user_to_read(&self, tried_users: &BTreeSet<String>) -> Option<String> {
+        let recorded = self.users.iter().flat_map(|user| user.summary.users.values().flatten());
+        let root = self.is_root_ledger_unread().then(|| "root".to_owned());
+        root.into_iter().chain(recorded.cloned()).find(|name| {
+            !tried_users.contains(name) && self.users.iter().all(|user| user.content.user != *name)
+        })
     }
 }
 
@@ -50,16 +66,18 @@ impl Run {
     }
 
     /// Reads the ledgers of hosts concurrently. Entries under a host's former name are treated as
-    /// its own. Warns about such entries, and if root's ledger was not read.
+    /// its own. Warns about such entries, and about ledgers that could not be read.
     pub fn read_ledgers<'a>(
         &'a self,
         hosts: &'a [String],
     ) -> BoxFuture<'a, Vec<(String, Result<HostLedgers>)>> {
         Box::pin(async move {
-            let mut host_ledgers = futures::future::join_all(
-                hosts.iter().map(async |host| (host.clone(), self.read_host_ledgers(host).await)),
-            )
-            .await;
+            let warnings = GroupedWarnings::default();
+            let mut host_ledgers =
+                futures::future::join_all(hosts.iter().map(async |host| {
+                    (host.clone(), self.read_host_ledgers(host, &warnings).await)
+                }))
+                .await;
             for (host, ledgers) in host_ledgers
                 .iter_mut()
                 .filter_map(|(host, ledgers)| Some((host, ledgers.as_mut().ok()?)))
@@ -83,18 +101,7 @@ impl Run {
                     ledgers.recorded_name = name;
                 }
             }
-            let hosts_without_root = host_ledgers.iter().filter(|(_, ledgers)| {
-                ledgers.as_ref().is_ok_and(HostLedgers::is_root_ledger_unread)
-            });
-            let hosts_without_root: Vec<&str> =
-                hosts_without_root.map(|(host, _)| host.as_str()).collect();
-            if !hosts_without_root.is_empty() {
-                let warning = Diagnostic::input(format!(
-                    "root's ledger could not be read on {}",
-                    hosts_without_root.join(", ")
-                ));
-                self.warn(warning.hint("add `-K` if becoming root requires a password"));
-            }
+            warnings.emit(self);
             host_ledgers
         })
     }
@@ -102,7 +109,11 @@ impl Run {
     /// Reads the ledgers of the login user, the `become` user and the `become` users of recorded
     /// tasks. The login user's ledger is required, and so is the `become` user's if `become` was
     /// requested.
-    async fn read_host_ledgers(&self, host: &str) -> Result<HostLedgers> {
+    async fn read_host_ledgers(
+        &self,
+        host: &str,
+        warnings: &GroupedWarnings,
+    ) -> Result<HostLedgers> {
         let (connection, become_user) = self.connection_and_user(host)?;
         let mut ledgers = HostLedgers {
             users: Vec::new(),
@@ -112,24 +123,26 @@ impl Run {
         self.add_ledger(&mut ledgers, (connection.clone(), None)).await?;
         if become_user.is_some() {
             self.add_ledger(&mut ledgers, (connection.clone(), become_user)).await?;
-        } else if let Some(user) =
-            self.configured_become_user(host).ok().filter(|_| ledgers.is_root_ledger_unread())
-        {
-            // `read_ledgers` warns if this fails.
-            let _ = self.add_ledger(&mut ledgers, (connection.clone(), Some(user))).await;
         }
-        let recorded_users =
-            ledgers.users.iter().flat_map(|user| user.summary.users.values().flatten());
-        let mut users: BTreeSet<String> = recorded_users.cloned().collect();
-        users.retain(|name| {
-            ledgers.users.iter().all(|user| user.content.user != *name)
-                && !(name == "root" && ledgers.is_root_ledger_unread())
-        });
-        for user in users {
-            match self.add_ledger(&mut ledgers, self.login_as(&connection, &user)?).await {
-                Err(error) if error.kind != Kind::NoUser => ledgers.unread_users.push(user),
-                _ => {}
+        let mut tried_users = BTreeSet::new();
+        let mut configured_user = self
+            .configured_become_user(host)
+            .ok()
+            .map(|configured| configured.user)
+            .filter(|_| ledgers.is_root_ledger_unread());
+        while let Some(user) =
+            configured_user.take().or_else(|| ledgers.next_user_to_read(&tried_users))
+        {
+            let read =
+                async { self.add_ledger(&mut ledgers, self.login_as(&connection, &user)?).await };
+            if let Err(error) = read.await
+                && error.kind != Kind::NoUser
+            {
+                let text = format!("{user}'s ledger could not be read: {}", error.summary);
+                warnings.add_with_hints(host, text, error.hints);
+                ledgers.unread_users.push(user.clone());
             }
+            tried_users.insert(user);
         }
         Ok(ledgers)
     }

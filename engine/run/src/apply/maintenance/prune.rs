@@ -59,8 +59,8 @@ struct TaskRemovals {
 }
 
 impl Run {
-    /// Removes, or plans to remove, what this project no longer declares on the hosts of the
-    /// inventory. Does nothing on a host where the run was incomplete.
+    /// Removes, or plans to remove, what this project no longer declares on the hosts of its
+    /// plays. Does nothing on a host where the run was incomplete.
     pub fn prune(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let Some(options) = &self.settings.prune else { return };

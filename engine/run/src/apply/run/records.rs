@@ -4,6 +4,7 @@ pub(crate) mod commit;
 pub(crate) mod former_names;
 pub(crate) mod journal;
 pub(crate) mod ledger;
+mod partial_plays;
 pub(crate) mod queries;
 pub(crate) mod skipped;
 pub(crate) mod takeover;
@@ -13,6 +14,7 @@ pub(crate) mod undo;
 use former_names::FormerNames;
 use journal::Journal;
 use ledger::RunStart;
+use partial_plays::PartialPlays;
 use queries::LedgerUsage;
 use std::sync::OnceLock;
 use transport::bus::{RunHeartbeat, RunInputs};
@@ -31,6 +33,8 @@ pub(crate) struct RunRecords {
     pub(crate) former_names: FormerNames,
     /// Where tasks have declared resources.
     pub(crate) ledger_usage: LedgerUsage,
+    /// The plays that may be meant for more hosts than they have selected.
+    pub(crate) partial_plays: PartialPlays,
 }
 
 impl RunRecords {
@@ -43,6 +47,7 @@ impl RunRecords {
             original_inputs: OnceLock::new(),
             former_names: FormerNames::default(),
             ledger_usage: LedgerUsage::default(),
+            partial_plays: PartialPlays::default(),
         }
     }
 }

@@ -9,9 +9,9 @@ use crate::ledger::model::digest as short_digest;
 use crate::ledger::queries::RunReport;
 use crate::state_files::store;
 use protocol::ledger::TaskOwner;
-use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
+use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
+use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 const VERSION: u32 = 1;
@@ -42,9 +42,7 @@ pub(super) fn run_directory(owner: &TaskOwner, run: &str) -> Option<PathBuf> {
 /// Creates a run's directory, and makes the whole store private.
 fn create_directory(directory: &Path) -> io::Result<()> {
     let root = directory.ancestors().nth(2).ok_or(io::ErrorKind::NotFound)?;
-    // Other users must still be able to see that root has a ledger.
-    DirBuilder::new().recursive(true).mode(0o755).create(root.parent().unwrap_or(root))?;
-    DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
+    store::create_directory(directory)?;
     fs::set_permissions(root, Permissions::from_mode(0o700))
 }
 
@@ -84,12 +82,24 @@ fn entries(directory: &Path) -> impl Iterator<Item = fs::DirEntry> + use<> {
 }
 
 /// Returns the runs of a project on an inventory host, oldest first.
-pub(in crate::ledger) fn stored_runs(owner: &TaskOwner) -> Vec<StoredRun> {
-    let Some(directory) = owner_directory(owner) else { return Vec::new() };
-    let mut runs: Vec<StoredRun> =
-        entries(&directory).map(|entry| read_run_metadata(&entry.path())).collect();
+pub(in crate::ledger) fn stored_runs(owner: &TaskOwner) -> Result<Vec<StoredRun>, String> {
+    let Some(directory) = owner_directory(owner) else { return Ok(Vec::new()) };
+    let runs = fs::read_dir(&directory)
+        .and_then(|entries| entries.map(|entry| Ok(read_run_metadata(&entry?.path()))).collect());
+    let mut runs: Vec<StoredRun> = match runs {
+        Ok(runs) => runs,
+        Err(error)
+            if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) =>
+        {
+            Vec::new()
+        }
+        Err(error) => {
+            let reason = io_error_message(&error);
+            return Err(format!("{} cannot be read: {reason}", directory.display()));
+        }
+    };
     runs.sort_by_key(|run| run.started);
-    runs
+    Ok(runs)
 }
 
 fn data_bytes(directory: &Path) -> u64 {
@@ -149,7 +159,7 @@ pub(in crate::ledger) fn finish_run(report: &RunReport) -> Result<(), String> {
         return Ok(());
     }
     let mut kept = 0;
-    for (age, run) in stored_runs(&recording.owner).iter().rev().enumerate() {
+    for (age, run) in stored_runs(&recording.owner)?.iter().rev().enumerate() {
         let directory = runs_directory.join(&run.id);
         if age >= MAX_RUNS_WITH_METADATA {
             fs::remove_dir_all(&directory).map_err(|error| cannot_write(&directory, &error))?;
@@ -213,7 +223,7 @@ impl UndoLogWriter {
         let log = OpenOptions::new().append(true).create(true).mode(0o600).open(&path);
         let log = log.map_err(|error| cannot_write(&path, &error))?;
         // An undo must not delete the runs that it is reverting.
-        let runs = if recording.is_undo { Vec::new() } else { stored_runs(&recording.owner) };
+        let runs = if recording.is_undo { Vec::new() } else { stored_runs(&recording.owner)? };
         let earlier_runs = runs
             .iter()
             .rev()

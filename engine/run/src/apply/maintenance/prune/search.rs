@@ -35,6 +35,10 @@ impl Run {
         host: &str,
         warnings: &GroupedWarnings,
     ) -> Vec<LedgerOrphans> {
+        if !self.records.ledger_usage.has_play(host) {
+            warnings.add(host, "nothing is pruned, because no play selected the host".into());
+            return Vec::new();
+        }
         let Some(report) = self.run_report(host) else { return Vec::new() };
         if self.is_stopped() || report.run.hosts.iter().any(|host_run| !host_run.complete) {
             let has_unknown_tasks = !self.live
@@ -172,22 +176,40 @@ impl Run {
                 .all(|(_, inspection)| inspection.root_has_ledger)
                 .then(|| "root".to_owned()),
         );
+        // If no other ledger has the project, only root's can show that there is nothing to do.
+        // The implicit `localhost` is exempt, because its root serves unrelated projects.
+        if self.is_destroy()
+            && language::locks::read(&self.fleet.inventory).hosts.contains_key(host)
+            && ledgers.iter().all(|(_, inspection)| inspection.managed_count == 0)
+        {
+            required.insert("root".to_owned());
+        }
+        let mut tried_users = BTreeSet::new();
         while let Some(user) = users.pop_first() {
-            if ledgers.iter().any(|(_, inspection)| inspection.user == user) {
+            if !tried_users.insert(user.clone())
+                || ledgers.iter().any(|(_, inspection)| inspection.user == user)
+            {
                 continue;
             }
             let login = self.login_as(&connection, &user)?;
             match self.query_ledger::<Inspection>(&login, &query).await {
-                Ok(inspection) if ledgers.iter().all(|(_, existing)| existing.user != inspection.user) => {
-                    users.extend(inspection.users.iter().filter(|other| **other > user).cloned());
+                Ok(inspection)
+                    if ledgers.iter().all(|(_, existing)| existing.user != inspection.user) =>
+                {
+                    users.extend(inspection.users.iter().cloned());
+                    if self.is_destroy() {
+                        required.extend(inspection.users.iter().cloned());
+                    }
                     ledgers.push((login, inspection));
                 }
                 Ok(_) => {}
                 Err(error) if error.kind == Kind::NoUser => {}
                 Err(error) if required.contains(&user) => return Err(error),
-                Err(_) => {
-                    warnings.add(host, format!("the ledger of {user} could not be read: add `-K` if becoming {user} requires a password"))
-                }
+                Err(error) => warnings.add_with_hints(
+                    host,
+                    format!("the ledger of {user} could not be read: {}", error.summary),
+                    error.hints,
+                ),
             }
         }
         Ok(ledgers)

@@ -47,6 +47,8 @@ impl Run {
                 // An earlier undo may have removed the user.
                 Err(error) if error.kind == Kind::NoUser => {}
                 Err(_) if is_needed => history.unread_users.push(user.clone()),
+                // Only root's records can show that there is nothing to undo.
+                Err(error) if history.has_no_runs() => return Err(error),
                 Err(_) => self.warn(
                     Diagnostic::input(format!("root's undo data could not be read on {host}"))
                         .hint("add `-K` if becoming root requires a password"),
@@ -64,6 +66,10 @@ impl HostHistory {
         if self.users.iter().all(|(_, existing)| existing.user != user_history.user) {
             self.users.push((login, user_history));
         }
+    }
+
+    fn has_no_runs(&self) -> bool {
+        self.users.iter().all(|(_, user)| user.stored.is_empty() && user.recorded.is_empty())
     }
 
     /// Returns a user whose records are still to be read, and whether a task is known to have become

@@ -163,7 +163,12 @@ impl Run {
         .await;
         // If a host is unreachable, its first task reports that. Run IDs start with a timestamp, so
         // the maximum is the latest.
-        let Some(last) = runs_by_host.iter().flatten().flatten().max().cloned() else {
+        let mut last = runs_by_host.iter().flatten().flatten().max().cloned();
+        if last.is_none() {
+            let runs = self.interrupted_runs_of_root(&project, hosts.iter().zip(&runs_by_host));
+            last = runs.await.into_iter().max();
+        }
+        let Some(last) = last else {
             let query_errors: Vec<Diagnostic> =
                 runs_by_host.into_iter().filter_map(Result::err).map(|error| *error).collect();
             if !query_errors.is_empty() {
@@ -202,6 +207,44 @@ impl Run {
         let (connection, _) = self.connection_and_user(host)?;
         let _permit = self.limits.forks.acquire().await;
         self.remotes.interrupted_runs(&connection, None, project).await
+    }
+
+    /// Returns the project's interrupted runs that root has recorded on the hosts that answered.
+    /// The login user cannot list them if root's state directory is private.
+    pub(crate) async fn interrupted_runs_of_root<'a>(
+        &self,
+        project: &str,
+        runs_by_host: impl Iterator<Item = (&'a String, &'a Result<Vec<String>>)>,
+    ) -> Vec<String> {
+        let mut queries = Vec::new();
+        for (host, runs) in runs_by_host {
+            if runs.is_ok() {
+                queries.push(async move { (host, self.query_root_journal(host, project).await) });
+            }
+        }
+        let mut runs = Vec::new();
+        for (host, result) in futures::future::join_all(queries).await {
+            match result {
+                Ok(host_runs) => runs.extend(host_runs),
+                Err(error) => self.warn(
+                    Diagnostic::input(format!(
+                        "root's interrupted runs could not be read on {host}"
+                    ))
+                    .note(error.summary),
+                ),
+            }
+        }
+        runs
+    }
+
+    async fn query_root_journal(&self, host: &str, project: &str) -> Result<Vec<String>> {
+        let (connection, _) = self.connection_and_user(host)?;
+        let _permit = self.limits.forks.acquire().await;
+        if !self.remotes.ledger(&connection, None).await?.roots {
+            return Ok(Vec::new());
+        }
+        let (_, root) = self.login_as(&connection, "root")?;
+        self.remotes.interrupted_runs(&connection, root.as_ref(), project).await
     }
 
     /// Clears the list of a finished task's journalled module requests. If something failed but the

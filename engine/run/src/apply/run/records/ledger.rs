@@ -183,8 +183,13 @@ impl Run {
             uses.iter().flatten().flatten().map(|plan_use| run_id_prefix(&plan_use.when)).collect();
         let applied_this_plan =
             |run: &&String| start_times.iter().any(|time| run.starts_with(time));
-        let plan_run =
+        let mut plan_run =
             interrupted.iter().flatten().flatten().filter(applied_this_plan).max().cloned();
+        if plan_run.is_none() && !start_times.is_empty() {
+            let runs =
+                self.interrupted_runs_of_root(&project, hosts.iter().zip(&interrupted)).await;
+            plan_run = runs.iter().filter(applied_this_plan).max().cloned();
+        }
         if let Some(run) = plan_run {
             self.resume_run(run, project, hosts.iter().zip(&interrupted));
             return Ok(());
@@ -259,17 +264,6 @@ impl Run {
             .into_iter()
             .map(|(host, counts, host_exit)| self.host_run(host, counts, host_exit))
             .collect();
-        if self.settings.prune.is_some() {
-            // Nothing is declared for a host without a play.
-            let recorded: HashSet<String> =
-                run.hosts.iter().map(|recorded| recorded.host.clone()).collect();
-            let inventory = language::locks::read(&self.fleet.inventory);
-            let hosts_without_play =
-                inventory.hosts.keys().filter(|host| !recorded.contains(*host));
-            run.hosts.extend(
-                hosts_without_play.map(|host| self.host_run(host.clone(), Counts::default(), None)),
-            );
-        }
         Some(run)
     }
 
@@ -277,11 +271,9 @@ impl Run {
     /// memory quadratic in the number of hosts.
     pub(crate) fn ledger_run_for_host(&self, host: &str) -> Option<ledger::Run> {
         let mut run = self.ledger_run_without_hosts()?;
-        let counts = self
+        run.hosts = self
             .progress
             .counts_of(host)
-            .or_else(|| self.settings.prune.as_ref().map(|_| (Counts::default(), None)));
-        run.hosts = counts
             .into_iter()
             .map(|(counts, host_exit)| self.host_run(host.to_owned(), counts, host_exit))
             .collect();
@@ -311,6 +303,8 @@ impl Run {
         let incomplete_count =
             counts.failed + counts.unreachable + counts.undecided + counts.rescued;
         let complete = self.settings.whole
+            && (self.is_destroy() || self.records.ledger_usage.has_play(&host))
+            && !self.records.partial_plays.has_unknown_tasks()
             && !self.is_stopped()
             && matches!(host_exit, None | Some(HostExit::Ended))
             && incomplete_count == 0;
@@ -364,7 +358,16 @@ impl Run {
                     {
                         Ok(become_count) => Ok(count + become_count),
                         Err(error) if user.is_some() => Err(error),
-                        Err(_) => Ok(count),
+                        Err(error) => {
+                            if self.remotes.ledger(&connection, None).await?.roots {
+                                if count == 0 {
+                                    return Err(error);
+                                }
+                                let summary = format!("root's ledger was not updated on {host}");
+                                self.warn(Diagnostic::input(summary).note(error.summary));
+                            }
+                            Ok(count)
+                        }
                     }
                 };
                 (host.clone(), rename.await)

@@ -38,6 +38,11 @@ impl LedgerUsage {
         lock(&self.0).entry(host.to_owned()).or_default().plays.insert(play.to_owned());
     }
 
+    /// Returns true if any play has selected the host.
+    pub(crate) fn has_play(&self, host: &str) -> bool {
+        lock(&self.0).get(host).is_some_and(|usage| !usage.plays.is_empty())
+    }
+
     /// Records that a task of `host` may declare resources on `target`.
     pub(crate) fn record_task(&self, host: &str, task: &str, target: &Target) {
         let mut hosts = lock(&self.0);
@@ -106,6 +111,7 @@ impl Run {
         let mut report = RunReport::of(self.ledger_run_for_host(host)?);
         let mut skipped = self.progress.declared_tasks(host);
         lock(&self.compiler.left_out).iter().for_each(|task| skipped.add_unrendered_task(task));
+        let omitted_plays = self.records.partial_plays.add_skipped_tasks(host, &mut skipped);
         (report.skipped, report.is_interrupted) = (skipped.0, self.is_stopped());
         if let Some(usage) = lock(&self.records.ledger_usage.0).get(host) {
             report.users = usage
@@ -115,6 +121,8 @@ impl Run {
                 .collect();
             report.delegated_tasks.clone_from(&usage.delegated_tasks);
             report.plays.clone_from(&usage.plays);
+            // These plays still exist, so their pending handlers must be kept.
+            report.plays.extend(omitted_plays);
             report.has_several_connections =
                 usage.logins.iter().any(|(connection, _)| *connection != usage.logins[0].0);
         }
