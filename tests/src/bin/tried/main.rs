@@ -1,7 +1,8 @@
-//! Finds module arguments that no unit test, example, case, playbook or `tests/differential` table
+//! Finds declared module arguments that no example, case, playbook or `tests/differential` table
 //! uses, and modules that are not tested as a non-root user or through a symlink.
 //!
-//! Everything must be tested unless `tests/untried.yaml` lists it with a reason.
+//! `tests/tried-in-rust.yaml` adds what only Rust tests cover. Everything else must be tested unless
+//! `tests/untried.yaml` lists it with a reason.
 
 mod scenarios;
 
@@ -168,6 +169,18 @@ fn scan_tests(modules: &[Module]) -> Result<(TestedArguments, Scenarios), Failur
             }
         }
     }
+    let listed = std::fs::read_to_string(root.join("tests/tried-in-rust.yaml"))?;
+    for (module, mut names) in serde_yaml::from_str::<TestedArguments>(&listed)? {
+        if names.remove(scenarios::THROUGH_SYMLINK) {
+            tested_scenarios.insert((module.clone(), scenarios::THROUGH_SYMLINK));
+        }
+        let declarations = modules.iter().filter(|declared| declared.name == module);
+        let declared: Vec<&String> = declarations.flat_map(|declared| &declared.arguments).map(|argument| &argument.name).collect();
+        if let Some(name) = names.iter().find(|name| !declared.contains(name)) {
+            return Err(format!("tried-in-rust.yaml: `{module}` declares no `{name}`").into());
+        }
+        record_arguments(&mut tested_arguments, modules, &module, names);
+    }
     Ok((tested_arguments, tested_scenarios))
 }
 
@@ -316,7 +329,7 @@ mod tests {
         };
         let fresh: Vec<&String> =
             found.iter().filter(|name| !reasons.keys().any(|line| exempts(line, name))).collect();
-        assert_eq!(fresh, Vec::<&String>::new(), "no test uses these arguments");
+        assert_eq!(fresh, Vec::<&String>::new(), "test these, and list them in tried-in-rust.yaml if the test is in Rust");
         let stale: Vec<&String> =
             reasons.keys().filter(|line| !found.iter().any(|name| exempts(line, name))).collect();
         assert_eq!(stale, Vec::<&String>::new(), "now tested: remove them from untried.yaml");
