@@ -298,7 +298,7 @@ fn with_mongo_shell(
 }
 
 /// Returns the user's roles and whether the task's password is theirs. Returns `None` if the user
-/// does not exist, or if the server demands a login and the task has none.
+/// does not exist, or if the server demands a login and the task, which creates the user, has none.
 fn read_user(args: &Args, host: &mut Host) -> Result<Option<User>, ModuleError> {
     let password = args.password.as_ref().map_or_else(
         || "false".to_string(),
@@ -316,8 +316,10 @@ fn read_user(args: &Args, host: &mut Host) -> Result<Option<User>, ModuleError> 
             .unwrap_or_default();
     let text = output.stdout_text() + &output.stderr_text();
     if !output.success() {
-        // Nobody can log in until the first user exists.
+        // Nobody can log in until the first user exists. Creating the user shows whether that is
+        // the cause, but nothing would show that a user is absent.
         let needs_authentication = args.login_user.is_none()
+            && args.state != State::Absent
             && (text.contains("requires authentication") || text.contains("not authorized"));
         if needs_authentication {
             return Ok(None);
@@ -387,6 +389,24 @@ case "$text" in
      else echo 'engine {"user": null, "password": false}'; fi ;;
 esac
 "#;
+
+    #[test]
+    fn a_denied_lookup_does_not_prove_that_a_user_is_absent() {
+        let mut harness = ModuleHarness::new();
+        harness.install_program(
+            "bin/mongosh",
+            "#!/bin/sh\necho 'Error: usersInfo requires authentication'; exit 1\n",
+        );
+        let path = harness.path("bin").display().to_string();
+        let given =
+            Value::from_json(&json!({"database": "shop", "name": "app", "state": "absent"}));
+        let args = Args::parse("mongodb_user", given.as_map().unwrap()).unwrap();
+        harness.host.begin_module_run(true, vec![("PATH".into(), path)]);
+        let result = converge(&args, &mut harness.host);
+        assert!(
+            matches!(result, Err(ModuleError::Failed(failure)) if failure.message.contains("cannot read"))
+        );
+    }
 
     #[test]
     fn users_are_created_changed_and_removed() {

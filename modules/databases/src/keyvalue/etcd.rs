@@ -125,7 +125,9 @@ fn build_post_request(args: &Args, token: Option<&str>, path: &str, body: &Json)
 fn parse_response(response: &Response, context: &str) -> Result<Json, Failure> {
     let json: Json = serde_json::from_slice(&response.body).unwrap_or_default();
     match response.status {
-        Some(200) => Ok(json),
+        Some(200) if json.is_object() => Ok(json),
+        Some(200) => Err(Failure::new(format!("{context}: the response is not a JSON object"))
+            .hint("check that `host` and `port` are those of etcd")),
         Some(404) => Err(Failure::new(format!("{context}: the server has no HTTP gateway at /v3"))
             .hint("the gateway requires etcd 3.4 or later")),
         status => {
@@ -206,6 +208,15 @@ mod tests {
         assert!(
             server.requests().iter().any(|r| r.starts_with("POST /v3/kv/put")
                 && r.ends_with(r#"{"key":"YQ==","value":"Mg=="}"#))
+        );
+    }
+
+    #[test]
+    fn another_service_does_not_prove_that_a_key_is_absent() {
+        let server = Server::start(&[("/v3/kv/range", "200 OK", "<html>")]);
+        let run = ModuleHarness::new().run(true, &MODULE, args(&server, "", "absent"));
+        assert!(
+            matches!(run.result, Err(ModuleError::Failed(failure)) if failure.message.contains("JSON"))
         );
     }
 

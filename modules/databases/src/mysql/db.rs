@@ -114,6 +114,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             for name in &args.name {
                 let wanted = args.state == State::Present;
                 if exists(name, host)? == wanted {
+                    if !wanted {
+                        warn_if_hidden(name, &client, host)?;
+                    }
                     continue;
                 }
                 let sql = if wanted {
@@ -153,6 +156,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("db", args.name.join(" "))
         .with("db_list", names)
         .with("executed_commands", executed))
+}
+
+/// Warns if the login has no access to a database, which the server then omits from its lists.
+fn warn_if_hidden(name: &str, client: &super::Client, host: &mut Host) -> Result<(), ModuleError> {
+    const ACCESS_DENIED: &str = "ERROR 1044 ";
+    if client.query("SELECT 1", Some(name), host)?.stderr_text().contains(ACCESS_DENIED) {
+        host.warn(format!("the database {name} may still exist: the login has no access to it"));
+    }
+    Ok(())
 }
 
 /// Returns the `CREATE DATABASE` statement, with the task's encoding and collation.

@@ -211,6 +211,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 _ => None,
             };
             let differing = settings_to_send(&settings, &status, password.as_deref());
+            if args.primary_password.is_some()
+                && password.is_none()
+                && differing.iter().all(|setting| setting.name != "PASSWORD")
+            {
+                host.warn("`primary_password` was not checked, because the current one cannot be read; to set it, stop the replica first".into());
+            }
             if differing.is_empty() {
                 return Ok(Outcome::new().with("queries", Value::list([])));
             }
@@ -321,10 +327,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 Value::Null,
                 sql.as_str(),
             ));
-            client
-                .execute(&format!("{sql};"), None, host)?
-                .map(|output| output.require_success("the server rejected the statement"))
-                .transpose()?;
+            match client.execute(&format!("{sql};"), None, host)? {
+                Some(output) if !output.success() && !args.fail_on_error => {
+                    host.discard_last_change();
+                    let stderr = output.stderr_text();
+                    let message = format!(
+                        "nothing was reset: {}",
+                        stderr.trim().lines().last().unwrap_or_default()
+                    );
+                    let outcome = Outcome::new().with("msg", message.as_str());
+                    return Ok(outcome.with("queries", vec![sql]).warn(message));
+                }
+                Some(output) => drop(output.require_success("the server rejected the statement")?),
+                // Later tasks of the plan must not find the old settings.
+                None if args.mode == Mode::ResetReplicaAll => {
+                    host.set_planned_state(KIND, name, Map::default().into())
+                }
+                None => {}
+            }
             Ok(Outcome::new().with("msg", success_message).with("queries", vec![sql]))
         }
     }
@@ -434,7 +454,8 @@ fn settings_to_send<'a>(
     let differs = |setting: &&Setting| {
         setting.differs(status)
             && !is_current_password(setting)
-            && !(is_running && setting.is_log_position_or_password())
+            && (!(is_running && setting.is_log_position_or_password())
+                || setting.name == "PASSWORD" && password.is_some())
     };
     let changed: Vec<&Setting> = settings.iter().filter(differs).collect();
     let is_new =
@@ -596,5 +617,7 @@ mod tests {
         assert_eq!(with(status("No", "a", "other", 4)), "USER PASSWORD");
         assert_eq!(with(status("No", "b", "u", 4)), all);
         assert_eq!(sent_with(&given, status("No", "a", "u", 4), Some("old")), "PASSWORD");
+        assert_eq!(sent_with(&given, status("Yes", "a", "u", 4), Some("old")), "PASSWORD");
+        assert_eq!(sent_with(&given, status("Yes", "a", "u", 4), Some("p")), "");
     }
 }

@@ -243,8 +243,9 @@ impl Client {
                 psql_error_text(&output)
             ))));
         }
-        let json: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();
-        Ok(json.as_array().cloned().unwrap_or_default())
+        serde_json::from_slice(&output.stdout).map_err(|why| {
+            ModuleError::failed(format!("cannot read the rows that psql returned: {why}"))
+        })
     }
 
     /// Runs a read-only query and returns its first row, if any.

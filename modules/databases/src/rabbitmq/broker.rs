@@ -142,7 +142,10 @@ impl Broker {
                 })?
             }
         };
-        Ok(Value::from_json(&json).as_list().unwrap_or_default().to_vec())
+        let rows = json.as_array().ok_or_else(|| {
+            ModuleError::failed(format!("the broker's response to `{verb}` is not a list"))
+        })?;
+        Ok(rows.iter().map(Value::from_json).collect())
     }
 
     /// Returns true if the user already has this password.
