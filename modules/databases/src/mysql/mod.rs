@@ -183,6 +183,10 @@ impl Client {
         let mut argv =
             vec![self.program.to_string(), format!("--defaults-file={}", file.display())];
         argv.extend(["--batch", "--xml", "--default-character-set=utf8mb4"].map(String::from));
+        // Send the text unchanged and once, and stop at an error whatever the option file says.
+        argv.extend(
+            ["--binary-mode", "--comments", "--skip-reconnect", "--skip-force"].map(String::from),
+        );
         if let Some(database) = database {
             argv.push(format!("--database={database}"));
         }

@@ -1,21 +1,32 @@
 //! The `mysql_query` module: runs SQL statements.
 
-use super::{Table, parse_tables, quote_literal};
+mod direct;
+mod option_file;
+mod session;
+mod values;
+mod wire;
+
+use super::quote_literal;
 use crate::arguments;
 use crate::normalised_sql_words;
+use crate::user_sql::{self, Access, Queries, QueryError};
 use contract::module;
+use direct::ClientSession;
 use host::Host;
 use protocol::change::{Action, Change};
-use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
+use session::Session;
 use std::time::Instant;
+use values::QueryResult;
 
-/// Runs after each statement to delimit its output and fetch its row count.
-const ROW_COUNT_QUERY: &str = "SELECT ROW_COUNT() AS engine_rows";
+/// The attribute that a plan stores only as a fingerprint, and does not display.
+const ARGUMENTS_FIELD: &str = "module arguments";
 
 arguments! {
     pub struct Args {
-        /// An SQL statement, or a list of statements.
+        /// An SQL statement, or a list of statements. Each string is sent as written, so it cannot
+        /// contain client commands such as `DELIMITER`.
         query: Value,
         /// Values for the `%s` placeholders.
         positional_args: Option<Vec<Value>>,
@@ -35,100 +46,90 @@ module! {
     traits: [declares_nothing],
     doc: "Runs SQL statements on a MySQL or MariaDB server. Read-only statements also run during \
           a plan, in a read-only transaction; for all others, the plan shows that they will run. \
-          Integers are returned as numbers and all other values as strings.",
+          Values have the types of their columns, but decimals with a fraction are strings. With a \
+          login that only the command-line client supports, such as ed25519 or PAM, the types are \
+          unknown and the task warns.",
     examples: [r#"{"login_db": "app", "query": "SELECT * FROM users WHERE id = %s", "positional_args": [1]}"#],
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    if args.positional_args.is_some() && args.named_args.is_some() {
-        return Err(ModuleError::failed(
-            "parameters are mutually exclusive: positional_args|named_args",
-        ));
-    }
-    let raw_queries: Vec<String> = match args.query.reveal() {
-        Value::List(list) => list.iter().map(ToString::to_string).collect(),
-        other => vec![other.to_string()],
-    };
-    let queries = raw_queries
-        .iter()
-        .map(|query| substitute_arguments(query, args))
-        .collect::<Result<Vec<_>, _>>()?;
+    let queries =
+        Queries::new(&args.query, args.positional_args.as_deref(), args.named_args.as_ref())?;
     let mut session_setup = String::new();
     for (name, value) in args.session_vars.iter().flatten() {
         session_setup += &format!(
             "SET SESSION {}={};\n",
             super::quote_identifier(&name.to_string()),
-            sql_literal(value)
+            sql_literal(value, true)
         );
     }
     let client = args.login(session_setup, false).connect(host)?;
-    let mut read_only = queries.iter().all(|query| is_read_only(query));
+    let login = match ClientSession::read(&client, host) {
+        // Proxies may lack the server's variables. Any other failure recurs with the queries.
+        Err(ModuleError::Failed(_)) => None,
+        login => Some(login?),
+    };
+    let has_backslash_escapes = login.as_ref().is_none_or(|login| login.has_backslash_escapes);
+    let sql = queries.substitute(&|value| sql_literal(value, has_backslash_escapes))?;
+    let mut change = Change::new(Action::Run, "query", queries.raw.join("; "));
+    if sql != queries.raw {
+        change =
+            change.field(ARGUMENTS_FIELD, Value::Null, Value::from(sql.join("; ")).into_secret());
+    }
     let started = Instant::now();
-    let database = args.login_db.as_deref();
-    let change = || Change::new(Action::Run, "query", queries.join("; "));
-    let mut output = None;
-    if read_only {
-        let read_only_output = client.query(&build_script(args, &queries, true), database, host)?;
-        // The query may call a function that writes. If so, run it as a write.
-        read_only = read_only_output.success()
-            || !read_only_output.stderr_text().contains("READ ONLY transaction");
-        output = Some(read_only_output).filter(|_| read_only);
-    }
-    if !read_only {
-        output = client.execute(&build_script(args, &queries, false), database, host)?;
-    }
-    let outcome = Outcome::new().with("executed_queries", queries.clone());
-    let Some(output) = output else {
-        host.record_unpredictable(change());
+    let looks_read_only = sql.iter().all(|query| is_read_only(query));
+    let results = user_sql::run(&change, looks_read_only, host, |access, host| {
+        let (begin, end) = match access {
+            Access::ReadOnly => ("START TRANSACTION READ ONLY", None),
+            Access::ReadWrite if args.single_transaction => ("START TRANSACTION", Some("COMMIT")),
+            // If the server's default is off, the changes would be discarded.
+            Access::ReadWrite => ("SET autocommit=1", None),
+        };
+        Session { client: &client, database: args.login_db.as_deref(), begin, queries: &sql, end }
+            .run(login.as_ref(), host)
+            .map_err(|error| describe_error(error, args, &queries))
+    })?;
+    let outcome = Outcome::new().with("executed_queries", queries.return_value(sql.clone(), host));
+    let Some(results) = results else {
+        host.record_unpredictable(change);
         return Ok(outcome
             .with_unknown("query_result")
             .with_unknown("rowcount")
             .with_unknown("execution_time_ms"));
     };
-    if !output.success() {
-        let message = format!(
-            "Cannot execute SQL '{}' args [{}]: {}",
-            queries.join("; "),
-            redacted_arguments(args),
-            output.stderr_text().trim()
-        );
-        // In a plan, an earlier task may still create what the query reads.
-        return Err(if read_only {
-            host.defer_failure(Failure::new(message))
-        } else {
-            Failure::new(message).into()
-        });
+    if sql.iter().zip(&results).any(|(query, result)| is_change(query, result)) {
+        host.record_unpredictable(change);
     }
-    let query_results = statement_results(&parse_tables(&output.stdout_text()));
-    let changed = queries
-        .iter()
-        .zip(&query_results)
-        .any(|(query, (_, rows))| !is_read_only(query) && (is_ddl(query) || *rows > 0));
-    if changed {
-        host.record_unpredictable(change());
+    let time = started.elapsed().as_secs_f64() * 1000.0 / results.len().max(1) as f64;
+    let (mut tables, mut counts) = (Vec::new(), Vec::new());
+    for (query, result) in sql.iter().zip(results) {
+        let mut all = result.tables.into_iter();
+        let rows = if first_keyword(query) == "CALL" { all.next() } else { all.next_back() };
+        let affected = result.affected_rows.last().copied().unwrap_or(0);
+        counts.push(Value::Int(rows.as_ref().map_or(affected, |rows| rows.len() as i64)));
+        tables.push(Value::list(rows.unwrap_or_default()));
     }
-    let time = started.elapsed().as_secs_f64() * 1000.0 / query_results.len().max(1) as f64;
-    let results =
-        query_results.iter().map(|(table, _)| Value::list(table.iter().map(|r| row_to_map(r))));
     Ok(outcome
-        .with("query_result", Value::list(results))
-        .with("rowcount", Value::list(query_results.iter().map(|(_, rows)| (*rows).into())))
-        .with("execution_time_ms", Value::list(query_results.iter().map(|_| time.into()))))
+        .with("query_result", Value::list(tables))
+        .with("rowcount", Value::list(counts))
+        .with("execution_time_ms", Value::list(sql.iter().map(|_| time.into()))))
 }
 
-/// Joins the queries into one script, each followed by a query for its row count. `read_only` puts
-/// them in a read-only transaction.
-fn build_script(args: &Args, queries: &[String], read_only: bool) -> String {
-    let (begin, end) = match (read_only, args.single_transaction) {
-        (true, _) => ("START TRANSACTION READ ONLY;\n", ""),
-        (false, true) => ("START TRANSACTION;\n", "COMMIT;\n"),
-        (false, false) => ("", ""),
-    };
-    let body: String = queries
-        .iter()
-        .map(|query| format!("{};\n{ROW_COUNT_QUERY};\n", query.trim().trim_end_matches(';')))
-        .collect();
-    format!("{begin}{body}{end}")
+/// Adds the queries to a server's error, and removes their arguments from it.
+fn describe_error(mut error: QueryError, args: &Args, queries: &Queries<'_>) -> QueryError {
+    if let QueryError::Rejected { message, .. } = &mut error {
+        // A syntax error quotes a truncated part of the query.
+        if let Some(at) = message.find(" near '").filter(|_| queries.has_arguments()) {
+            message.truncate(at);
+        }
+        *message = format!(
+            "Cannot execute SQL '{}' args [{}]: {}",
+            queries.raw.join("; "),
+            redacted_arguments(args),
+            queries.redact(message)
+        );
+    }
+    error
 }
 
 /// Lists the query's arguments for an error message, without their values.
@@ -137,39 +138,6 @@ fn redacted_arguments(args: &Args) -> String {
     list.chain(args.named_args.iter().flatten().map(|(name, _)| name.to_string()))
         .collect::<Vec<_>>()
         .join(", ")
-}
-
-type Rows = Vec<Vec<(String, Option<String>)>>;
-
-/// Returns each statement's rows, and its count of rows returned or affected.
-fn statement_results(tables: &[Table]) -> Vec<(Rows, i64)> {
-    let mut out = Vec::new();
-    let mut rows: Option<Rows> = None;
-    for table in tables {
-        if table.statement.trim() == ROW_COUNT_QUERY {
-            let count = table.first_value().and_then(|n| n.parse().ok()).unwrap_or(0);
-            let count = rows.as_ref().map_or(std::cmp::max(count, 0), |rows| rows.len() as i64);
-            out.push((rows.take().unwrap_or_default(), count));
-        } else {
-            rows = Some(table.rows.clone());
-        }
-    }
-    out
-}
-
-/// Converts a result row to a map from column name to value.
-fn row_to_map(row: &[(String, Option<String>)]) -> Value {
-    Value::map(
-        row.iter().map(|(name, value)| (name, value.as_deref().map_or(Value::Null, typed_value))),
-    )
-}
-
-/// Converts a column's text to an integer if it is exactly one, otherwise to a string.
-fn typed_value(text: &str) -> Value {
-    match text.parse::<i64>() {
-        Ok(number) if number.to_string() == text => Value::Int(number),
-        _ => Value::str(text),
-    }
 }
 
 /// Returns true if the statement cannot change anything.
@@ -186,64 +154,43 @@ fn is_read_only(query: &str) -> bool {
         && !words.contains(" FOR UPDATE ")
 }
 
-/// Returns true if the statement begins with CREATE, DROP, ALTER, RENAME or TRUNCATE.
-fn is_ddl(query: &str) -> bool {
-    let word = query
-        .trim_start()
-        .split(|c: char| !c.is_ascii_alphabetic())
-        .next()
-        .unwrap_or_default()
-        .to_uppercase();
-    matches!(word.as_str(), "CREATE" | "DROP" | "ALTER" | "RENAME" | "TRUNCATE")
+/// Returns true if a query that has run changed rows or the schema.
+fn is_change(query: &str, result: &QueryResult) -> bool {
+    let has_rows = result.tables.iter().any(|rows| !rows.is_empty());
+    match first_keyword(query).as_str() {
+        "CREATE" | "DROP" | "ALTER" | "RENAME" | "TRUNCATE" => true,
+        // With RETURNING, the server sends the rows instead of their count.
+        "INSERT" | "REPLACE" | "UPDATE" | "DELETE" if has_rows => true,
+        _ => result.affected_rows.iter().any(|count| *count > 0),
+    }
 }
 
-/// Replaces the placeholders `%s` and `%(name)s` in a query with the task's quoted arguments.
-fn substitute_arguments(query: &str, args: &Args) -> Result<String, ModuleError> {
-    if args.positional_args.is_none() && args.named_args.is_none() {
-        return Ok(query.to_string());
+/// Returns a query's first word after any comments, in upper case.
+fn first_keyword(mut query: &str) -> String {
+    loop {
+        query = query.trim_start();
+        let comment_end = match query.as_bytes() {
+            [b'#', ..] | [b'-', b'-', ..] => "\n",
+            [b'/', b'*', ..] => "*/",
+            _ => break,
+        };
+        query = query.split_once(comment_end).map_or("", |(_, rest)| rest);
     }
-    let sql_error = |why: &str| ModuleError::failed(format!("Cannot execute SQL '{query}': {why}"));
-    let mut values = args.positional_args.iter().flatten();
-    let mut out = String::new();
-    let mut rest = query;
-    while let Some(at) = rest.find('%') {
-        out.push_str(&rest[..at]);
-        let after = &rest[at + 1..];
-        if let Some(tail) = after.strip_prefix('%') {
-            out.push('%');
-            rest = tail;
-        } else if let Some(tail) = after.strip_prefix('s') {
-            out += &sql_literal(
-                values.next().ok_or_else(|| sql_error("not enough arguments for format string"))?,
-            );
-            rest = tail;
-        } else if let Some((name, tail)) =
-            after.strip_prefix('(').and_then(|inner| inner.split_once(")s"))
-        {
-            let value = args
-                .named_args
-                .as_ref()
-                .and_then(|map| map.get(name))
-                .ok_or_else(|| sql_error(&format!("no argument {name}")))?;
-            out += &sql_literal(value);
-            rest = tail;
-        } else {
-            return Err(sql_error("unsupported format character; a literal % is written %%"));
-        }
-    }
-    Ok(out + rest)
+    query.split(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default().to_uppercase()
 }
 
 /// Formats a value as an SQL literal; a list becomes `(a,b)`.
-fn sql_literal(value: &Value) -> String {
+fn sql_literal(value: &Value, has_backslash_escapes: bool) -> String {
     match value.reveal() {
         Value::Null => "NULL".into(),
         Value::Bool(truth) => if *truth { "1" } else { "0" }.to_string(),
         Value::Int(_) | Value::Float(_) => value.reveal().to_string(),
         Value::List(items) => {
-            format!("({})", items.iter().map(sql_literal).collect::<Vec<_>>().join(","))
+            let literals = items.iter().map(|item| sql_literal(item, has_backslash_escapes));
+            format!("({})", literals.collect::<Vec<_>>().join(","))
         }
-        other => quote_literal(&other.to_string()),
+        other if has_backslash_escapes => quote_literal(&other.to_string()),
+        other => format!("'{}'", other.to_string().replace('\'', "''")),
     }
 }
 
@@ -258,7 +205,11 @@ mod tests {
         let of = |json: serde_json::Value| {
             let args =
                 Args::parse("mysql_query", Value::from_json(&json).as_map().unwrap()).unwrap();
-            substitute_arguments(&args.query.to_string(), &args).map_err(|_| ())
+            Queries::new(&args.query, args.positional_args.as_deref(), args.named_args.as_ref())
+                .unwrap()
+                .substitute(&|value| sql_literal(value, true))
+                .map(|sql| sql.concat())
+                .map_err(|_| ())
         };
         assert_eq!(of(json!({"query": "a % b"})).unwrap(), "a % b");
         assert_eq!(
@@ -288,10 +239,6 @@ mod tests {
         ] {
             assert_eq!(is_read_only(query), asks, "{query}");
         }
-        assert!(is_ddl("create table x (a int)") && !is_ddl("insert into x values (1)"));
-        assert_eq!(
-            (typed_value("12"), typed_value("012"), typed_value("x")),
-            (Value::Int(12), Value::str("012"), Value::str("x"))
-        );
+        assert_eq!(first_keyword("-- a\n/* b */ create table x (a int)"), "CREATE");
     }
 }

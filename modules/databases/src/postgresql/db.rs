@@ -350,6 +350,32 @@ fn atomic_restore_options(program: &str, options: &[String]) -> Vec<&'static str
     }
 }
 
+/// Returns true if an SQL file may have a statement that cannot run in a transaction. Trying it out
+/// would run the earlier statements twice, and a rollback does not undo all their effects.
+fn needs_autocommit(
+    file: &Path,
+    compressor: Option<&str>,
+    host: &mut Host,
+) -> Result<bool, ModuleError> {
+    const STATEMENTS: [&str; 6] = [
+        r"(vacuum|reindex|cluster( verbose)?;|discard all|\\ir?|\\include(_relative)?)( |;|$)",
+        "(create|drop) (database|tablespace)",
+        "(drop subscription|alter system|(commit|rollback) prepared)",
+        "alter (database .* tablespace|subscription .* publication|type .* add value)",
+        "(create|drop|alter) .*concurrently",
+        r"(create subscription|.*\\gexec)",
+    ];
+    let pattern =
+        format!("(^|;)[[:space:]]*({})", STATEMENTS.join("|").replace(' ', "[[:space:]]+"));
+    let read = compressor.map_or("cat".to_owned(), |program| format!("{program} -dc"));
+    // A pipe can be read only once. The rows of COPY are data.
+    let script = format!(
+        r#"export LC_ALL=C; test -f "$0" && {read} -- "$0" | sed '/^COPY .* FROM stdin;$/,/^\\\.$/d; /^--/d' | grep -Eiq "$1""#
+    );
+    let command = Command::new(["sh", "-c", &script, &file.display().to_string(), &pattern]);
+    Ok(host.query(&command)?.success())
+}
+
 /// Runs the dump or restore, choosing program, format and compression by the target's extension,
 /// and adds the command line to `sql`.
 fn dump_or_restore(
@@ -398,7 +424,7 @@ fn dump_or_restore(
             .filter(|_| program != "psql")
             .map(|role| format!("--role={role}")),
     );
-    let atomic_options =
+    let mut atomic_options =
         if is_dump { Vec::new() } else { atomic_restore_options(program, &options) };
     let script = match (is_dump, compressor, format) {
         (true, _, Some("directory")) => dump_to_directory_script("toc.dat"),
@@ -432,23 +458,16 @@ fn dump_or_restore(
             &location,
             compressor.map(|program| format!("{program} -dc")).as_deref(),
         )?;
+        if !atomic_options.is_empty() && needs_autocommit(&location, compressor, host)? {
+            atomic_options.retain(|option| *option != "--single-transaction");
+        }
     }
-    let run = |atomic_options: &[&str], host: &mut Host| {
-        let argv = ["sh", "-c", &script, &location.display().to_string()]
-            .map(str::to_string)
-            .into_iter()
-            .chain(command_line_with(atomic_options));
-        let command: Command = client.command_with_login(argv.collect()).uninterruptible();
-        host.run_mutating(&command)
-    };
-    let Some(mut output) = run(&atomic_options, host)? else { return Ok(Outcome::new()) };
-    if !output.success() && output.stderr_text().contains("cannot run inside a transaction block") {
-        // The dump was rolled back because it cannot run in a transaction, e.g. it creates a
-        // database. Retry without one.
-        let atomic_options: Vec<&str> =
-            atomic_options.into_iter().filter(|option| *option != "--single-transaction").collect();
-        output = run(&atomic_options, host)?.unwrap_or_default();
-    }
+    let argv = ["sh", "-c", &script, &location.display().to_string()]
+        .map(str::to_string)
+        .into_iter()
+        .chain(command_line_with(&atomic_options));
+    let command: Command = client.command_with_login(argv.collect()).uninterruptible();
+    let Some(output) = host.run_mutating(&command)? else { return Ok(Outcome::new()) };
     if !output.success() && !is_dump {
         let (stderr, code) = (output.stderr_text(), output.code);
         let message = format!(
@@ -456,7 +475,13 @@ fn dump_or_restore(
             args.name,
             summarize_errors(&stderr).unwrap_or_else(|| stderr.trim().to_string())
         );
-        return Err(Failure::new(message)
+        let mut failure = Failure::new(message);
+        if stderr.contains("cannot run inside a transaction block") {
+            let option = if program == "psql" { "--set=ON_ERROR_STOP=1" } else { "--jobs=1" };
+            failure = failure
+                .hint(format!("to restore without a transaction, add `{option}` to `target_opts`"));
+        }
+        return Err(failure
             .with("rc", code)
             .with("stdout", output.stdout_text())
             .with("stderr", stderr)

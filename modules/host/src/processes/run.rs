@@ -204,6 +204,18 @@ impl Host {
         self.run(command).map(Some)
     }
 
+    /// In an apply, prepares for a change that the caller sends to a server and records itself.
+    ///
+    /// # Errors
+    /// Fails if the reviewed plan does not permit the change.
+    #[doc(hidden)]
+    pub fn begin_server_change(&mut self) -> Result<(), ModuleError> {
+        self.require_approval()?;
+        self.memory.query_outputs.clear();
+        self.persist_before_first_change();
+        Ok(())
+    }
+
     /// In an apply, runs an uninterruptible command that pauses at `gate` before it changes
     /// anything. `decide` receives the command's report, records the changes, and returns whether
     /// it may continue.
