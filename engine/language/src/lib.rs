@@ -18,6 +18,8 @@ pub mod printable;
 pub mod python;
 pub mod source;
 pub mod template;
+#[doc(hidden)]
+pub mod url_passwords;
 pub mod vault;
 pub mod yaml;
 

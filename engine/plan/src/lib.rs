@@ -11,6 +11,7 @@ pub mod compare;
 mod compat;
 mod conflicts;
 pub mod event;
+mod exposed_secrets;
 pub mod fingerprint;
 mod partial_match;
 mod record;

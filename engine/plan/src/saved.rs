@@ -8,6 +8,7 @@ use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::checkout;
 use language::files::inputs::Inputs;
 use language::files::write::write_private;
+use language::url_passwords;
 use protocol::value::Value;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -397,7 +398,7 @@ impl SavedPlan {
     /// Returns the saved plan with paths in the original clone rewritten for this clone. `current`
     /// is a new plan from this clone. Strings that also appear in it are left unchanged.
     pub fn relocated_to_clone(&self, current: &Plan) -> Plan {
-        let mut plan = self.plan.clone();
+        let mut plan = crate::exposed_secrets::redact(self.plan.clone(), current, &self.key);
         let (Some(from), to) = (&self.command.root, checkout::root().display().to_string()) else {
             return plan;
         };
@@ -437,10 +438,11 @@ impl SavedPlan {
 
     /// Returns the unreported actions with paths in the original clone rewritten for this clone.
     pub fn relocate_unreported(&self, unreported: &[Unreported]) -> Vec<Unreported> {
-        let (Some(from), to) = (&self.command.root, checkout::root().display().to_string()) else {
-            return unreported.to_vec();
-        };
         let mut actions = unreported.to_vec();
+        actions.iter_mut().for_each(|entry| url_passwords::redact_in_place(&mut entry.action.name));
+        let (Some(from), to) = (&self.command.root, checkout::root().display().to_string()) else {
+            return actions;
+        };
         for entry in unreported {
             // The path may be a host path that only happens to share the clone's prefix, so keep
             // both forms.

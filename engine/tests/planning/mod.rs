@@ -14,4 +14,5 @@ mod reviewed;
 mod rules;
 mod saved_plans;
 mod target;
+mod url_passwords;
 mod waves;

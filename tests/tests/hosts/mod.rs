@@ -11,6 +11,7 @@ mod disks;
 mod guard;
 mod harness;
 mod ledger;
+mod queries;
 mod revocation;
 mod services;
 mod sessions;

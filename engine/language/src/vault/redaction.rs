@@ -116,7 +116,7 @@ impl Redaction {
     }
 }
 
-/// Returns the Rust, Python, JSON and shell escaped forms of a string that differ from the
+/// Returns the Rust, Python, JSON, shell and SQL escaped forms of a string that differ from the
 /// original.
 fn escaped_forms(text: &str) -> impl Iterator<Item = String> {
     let strip_quotes = |quoted: String| quoted[1..quoted.len() - 1].to_owned();
@@ -126,6 +126,8 @@ fn escaped_forms(text: &str) -> impl Iterator<Item = String> {
         strip_quotes(python_quoted(text)),
         strip_quotes(json),
         text.replace('\'', r"'\''"),
+        text.replace('\'', "''"),
+        text.replace('\\', r"\\").replace('\'', "''"),
     ];
     let text = text.to_owned();
     forms.into_iter().filter(move |form| *form != text)

@@ -45,6 +45,7 @@ fn recorded_task_info(
 
 /// Emits the `TaskStarted` and `TaskDone` events for a result.
 fn report_result(run: &Run, task: Arc<TaskInfo>, host: &str, result: TaskResult) {
+    let result = super::outcome::redacted_urls::without_url_passwords(result);
     run.observer.observe(&Event::TaskStarted { task: task.clone(), host: host.to_owned() });
     run.observer.observe(&Event::TaskDone {
         task,

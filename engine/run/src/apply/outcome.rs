@@ -4,10 +4,12 @@ pub(crate) mod action_result;
 pub(crate) mod diff;
 pub(crate) mod hidden_names;
 pub(crate) mod output_limit;
+pub(crate) mod redacted_urls;
 
 use crate::vars::UncertainNames;
 use action_result::{ActionResult, FactOwner};
 use language::diagnostic::{Diagnostic, Kind};
+use language::url_passwords;
 use language::vault::{REDACTED, Redaction};
 use language::yaml::Node;
 use plan::event::{Changed, FAILED_WHEN_MESSAGE, Status, TaskResult};
@@ -443,7 +445,8 @@ impl TaskOutcome {
     /// Returns the unreported actions for observers, with secrets redacted.
     pub(crate) fn redacted_unreported(&self) -> impl Iterator<Item = UnreportedChange> {
         self.unreported.iter().map(|UnreportedChange { change, unknown }| {
-            let change = Change::new(change.action, &change.kind, &change.name);
+            let change =
+                Change::new(change.action, &change.kind, url_passwords::redact(&change.name));
             UnreportedChange {
                 change: if self.hidden { hide_change(&change, Value::into_secret) } else { change },
                 unknown: *unknown,
@@ -489,6 +492,10 @@ impl TaskOutcome {
 
     /// Builds the result for observers, with secrets redacted.
     pub(crate) fn to_task_result(&self, elapsed: Duration, item: Option<String>) -> TaskResult {
+        redacted_urls::without_url_passwords(self.with_marked_secrets_hidden(elapsed, item))
+    }
+
+    fn with_marked_secrets_hidden(&self, elapsed: Duration, item: Option<String>) -> TaskResult {
         let hidden = self.hidden;
         if hidden {
             self.changes.iter().for_each(hidden_names::redact_in_later_messages);

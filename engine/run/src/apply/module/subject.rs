@@ -4,6 +4,7 @@
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::vars::HostScope;
+use language::url_passwords;
 use language::yaml::Node;
 use plan::event::Status;
 use playbook::controller_actions::{self, Trait};
@@ -34,7 +35,7 @@ pub(crate) fn of(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> String
         return String::new();
     };
     if value.first_unknown().is_none() {
-        return value.redacted().to_string();
+        return url_passwords::redact(&value.redacted().to_string()).into_owned();
     }
     let partly_known = unrendered_argument(ctx, name)
         .and_then(|node| ctx.run.templates.render_partial(node, &scope.template_scope()));
@@ -109,7 +110,8 @@ pub(crate) fn add_if_unknown(
         result.changes.retain(|change| {
             change.kind != "action" && (change.kind != "command" || subject.name.is_empty())
         });
-        if !result.changes.iter().any(|change| change.name == subject.name) {
+        if !result.changes.iter().any(|change| url_passwords::redact(&change.name) == subject.name)
+        {
             result.changes.push(subject);
         }
     }

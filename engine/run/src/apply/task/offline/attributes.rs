@@ -4,6 +4,7 @@ use crate::apply::context::TaskContext;
 use crate::declarations::{Attribute, Declaration};
 use crate::vars::HostScope;
 use language::confinement::IdentityBuilder;
+use language::url_passwords;
 use language::vault::REDACTED;
 use protocol::arguments::{Argument, ArgumentType, FromValue};
 use protocol::value::{Map, Value};
@@ -28,6 +29,11 @@ impl RenderedArgument {
 
     /// Returns the value as it may be shown.
     pub(super) fn text(&self) -> Arc<str> {
+        let text = self.text_with_url_passwords();
+        if url_passwords::is_in(&text) { url_passwords::redact(&text).into() } else { text }
+    }
+
+    fn text_with_url_passwords(&self) -> Arc<str> {
         match (&self.display_text, &self.value) {
             (Some(shown), _) => shown.clone(),
             (None, Value::Str(text)) => text.clone(),
@@ -45,6 +51,7 @@ impl RenderedArgument {
     /// compared instead. Adds the value's unknown inputs to the declaration.
     pub(super) fn digest(&self, declaration: &mut Declaration) -> Option<String> {
         let is_plain = self.display_text.is_none()
+            && !url_passwords::is_in_value(&self.value)
             && !self.value.has_secret()
             && self.value.first_unknown().is_none()
             && self.value.as_str().is_none_or(|text| text.len() <= MAX_SHOWN_BYTES);
