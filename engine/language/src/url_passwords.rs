@@ -62,7 +62,8 @@ fn login_password(url: &str) -> Option<Range<usize>> {
     let is_port = after_digits.len() < rest.len()
         && after_digits.starts_with(['/', '?', ',', ';', '\'', '<']);
     // As in `git@host:team/app@v1` and `host:$PORT/@team`.
-    let is_path = rest[..first_at].contains('/') && (user.contains('@') || rest.starts_with('$'));
+    let is_path =
+        rest[..first_at].contains('/') && (user.starts_with("git@") || rest.starts_with('$'));
     let is_image_tag = rest[first_at..].starts_with("@sha256:");
     if user.contains(['/', '?', '#', '[']) || is_port || is_path || is_image_tag {
         return None;
